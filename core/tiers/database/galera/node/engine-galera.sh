@@ -1,5 +1,5 @@
 #!/bin/sh
-# MariaDB with Galera: what role-database.sh asks of an engine. Sourced by it.
+# The engine hooks for MariaDB with Galera. Sourced by role-database.sh.
 set -eu
 
 . "$HERE/galera-history.sh"
@@ -12,56 +12,56 @@ set -eu
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 
-# rsync carries the state to a node that joins; with TLS, or above a size, mariadb-backup and socat do.
+# State transfers use rsync. With TLS, or above database.mariabackupAbove, they use mariadb-backup and socat.
 galera_packages() {
     printf '%s\n' mariadb-server galera-4 rsync socat
-    ! grep -qs ^TLS= "$INCOMING/files$GALERA" "$GALERA" "$INCOMING/files$GALERA_TRANSFERS" "$GALERA_TRANSFERS" ||
+    ! grep -qs ^TLS= "$INCOMING/files$GALERA_FACTS" "$GALERA_FACTS" "$INCOMING/files$GALERA_TRANSFERS" "$GALERA_TRANSFERS" ||
         printf '%s\n' mariadb-backup openssl
 }
 
 galera_daemons() { printf '%s\n' mariadb mysql; }
 
-# mariadbd --help reads and checks its options and starts nothing. A bad value may leave the exit
-# code at 0 and only say [ERROR].
+# mariadbd --help validates the options without starting the server. For some invalid values it prints [ERROR] but
+# still exits with 0.
 galera_validate() {
     local options
     for options in "$GALERA_CONFIG" "$GALERA_SETTINGS"; do
         validate_in_view "$options" || continue
         validate_by mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
         sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
-        [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd complains about the new files"
+        [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd reports errors in the new configuration"
     done
 }
 
 galera_pre_install() {
-    tls_refuses_leap
-    galera_refuses_change "$INCOMING/changes"
+    tls_check_single_step
+    galera_check_change "$INCOMING/changes"
 }
 
 galera_apply() {
     tls_apply
     mariadb_apply
-    tls_apply # of one that was starting
-    tls_forget
-    version_apply
-    binary_log_forget
-    enforcement_apply
-    settings_apply
-    status_apply
-    boot_apply
-    if file_owned "$GALERA_CONFIG" && file_changed "$GALERA" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
+    tls_apply # again, because the first call cannot reload a MariaDB that is still starting
+    tls_remove_if_disabled
+    mariadb_upgrade_tables
+    remove_unused_binary_logs
+    apply_innodb_enforcement
+    apply_dynamic_settings
+    apply_status_service
+    apply_boot_service
+    if file_owned "$GALERA_CONFIG" && file_changed "$GALERA_FACTS" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
 }
 
-# binary_log_forget: without one, nothing has its files run out.
-binary_log_forget() {
+# Once binary logging is off, MariaDB no longer expires the old log files.
+remove_unused_binary_logs() {
     if file_changed "$GALERA_CONFIG" && [ "$(echo 'SELECT @@log_bin' | galera_sql 2>/dev/null)" = 0 ]; then rm -f /var/lib/mysql/ha-cluster-log.*; fi
 }
 
-# enforcement_apply: sets enforce_storage_engine, also to NULL, for which an option file has no syntax.
+# apply_innodb_enforcement: sets enforce_storage_engine, also to NULL, for which an option file has no syntax.
 #
-# Applier threads keep the value that they started with, and would run an ALTER TABLE that the writer refuses. They are replaced by
-# doubling their number and halving it again: each old thread exits after its next transaction.
-enforcement_apply() {
+# Applier threads keep the value that they started with, and would run an ALTER TABLE that the writer refuses. They are
+# replaced by doubling their number and halving it again: each old thread exits after its next transaction.
+apply_innodb_enforcement() {
     local wanted
     file_owned "$GALERA_SETTINGS" || return 0
     if grep -q '^enforce_storage_engine ' "$GALERA_SETTINGS"; then wanted="'InnoDB'"; else wanted=NULL; fi
@@ -72,26 +72,26 @@ enforcement_apply() {
     log "mariadb: set enforce_storage_engine to $wanted without a restart"
 }
 
-# A line of the file is an assignment in SQL, and a comparison.
-settings_apply() {
-    local words
-    if ! file_owned "$GALERA_SETTINGS" || settings_hold; then return 0; fi
-    words=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | galera_sql 2>&1) || fail "MariaDB does not take $GALERA_SETTINGS: $words"
-    log "mariadb: has taken its settings, without a restart"
+# Each "name = value" line of GALERA_SETTINGS is valid SQL, both as an assignment and as a comparison.
+apply_dynamic_settings() {
+    local output
+    if ! file_owned "$GALERA_SETTINGS" || are_dynamic_settings_applied; then return 0; fi
+    output=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | galera_sql 2>&1) || fail "MariaDB rejected the settings in $GALERA_SETTINGS: $output"
+    log "mariadb: applied the settings without a restart"
 }
 
-settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
+are_dynamic_settings_applied() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
 
-status_apply() {
+apply_status_service() {
     running_unit_apply galera-status.socket
     file_owned $STATUS_SOCKET || return 0
-    wait_for 20 status_answers || fail "the status service on port $STATUS_PORT does not say that this node is synced: $STATUS_SAID
+    wait_for 20 is_status_service_ok || fail "The Galera status service on port $STATUS_PORT does not report this node as synced: $GALERA_STATUS_RESPONSE
 $(recent_logs 'galera-status*')"
-    log "galera-status: answers on port $STATUS_PORT"
+    log "galera-status: responding on port $STATUS_PORT"
 }
 
-# Runs at boots only; here MariaDB is already where it shall be.
-boot_apply() {
+# galera-boot.service is enabled but not started, because the push has already started MariaDB.
+apply_boot_service() {
     if file_owned $BOOT_SERVICE; then
         keep_running_at_boot galera-boot.service
     else
@@ -99,41 +99,41 @@ boot_apply() {
     fi
 }
 
-# status_answers: what other nodes ask, and what load balancers do.
-status_answers() {
-    local question
-    for question in / /synced; do
-        STATUS_SAID=$("$HERE/ask.sh" http "$(setting "$GALERA" NODE)" "$STATUS_PORT" $question 3 2>&1) || return 1
+# is_status_service_ok: checks both the path that peers request (/) and the load balancers' health check (/synced).
+is_status_service_ok() {
+    local path
+    for path in / /synced; do
+        GALERA_STATUS_RESPONSE=$("$HERE/ask.sh" http "$(setting "$GALERA_FACTS" NODE)" "$STATUS_PORT" $path 3 2>&1) || return 1
     done
 }
 
 galera_unapplied_files() {
     file_owned "$GALERA_CONFIG" || return 0
-    if ! is_running mariadb || ! galera_in_cluster || galera_stuck_as_donor || [ -e "$ASIDE" ]; then
-        echo "$GALERA"
+    if ! is_running mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor || [ -e "$DISK_FULL_MARKER" ]; then
+        echo "$GALERA_FACTS"
     elif changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
-    [ -z "$(account_lacks)$(version_lacks)" ] && tls_holds || echo "$GALERA"
-    ! file_owned "$GALERA_SETTINGS" || settings_hold || echo "$GALERA_SETTINGS"
+    [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date || echo "$GALERA_FACTS"
+    ! file_owned "$GALERA_SETTINGS" || are_dynamic_settings_applied || echo "$GALERA_SETTINGS"
     ! file_owned "$STATUS_SOCKET" || is_running galera-status.socket || echo "$STATUS_SOCKET"
     ! file_owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
-galera_health_problem() { status_answers || echo "MariaDB is $(mariadb_state), and not synced: $STATUS_SAID"; }
+galera_health_problem() { is_status_service_ok || echo "MariaDB is $(mariadb_state), and not synced: $GALERA_STATUS_RESPONSE"; }
 
 galera_leave_service() {
-    # Also where MariaDB is stopped: what this machine has may be the newest, and its disk may be about to go.
-    galera_need_peers "this database is about to go"
+    # Check even if MariaDB is stopped: this server may have the newest data, and its disk may be about to be deleted.
+    galera_require_synced_peers "Cannot take this database out of service"
     [ "$(mariadb_state)" = active ] || return 0
-    galera_send_clients_away
+    galera_drain_clients
     : >"$STOPPED"
     systemctl stop mariadb
 }
 
-# The mark: MariaDB was stopped by a farewell before this one.
+# The leaving marker covers the case that an earlier decommission attempt stopped MariaDB.
 galera_resume_service() {
     if [ -e "$STOPPED" ] || [ -e "$LEAVING_MARK" ]; then systemctl start --no-block mariadb || :; fi
 }
 
-galera_background_task() { ! sync_joining || sync_join_words; }
+galera_background_task() { ! galera_is_joining || sync_progress_message; }

@@ -1,65 +1,68 @@
 #!/bin/sh
-# The application's account at the databases. Sourced by engine-galera.sh.
+# Manages the application's MariaDB account. Sourced by engine-galera.sh.
 set -eu
 
-# Runs on every node alike: the cluster replicates it, and each of them finds it done. The password goes from
-# file to standard input, past every command line.
+# Creates or updates the account. Every node runs this; the statements are replicated and idempotent. The password is
+# passed on standard input, so it never appears on a command line.
 account_apply() {
-    local accepts
+    local password_matches
     if [ ! -e "$DATABASE_SECRET" ]; then
-        log "account: waits for the secrets bundle, which brings its password"
+        log "account: skipped until the secrets bundle provides the database password"
         return
     fi
-    account_read
+    account_read_settings
     if [ -z "$ACCOUNT_DATABASE" ] || [ -z "$ACCOUNT_USER" ] || [ -z "$ACCOUNT_PASSWORD" ]; then
-        fail "want DATABASE and DATABASE_USER in $GALERA, and DATABASE_PASSWORD in $DATABASE_SECRET"
+        fail "Cannot create the database account: $GALERA_FACTS must set DATABASE and DATABASE_USER, and $DATABASE_SECRET must set DATABASE_PASSWORD."
     fi
-    accepts=$(account_accepts)
-    [ -n "$accepts" ] || fail "cannot make the database's account: MariaDB does not say which passwords it has"
+    password_matches=$(account_check_password)
+    [ -n "$password_matches" ] || fail "Cannot create the database account: the query for its current passwords failed. See journalctl -u mariadb."
     account_sql | galera_sql >"$INCOMING/sql-words" 2>&1 ||
-        fail "cannot make the database's account: $(cat "$INCOMING/sql-words")"
-    log "account: $ACCOUNT_USER may use database $ACCOUNT_DATABASE"
+        fail "Cannot create the database account: $(cat "$INCOMING/sql-words")"
+    log "account: granted $ACCOUNT_USER access to database $ACCOUNT_DATABASE"
 }
 
-account_read() {
-    ACCOUNT_DATABASE=$(setting "$GALERA" DATABASE)
-    ACCOUNT_USER=$(setting "$GALERA" DATABASE_USER)
+account_read_settings() {
+    ACCOUNT_DATABASE=$(setting "$GALERA_FACTS" DATABASE)
+    ACCOUNT_USER=$(setting "$GALERA_FACTS" DATABASE_USER)
     ACCOUNT_PASSWORD=$(setting "$DATABASE_SECRET" DATABASE_PASSWORD)
 }
 
-# account_lacks: what somebody has changed by hand; nothing where a node can't say. That it is locked is a restore's matter.
+# account_lacks: prints how the account differs from what was pushed, or nothing if the node cannot be queried. A lock
+# is ignored, because restores lock the account. Keep this name: on-demand/inspect.sh also calls it on servers with
+# older scripts.
 account_lacks() {
     local grants
-    [ -e "$DATABASE_SECRET" ] && [ "$(galera_wsrep ready)" = ON ] || return 0
-    account_read
-    if ! grants=$(echo "SHOW GRANTS FOR $(quoted "$ACCOUNT_USER")@'%'" | galera_sql 2>&1); then
+    [ -e "$DATABASE_SECRET" ] && [ "$(galera_wsrep_status ready)" = ON ] || return 0
+    account_read_settings
+    if ! grants=$(echo "SHOW GRANTS FOR $(mariadb_quote "$ACCOUNT_USER")@'%'" | galera_sql 2>&1); then
         case $grants in *'ERROR 1141'*) echo "there is no user $ACCOUNT_USER" ;; esac
     elif ! printf '%s\n' "$grants" | grep -qF "GRANT ALL PRIVILEGES ON \`$ACCOUNT_DATABASE\`.* TO"; then
         echo "$ACCOUNT_USER lacks privileges on $ACCOUNT_DATABASE"
-    elif [ "$(account_accepts)" = 0 ]; then
-        echo "$ACCOUNT_USER has another password"
+    elif [ "$(account_check_password)" = 0 ]; then
+        echo "$ACCOUNT_USER has a different password"
     fi
 }
 
-# quoted TEXT: as a string literal.
-quoted() { printf '%s' "$1" | sed "s/'/''/g; s/^/'/; s/\$/'/"; }
+# mariadb_quote TEXT: prints TEXT as an SQL string literal.
+mariadb_quote() { printf '%s' "$1" | sed "s/'/''/g; s/^/'/; s/\$/'/"; }
 
-# account_accepts: prints 1 if it takes this password, 0 if not, nothing if that can't be told. Maybe among others: while applications are
-# told another one, it takes both (passwords.sh), and nobody may be locked out by the push of one node, or by its way back.
-account_accepts() {
+# account_check_password: prints 1 if the account accepts ACCOUNT_PASSWORD, 0 if not, and nothing if the query fails.
+# During a rotation the account has two passwords (see passwords.sh). A push or rollback on one node must keep both, or
+# it would lock out some application servers.
+account_check_password() {
     galera_sql 2>/dev/null <<SQL || :
 SET SESSION sql_mode = 'NO_BACKSLASH_ESCAPES';
-SELECT COUNT(*) FROM mysql.global_priv WHERE User = $(quoted "$ACCOUNT_USER") AND Host = '%'
-    AND INSTR(Priv, PASSWORD($(quoted "$ACCOUNT_PASSWORD"))) > 0;
+SELECT COUNT(*) FROM mysql.global_priv WHERE User = $(mariadb_quote "$ACCOUNT_USER") AND Host = '%'
+    AND INSTR(Priv, PASSWORD($(mariadb_quote "$ACCOUNT_PASSWORD"))) > 0;
 SQL
 }
 
 account_sql() {
     local account alter password
-    account="$(quoted "$ACCOUNT_USER")@'%'"
+    account="$(mariadb_quote "$ACCOUNT_USER")@'%'"
     alter=
-    [ "$accepts" = 1 ] || alter="ALTER USER $account IDENTIFIED BY $(quoted "$ACCOUNT_PASSWORD");"
-    password=$(quoted "$ACCOUNT_PASSWORD")
+    [ "$password_matches" = 1 ] || alter="ALTER USER $account IDENTIFIED BY $(mariadb_quote "$ACCOUNT_PASSWORD");"
+    password=$(mariadb_quote "$ACCOUNT_PASSWORD")
     cat <<SQL
 SET SESSION sql_mode = 'NO_BACKSLASH_ESCAPES';
 CREATE DATABASE IF NOT EXISTS \`$ACCOUNT_DATABASE\` CHARACTER SET utf8mb4;

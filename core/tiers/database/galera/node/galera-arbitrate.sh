@@ -1,7 +1,8 @@
 #!/bin/sh
-# galera-arbitrate.sh OPTION…: runs garbd, for garb.service of a witness, as long as there is a database to vote with.
+# galera-arbitrate.sh OPTION…: runs garbd for garb.service on a witness, but only while a database node is running.
 #
-# When the last database says goodbye, garbd is a majority by itself: a cluster without data, in which whoever comes waits for a donor.
+# When the last database leaves cleanly, garbd has quorum on its own. That cluster has no data, so a returning node
+# would wait indefinitely for a donor.
 set -eu
 umask 077
 
@@ -9,33 +10,34 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 . "$HERE/galera-tls.sh"
-GALERA=/etc/ha-cluster/witness
-# By it garbd is the same member after a crash, for which a database that has lost both others waits.
+GALERA_FACTS=/etc/ha-cluster/witness
+# This file preserves garbd's member ID across a crash. A database that has lost both other members waits for that ID.
 GVWSTATE=/var/lib/garb/gvwstate.dat
 
-is_alone() { [ "$(grep -cs ^member: $GVWSTATE)" = 1 ]; }
+is_only_member() { [ "$(grep -cs ^member: $GVWSTATE)" = 1 ]; }
 
-a_database_runs() {
-    TABLE=$(history_ask_peers)
-    [ -n "$(history_of_table 'mode == "primary"')" ] || { [ -s $GVWSTATE ] && [ -n "$(history_of_table 'mode == "outvoted"')" ]; }
+is_any_database_running() {
+    PEER_STATES=$(galera_query_peers)
+    [ -n "$(galera_filter_peers 'mode == "primary"')" ] || { [ -s $GVWSTATE ] && [ -n "$(galera_filter_peers 'mode == "outvoted"')" ]; }
 }
 
-# is_left_out: garbd may go on calling the last database that it saw alone, and one that starts a cluster calls nobody.
-is_left_out() {
-    TABLE=$(history_ask_peers)
-    WRITING=$(history_of_table 'mode == "primary"')
-    [ -n "$WRITING" ] && ! history_reports "${WRITING%% *}" "$STATUS_WITNESS_VOTES"
+# is_witness_excluded: whether a cluster is running without this witness. garbd may keep reconnecting only to the
+# last database that it saw, and a node that bootstraps does not contact other members.
+is_witness_excluded() {
+    PEER_STATES=$(galera_query_peers)
+    PRIMARY_NODES=$(galera_filter_peers 'mode == "primary"')
+    [ -n "$PRIMARY_NODES" ] && ! galera_peer_reports "${PRIMARY_NODES%% *}" "$STATUS_WITNESS_VOTES"
 }
 
 install -d -m 0700 -o nobody ${GVWSTATE%/*}
 cd ${GVWSTATE%/*}
-! is_alone || rm $GVWSTATE
-[ -z "$(tls_pushed)" ] || for part in ca.pem node.pem; do tls_part $part | install -m 0400 -o nobody /dev/stdin /run/garb/$part; done
-until a_database_runs; do sleep 1; done
+! is_only_member || rm $GVWSTATE
+[ -z "$(tls_pushed_path)" ] || for part in ca.pem node.pem; do tls_extract_pem $part | install -m 0400 -o nobody /dev/stdin /run/garb/$part; done
+until is_any_database_running; do sleep 1; done
 setpriv --reuid nobody --regid nogroup --clear-groups garbd "$@" &
 garbd=$!
 {
-    until sleep 10 && is_left_out && sleep 10 && is_left_out; do :; done
-    echo "$WRITING writes, and does not count this witness: starting anew"
+    until sleep 10 && is_witness_excluded && sleep 10 && is_witness_excluded; do :; done
+    echo "The cluster on $PRIMARY_NODES is running without this witness. Restarting garbd."
 } &
-while kill -0 $garbd 2>/dev/null && kill -0 $! 2>/dev/null && ! is_alone; do sleep 0.5; done
+while kill -0 $garbd 2>/dev/null && kill -0 $! 2>/dev/null && ! is_only_member; do sleep 0.5; done

@@ -1,67 +1,67 @@
 #!/bin/sh
-# For galera-boot.service, at every boot: brings this node back into its cluster after all database servers were stopped.
+# Rejoins or restarts the cluster after all database servers were stopped. galera-boot.service runs it at every boot.
 #
-# MariaDB waits half a minute for the others and then gives up for good, and after a clean stop of all nobody starts the
-# cluster. The node that Galera marked as the last to leave (safe_to_bootstrap) may, when every other one says that it
-# is up, in no cluster, and has no more data.
+# MariaDB waits 30 s for its peers and never retries, and Galera does not bootstrap itself after a clean stop of all
+# nodes. This script bootstraps from the node marked safe_to_bootstrap, once every peer reports that it is up, is in no
+# cluster, and has no newer data.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
-LIMIT=900 # seconds
-PAUSE=2
-LONG_PAUSE=20 # until somebody has decided
-UP_SECONDS=60 # a machine that is up for so long without a status service has none
+REJOIN_TIMEOUT_SECONDS=900
+REJOIN_POLL_SECONDS=2
+REFUSED_RETRY_SECONDS=20 # a refused start needs an operator's decision, so retry slowly
+PEER_BOOT_SECONDS=60 # after this time, a peer without a status service no longer counts as still booting
 
-# tell TEXT [GIST]: once, until the gist is another: TEXT but for what each node has, since the seqno of nodes that run moves
-# all the time.
-tell() {
-    local gist
-    gist=${2-$(printf '%s\n' "$1" | sed '/^    /d')}
-    [ "$gist" != "$TOLD" ] || return 0
-    TOLD=$gist
+# log_if_changed TEXT [KEY]: logs TEXT unless KEY is the same as in the last call. The default KEY is TEXT without the
+# indented node positions, because the seqno of a running node changes constantly.
+log_if_changed() {
+    local key
+    key=${2-$(printf '%s\n' "$1" | sed '/^    /d')}
+    [ "$key" != "$LAST_LOG_KEY" ] || return 0
+    LAST_LOG_KEY=$key
     log "$1"
 }
-TOLD=
+LAST_LOG_KEY=
 
-restart() {
+reset_and_start() {
     systemctl reset-failed mariadb 2>/dev/null || :
-    "$@" || echo "MariaDB does not start: see journalctl -u mariadb" >&2
+    "$@" || echo "MariaDB failed to start. See journalctl -u mariadb." >&2
 }
 
 return_to_cluster() {
-    local without why
+    local closed_port_meaning reason
     history_recover_position
-    without=silent
-    [ $(($(uptime_centiseconds) - BEGAN)) -lt $((UP_SECONDS * 100)) ] || without=nothing
-    history_decide $without
-    case $DECISION in
+    closed_port_meaning=silent
+    [ $(($(uptime_centiseconds) - BEGAN)) -lt $((PEER_BOOT_SECONDS * 100)) ] || closed_port_meaning=nothing
+    history_decide $closed_port_meaning
+    case $START_ACTION in
     join)
-        if why=$("$HERE/galera-guard.sh" ask 2>&1); then
-            tell "a cluster runs: joining it"
-            restart systemctl start mariadb
+        if reason=$("$HERE/galera-guard.sh" ask 2>&1); then
+            log_if_changed "Joining the running Galera cluster."
+            reset_and_start systemctl start mariadb
         else
-            tell "$why"
-            sleep $LONG_PAUSE
+            log_if_changed "$reason"
+            sleep $REFUSED_RETRY_SECONDS
         fi
         ;;
-    found)
-        tell "this node $(history_marked && echo was the last to leave || echo has the most), and all others wait: starting the cluster"
-        restart galera_new_cluster
+    bootstrap)
+        log_if_changed "This node $(galera_is_safe_to_bootstrap && echo stopped last || echo has the newest data), and all other nodes are waiting. Bootstrapping the cluster."
+        reset_and_start galera_new_cluster
         ;;
-    # Nodes that have stopped find their position one by one.
-    wait) tell "$WHY" "$WHY" ;;
+    # Stopped nodes recover their positions at different times, so log every change of position.
+    wait) log_if_changed "$WAIT_REASON" "$WAIT_REASON" ;;
     esac
 }
 
 BEGAN=$(uptime_centiseconds)
-while [ $(($(uptime_centiseconds) - BEGAN)) -lt $((LIMIT * 100)) ]; do
+while [ $(($(uptime_centiseconds) - BEGAN)) -lt $((REJOIN_TIMEOUT_SECONDS * 100)) ]; do
     case $(systemctl show -p ActiveState --value mariadb) in
     active) exit 0 ;;
     failed | inactive) return_to_cluster ;;
     esac
-    sleep $PAUSE
+    sleep $REJOIN_POLL_SECONDS
 done
-echo "after $LIMIT s there is no cluster to return to. See $NONE_RUNS." >&2
+echo "Could not join or bootstrap the Galera cluster within $REJOIN_TIMEOUT_SECONDS s. See $DOCS_GALERA_DOWN." >&2
 exit 1

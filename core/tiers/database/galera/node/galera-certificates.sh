@@ -1,6 +1,7 @@
 #!/bin/sh
-# galera-certificates.sh <certificates: has this node go by these, whatever is pushed, until it is given those that were pushed. While they are
-# turned over they are good for those who have the old ones, and for those who have the new. The last line is "end".
+# galera-certificates.sh <CERTIFICATES: overrides this node's pushed certificates during a rotation, with a set that
+# works with both the old and the new CA. The override ends when the input equals the pushed certificates.
+# The last line of the input must be "end".
 set -eu
 umask 077
 trap '' HUP PIPE
@@ -10,25 +11,25 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 BEGAN=$(uptime_centiseconds)
 # shellcheck disable=SC2034 # for galera-tls.sh
-[ ! -e "$WITNESS_FACTS" ] || GALERA=$WITNESS_FACTS
+[ ! -e "$WITNESS_FACTS" ] || GALERA_FACTS=$WITNESS_FACTS
 
 lock_server
-cat >"$TLS_MEANWHILE.new"
-[ "$(tail -n 1 "$TLS_MEANWHILE.new")" = end ] || fail "the certificates were cut on their way: pulumi up again"
-sed -i '$d' "$TLS_MEANWHILE.new"
-sync "$TLS_MEANWHILE.new"
-mv "$TLS_MEANWHILE.new" "$TLS_MEANWHILE"
-! cmp -s "$TLS_MEANWHILE" "$(tls_pushed)" || rm "$TLS_MEANWHILE"
+cat >"$TLS_OVERRIDE_FILE.new"
+[ "$(tail -n 1 "$TLS_OVERRIDE_FILE.new")" = end ] || fail "The upload of the database certificates was truncated. Run pulumi up again."
+sed -i '$d' "$TLS_OVERRIDE_FILE.new"
+sync "$TLS_OVERRIDE_FILE.new"
+mv "$TLS_OVERRIDE_FILE.new" "$TLS_OVERRIDE_FILE"
+! cmp -s "$TLS_OVERRIDE_FILE" "$(tls_pushed_path)" || rm "$TLS_OVERRIDE_FILE"
 if [ -e "$WITNESS_FACTS" ]; then
     witness_leave_service
     witness_start
     exit
 fi
 tls_apply
-tls_holds || fail "MariaDB is $(mariadb_state), and takes no certificates yet: when it runs (journalctl -u mariadb), pulumi up again"
+tls_is_up_to_date || fail "Cannot load the certificates while MariaDB is $(mariadb_state). Wait until it is running (see journalctl -u mariadb), then run pulumi up again."
 
-# Galera adds the authorities that it reads to those that it has (26.4.23): whoever has the old key would be a node until the next start.
-if [ ! -e "$TLS_MEANWHILE" ] && is_running mariadb && changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$TLS_TAKEN"; then
-    galera_refuses_restart "MariaDB has to restart here to forget its former certificates"
+# On a reload, Galera 26.4.23 adds the new CAs but keeps the old ones. Until a restart, the old key could still join.
+if [ ! -e "$TLS_OVERRIDE_FILE" ] && is_running mariadb && changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$TLS_LOADED_FILE"; then
+    galera_check_restart "Cannot restart MariaDB to drop the old certificates"
     restart_mariadb
 fi

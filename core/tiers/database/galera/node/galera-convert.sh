@@ -1,8 +1,8 @@
 #!/bin/sh
-# galera-convert.sh DATABASE TABLE: converts a table that Galera does not replicate to InnoDB. Run it on the node that has the rows.
+# galera-convert.sh DATABASE TABLE: converts an unreplicated table to InnoDB. Run it on the node that has the rows.
 #
-# ALTER TABLE would convert each node's own copy, and leave the nodes with different rows. This script copies the local rows into a new
-# InnoDB table, which is replicated. Each node's original is kept as TABLE_unreplicated.
+# ALTER TABLE would convert each node's own copy, and leave the nodes with different rows. This script copies the local
+# rows into a new InnoDB table, which is replicated. Each node's original is kept as TABLE_unreplicated.
 set -eu
 
 HERE=${0%/*}

@@ -1,215 +1,222 @@
 #!/bin/sh
-# Whether MariaDB may start here without giving data up: 0, or 1 and why not. Before every start of mariadb.service, whoever asks
-# for it (`start`, with what the unit gets in its environment), and before a push or galera-boot tries one (`ask`).
+# Checks that MariaDB can start on this node without losing data. Exits with 0, or prints the reason and exits with 1.
 #
-#   galera-guard.sh start|ask [FACTS]    FACTS instead of /etc/ha-cluster/galera
+#   galera-guard.sh start|ask [FACTS]
+#
+#   start   runs before every start of mariadb.service, with the unit's environment, and prepares that start
+#   ask     only checks; a push and galera-boot.sh use it before they try to start MariaDB
+#   FACTS   a file to read instead of /etc/ha-cluster/galera
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 . "$HERE/galera-majority.sh"
-GALERA=${2:-$GALERA}
-DONORS=/run/ha-cluster-donors # of mariadb.service
-OPTIONS=                      # of mariadbd, for that file
-SILENCE_SECONDS=10
-CATCH_UP_SECONDS=20 # a node of the cluster applies what this one has applied before it left
+GALERA_FACTS=${2:-$GALERA_FACTS}
+SST_OPTIONS_FILE=/run/ha-cluster-donors # environment file of mariadb.service
+SST_OPTIONS= # state transfer options for mariadbd, saved in SST_OPTIONS_FILE
+PEER_RESPONSE_SECONDS=10
+CATCH_UP_SECONDS=20 # time for the running nodes to apply the transactions that this node applied before it left
 
-refuse() {
-    fail "MariaDB is not started, so that no data is lost: $1.
-$(history_nodes_say)
-See $REFUSES."
+refuse_start() {
+    fail "Refusing to start MariaDB, to prevent data loss: $1.
+$(galera_describe_nodes)
+See $DOCS_START_REFUSED."
 }
 
-# committed: the highest seqno of the cluster that runs.
-committed() { printf '%s\n' "$TABLE" | awk '$2 == "primary" { split($3, part, ":"); print part[2] }' | sort -n | tail -n 1; }
+# cluster_seqno: prints the highest seqno in the running cluster.
+cluster_seqno() { printf '%s\n' "$PEER_STATES" | awk '$2 == "primary" { split($3, part, ":"); print part[2] }' | sort -n | tail -n 1; }
 
-caught_up() {
-    local seen
-    TABLE=$(history_ask_peers)
-    seen=$(committed)
-    case $seen in '' | *[!0-9]*) return 0 ;; esac
-    [ "$seen" -ge "$1" ]
+has_cluster_reached_seqno() {
+    local highest_seqno
+    PEER_STATES=$(galera_query_peers)
+    highest_seqno=$(cluster_seqno)
+    case $highest_seqno in '' | *[!0-9]*) return 0 ;; esac
+    [ "$highest_seqno" -ge "$1" ]
 }
 
-# find_seqno: of a MariaDB that does not run.
-find_seqno() {
-    local found
-    case $MINE in *:unknown) ;; *) return 0 ;; esac
-    found=$(history_recovered)
-    case $found in "${MINE%:*}":*) MINE=$found ;; esac
+# recover_own_seqno: fills in an unknown seqno in OWN_POSITION. MariaDB must be stopped.
+recover_own_seqno() {
+    local position
+    case $OWN_POSITION in *:unknown) ;; *) return 0 ;; esac
+    position=$(galera_run_recovery)
+    case $position in "${OWN_POSITION%:*}":*) OWN_POSITION=$position ;; esac
 }
 
-may_found() {
-    local runs peer
-    runs=$(history_of_table 'mode == "primary"')
-    [ -z "$runs" ] || refuse "a cluster runs already, on $runs: join it (systemctl start mariadb)"
-    find_seqno
-    if [ "$MINE" = nothing ]; then
+check_and_prepare_bootstrap() {
+    local primary_nodes peer
+    primary_nodes=$(galera_filter_peers 'mode == "primary"')
+    [ -z "$primary_nodes" ] || refuse_start "a cluster is already running on $primary_nodes. To join it, run systemctl start mariadb"
+    recover_own_seqno
+    if [ "$OWN_POSITION" = nothing ]; then
         history_decide nothing
-        [ "$DECISION" = found ] || fail "$WHY"
+        [ "$START_ACTION" = bootstrap ] || fail "$WAIT_REASON"
     fi
-    # Those that are stopped are asked when they start. One that waits for a cluster takes any.
-    for peer in $(history_of_table "$OTHER_DATA || $MORE_DATA" "${MINE%:*}" "${MINE#*:}"); do
+    # A stopped peer runs this guard at its next start. A peer that is already waiting would join without any check.
+    for peer in $(galera_filter_peers "$PEER_HAS_OTHER_UUID || $PEER_HAS_NEWER_DATA" "${OWN_POSITION%:*}" "${OWN_POSITION#*:}"); do
         [ "$("$HERE/ask.sh" tcp "$peer" $GALERA_PORT 2)" = closed ] ||
-            refuse "$peer waits for a cluster and would give its own data up for this one's: stop MariaDB there first"
+            refuse_start "$peer is waiting for a cluster, and would lose its data by joining this one. Stop MariaDB on that node first"
     done
-    [ "$MINE" != nothing ] || return 0
-    echo "${MINE#*:}" >$FOUNDED_AT
-    if galera_has_witness && ! history_marked; then
+    [ "$OWN_POSITION" != nothing ] || return 0
+    echo "${OWN_POSITION#*:}" >$BOOTSTRAP_SEQNO_FILE
+    if galera_has_witness && ! galera_is_safe_to_bootstrap; then
         history_recover_position
-        [ "${DECISION-}" = found ] || history_decide silent
-        [ "$DECISION" != found ] || history_mark_as_founder
+        [ "${START_ACTION-}" = bootstrap ] || history_decide silent
+        [ "$START_ACTION" != bootstrap ] || galera_mark_safe_to_bootstrap
     fi
 }
 
-# apart SEQNO: from where on, if below SEQNO, this node and the cluster that runs have other transactions under the same numbers: one of
-# them has gone through a founding there without the other.
-apart() {
-    local theirs
-    theirs=$(history_foundings_of 'mode == "primary"')
-    [ -z "$theirs" ] || { history_foundings && echo "$theirs"; } | history_once_below "$1"
+# find_divergence_seqno SEQNO: prints the seqno after which this node and the running cluster have different
+# transactions, if it is below SEQNO. Histories diverge when one side is bootstrapped without the other.
+find_divergence_seqno() {
+    local peer_value
+    peer_value=$(history_peer_bootstraps 'mode == "primary"')
+    [ -z "$peer_value" ] || { history_list_bootstraps && echo "$peer_value"; } | history_find_divergence "$1"
 }
 
-# founding_noted: a cluster runs a moment before it says that it was founded anew; see galera-started.sh.
-founding_noted() {
-    local each
-    for each in $(history_of_table 'mode == "primary"'); do ! history_reports "$each" "$STATUS_BOOTSTRAP_PENDING" || return 1; done
+# A cluster is already running shortly before galera-started.sh records its bootstrap.
+is_bootstrap_recorded() {
+    local peer
+    for peer in $(galera_filter_peers 'mode == "primary"'); do ! galera_peer_reports "$peer" "$STATUS_BOOTSTRAP_PENDING" || return 1; done
 }
 
-# newer_peers: prints those whose data a newer MariaDB than this one has upgraded.
-newer_peers() {
-    local peer theirs
-    for peer in $(history_of_table "!($UNHEARD)"); do
-        theirs=$(history_told_by "$peer" "$STATUS_DATA_VERSION")
-        [ -z "$theirs" ] || ! history_is_older "$(history_server_version)" "$theirs" || echo "$peer"
+# list_upgraded_peers: prints the peers whose data was upgraded by a newer MariaDB version than this node's.
+list_upgraded_peers() {
+    local peer peer_value
+    for peer in $(galera_filter_peers "!($PEER_IS_UNREACHABLE)"); do
+        peer_value=$(galera_peer_status_value "$peer" "$STATUS_DATA_VERSION")
+        [ -z "$peer_value" ] || ! galera_is_older_version "$(mariadb_server_version)" "$peer_value" || echo "$peer"
     done
 }
 
-# choose_donors start|ask: none that is newer. By mariadb-backup such a one can't even give what this node lacks, and the try costs it its data.
-choose_donors() {
-    local newer places
-    newer=$(newer_peers)
+# exclude_newer_donors start|ask: excludes peers with a newer MariaDB version from the donor list. With mariadb-backup,
+# even an incremental transfer from such a peer fails, and the attempt destroys this node's data.
+exclude_newer_donors() {
+    local newer positions
+    newer=$(list_upgraded_peers)
     [ -n "$newer" ] || return 0
     if ! galera_peers | grep -qvxF "$newer"; then
-        # After a power cut they wait for it.
-        [ -n "$(history_of_table 'mode == "primary"')" ] || return 0
-        fail "MariaDB $(history_server_version) is not started: all other nodes have a newer one, whose data it can't take. $ONE_WAY"
+        # After a power failure, the newer nodes wait for this node, so it must be allowed to start.
+        [ -n "$(galera_filter_peers 'mode == "primary"')" ] || return 0
+        fail "Refusing to start MariaDB $(mariadb_server_version): all other nodes run a newer version, so this node cannot copy their data. $NEWER_IMAGE_HINT"
     fi
     [ "$1" = start ] || return 0
-    # That file has their names, the last one first. Without a comma at the end nobody else gives all data.
-    places=$(galera_peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
-    OPTIONS="--wsrep-sst-donor=$(donor_names "$places")"
+    # The configured list has the peers in reverse order. Without a trailing comma, no other node sends a full transfer.
+    positions=$(galera_peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
+    SST_OPTIONS="--wsrep-sst-donor=$(donor_names "$positions")"
 }
 
-# donor_names PLACE,…: the names at these positions of the configured donor list.
+# donor_names POSITION,…: prints the names at these positions of the configured donor list.
 donor_names() { sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$1"; }
 
-# avoid_writer_as_donor: a donor fails its health check, which closes its sessions. For an incremental transfer Galera ignores the order of
-# the donor list, so the writer is left out of it. The trailing comma still allows the writer as a last resort. galera-started.sh restores the list.
+# avoid_writer_as_donor: a donor fails its health check, which closes its sessions. For an incremental transfer Galera
+# ignores the order of the donor list, so the writer is left out of it. The trailing comma still allows the writer as a
+# last resort. galera-started.sh restores the list.
 avoid_writer_as_donor() {
-    local peer place
-    [ -z "$OPTIONS" ] && [ "$(galera_peers | wc -l)" -gt 1 ] || return 0
-    for peer in $(history_of_table 'mode == "primary"'); do
+    local peer positions
+    [ -z "$SST_OPTIONS" ] && [ "$(galera_peers | wc -l)" -gt 1 ] || return 0
+    for peer in $(galera_filter_peers 'mode == "primary"'); do
         galera_is_writer "$peer" || continue
-        place=$(galera_peers | tac | grep -nvxF "$peer" | cut -d : -f 1 | paste -s -d ,)
-        OPTIONS="--wsrep-sst-donor=$(donor_names "$place"),"
+        positions=$(galera_peers | tac | grep -nvxF "$peer" | cut -d : -f 1 | paste -s -d ,)
+        SST_OPTIONS="--wsrep-sst-donor=$(donor_names "$positions"),"
     done
 }
 
-# choose_method: rsync locks its donor until all is copied, mariadb-backup for a moment. Whoever may be asked has to be ready for that, and
-# to encrypt as this node does: in the midst of a rollout they differ.
-choose_method() {
+# choose_sst_method: rsync locks the donor for the whole transfer, and mariadb-backup only briefly. Selects
+# mariadb-backup only if every possible donor offers it with this node's TLS setting. Nodes can differ during a rollout.
+choose_sst_method() {
     local peers peer
-    peers=$(history_of_table 'mode == "primary"')
-    [ -n "$peers" ] && [ -n "$(galera_transfers ABOVE)" ] || return 0
+    peers=$(galera_filter_peers 'mode == "primary"')
+    [ -n "$peers" ] && [ -n "$(galera_transfer_setting ABOVE)" ] || return 0
     for peer in $peers; do
-        [ "$(history_told_by "$peer" "$STATUS_STREAMING")" = "tls=$(galera_transfers TLS)" ] || return 0
+        [ "$(galera_peer_status_value "$peer" "$STATUS_STREAMING")" = "tls=$(galera_transfer_setting TLS)" ] || return 0
     done
-    OPTIONS="${OPTIONS:+$OPTIONS }--wsrep-sst-method=mariabackup"
+    SST_OPTIONS="${SST_OPTIONS:+$SST_OPTIONS }--wsrep-sst-method=mariabackup"
 }
 
-may_join() {
-    local clusters own seqno since
-    clusters=$(printf '%s\n' "$TABLE" | awk '$2 == "primary" && $3 != "unknown" { sub(/:.*/, "", $3); print $3 }' | sort -u)
-    [ "$(printf '%s\n' "$clusters" | wc -l)" -eq 1 ] || refuse "two clusters run, $(printf '%s\n' "$clusters" | paste -s -d ' ')"
-    if [ "$MINE" = nothing ] || [ -z "$clusters" ]; then return 0; fi
-    own=${MINE%:*}
-    [ "$clusters" = "$own" ] || refuse "it has data of cluster $own, and cluster $clusters runs, which would replace it"
-    # It runs, and is asked whether it might be started again: its data is the cluster's.
+check_safe_to_join() {
+    local clusters own_uuid seqno diverged_at
+    clusters=$(printf '%s\n' "$PEER_STATES" | awk '$2 == "primary" && $3 != "unknown" { sub(/:.*/, "", $3); print $3 }' | sort -u)
+    [ "$(printf '%s\n' "$clusters" | wc -l)" -eq 1 ] || refuse_start "two clusters are running, with the UUIDs $(printf '%s\n' "$clusters" | paste -s -d ' ')"
+    if [ "$OWN_POSITION" = nothing ] || [ -z "$clusters" ]; then return 0; fi
+    own_uuid=${OWN_POSITION%:*}
+    [ "$clusters" = "$own_uuid" ] || refuse_start "this node has data from cluster $own_uuid, which the running cluster $clusters would overwrite"
+    # If MariaDB is running, this is a check before a restart, and its data already matches the cluster.
     [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] || return 0
-    find_seqno
-    seqno=${MINE#*:}
+    recover_own_seqno
+    seqno=${OWN_POSITION#*:}
     [ "$seqno" != unknown ] || return 0
-    wait_for $CATCH_UP_SECONDS caught_up "$seqno" ||
-        refuse "it has transactions up to $seqno, and the cluster that runs only up to $(committed)"
-    wait_for $CATCH_UP_SECONDS founding_noted || refuse "the cluster that runs was started anew, and has not noted from which transaction on"
-    since=$(apart "$seqno")
-    [ -z "$since" ] ||
-        refuse "it has transactions up to $seqno, and the cluster that runs has others from $((since + 1)) on, started anew without them"
+    wait_for $CATCH_UP_SECONDS has_cluster_reached_seqno "$seqno" ||
+        refuse_start "this node has transactions up to seqno $seqno, but the running cluster only up to $(cluster_seqno)"
+    wait_for $CATCH_UP_SECONDS is_bootstrap_recorded || refuse_start "the running cluster has not recorded its bootstrap position"
+    diverged_at=$(find_divergence_seqno "$seqno")
+    [ -z "$diverged_at" ] ||
+        refuse_start "this node has transactions up to seqno $seqno, but the running cluster has different transactions from $((diverged_at + 1)) on, because one side was bootstrapped without the other"
 }
 
-# all_said: whether the silence of some does not matter. MariaDB looks for a cluster longer than they are asked.
-all_said() {
-    TABLE=$(history_ask_peers)
-    [ -n "$(history_of_table 'mode == "primary"')" ] || [ -z "$(history_of_table 'mode == "silent"')" ]
+# have_enough_responses: true if a cluster is running, or no peer timed out. Callers retry, because MariaDB searches
+# for a cluster for longer than one query takes, and could join a peer that this guard has not checked.
+have_enough_responses() {
+    PEER_STATES=$(galera_query_peers)
+    [ -n "$(galera_filter_peers 'mode == "primary"')" ] || [ -z "$(galera_filter_peers 'mode == "silent"')" ]
 }
 
-# left_behind: whether others went on without this node before they lost their power, too. Galera takes up the cluster that they were only
-# while nobody else is there, and MariaDB here would be in their way for ever.
-left_behind() {
-    { history_last_view && history_views_of 'mode == "waiting"'; } | awk '
-        NR == 1 { founded = $1; number = $2; self = $3; next }
-        { knows = 0; for (i = 4; i <= NF; i++) if ($i == self) knows = 1 }
-        !knows && ($1 > founded || $1 == founded && $2 > number) { left = 1 }
-        END { exit !left }
+# was_left_behind: whether the peers formed a later view without this node before they lost power too. Galera restores
+# that view only while no other node is present, so starting this node would block their recovery indefinitely.
+was_left_behind() {
+    { history_last_view && history_peer_views 'mode == "waiting"'; } | awk '
+        NR == 1 { bootstrap_time = $1; number = $2; self = $3; next }
+        { is_member = 0; for (i = 4; i <= NF; i++) if ($i == self) is_member = 1 }
+        !is_member && ($1 > bootstrap_time || $1 == bootstrap_time && $2 > number) { excluded = 1 }
+        END { exit !excluded }
     '
 }
 
-# may_take_up: whether a cluster runs, or this node is one of those with which Galera takes one up after a power cut. It needs all of them.
-may_take_up() {
-    local heard
-    TABLE=$(history_ask_peers)
-    # Else this node and one that is away might go on as well, on what they know from before.
-    [ -z "$(history_of_table 'mode == "primary" || mode == "founding"')" ] || history_forget_writes
-    [ -z "$(history_of_table 'mode == "primary"')" ] || return 0
-    [ -z "$(history_of_table 'mode == "founding"')" ] || return 1
-    heard=$(history_of_table "!($UNHEARD)" | wc -w)
-    [ "$heard" -ge $(($(history_last_view | wc -w) - 4)) ] && ! left_behind
+# can_rejoin_after_crash: whether a cluster is running, or Galera can restore the last view with this node.
+# Restoring a view needs all of its members.
+can_rejoin_after_crash() {
+    local reachable_count
+    PEER_STATES=$(galera_query_peers)
+    # With an outdated writer marker, this node and a missing node could later bootstrap a second cluster.
+    [ -z "$(galera_filter_peers "mode == \"primary\" || $PEER_IS_BOOTSTRAPPING")" ] || galera_clear_writer_marker
+    [ -z "$(galera_filter_peers 'mode == "primary"')" ] || return 0
+    [ -z "$(galera_filter_peers "$PEER_IS_BOOTSTRAPPING")" ] || return 1
+    reachable_count=$(galera_filter_peers "!($PEER_IS_UNREACHABLE)" | wc -w)
+    [ "$reachable_count" -ge $(($(history_last_view | wc -w) - 4)) ] && ! was_left_behind
 }
 
 if [ "$1" = start ]; then
-    rm -f $POSITION $FOUNDED_AT $FOUNDS $DONORS $ASIDE
-    ! history_no_uuid || history_recover_position
+    rm -f $RECOVERED_POSITION_FILE $BOOTSTRAP_SEQNO_FILE $BOOTSTRAP_ENV_FILE $SST_OPTIONS_FILE $DISK_FULL_MARKER
+    ! history_has_zero_uuid || history_recover_position
 fi
-MINE=$(history_position_on_disk)
-if [ "$MINE" = nothing ]; then TABLE=$(history_ask_peers); else wait_for $SILENCE_SECONDS all_said || :; fi
-if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$MINE" != nothing ] && galera_has_witness; then
-    until majority_beside_witness; do sleep 1; done
+OWN_POSITION=$(history_position_on_disk)
+if [ "$OWN_POSITION" = nothing ]; then PEER_STATES=$(galera_query_peers); else wait_for $PEER_RESPONSE_SECONDS have_enough_responses || :; fi
+if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$OWN_POSITION" != nothing ] && galera_has_witness; then
+    until galera_can_start_with_witness; do sleep 1; done
 elif [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; then
-    WAITS_SINCE=$(uptime_centiseconds)
-    until may_take_up; do
-        if majority_goes_on_without; then _WSREP_NEW_CLUSTER=yes && break; fi
+    WAIT_STARTED_AT=$(uptime_centiseconds)
+    until can_rejoin_after_crash; do
+        if majority_try_bootstrap; then _WSREP_NEW_CLUSTER=yes && break; fi
         sleep 1
     done
 fi
-if [ "$MINE" != nothing ] && history_no_uuid; then
+if [ "$OWN_POSITION" != nothing ] && history_has_zero_uuid; then
     history_decide silent
-    [ "$DECISION" = 'join' ] || fail "$WHY"
+    [ "$START_ACTION" = 'join' ] || fail "$WAIT_REASON"
 fi
 if [ "$1" = start ] && [ -n "${_WSREP_NEW_CLUSTER-}" ]; then
-    may_found
+    check_and_prepare_bootstrap
 else
-    may_join
-    choose_donors "$1"
+    check_safe_to_join
+    exclude_newer_donors "$1"
     [ "$1" != start ] || avoid_writer_as_donor
-    [ "$1" != start ] || choose_method
+    [ "$1" != start ] || choose_sst_method
 fi
 if [ "$1" = start ]; then
-    [ -z "$OPTIONS" ] || echo "MYSQLD_OPTS=$OPTIONS" >$DONORS
-    # All of it may be replaced from now on; see galera-started.sh.
-    rm -f $POSITION "$WHOLE"
-    history_forget_writes
-    # Data has come to this machine: whatever becomes of it, no other cluster is founded here.
-    [ "$MINE" = nothing ] || rm -f "$MAY_FOUND"
+    [ -z "$SST_OPTIONS" ] || echo "MYSQLD_OPTS=$SST_OPTIONS" >$SST_OPTIONS_FILE
+    # From here on, a state transfer may overwrite the data. galera-started.sh marks it as complete again.
+    rm -f $RECOVERED_POSITION_FILE "$DATA_COMPLETE_MARKER"
+    galera_clear_writer_marker
+    # A server that has held data must never bootstrap an empty cluster, even if it loses that data.
+    [ "$OWN_POSITION" = nothing ] || rm -f "$GALERA_MAY_BOOTSTRAP_MARKER"
 fi

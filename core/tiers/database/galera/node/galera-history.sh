@@ -1,37 +1,37 @@
 #!/bin/sh
-# What data this node has, what the other nodes say of theirs, and whether this one may found the cluster. Sourced, after
-# common.sh, by push.sh and by the scripts of Galera.
+# Compares this node's replication history with its peers', and decides whether it may bootstrap the cluster.
+# Sourced after common.sh, by push.sh and by the Galera scripts.
 #
-# shellcheck disable=SC2034 # variables for those who source it
+# shellcheck disable=SC2034 # used by the scripts that source this file
 set -eu
 
-GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; maybe WITNESS, TLS, CERTIFICATES
-GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # what MariaDB takes while it runs
-GALERA_TRANSFERS=/etc/mysql/ha-cluster-transfers # ABOVE (MiB), TLS; where the stack file names a size for mariadb-backup
+GALERA_FACTS=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; optionally WITNESS, TLS, CERTIFICATES
+GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # settings that apply without a restart
+GALERA_TRANSFERS=/etc/mysql/ha-cluster-transfers # ABOVE (MiB), TLS; exists if database.mariabackupAbove is set
 GRASTATE=/var/lib/mysql/grastate.dat
-JOINED=$STATE/galera-joined # this machine was once synced: its cluster exists
-MAY_FOUND=$STATE/may-found  # this machine may found the cluster, once; see galera-founding.sh
-WHOLE=$STATE/galera-whole   # MariaDB ran on the data here, and none has come from another node since
-POSITION=/run/ha-cluster-position # UUID:SEQNO of a MariaDB that does not run, where its file does not say it
-FOUNDINGS=/var/lib/mysql/ha_cluster # see history_foundings
-FOUNDED_AT=/run/ha-cluster-founded-at # seqno of the data that a cluster is being founded on
-GVWSTATE=/var/lib/mysql/gvwstate.dat # of Galera: the nodes with which this one wrote when it lost its power; gone after a clean stop
-FOUNDS=/run/ha-cluster-founds # of mariadb.service, from its guard: this start founds the cluster anew; see galera-majority.sh
-WRITES=/var/lib/galera-status/writes # clients write to this node, and to no other; see galera-watch.pl
-ASIDE=/run/mysqld/aside # its disk is full; see galera-room.sh
-BACK_MIB=128 # with which it is so no more
-UPGRADED=/var/lib/mysql/mysql/ha_cluster_version_ # see history_data_version
-FIRST_VERSION=10.11
+GALERA_JOINED_MARKER=$STATE/galera-joined # this node has been synced before, so a cluster already exists
+GALERA_MAY_BOOTSTRAP_MARKER=$STATE/may-found # one-time permission to bootstrap an empty cluster; see galera-founding.sh
+DATA_COMPLETE_MARKER=$STATE/galera-whole # MariaDB has run on the local data, and no state transfer has started since
+RECOVERED_POSITION_FILE=/run/ha-cluster-position # UUID:SEQNO of a stopped MariaDB, if grastate.dat lacks it
+BOOTSTRAP_RECORDS_DIR=/var/lib/mysql/ha_cluster # see history_list_bootstraps
+BOOTSTRAP_SEQNO_FILE=/run/ha-cluster-founded-at # seqno of a bootstrap that is not yet recorded in the database
+GVWSTATE=/var/lib/mysql/gvwstate.dat # Galera's last membership view; survives a power failure, but not a clean stop
+BOOTSTRAP_ENV_FILE=/run/ha-cluster-founds # makes this start of mariadb.service a bootstrap; see galera-majority.sh
+WRITER_MARKER=/var/lib/galera-status/writes # exists while clients write only to this node; see galera-watch.pl
+DISK_FULL_MARKER=/run/mysqld/aside # this node is out of rotation because its disk is full; see galera-room.sh
+RESUME_FREE_MIB=128 # free space at which a node with a full disk returns to rotation
+VERSION_TABLE_PREFIX=/var/lib/mysql/mysql/ha_cluster_version_ # see mariadb_data_version
+OLDEST_MARIADB_VERSION=10.11
 GALERA_PORT=4567
 STATUS_PORT=9200
-NONE_RUNS='docs/recover-a-database.md of ha-cluster, "No database runs"'
-REFUSES='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
-ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.md of ha-cluster, "Debian 13 under Galera"'
+DOCS_GALERA_DOWN='docs/recover-a-database.md of ha-cluster, "No database runs"'
+DOCS_START_REFUSED='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
+NEWER_IMAGE_HINT='Recreate this server with the image of the newer nodes. See docs/galera.md of ha-cluster, "Upgrade to Debian 13".'
 
-# Protocol tokens: the first words of the lines that galera-status.sh sends to other nodes. Old and new scripts read each other's
-# lines during an upgrade, so these values must never change.
+# Protocol tokens: the first words of the lines that galera-status.sh sends to other nodes. Old and new scripts read
+# each other's lines during an upgrade, so these values must never change.
 STATUS_POSITION='has' # UUID:SEQNO, MODE
-STATUS_BOOTSTRAPS='founded at' # see history_foundings
+STATUS_BOOTSTRAPS='founded at' # see history_list_bootstraps
 STATUS_BOOTSTRAP_PENDING='founding not noted yet'
 STATUS_DATA_VERSION='upgraded to' # VERSION
 STATUS_STREAMING='streams with' # tls=STEP
@@ -40,32 +40,34 @@ STATUS_WITNESS_VOTES='witness votes'
 STATUS_VIEW='view' # see history_last_view
 STATUS_LAST_WRITER='wrote last'
 STATUS_ROLE='role' # writer
+MODE_BOOTSTRAPPING='founding' # a MODE in the position line; galera_query_peer lists the others
 
-# Of wsrep's local_state_comment, ready and cluster_status; for galera-watch.pl and verify too.
+# The wsrep local_state_comment, ready and cluster_status of a synced node. galera-watch.pl and galera.ts use it too.
 GALERA_SYNCED='Synced ON Primary'
 galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
 
-# galera_room: MiB that the data may grow by.
-galera_room() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }
+# galera_free_mib: prints the free space in the data directory, in MiB.
+galera_free_mib() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }
 
-galera_transfers() { [ ! -e $GALERA_TRANSFERS ] || setting $GALERA_TRANSFERS "$1"; }
+galera_transfer_setting() { [ ! -e $GALERA_TRANSFERS ] || setting $GALERA_TRANSFERS "$1"; }
 
 galera_peers() {
     local self node
-    self=$(setting "$GALERA" NODE)
-    for node in $(setting "$GALERA" NODES); do [ "$node" = "$self" ] || echo "$node"; done
+    self=$(setting "$GALERA_FACTS" NODE)
+    for node in $(setting "$GALERA_FACTS" NODES); do [ "$node" = "$self" ] || echo "$node"; done
 }
 
-# history_no_uuid: whether Galera has written zeros into its file: in the midst of an ALTER TABLE, while all data comes from another node, or since
-# the data here was found to differ from the others'. Left alone with them, MariaDB founds another cluster, as if it had no data.
-history_no_uuid() { grep -qs '^uuid: *[0-]*$' $GRASTATE; }
+# history_has_zero_uuid: whether the UUID in grastate.dat is all zeros. Galera zeroes it during an ALTER TABLE, during
+# a full state transfer, and after it finds the data inconsistent. Without the guard, MariaDB would then bootstrap a
+# new cluster as if it had no data.
+history_has_zero_uuid() { grep -qs '^uuid: *[0-]*$' $GRASTATE; }
 
-# history_position_on_disk: "UUID:SEQNO" of the data here, or "nothing". The file has no seqno while MariaDB runs, nor after a crash or a
-# start that found no cluster.
+# history_position_on_disk: prints "UUID:SEQNO" of the local data, or "nothing". SEQNO can be "unknown": grastate.dat
+# has none while MariaDB runs, after a crash, or after a start that reached no cluster.
 history_position_on_disk() {
     local uuid seqno
-    if history_no_uuid && [ -s $POSITION ]; then
-        cat $POSITION
+    if history_has_zero_uuid && [ -s $RECOVERED_POSITION_FILE ]; then
+        cat $RECOVERED_POSITION_FILE
         return
     fi
     uuid=$(sed -n 's/^uuid: *//p' $GRASTATE 2>/dev/null) || uuid=
@@ -74,108 +76,120 @@ history_position_on_disk() {
     *[1-9a-f]*) ;;
     *) echo nothing && return ;;
     esac
-    case $seqno in '' | -*) seqno=$(sed -n "s/^$uuid://p" $POSITION 2>/dev/null) || seqno= ;; esac
+    case $seqno in '' | -*) seqno=$(sed -n "s/^$uuid://p" $RECOVERED_POSITION_FILE 2>/dev/null) || seqno= ;; esac
     echo "$uuid:${seqno:-unknown}"
 }
 
-# history_recovered: "UUID:SEQNO" in the data of a MariaDB that does not run. mariadb.service looks for it in the same way.
-history_recovered() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
+# galera_run_recovery: prints "UUID:SEQNO" from the data of a stopped MariaDB, as mariadb.service does.
+galera_run_recovery() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
 
-# history_recover_position: for this node's status service as well. The next start of MariaDB forgets it; see galera-guard.sh.
+# history_recover_position: recovers a position that grastate.dat lacks, and saves it where the status service can
+# read it too. galera-guard.sh deletes the saved position at the next start.
 history_recover_position() {
-    local found
+    local position
     case $(history_position_on_disk) in
     *:unknown) ;;
-    nothing) { history_no_uuid && [ -e "$WHOLE" ]; } || return 0 ;;
+    nothing) { history_has_zero_uuid && [ -e "$DATA_COMPLETE_MARKER" ]; } || return 0 ;;
     *) return 0 ;;
     esac
     [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] || return 0
-    found=$(history_recovered)
-    [ -z "$found" ] || (umask 022 && echo "$found" >$POSITION)
+    position=$(galera_run_recovery)
+    [ -z "$position" ] || (umask 022 && echo "$position" >$RECOVERED_POSITION_FILE)
 }
 
-# history_foundings: "SEQNO_TIME" of each time that the cluster was founded anew on data that there was; 0 is the first. Each is an empty table
-# (galera-started.sh), so that whoever has the data knows of it, however it came there, also while MariaDB is stopped.
-history_foundings() {
+# history_list_bootstraps: prints 0 for the initial bootstrap, then "SEQNO_TIME" for each bootstrap from existing data.
+# galera-started.sh records each as an empty table, so the records travel with every copy of the data and can be read
+# while MariaDB is stopped.
+history_list_bootstraps() {
     local table
     echo 0
-    for table in "$FOUNDINGS"/founded_*.frm; do
+    for table in "$BOOTSTRAP_RECORDS_DIR"/founded_*.frm; do
         table=${table##*/founded_}
         [ "$table" = '*.frm' ] || echo "${table%.frm}"
     done
 }
 
-history_last_founding() { history_foundings | sed 's/.*_//' | sort -n | tail -n 1; }
+history_last_bootstrap_time() { history_list_bootstraps | sed 's/.*_//' | sort -n | tail -n 1; }
 
-# history_data_version: the newest MariaDB that has upgraded the data here. A table says it (galera-version.sh), as of foundings.
-history_data_version() (
-    for table in "$UPGRADED"*.frm; do
-        if [ -e "$table" ]; then basename "${table#"$UPGRADED"}" .frm; else echo $FIRST_VERSION; fi
+# mariadb_data_version: prints the newest MariaDB version that has upgraded the local data. galera-version.sh records
+# each upgrade as an empty table.
+mariadb_data_version() (
+    for table in "$VERSION_TABLE_PREFIX"*.frm; do
+        if [ -e "$table" ]; then basename "${table#"$VERSION_TABLE_PREFIX"}" .frm; else echo $OLDEST_MARIADB_VERSION; fi
     done | tr _ . | sort -V | tail -n 1
 )
 
-history_server_version() { mariadbd --no-defaults --version | sed 's/.* Ver \([0-9]*\.[0-9]*\).*/\1/'; }
+mariadb_server_version() { mariadbd --no-defaults --version | sed 's/.* Ver \([0-9]*\.[0-9]*\).*/\1/'; }
 
-# history_is_older VERSION OTHER
-history_is_older() { ! printf '%s\n' "$2" "$1" | sort -CV; }
+# galera_is_older_version VERSION OTHER: whether VERSION is older than OTHER.
+galera_is_older_version() { ! printf '%s\n' "$2" "$1" | sort -CV; }
 
-# history_foundings_of CONDITION: those of other nodes, see history_of_table; nothing where they have scripts that don't tell.
-history_foundings_of() {
+# history_peer_bootstraps CONDITION: prints the bootstrap records of the matching peers (see galera_filter_peers).
+# Peers with older scripts report none.
+history_peer_bootstraps() {
     local peer
-    for peer in $(history_of_table "$1"); do history_told_by "$peer" "$STATUS_BOOTSTRAPS"; done | tr ' ' '\n' | sort -u
+    for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_BOOTSTRAPS"; done | tr ' ' '\n' | sort -u
 }
 
-# history_once_below SEQNO: the lowest seqno of the foundings on standard input that are there only once, if it is below SEQNO.
-history_once_below() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit + 0 { print $1; exit }'; }
+# history_find_divergence SEQNO: reads the bootstrap records of two sides from standard input. Prints the lowest
+# seqno of a record that occurs only once, if it is below SEQNO.
+history_find_divergence() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit + 0 { print $1; exit }'; }
 
-# history_last_view: "FOUNDED NUMBER NODE MEMBER…" of $GVWSTATE: when the cluster was last founded, which of its views that was, who this node is,
-# and who was in it. The fourth part of a node's id counts its starts, and is left out.
+# history_last_view: prints "BOOTSTRAP_TIME VIEW_NUMBER OWN_ID MEMBER_ID…": the time of the last bootstrap, then the
+# view in gvwstate.dat. The fourth part of each node ID is dropped, because it changes at every start.
 history_last_view() {
-    [ ! -s $GVWSTATE ] || awk -v "founded=$(history_last_founding)" '
+    [ ! -s $GVWSTATE ] || awk -v "bootstrap_time=$(history_last_bootstrap_time)" '
         function id(uuid) { split(uuid, part, "-"); return part[1] "-" part[2] "-" part[3] "-" part[5] }
         $1 == "my_uuid:" { self = id($2) }
         $1 == "view_id:" { number = $4 }
         $1 == "member:" { members = members " " id($2) }
-        END { print founded, number, self members }
+        END { print bootstrap_time, number, self members }
     ' $GVWSTATE
 }
 
-# history_views_of CONDITION: the same of other nodes, see history_of_table; nothing where they have scripts that don't tell.
-history_views_of() {
+# history_peer_views CONDITION: prints the last view of each matching peer. Peers with older scripts report none.
+history_peer_views() {
     local peer
-    for peer in $(history_of_table "$1"); do history_told_by "$peer" "$STATUS_VIEW"; done
+    for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_VIEW"; done
 }
 
-# history_reports ADDRESS TOKEN: whether that node's status has this line.
-history_reports() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$2" >/dev/null; }
+# galera_peer_reports ADDRESS TOKEN: whether that node's status has this line.
+galera_peer_reports() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$2" >/dev/null; }
 
-# history_told_by ADDRESS WORDS: the rest of the line of its status that begins so.
-history_told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
+# galera_peer_status_value ADDRESS TOKEN: prints the rest of that node's status line that starts with TOKEN.
+galera_peer_status_value() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
 
-# galera_is_writer ADDRESS: whether the load balancers send clients to that node. False on all nodes until the first client connects.
-galera_is_writer() { [ "$(history_told_by "$1" "$STATUS_ROLE")" = writer ]; }
+# galera_is_writer ADDRESS: whether the load balancers send clients to that node. False on all nodes until the first
+# client connects.
+galera_is_writer() { [ "$(galera_peer_status_value "$1" "$STATUS_ROLE")" = writer ]; }
 
-# history_marked: Galera marks the last that leaves.
-history_marked() { ! history_no_uuid && grep -qs '^safe_to_bootstrap: *1' $GRASTATE; }
+# Galera sets safe_to_bootstrap on the last node to leave the cluster.
+galera_is_safe_to_bootstrap() { ! history_has_zero_uuid && grep -qs '^safe_to_bootstrap: *1' $GRASTATE; }
 
-history_forget_writes() { [ ! -e $WRITES ] || { rm $WRITES && sync "${WRITES%/*}"; }; }
+galera_clear_writer_marker() { [ ! -e $WRITER_MARKER ] || { rm $WRITER_MARKER && sync "${WRITER_MARKER%/*}"; }; }
 
-history_mark_as_founder() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' $GRASTATE && rm -f $GVWSTATE; }
+galera_mark_safe_to_bootstrap() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' $GRASTATE && rm -f $GVWSTATE; }
 
-# ask_peer ADDRESS: "MODE UUID:SEQNO", as its status service has it: primary (in a cluster that runs), marked (stopped, was the
-# last to leave), founding (is about to start one), outvoted (runs, and has no majority) or waiting (none of these). The service of an older
-# version does not tell: primary or old, and unknown. Where there is none, closed; no answer, silent.
-ask_peer() {
-    local synced answer has
+# galera_query_peer ADDRESS: prints "MODE UUID:SEQNO" from that node's status service. These modes are protocol tokens:
+#   primary               member of a running cluster
+#   marked                stopped, and marked safe_to_bootstrap
+#   $MODE_BOOTSTRAPPING   about to bootstrap
+#   outvoted              running without quorum
+#   unsure                stopped, with a zero UUID in grastate.dat
+#   waiting               any other state
+# Older scripts report no position, which gives "primary unknown" or "old unknown". A refused connection gives
+# "closed -", and no response gives "silent -".
+galera_query_peer() {
+    local synced response peer_state
     synced=yes
-    answer=$("$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1) || synced=
-    has=$(printf '%s\n' "$answer" | sed -n "s/^$STATUS_POSITION"' \([^ ]*\), \([a-z]*\)$/\2 \1/p')
-    if [ -n "$has" ]; then
-        echo "$has"
+    response=$("$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1) || synced=
+    peer_state=$(printf '%s\n' "$response" | sed -n "s/^$STATUS_POSITION"' \([^ ]*\), \([a-z]*\)$/\2 \1/p')
+    if [ -n "$peer_state" ]; then
+        echo "$peer_state"
     elif [ -n "$synced" ]; then
         echo 'primary unknown'
     else
-        case $answer in
+        case $response in
         HTTP/*) echo 'old unknown' ;;
         *refused*) echo 'closed -' ;;
         *) echo 'silent -' ;;
@@ -183,128 +197,136 @@ ask_peer() {
     fi
 }
 
-# history_ask_peers: a line "ADDRESS MODE UUID:SEQNO" of each; all at once, as each may be silent for seconds.
-history_ask_peers() {
+# galera_query_peers: prints "ADDRESS MODE UUID:SEQNO" for each peer. The queries run in parallel, because each can
+# take seconds to time out.
+galera_query_peers() {
     local peer
     {
-        for peer in $(galera_peers); do (echo "$peer $(ask_peer "$peer")") & done
+        for peer in $(galera_peers); do (echo "$peer $(galera_query_peer "$peer")") & done
         wait
     } | sort
 }
 
-# Conditions for history_of_table.
-UNHEARD='mode == "silent" || mode == "closed"'
-OTHER_DATA='data && uuid != "unknown" && uuid != own'
-MORE_DATA='data && uuid == own && seqno != "unknown" && least != "unknown" && seqno + 0 > least + 0'
+# Conditions for galera_filter_peers.
+PEER_IS_UNREACHABLE='mode == "silent" || mode == "closed"'
+PEER_IS_BOOTSTRAPPING="mode == \"$MODE_BOOTSTRAPPING\""
+PEER_HAS_OTHER_UUID='data && uuid != "unknown" && uuid != own_uuid'
+PEER_HAS_NEWER_DATA='data && uuid == own_uuid && seqno != "unknown" && own_seqno != "unknown" && seqno + 0 > own_seqno + 0'
 
-# history_of_table CONDITION [UUID SEQNO]: the addresses in TABLE for which awk's CONDITION on mode, uuid and seqno holds.
-history_of_table() {
-    printf '%s\n' "$TABLE" | awk -v "own=${2-}" -v "least=${3-}" '
+# galera_filter_peers CONDITION [OWN_UUID OWN_SEQNO]: prints the addresses in PEER_STATES that match CONDITION, an awk
+# expression over mode, uuid, seqno, data (true if the peer has data), own_uuid and own_seqno.
+galera_filter_peers() {
+    printf '%s\n' "$PEER_STATES" | awk -v "own_uuid=${2-}" -v "own_seqno=${3-}" '
         NF { mode = $2; split($3, part, ":"); uuid = part[1]; seqno = part[2]; data = uuid !~ /^(nothing|-)$/ }
-        NF && ('"$1"') { printf "%s%s", between, $1; between = " " }
+        NF && ('"$1"') { printf "%s%s", separator, $1; separator = " " }
     '
 }
 
-# history_nodes_say: TABLE and this node's own line, for people.
-history_nodes_say() {
+# galera_describe_nodes: prints the state of this node and of each peer in PEER_STATES, for error messages.
+galera_describe_nodes() {
     local own_mode
-    if history_no_uuid; then own_mode=unsure; else own_mode=here; fi
-    printf '%s (this node) %s %s\n%s\n' "$(setting "$GALERA" NODE)" $own_mode "$MINE" "$TABLE" | awk '
+    if history_has_zero_uuid; then own_mode=unsure; else own_mode=here; fi
+    printf '%s (this node) %s %s\n%s\n' "$(setting "$GALERA_FACTS" NODE)" $own_mode "$OWN_POSITION" "$PEER_STATES" | awk '
         NF {
             mode = $(NF - 1); data = $NF; sub(/ [^ ]+ [^ ]+$/, "")
-            if (mode == "closed") says = "has no status service"
-            else if (mode == "silent") says = "does not answer"
-            else if (mode == "old") says = "was pushed to, and does not say what data it has"
-            else if (data == "nothing") says = "has no data"
-            else says = "has " data
-            if (mode == "primary") says = says ", in a cluster that runs"
-            if (mode == "marked") says = says ", was the last to leave"
-            if (mode == "unsure" && data != "nothing") says = says ", and Galera does not vouch for it"
-            print "    " $0 " " says
+            if (mode == "closed") summary = "has no status service"
+            else if (mode == "silent") summary = "is unreachable"
+            else if (mode == "old") summary = "runs older scripts that do not report its position"
+            else if (data == "nothing") summary = "has no data"
+            else summary = "has " data
+            if (mode == "primary") summary = summary ", in a running cluster"
+            if (mode == "marked") summary = summary ", marked safe_to_bootstrap"
+            if (mode == "unsure" && data != "nothing") summary = summary ", possibly inconsistent"
+            print "    " $0 " " summary
         }
     '
 }
 
-# history_decide CLOSED: DECISION is found, join or wait; WHY it waits is for people. A second cluster would split the data, so
-# silence is no proof that there is none. A machine without a status service has nothing only where a first build may be
-# under way (CLOSED is nothing): at a boot it is one that is not up yet (silent).
+# history_decide nothing|silent: sets START_ACTION to bootstrap, join or wait, and WAIT_REASON to a message for the
+# operator. An unreachable peer blocks a bootstrap, because a second cluster would split the data.
+# The argument defines how to treat a peer whose status port is closed:
+#   nothing   as having no data, which is right during the first deployment
+#   silent    as unreachable, which is right at boot, when its status service may not have started yet
 history_decide() {
-    TABLE=$(history_ask_peers) MINE=$(history_position_on_disk) WHY=
-    CLOSED=$1
-    if [ -n "$(history_of_table 'mode == "primary"')" ]; then
-        DECISION='join'
+    PEER_STATES=$(galera_query_peers) OWN_POSITION=$(history_position_on_disk) WAIT_REASON=
+    CLOSED_PORT_MEANING=$1
+    if [ -n "$(galera_filter_peers 'mode == "primary"')" ]; then
+        START_ACTION='join'
         return
     fi
-    if [ "$MINE" = nothing ]; then why_not_found; else why_not_go_on; fi
-    DECISION='found'
-    [ -n "$WHY" ] || return 0
-    DECISION='wait'
-    WHY="No cluster of databases runs, and this node does not found one: $WHY.
-$(history_nodes_say)
-See $NONE_RUNS."
+    if [ "$OWN_POSITION" = nothing ]; then check_empty_bootstrap; else check_bootstrap_from_data; fi
+    START_ACTION='bootstrap'
+    [ -n "$WAIT_REASON" ] || return 0
+    START_ACTION='wait'
+    WAIT_REASON="Galera is down, and this node cannot bootstrap it: $WAIT_REASON.
+$(galera_describe_nodes)
+See $DOCS_GALERA_DOWN."
 }
 
-why_not_found() {
-    local have
-    have=$(history_of_table 'data')
-    if [ -n "$have" ]; then
-        WHY="it has no data, and $have has"
-    elif [ -e "$JOINED" ]; then
-        WHY="it has no data any more, and once was in a cluster"
-    elif [ ! -e "$MAY_FOUND" ]; then
-        WHY="it has no data, and only the first build of a stack founds a cluster"
+# Sets WAIT_REASON if this node, which has no data, must not bootstrap a new cluster.
+check_empty_bootstrap() {
+    local peers_with_data
+    peers_with_data=$(galera_filter_peers 'data')
+    if [ -n "$peers_with_data" ]; then
+        WAIT_REASON="this node has no data, but there is data on $peers_with_data"
+    elif [ -e "$GALERA_JOINED_MARKER" ]; then
+        WAIT_REASON="this node was a cluster member, but its data is gone"
+    elif [ ! -e "$GALERA_MAY_BOOTSTRAP_MARKER" ]; then
+        WAIT_REASON="this node has no data, and only the first deployment of a stack may bootstrap an empty cluster"
     else
-        why_silent
+        check_unreachable_peers
     fi
 }
 
-# For a node that has data, of a cluster that it would take up again.
-why_not_go_on() {
-    local other more untold last
-    set -- "${MINE%:*}" "${MINE#*:}"
-    other=$(history_of_table "$OTHER_DATA" "$@")
-    more=$(history_of_table "$MORE_DATA" "$@")
-    untold=$(history_of_table 'uuid == "unknown"')
-    last=$(history_of_table 'mode == "marked"')
-    if [ -n "$other" ]; then
-        WHY="$other has data of another cluster"
-    elif [ -n "$more" ]; then
-        WHY="$more has more of the same data"
-    elif [ -n "$({ history_foundings && history_foundings && history_foundings_of data; } | history_once_below "$2")" ]; then
-        WHY="it has transactions without which the others were started anew"
-    elif history_foundings_of data | grep -qvxF "$(history_foundings)"; then
-        WHY="the others were started anew since it left"
-    elif ! history_marked && [ -n "$last" ]; then
-        WHY="$last was the last to leave, and has to start it (systemctl status galera-boot there)"
-    elif history_no_uuid; then
-        WHY="MariaDB ended here in the midst of an ALTER TABLE, or as its data differed from the others'"
-    elif ! history_marked && galera_has_witness; then
-        why_not_newest "$@"
-    elif ! history_marked; then
-        WHY="it was not the last to leave, nor was any other that answers"
-    elif [ -n "$untold" ]; then
-        WHY="$untold has to get the scripts of this version first"
+# Sets WAIT_REASON if this node must not restart the cluster from its existing data.
+check_bootstrap_from_data() {
+    local foreign_peers newer_peers unknown_peers last_stopped
+    set -- "${OWN_POSITION%:*}" "${OWN_POSITION#*:}"
+    foreign_peers=$(galera_filter_peers "$PEER_HAS_OTHER_UUID" "$@")
+    newer_peers=$(galera_filter_peers "$PEER_HAS_NEWER_DATA" "$@")
+    unknown_peers=$(galera_filter_peers 'uuid == "unknown"')
+    last_stopped=$(galera_filter_peers 'mode == "marked"')
+    if [ -n "$foreign_peers" ]; then
+        WAIT_REASON="$foreign_peers has data from a different cluster"
+    elif [ -n "$newer_peers" ]; then
+        WAIT_REASON="$newer_peers has newer data"
+    elif [ -n "$({ history_list_bootstraps && history_list_bootstraps && history_peer_bootstraps data; } | history_find_divergence "$2")" ]; then
+        WAIT_REASON="the other nodes were bootstrapped without this node's last transactions"
+    elif history_peer_bootstraps data | grep -qvxF "$(history_list_bootstraps)"; then
+        WAIT_REASON="the other nodes were bootstrapped after this node left"
+    elif ! galera_is_safe_to_bootstrap && [ -n "$last_stopped" ]; then
+        WAIT_REASON="$last_stopped stopped last and must bootstrap the cluster (run systemctl status galera-boot on it)"
+    elif history_has_zero_uuid; then
+        WAIT_REASON="MariaDB on this node crashed during an ALTER TABLE, or found its data inconsistent"
+    elif ! galera_is_safe_to_bootstrap && galera_has_witness; then
+        check_bootstrap_with_witness "$@"
+    elif ! galera_is_safe_to_bootstrap; then
+        WAIT_REASON="no reachable node is marked safe_to_bootstrap"
+    elif [ -n "$unknown_peers" ]; then
+        WAIT_REASON="$unknown_peers still has the scripts of an older ha-cluster version"
     else
-        why_silent
+        check_unreachable_peers
     fi
 }
 
-galera_has_witness() { [ -n "$(setting "$GALERA" WITNESS)" ]; }
+galera_has_witness() { [ -n "$(setting "$GALERA_FACTS" WITNESS)" ]; }
 
-# why_not_newest UUID SEQNO: beside a witness none is ever the last to leave. Nothing is missing where the other one says that it has no more.
-why_not_newest() {
-    local untold equal
-    untold=$(history_of_table 'seqno !~ /^[0-9]+$/')
-    equal=$(history_of_table 'seqno == least' "$@")
-    if [ "$2" = unknown ] || [ -n "$untold" ]; then
-        WHY="${untold:-this node} does not say how much data it has"
-    elif [ -n "$equal" ] && [ "$equal" = "$(setting "$GALERA" NODES | cut -d ' ' -f 1)" ]; then
-        WHY="$equal has the same data, and goes first"
+# check_bootstrap_with_witness UUID SEQNO: with a witness, no database is ever the last member, so none is marked
+# safe_to_bootstrap. A bootstrap is still safe if the other database reports a seqno that is not higher. Sets
+# WAIT_REASON if a seqno is unknown, or if the other database wins a tie.
+check_bootstrap_with_witness() {
+    local unknown_peers tied_peer
+    unknown_peers=$(galera_filter_peers 'seqno !~ /^[0-9]+$/')
+    tied_peer=$(galera_filter_peers 'seqno == own_seqno' "$@")
+    if [ "$2" = unknown ] || [ -n "$unknown_peers" ]; then
+        WAIT_REASON="the seqno of ${unknown_peers:-this node} is unknown"
+    elif [ -n "$tied_peer" ] && [ "$tied_peer" = "$(setting "$GALERA_FACTS" NODES | cut -d ' ' -f 1)" ]; then
+        WAIT_REASON="$tied_peer has the same data and takes precedence"
     fi
 }
 
-why_silent() {
-    local quiet
-    quiet=$(history_of_table "mode == \"silent\" || mode == \"closed\" && \"$CLOSED\" == \"silent\"")
-    [ -z "$quiet" ] || WHY="$quiet does not answer, and may have data"
+check_unreachable_peers() {
+    local unreachable
+    unreachable=$(galera_filter_peers "mode == \"silent\" || mode == \"closed\" && \"$CLOSED_PORT_MEANING\" == \"silent\"")
+    [ -z "$unreachable" ] || WAIT_REASON="$unreachable is unreachable and may have data"
 }

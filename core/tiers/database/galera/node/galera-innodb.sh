@@ -1,6 +1,6 @@
 #!/bin/sh
-# Filter that changes the storage engine to InnoDB in the output of SHOW CREATE TABLE or mariadb-dump. No row matches these patterns,
-# because line breaks in values are escaped.
+# Filter that changes the storage engine to InnoDB in the output of SHOW CREATE TABLE or mariadb-dump. No row matches
+# these patterns, because line breaks in values are escaped.
 set -eu
 
 LC_ALL=C exec sed -E '/^(\) ENGINE=|[ (]PARTITION .* ENGINE = |CREATE SEQUENCE )/ {

@@ -1,114 +1,121 @@
 #!/bin/sh
-# Going on after a power cut without a node that stays away; Galera itself waits for all of them, for ever. Sourced by galera-guard.sh.
+# Restarts the cluster after a power failure when a node does not return. Galera itself would wait indefinitely for all
+# nodes. Sourced by galera-guard.sh.
 #
-# A transaction is acknowledged when the writer has it on its disk, and the others in their memory. So most of those that wrote together
-# go on by themselves only where the writer is among them: then nothing that was acknowledged is missing.
+# A transaction is acknowledged when the writer has it on disk and the other nodes have it in memory. A majority of the
+# last view therefore continues automatically only if it includes the writer, so no acknowledged transaction is lost.
 set -eu
 
-AWAY_SECONDS=60 # machines take their time to boot, and one that comes after the others went on may be refused
-FORGET_SECONDS=30
+MISSING_NODE_WAIT_SECONDS=60 # allows for a slow boot, because a node that returns after the bootstrap may be refused
+CLEAR_WRITER_WAIT_SECONDS=30
 
-# alike: "ADDRESS" of each of the others that wait, and lost their power in the same view as this one.
-alike() {
-    local view each
+# list_peers_in_same_view: prints the address of each waiting peer that lost power in the same view as this node.
+list_peers_in_same_view() {
+    local view peer
     view=$(history_last_view | cut -d ' ' -f 1,2)
-    for each in $(history_of_table 'mode == "waiting"'); do
-        [ "$(history_told_by "$each" "$STATUS_VIEW" | cut -d ' ' -f 1,2)" != "$view" ] || echo "$each"
+    for peer in $(galera_filter_peers 'mode == "waiting"'); do
+        [ "$(galera_peer_status_value "$peer" "$STATUS_VIEW" | cut -d ' ' -f 1,2)" != "$view" ] || echo "$peer"
     done
 }
 
-has_writer() {
-    local each
-    [ ! -e "$WRITES" ] || return 0
-    for each in $BACK; do ! history_reports "$each" "$STATUS_LAST_WRITER" || return 0; done
+has_writer_returned() {
+    local peer
+    [ ! -e "$WRITER_MARKER" ] || return 0
+    for peer in $RETURNED_PEERS; do ! galera_peer_reports "$peer" "$STATUS_LAST_WRITER" || return 0; done
     return 1
 }
 
-# newest: the address of that one of BACK and this node which has the most; nothing while one of them can't say.
-newest() {
-    { printf '%s here %s\n' "$(setting "$GALERA" NODE)" "$MINE" && printf '%s\n' "$TABLE"; } | sort |
-        awk -v "back=$(echo "$BACK" | paste -s -d ' ')" -v "own=${MINE%:*}" '
-        $2 != "here" && index(" " back " ", " " $1 " ") == 0 { next }
-        { split($3, part, ":"); if (part[1] != own || part[2] !~ /^[0-9]+$/) unsure = 1 }
-        best == "" || part[2] + 0 > most { best = $1; most = part[2] + 0 }
-        END { if (!unsure) print best }
+# find_newest_node: prints the address with the highest seqno among this node and RETURNED_PEERS. Prints nothing if any
+# of them has an unknown seqno or a different UUID.
+find_newest_node() {
+    { printf '%s here %s\n' "$(setting "$GALERA_FACTS" NODE)" "$OWN_POSITION" && printf '%s\n' "$PEER_STATES"; } | sort |
+        awk -v "returned=$(echo "$RETURNED_PEERS" | paste -s -d ' ')" -v "own_uuid=${OWN_POSITION%:*}" '
+        $2 != "here" && index(" " returned " ", " " $1 " ") == 0 { next }
+        { split($3, part, ":"); if (part[1] != own_uuid || part[2] !~ /^[0-9]+$/) incomparable = 1 }
+        best == "" || part[2] + 0 > max_seqno { best = $1; max_seqno = part[2] + 0 }
+        END { if (!incomparable) print best }
     '
 }
 
-# why_not_without: nothing where this node is to found the cluster anew, by TABLE.
-why_not_without() {
-    local members first
-    BACK=$(alike)
+# find_bootstrap_blocker: prints why this node must not bootstrap, given PEER_STATES, or nothing if it should.
+find_bootstrap_blocker() {
+    local members newest_node
+    RETURNED_PEERS=$(list_peers_in_same_view)
     members=$(($(history_last_view | wc -w) - 3))
-    if [ $((2 * ($(echo "$BACK" | wc -w) + 1))) -le $members ]; then
-        echo "no more than half of the $members that wrote together are back"
-    elif history_no_uuid; then
-        echo "Galera does not vouch for the data here"
-    elif ! has_writer; then
-        echo "none of those that are back is known to have been the writer, and only the writer is sure to have the last transactions that were" \
-            "acknowledged. Bring the missing one back; to go on without these: npm run recover -- database"
+    if [ $((2 * ($(echo "$RETURNED_PEERS" | wc -w) + 1))) -le $members ]; then
+        echo "no more than half of the $members previous members are back"
+    elif history_has_zero_uuid; then
+        echo "this node's data may be inconsistent (grastate.dat has a zero UUID)"
+    elif ! has_writer_returned; then
+        echo "none of the returned nodes is known to have been the writer, and only the writer is certain to have every acknowledged" \
+            "transaction. Start the missing node, or accept the possible loss and run ha-cluster recover database"
     else
-        first=$(newest)
-        [ "$first" = "$(setting "$GALERA" NODE)" ] || echo "${first:-whoever has the most} is to start the cluster"
+        newest_node=$(find_newest_node)
+        [ "$newest_node" = "$(setting "$GALERA_FACTS" NODE)" ] || echo "${newest_node:-the node with the newest data} must bootstrap the cluster"
     fi
 }
 
-# others_forgot: each of BACK says that it is not the writer any more, and so can't go on with the one that is away.
-others_forgot() {
-    local each
-    for each in $BACK; do
+# have_peers_cleared_writer: whether no peer in RETURNED_PEERS still reports being the last writer. Such a peer
+# could bootstrap a second cluster together with the missing node.
+have_peers_cleared_writer() {
+    local peer
+    for peer in $RETURNED_PEERS; do
         # One request for both lines: a node that does not answer may still be the writer.
-        case $("$HERE/ask.sh" http "$each" "$STATUS_PORT" / 5 2>&1) in *"$STATUS_LAST_WRITER"*) return 1 ;; *"$STATUS_VIEW"*) ;; *) return 1 ;; esac
+        case $("$HERE/ask.sh" http "$peer" "$STATUS_PORT" / 5 2>&1) in *"$STATUS_LAST_WRITER"*) return 1 ;; *"$STATUS_VIEW"*) ;; *) return 1 ;; esac
     done
-    [ -n "$BACK" ]
+    [ -n "$RETURNED_PEERS" ]
 }
 
-# majority_goes_on_without: whether this start of MariaDB founds the cluster anew, without those that stay away.
-majority_goes_on_without() {
-    local why away forgotten
-    [ $(($(uptime_centiseconds) - WAITS_SINCE)) -ge $((AWAY_SECONDS * 100)) ] || return 1
+# majority_try_bootstrap: prepares this start of MariaDB to bootstrap without the missing nodes. Returns 1 if that is
+# not safe yet.
+majority_try_bootstrap() {
+    local reason missing_peers writer_cleared
+    [ $(($(uptime_centiseconds) - WAIT_STARTED_AT)) -ge $((MISSING_NODE_WAIT_SECONDS * 100)) ] || return 1
     history_recover_position
-    MINE=$(history_position_on_disk)
-    why=$(why_not_without)
-    if [ -n "$why" ]; then
-        [ "$why" = "${SAID_WHY-}" ] || echo "MariaDB waits for its cluster: $why. See $NONE_RUNS."
-        SAID_WHY=$why
+    OWN_POSITION=$(history_position_on_disk)
+    reason=$(find_bootstrap_blocker)
+    if [ -n "$reason" ]; then
+        [ "$reason" = "${LAST_LOGGED_REASON-}" ] || echo "MariaDB is waiting for its cluster: $reason. See $DOCS_GALERA_DOWN."
+        LAST_LOGGED_REASON=$reason
         return 1
     fi
-    # One that comes back just now would join unasked, with whatever it has. It looks for this file, and is looked for after it is there.
-    away=$(history_of_table "$UNHEARD")
-    (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$FOUNDS")
-    BACK=$(alike)
-    forgotten=yes
-    wait_for $FORGET_SECONDS others_forgot || forgotten=
-    TABLE=$(history_ask_peers)
-    if [ -z "$forgotten" ] || [ "$(history_of_table "$UNHEARD")" != "$away" ] || [ -n "$(history_of_table 'mode == "primary" || mode == "founding"')" ]; then
-        rm "$FOUNDS"
+    # A node that returns right now would join without any check of its data. To prevent this race, announce the
+    # bootstrap with this file, which makes a returning node wait, and only then query the peers again.
+    missing_peers=$(galera_filter_peers "$PEER_IS_UNREACHABLE")
+    (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$BOOTSTRAP_ENV_FILE")
+    RETURNED_PEERS=$(list_peers_in_same_view)
+    writer_cleared=yes
+    wait_for $CLEAR_WRITER_WAIT_SECONDS have_peers_cleared_writer || writer_cleared=
+    PEER_STATES=$(galera_query_peers)
+    if [ -z "$writer_cleared" ] || [ "$(galera_filter_peers "$PEER_IS_UNREACHABLE")" != "$missing_peers" ] || [ -n "$(galera_filter_peers "mode == \"primary\" || $PEER_IS_BOOTSTRAPPING")" ]; then
+        rm "$BOOTSTRAP_ENV_FILE"
         return 1
     fi
-    echo "going on without $away: this node has the most of those that are back"
-    history_mark_as_founder
+    echo "Bootstrapping without $missing_peers: this node has the newest data of the returned nodes."
+    galera_mark_safe_to_bootstrap
 }
 
-# view_is_whole: the witness runs, or was not in it. Else MariaDB would wait for ever, and could not even say what it has.
-view_is_whole() {
-    [ "$(grep -c ^member: "$GVWSTATE")" -lt 3 ] || [ "$("$HERE/ask.sh" tcp "$(setting "$GALERA" WITNESS)" "$GALERA_PORT" 2)" = open ]
+# can_restore_view: whether the witness is running, or was not in the last view. Otherwise MariaDB would wait
+# indefinitely, and could not report its position meanwhile.
+can_restore_view() {
+    [ "$(grep -c ^member: "$GVWSTATE")" -lt 3 ] || [ "$("$HERE/ask.sh" tcp "$(setting "$GALERA_FACTS" WITNESS)" "$GALERA_PORT" 2)" = open ]
 }
 
-# majority_beside_witness: whether MariaDB may start now; DECISION says how. Left to Galera, a witness that kept its power would be the one that has
-# the most, and nobody could give that. So it takes a cluster up only where the other database still runs, in the view that this one left.
-majority_beside_witness() {
+# galera_can_start_with_witness: whether MariaDB may start now in a cluster with a witness. Sets START_ACTION.
+# Galera would treat a witness that kept running as the most advanced member, although it has no data to send. Galera
+# may therefore restore the last view only if the other database is still running in that same view.
+galera_can_start_with_witness() {
     history_recover_position
     history_decide silent
-    if [ -s "$GVWSTATE" ] && [ "$(history_views_of 'mode == "outvoted"' | cut -d ' ' -f 1,2)" = "$(history_last_view | cut -d ' ' -f 1,2)" ] && view_is_whole; then
-        DECISION='join'
+    if [ -s "$GVWSTATE" ] && [ "$(history_peer_views 'mode == "outvoted"' | cut -d ' ' -f 1,2)" = "$(history_last_view | cut -d ' ' -f 1,2)" ] && can_restore_view; then
+        START_ACTION='join'
     fi
-    [ -z "$(history_of_table 'mode == "founding"')" ] || return 1
-    case $DECISION in
-    found) (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$FOUNDS") && _WSREP_NEW_CLUSTER=yes ;;
+    [ -z "$(galera_filter_peers "$PEER_IS_BOOTSTRAPPING")" ] || return 1
+    case $START_ACTION in
+    bootstrap) (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$BOOTSTRAP_ENV_FILE") && _WSREP_NEW_CLUSTER=yes ;;
     wait)
-        [ "$WHY" = "${SAID_WHY-}" ] || echo "$WHY If it stays so: npm run recover -- database"
-        SAID_WHY=$WHY
+        [ "$WAIT_REASON" = "${LAST_LOGGED_REASON-}" ] || echo "$WAIT_REASON If this persists, run: ha-cluster recover database"
+        LAST_LOGGED_REASON=$WAIT_REASON
         return 1
         ;;
     esac

@@ -1,52 +1,53 @@
 #!/bin/sh
-# Has a node whose disk alone is full stand aside, and come back. Once a second by galera-watch.pl, as user mysql.
+# Takes this node out of rotation while it is the only one with a full disk, and returns it afterwards.
+# galera-watch.pl runs this once a second, as user mysql.
 #
-# Left to itself a writer refuses whatever needs room, and stays the writer; and while any node tries a write in vain, flow control has all
-# others wait. With wsrep_desync nobody waits for it.
+# Otherwise a writer with a full disk would fail writes but remain the writer. Also, while any node retries a failed
+# write, flow control blocks all other nodes. wsrep_desync exempts this node from flow control.
 set -eu
 
 HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 
-FULL_MIB=64
-MISSED_SECONDS=4 # beyond one question that gets no answer
+MIN_FREE_MIB=64
+PEER_RETRY_SECONDS=4 # longer than one status request that times out
 
-# Without a timeout: Galera counts how often it is desynced, also by a client that has given up.
-room_sql() { mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 --batch --skip-column-names --execute "$1"; }
+# No timeout here: Galera counts every desync request, even if the client has given up on it.
+run_local_sql() { mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 --batch --skip-column-names --execute "$1"; }
 
-room_wsrep() { room_sql "SHOW GLOBAL STATUS LIKE 'wsrep_$1'" | cut -f 2; }
+read_wsrep_status() { run_local_sql "SHOW GLOBAL STATUS LIKE 'wsrep_$1'" | cut -f 2; }
 
-# other_members: those that have data; a witness has no address for clients.
-other_members() { room_wsrep incoming_addresses | tr , '\n' | cut -d : -f 1 | grep -vxF "$(room_sql 'SELECT @@wsrep_node_address')"; }
+# list_other_data_nodes: prints the addresses of the other data nodes. A witness has no client address.
+list_other_data_nodes() { read_wsrep_status incoming_addresses | tr , '\n' | cut -d : -f 1 | grep -vxF "$(run_local_sql 'SELECT @@wsrep_node_address')"; }
 
-member_serves() { MEMBER_SAID=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
+is_member_serving() { MEMBER_RESPONSE=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
 
-# What the others write may end this one: they have to be a majority without it.
-others_go_on() {
+# Writes on the other nodes can crash this node while its disk is full, so they must have quorum without it.
+can_others_serve_alone() {
     local member
-    [ "$(room_wsrep cluster_size)" -ge 3 ] || return 1
-    for member in $(other_members); do ! member_serves "$member" || return 0; done
+    [ "$(read_wsrep_status cluster_size)" -ge 3 ] || return 1
+    for member in $(list_other_data_nodes); do ! is_member_serving "$member" || return 0; done
     return 1
 }
 
-can_be_spared() {
+can_leave_rotation() {
     local member
-    [ "$(room_wsrep local_state)" = 4 ] || return 1
-    for member in $(other_members); do
-        member_serves "$member" && echo "$MEMBER_SAID" | grep -qxF "$STATUS_HAS_DISK_SPACE" || return 1
+    [ "$(read_wsrep_status local_state)" = 4 ] || return 1
+    for member in $(list_other_data_nodes); do
+        is_member_serving "$member" && echo "$MEMBER_RESPONSE" | grep -qxF "$STATUS_HAS_DISK_SPACE" || return 1
     done
-    others_go_on
+    can_others_serve_alone
 }
 
-room=$(galera_room)
-if [ ! -e $ASIDE ]; then
-    if [ "$room" -ge $FULL_MIB ] || ! can_be_spared; then exit 0; fi
-    echo "$room MiB are left for MariaDB: it takes no clients until there are $BACK_MIB"
-    : >$ASIDE
-    room_sql 'SET GLOBAL wsrep_desync = ON' || rm -f $ASIDE
-elif [ "$room" -ge $BACK_MIB ] || ! wait_for $MISSED_SECONDS others_go_on; then
-    echo "$room MiB are left for MariaDB: it takes clients again"
-    room_sql 'SET GLOBAL wsrep_desync = OFF'
-    rm -f $ASIDE
+free_mib=$(galera_free_mib)
+if [ ! -e $DISK_FULL_MARKER ]; then
+    if [ "$free_mib" -ge $MIN_FREE_MIB ] || ! can_leave_rotation; then exit 0; fi
+    echo "Only $free_mib MiB of disk space are free for MariaDB. This node is out of rotation until $RESUME_FREE_MIB MiB are free."
+    : >$DISK_FULL_MARKER
+    run_local_sql 'SET GLOBAL wsrep_desync = ON' || rm -f $DISK_FULL_MARKER
+elif [ "$free_mib" -ge $RESUME_FREE_MIB ] || ! wait_for $PEER_RETRY_SECONDS can_others_serve_alone; then
+    echo "Returning this node to rotation, with $free_mib MiB of disk space free for MariaDB."
+    run_local_sql 'SET GLOBAL wsrep_desync = OFF'
+    rm -f $DISK_FULL_MARKER
 fi

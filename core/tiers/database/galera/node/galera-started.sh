@@ -1,6 +1,7 @@
 #!/bin/sh
-# After every start of mariadb.service, when all data is here. Where the cluster was founded anew by it, on data that there was, the data
-# itself says so from now on: nodes that were away, and have other transactions under the same numbers, are refused by it (galera-guard.sh).
+# Runs after every start of mariadb.service, when the data is complete. If this start bootstrapped the cluster from
+# existing data, it records that in the database. galera-guard.sh uses the record to refuse a returning node that has
+# different transactions under the same seqnos.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -8,24 +9,25 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/galera-history.sh"
 . "$HERE/galera.sh"
 
-note_founding() {
+record_bootstrap() {
     galera_sql 2>/dev/null <<SQL
 CREATE DATABASE IF NOT EXISTS ha_cluster;
 CREATE TABLE IF NOT EXISTS ha_cluster.founded_$1 (i INT PRIMARY KEY);
 SQL
 }
 
-# Nodes that have given one up wait this long before they go on, by default 1 s. Not in the configuration, for which all that run would restart.
-shorten_wait() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
+# After evicting a node, the others wait for this period (1 s by default) before they continue. It is set at run time,
+# because changing the configuration file would restart every running node.
+shorten_eviction_delay() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
 
 # galera-guard.sh may have changed the donor list for this start.
 restore_donors() { sed -n 's/^wsrep_sst_donor = .*/SET GLOBAL &;/p' $GALERA_SETTINGS | galera_sql || :; }
 
-trap 'shorten_wait; restore_donors' EXIT
-rm -f $FOUNDS
-: >"$WHOLE"
-seqno=$(cat $FOUNDED_AT 2>/dev/null) || exit 0
-case $seqno in *[!0-9]*) rm $FOUNDED_AT && exit ;; esac
-wait_for 20 note_founding "${seqno}_$(date +%s)" ||
-    fail "the database does not take note that the cluster was founded anew: who was away may come back with other rows (docs/recover-a-database.md)"
-rm $FOUNDED_AT
+trap 'shorten_eviction_delay; restore_donors' EXIT
+rm -f $BOOTSTRAP_ENV_FILE
+: >"$DATA_COMPLETE_MARKER"
+seqno=$(cat $BOOTSTRAP_SEQNO_FILE 2>/dev/null) || exit 0
+case $seqno in *[!0-9]*) rm $BOOTSTRAP_SEQNO_FILE && exit ;; esac
+wait_for 20 record_bootstrap "${seqno}_$(date +%s)" ||
+    fail "Cannot record the bootstrap in the database ha_cluster, so a returning node with diverged data may go undetected. Run $0 again. See docs/recover-a-database.md."
+rm $BOOTSTRAP_SEQNO_FILE

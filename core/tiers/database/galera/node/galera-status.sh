@@ -1,24 +1,31 @@
 #!/bin/sh
-# Answers one request over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what data it has, for the
-# other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE MEMBER…" and "wrote
-# last"; "witness votes" where one does; "upgraded to VERSION"; "streams with tls=STEP" where mariadb-backup is to give its data;
-# see galera-history.sh. "room is left" is for galera-room.sh. "role writer" means that the load balancers send clients to this node.
-# As user mysql or root: both log in over the socket.
+# Answers one HTTP request with 200 if this node is synced, or with 503 and the reason. Runs as mysql or root, which can
+# both log in over the socket.
 #
-#   galera-status.sh [all]    all: standard input is the listening socket, and galera-watch.pl takes it
+# The first line of the body must match galera-watch.pl. The other lines are for peers, and start with the STATUS_*
+# protocol tokens of galera-history.sh. They report the position, the bootstrap records and, if applicable:
+#   - a bootstrap that is not yet recorded
+#   - the MariaDB version that upgraded the data
+#   - that this node offers state transfers by mariadb-backup, and its TLS setting
+#   - that enough disk space is free (for galera-room.sh)
+#   - that the load balancers send clients to this node
+#   - that a witness is a member
+#   - after a power failure, the last view and whether this node was the writer
+#
+#   galera-status.sh [all]    all: standard input is the listening socket, which galera-watch.pl takes over
 set -eu
 
 HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 
-ENOUGH_MIB=512
+HEALTHY_FREE_MIB=512
 
 [ "${1-}" != all ] || exec "$HERE/galera-watch.pl" "$GALERA_SYNCED"
-# Nobody may hold a service instance by asking slowly or by letting a question hang.
+# The timeout keeps a slow client or a hanging query from tying up a service instance.
 [ "${1-}" = answer ] || exec timeout -k 1 5 "$0" answer
 
-# The whole request first: closing a socket with unread bytes resets it, and haproxy takes that for a dead server.
+# Read the whole request first. Closing a socket with unread bytes resets it, which HAProxy counts as a failed check.
 while read -r line; do
     case $line in *[![:cntrl:]]*) ;; *) break ;; esac
 done
@@ -49,7 +56,7 @@ if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
-elif [ -e $ASIDE ]; then
+elif [ -e $DISK_FULL_MARKER ]; then
     status='503 Service Unavailable' text='its disk is full: make room for /var/lib/mysql'
 elif galera_is_synced "$comment" "$ready" "$component"; then
     status='200 OK' text='synced'
@@ -60,50 +67,50 @@ fi
 
 mode=waiting
 if [ "$component" = Primary ]; then
-    mode=primary has=$cluster_uuid
+    mode=primary position=$cluster_uuid
 else
-    has=$local_uuid
+    position=$local_uuid
     [ "$component" != non-Primary ] || mode=outvoted
 fi
-case $has in
+case $position in
 *[1-9a-f]*)
     case $seqno in '' | -*) seqno=unknown ;; esac
-    has=$has:$seqno
+    position=$position:$seqno
     ;;
 *)
-    has=$(history_position_on_disk)
-    if [ -n "$values" ]; then :; elif history_marked; then mode=marked; elif history_no_uuid; then mode=unsure; fi
+    position=$(history_position_on_disk)
+    if [ -n "$values" ]; then :; elif galera_is_safe_to_bootstrap; then mode=marked; elif history_has_zero_uuid; then mode=unsure; fi
     ;;
 esac
-if [ $mode != primary ] && [ -e $FOUNDS ]; then mode=founding; fi
-# shellcheck disable=SC2046 # one word per founding
-set -- $(history_foundings)
+if [ $mode != primary ] && [ -e $BOOTSTRAP_ENV_FILE ]; then mode=$MODE_BOOTSTRAPPING; fi
+# shellcheck disable=SC2046 # one word per bootstrap record
+set -- $(history_list_bootstraps)
 text="$text
-$STATUS_POSITION $has, $mode
+$STATUS_POSITION $position, $mode
 $STATUS_BOOTSTRAPS $*"
-[ ! -e $FOUNDED_AT ] || text="$text
+[ ! -e $BOOTSTRAP_SEQNO_FILE ] || text="$text
 $STATUS_BOOTSTRAP_PENDING"
-set -- "$UPGRADED"*.frm
+set -- "$VERSION_TABLE_PREFIX"*.frm
 [ ! -e "$1" ] || text="$text
-$STATUS_DATA_VERSION $(history_data_version)"
-above=$(galera_transfers ABOVE)
-if [ -n "$above" ] && [ $mode = primary ]; then
-    # What takes longer to count is large.
+$STATUS_DATA_VERSION $(mariadb_data_version)"
+threshold_mib=$(galera_transfer_setting ABOVE)
+if [ -n "$threshold_mib" ] && [ $mode = primary ]; then
+    # If du times out, assume that the data exceeds the threshold.
     size=$(timeout 1 du -sm --apparent-size --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
-    [ "${size:-$above}" -lt "$above" ] || text="$text
-$STATUS_STREAMING tls=$(galera_transfers TLS)"
+    [ "${size:-$threshold_mib}" -lt "$threshold_mib" ] || text="$text
+$STATUS_STREAMING tls=$(galera_transfer_setting TLS)"
 fi
-[ $mode != primary ] || [ "$(galera_room)" -lt $ENOUGH_MIB ] || text="$text
+[ $mode != primary ] || [ "$(galera_free_mib)" -lt $HEALTHY_FREE_MIB ] || text="$text
 $STATUS_HAS_DISK_SPACE"
 [ -z "${IS_WRITER-}" ] || [ "$status" != '200 OK' ] || text="$text
 $STATUS_ROLE writer"
-# It alone has no address for clients.
+# Only a witness has an empty entry in wsrep_incoming_addresses.
 case $mode,$members, in primary*,,*) text="$text
 $STATUS_WITNESS_VOTES" ;; esac
 if { [ -z "$values" ] || [ $mode = outvoted ]; } && [ -s $GVWSTATE ]; then
     text="$text
 $STATUS_VIEW $(history_last_view)"
-    [ ! -e $WRITES ] || text="$text
+    [ ! -e $WRITER_MARKER ] || text="$text
 $STATUS_LAST_WRITER"
 fi
 printf 'HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s\n' \

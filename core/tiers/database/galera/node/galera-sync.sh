@@ -1,105 +1,107 @@
 #!/bin/sh
-# Waits until MariaDB is a synced node, however long a state transfer takes that proceeds. Sourced by engine-galera.sh.
+# Waits until MariaDB is synced, without aborting a state transfer that makes progress. Sourced by engine-galera.sh.
 set -eu
 
-SYNC_SECONDS=180 # without any progress
-JOIN_SECONDS=700 # of a push, which is stopped from outside after 900 (components/remote.ts)
-DATA=/var/lib/mysql
-JOINER='wsrep_sst_[a-z_]* --role joiner'
+SYNC_STALL_SECONDS=180 # longest wait without any progress
+JOIN_DEADLINE_SECONDS=700 # counted from the start of the push, which components/remote.ts stops after 900 s
+MARIADB_DATA_DIR=/var/lib/mysql
+SST_JOINER_PATTERN='wsrep_sst_[a-z_]* --role joiner'
 
-# The shell around them reads and writes while nothing moves.
-MOVERS='rsync_sst|mbstream|mariadb-backup|mariabackup|socat'
+# The processes that copy data. Their wrapper script is excluded, because it does I/O even when the transfer stalls.
+SST_PROCESS_PATTERN='rsync_sst|mbstream|mariadb-backup|mariabackup|socat'
 
-# shellcheck disable=SC2046 # one word each
-synced() { galera_is_synced $(galera_wsrep local_state_comment ready cluster_status); }
+# shellcheck disable=SC2046 # one argument per status value
+mariadb_is_synced() { galera_is_synced $(galera_wsrep_status local_state_comment ready cluster_status); }
 
-# started_and_synced OLD_PID: 2 when systemd has given up.
-started_and_synced() {
+# is_started_and_synced OLD_PID: whether a new MariaDB process is synced. Returns 2 if systemd has given up.
+is_started_and_synced() {
     local job pid
-    # Between the stop and the start of a restart it is inactive, too, and the start waits as a job. Asked first, as that one may end.
+    # The unit is also inactive in the middle of a restart, but then it has a queued job. Read the job before the
+    # state, because the job may finish in between.
     job=$(systemctl show -p Job --value mariadb)
     case "$(mariadb_state) ${job:-0}" in
     'failed 0' | 'inactive 0') return 2 ;;
     esac
     pid=$(systemctl show -p MainPID --value mariadb)
-    [ "$pid" != 0 ] && [ "$pid" != "$1" ] && synced
+    [ "$pid" != 0 ] && [ "$pid" != "$1" ] && mariadb_is_synced
 }
 
-# sync_transferring: whether this node is getting all of the cluster's data. joining: that, or what it lacks of it.
-sync_transferring() { [ "$(mariadb_state)" = activating ] && pgrep -f -- "$JOINER" >/dev/null; }
+# galera_is_receiving_sst: whether this node is receiving a full state transfer (SST).
+galera_is_receiving_sst() { [ "$(mariadb_state)" = activating ] && pgrep -f -- "$SST_JOINER_PATTERN" >/dev/null; }
 
-sync_joining() {
-    ! sync_transferring || return 0
-    case $(galera_wsrep local_state_comment) in Joining* | Joined) ;; *) return 1 ;; esac
+# galera_is_joining: whether this node is receiving a full or incremental state transfer, or is catching up after one.
+galera_is_joining() {
+    ! galera_is_receiving_sst || return 0
+    case $(galera_wsrep_status local_state_comment) in Joining* | Joined) ;; *) return 1 ;; esac
 }
 
-# moved: changes as long as data comes in.
-moved() {
+# read_transfer_progress: prints counters that keep changing while data arrives.
+read_transfer_progress() {
     local pid
-    du -sk $DATA 2>/dev/null | cut -f 1
-    for pid in $(pgrep -f -- "$MOVERS"); do cat "/proc/$pid/io" 2>/dev/null || :; done
-    galera_wsrep last_committed
+    du -sk $MARIADB_DATA_DIR 2>/dev/null | cut -f 1
+    for pid in $(pgrep -f -- "$SST_PROCESS_PATTERN"); do cat "/proc/$pid/io" 2>/dev/null || :; done
+    galera_wsrep_status last_committed
 }
 
-# Seen on a busy host: a node that has met the others ends before it has touched any data, and joins at its next start.
-stumbled() { recent_logs mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
+# On a busy host, MariaDB sometimes exits on connecting to its peers, before it changes any data. The next start works.
+is_transient_join_failure() { recent_logs mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
 
 # wait_for_sync OLD_PID
 wait_for_sync() {
-    local last still answer now again=yes
-    last='' still=$(uptime_centiseconds)
+    local last_progress last_progress_at status progress may_retry=yes
+    last_progress='' last_progress_at=$(uptime_centiseconds)
     while :; do
-        answer=0
-        wait_for 2 started_and_synced "$1" || answer=$?
-        case $answer in
+        status=0
+        wait_for 2 is_started_and_synced "$1" || status=$?
+        case $status in
         0) return ;;
         2)
-            if [ $again = no ] || ! stumbled; then fail "MariaDB does not start:
+            if [ $may_retry = no ] || ! is_transient_join_failure; then fail "MariaDB failed to start:
 $(recent_logs mariadb)"; fi
-            log "mariadb: has ended as it met the others, and is started once more"
-            again=no
+            log "mariadb: exited while connecting to the other nodes; retrying once"
+            may_retry=no
             systemctl start --no-block mariadb
             ;;
         esac
-        now=$(moved)
-        if [ "$now" != "$last" ]; then last=$now still=$(uptime_centiseconds); fi
-        [ $(($(uptime_centiseconds) - still)) -lt $((SYNC_SECONDS * 100)) ] || give_up
-        [ $(($(uptime_centiseconds) - BEGAN)) -lt $((JOIN_SECONDS * 100)) ] || leave_join
+        progress=$(read_transfer_progress)
+        if [ "$progress" != "$last_progress" ]; then last_progress=$progress last_progress_at=$(uptime_centiseconds); fi
+        [ $(($(uptime_centiseconds) - last_progress_at)) -lt $((SYNC_STALL_SECONDS * 100)) ] || fail_stalled_sync
+        [ $(($(uptime_centiseconds) - BEGAN)) -lt $((JOIN_DEADLINE_SECONDS * 100)) ] || exit_at_join_deadline
     done
 }
 
-# stop_transfer: MariaDB ends by itself when its transfer does, and says goodbye. If it is killed, the donor takes it for lost, and
-# where there is no third node it has lost its majority with it.
+# stop_transfer: kills the transfer processes, so that MariaDB exits and leaves the cluster cleanly. If MariaDB itself
+# were killed, the donor would count it as failed, and would lose quorum unless there is a third node.
 stop_transfer() {
-    systemctl stop --no-block mariadb # or systemd starts it again
+    systemctl stop --no-block mariadb # keeps systemd from restarting MariaDB
     # shellcheck disable=SC2046 # one word per process
-    kill $(pgrep -f -- "$JOINER|$MOVERS") 2>/dev/null || :
-    wait_for 20 mariadb_stopped || :
+    kill $(pgrep -f -- "$SST_JOINER_PATTERN|$SST_PROCESS_PATTERN") 2>/dev/null || :
+    wait_for 20 mariadb_is_stopped || :
     stop_mariadb
 }
 
-give_up() {
-    local stuck
-    stuck="MariaDB is not synced, and nothing has moved for $SYNC_SECONDS s (wsrep_local_state: $(galera_wsrep local_state_comment))."
-    if sync_transferring; then
+fail_stalled_sync() {
+    local message
+    message="MariaDB is not synced, and has made no progress for $SYNC_STALL_SECONDS s (wsrep_local_state: $(galera_wsrep_status local_state_comment))."
+    if galera_is_receiving_sst; then
         stop_transfer
-        fail "$stuck
-The state transfer was stopped; the next push starts another. What it last said:
+        fail "$message
+The state transfer was stopped. Run pulumi up again to restart it. Recent log:
 $(recent_logs mariadb)"
     fi
-    fail "$stuck
-$(galera_way_out)
+    fail "$message
+$(galera_recovery_hint)
 $(recent_logs mariadb)"
 }
 
-# leave_join: before the push is stopped from outside.
-leave_join() {
-    sync_joining || fail "MariaDB is not synced after $JOIN_SECONDS s:
+# exit_at_join_deadline: ends the push before it times out. A state transfer continues in the background.
+exit_at_join_deadline() {
+    galera_is_joining || fail "MariaDB is not synced after $JOIN_DEADLINE_SECONDS s:
 $(recent_logs mariadb)"
-    sync_join_words >&2
+    sync_progress_message >&2
     exit "$GOES_ON"
 }
 
-sync_join_words() {
-    echo "this node is still getting the cluster's data ($(du -sh $DATA 2>/dev/null | cut -f 1) are here). The join goes on by itself; run up again."
+sync_progress_message() {
+    echo "This node is still copying the cluster's data ($(du -sh $MARIADB_DATA_DIR 2>/dev/null | cut -f 1) so far). The transfer continues in the background. Run pulumi up again."
 }

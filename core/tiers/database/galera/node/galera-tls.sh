@@ -1,76 +1,79 @@
 #!/bin/sh
-# The certificates that MariaDB reads. They are copies, as secrets come to a machine before its user does. Sourced, after galera.sh.
+# Installs MariaDB's TLS certificates. They are copied from the secrets bundle, which arrives before the mysql user
+# exists. Sourced after galera.sh.
 set -eu
 
 TLS_FOLDER=/etc/mysql/ha-cluster-tls
-TLS_MEANWHILE=$STATE/galera-certificates # in the place of what was pushed; see galera-certificates.sh
-TLS_TAKEN=$TLS_FOLDER/taken              # what MariaDB has read, or will when it starts
+TLS_OVERRIDE_FILE=$STATE/galera-certificates # overrides the pushed certificates; see galera-certificates.sh
+TLS_LOADED_FILE=$TLS_FOLDER/taken # the certificates that MariaDB has loaded, or will load at its next start
 
-tls_pushed() { [ ! -e "$GALERA" ] || setting "$GALERA" CERTIFICATES; }
+tls_pushed_path() { [ ! -e "$GALERA_FACTS" ] || setting "$GALERA_FACTS" CERTIFICATES; }
 
-tls_source() { if [ -e "$TLS_MEANWHILE" ]; then echo "$TLS_MEANWHILE"; else tls_pushed; fi; }
+tls_source_path() { if [ -e "$TLS_OVERRIDE_FILE" ]; then echo "$TLS_OVERRIDE_FILE"; else tls_pushed_path; fi; }
 
-# tls_part NAME: see CERTIFICATES_FILE in tiers/database/tls.ts. Key and chain stay one file: a state transfer may read them at any moment.
-tls_part() {
+# tls_extract_pem ca.pem|node.pem: prints that part of CERTIFICATES_FILE (tiers/database/tls.ts). The key and its chain
+# share one file so that they change atomically, because a state transfer may read them at any time.
+tls_extract_pem() {
     case $1 in
-    ca.pem) sed '/BEGIN PRIVATE KEY/,$d' "$(tls_source)" ;;
-    node.pem) sed -n '/BEGIN PRIVATE KEY/,$p' "$(tls_source)" ;;
+    ca.pem) sed '/BEGIN PRIVATE KEY/,$d' "$(tls_source_path)" ;;
+    node.pem) sed -n '/BEGIN PRIVATE KEY/,$p' "$(tls_source_path)" ;;
     esac
 }
 
-tls_holds() {
+tls_is_up_to_date() {
     local part
-    [ -n "$(tls_pushed)" ] || return 0
-    for part in ca.pem node.pem; do tls_part $part | cmp -s - $TLS_FOLDER/$part || return 1; done
-    cmp -s "$(tls_source)" $TLS_TAKEN
+    [ -n "$(tls_pushed_path)" ] || return 0
+    for part in ca.pem node.pem; do tls_extract_pem $part | cmp -s - $TLS_FOLDER/$part || return 1; done
+    cmp -s "$(tls_source_path)" $TLS_LOADED_FILE
 }
 
-tls_step() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
+tls_step_number() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
 
-# As change/checks/tls.ts does, which goes by a state that may be older than this machine.
-tls_refuses_leap() {
-    local stands
-    [ -e "$INCOMING/files$GALERA" ] && [ -e "$GALERA" ] && synced || return 0
-    case $(($(tls_step "$INCOMING/files$GALERA") - $(tls_step "$GALERA"))) in -1 | 0 | 1) return ;; esac
-    stands=$(setting "$GALERA" TLS)
-    fail "this database is at \`database.tls: ${stands:-none}\`, and takes one step in each run: see docs/database-tls.md"
+# Repeats the check in core/diff/checks/tls.ts, because the Pulumi state may be older than this server's files.
+tls_check_single_step() {
+    local current_step
+    [ -e "$INCOMING/files$GALERA_FACTS" ] && [ -e "$GALERA_FACTS" ] && mariadb_is_synced || return 0
+    case $(($(tls_step_number "$INCOMING/files$GALERA_FACTS") - $(tls_step_number "$GALERA_FACTS"))) in -1 | 0 | 1) return ;; esac
+    current_step=$(setting "$GALERA_FACTS" TLS)
+    fail "This database is at \`database.tls: ${current_step:-none}\`, which can change by only one step per run. See docs/database-tls.md."
 }
 
 tls_apply() {
     local part
-    ! tls_holds || return 0
-    [ -s "$(tls_source)" ] || fail "want the database's certificates in $(tls_source): they come with the secrets"
+    ! tls_is_up_to_date || return 0
+    [ -s "$(tls_source_path)" ] || fail "The database certificates are missing from $(tls_source_path). The secrets bundle must be pushed first."
     install -d -m 0750 -g mysql $TLS_FOLDER
-    rm -f $TLS_TAKEN
+    rm -f $TLS_LOADED_FILE
     for part in ca.pem node.pem; do
-        tls_part $part | install -m 0640 -g mysql /dev/stdin $TLS_FOLDER/new
+        tls_extract_pem $part | install -m 0640 -g mysql /dev/stdin $TLS_FOLDER/new
         sync $TLS_FOLDER/new
         mv $TLS_FOLDER/new $TLS_FOLDER/$part
     done
     sync $TLS_FOLDER
-    # One that is starting has read the old ones, and can't be told yet.
-    wait_for "$SETTLE_SECONDS" mariadb_settled || return 0
-    mariadb_stopped || tls_reload
-    install -m 0600 "$(tls_source)" $TLS_TAKEN
+    # A MariaDB that is still starting has loaded the old certificates, and cannot reload them yet.
+    wait_for "$MARIADB_WAIT_SECONDS" mariadb_is_active_or_stopped || return 0
+    mariadb_is_stopped || tls_reload
+    install -m 0600 "$(tls_source_path)" $TLS_LOADED_FILE
 }
 
 tls_reload() {
-    local words
-    galera_ask_membership
+    local output
+    mariadb_require_responsive
     [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | galera_sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0
-    words=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | galera_sql 2>&1) ||
-        fail "MariaDB does not take its certificates: $words"
-    log "mariadb: has taken other certificates, without a restart"
+    output=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | galera_sql 2>&1) ||
+        fail "MariaDB failed to reload its certificates: $output"
+    log "mariadb: loaded the new certificates without a restart"
 }
 
-# When MariaDB runs without.
-tls_forget() { [ -n "$(tls_pushed)" ] || rm -rf $TLS_FOLDER "$TLS_MEANWHILE"; }
+# Deletes the certificates if TLS is off. Call it only after MariaDB has restarted without them.
+tls_remove_if_disabled() { [ -n "$(tls_pushed_path)" ] || rm -rf $TLS_FOLDER "$TLS_OVERRIDE_FILE"; }
 
-# tls_lacks: what somebody has changed by hand.
+# tls_lacks: prints how the TLS setup differs from what was pushed. Keep this name: on-demand/inspect.sh also calls it
+# on servers with older scripts.
 tls_lacks() {
-    if ! tls_holds; then
-        echo "MariaDB has other certificates in $TLS_FOLDER"
-    elif [ "$(setting "$GALERA" TLS)" = required ] && [ "$(echo 'SELECT @@require_secure_transport' | galera_sql)" = 0 ]; then
-        echo "clients are let in without"
+    if ! tls_is_up_to_date; then
+        echo "the certificates in $TLS_FOLDER differ from the pushed ones"
+    elif [ "$(setting "$GALERA_FACTS" TLS)" = required ] && [ "$(echo 'SELECT @@require_secure_transport' | galera_sql)" = 0 ]; then
+        echo "clients can connect without TLS"
     fi
 }

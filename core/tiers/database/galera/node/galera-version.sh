@@ -1,20 +1,23 @@
 #!/bin/sh
-# A node that has taken the data of an older MariaDB brings its own tables up to date. Sourced by engine-galera.sh.
+# Runs mariadb-upgrade on a node that has copied its data from an older MariaDB version. Sourced by engine-galera.sh.
 set -eu
 
+# version_lacks: prints a message if the versions of the data and the server differ. Keep this name:
+# on-demand/inspect.sh also calls it on servers with older scripts.
 version_lacks() (
-    [ "$(galera_wsrep ready)" = ON ] || exit 0
-    ! history_is_older "$(history_server_version)" "$FIRST_VERSION" || exit 0
-    [ "$(history_data_version)" = "$(history_server_version)" ] || echo "of MariaDB $(history_data_version), and $(history_server_version) runs"
+    [ "$(galera_wsrep_status ready)" = ON ] || exit 0
+    ! galera_is_older_version "$(mariadb_server_version)" "$OLDEST_MARIADB_VERSION" || exit 0
+    [ "$(mariadb_data_version)" = "$(mariadb_server_version)" ] || echo "tables from MariaDB $(mariadb_data_version) on a server that runs $(mariadb_server_version)"
 )
 
-# Debian would do it, but goes by a file that the installation has written and a state transfer leaves. Nothing of it is replicated.
-version_apply() (
+# Debian's automatic upgrade does not run, because it checks a version file that the package wrote and that a state
+# transfer leaves unchanged. The upgrade is not replicated.
+mariadb_upgrade_tables() (
     [ -n "$(version_lacks)" ] || exit 0
-    from=$(history_data_version) to=$(history_server_version)
-    history_is_older "$from" "$to" || fail "this node has taken data of MariaDB $from, which $to is not made for. $ONE_WAY"
-    words=$(mariadb-upgrade --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --force --skip-write-binlog --silent 2>&1) ||
-        fail "mariadb-upgrade fails, and the next push tries it again: $words"
-    echo "SET wsrep_on = OFF, sql_log_bin = OFF, enforce_storage_engine = NULL; CREATE TABLE mysql.${UPGRADED##*/}$(echo "$to" | tr . _) (i INT) ENGINE = Aria" | galera_sql
-    log "mariadb: has upgraded its tables from $from to $to"
+    from=$(mariadb_data_version) to=$(mariadb_server_version)
+    galera_is_older_version "$from" "$to" || fail "This node has data from MariaDB $from, which MariaDB $to does not support. $NEWER_IMAGE_HINT"
+    output=$(mariadb-upgrade --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --force --skip-write-binlog --silent 2>&1) ||
+        fail "mariadb-upgrade failed, and the next push will retry it: $output"
+    echo "SET wsrep_on = OFF, sql_log_bin = OFF, enforce_storage_engine = NULL; CREATE TABLE mysql.${VERSION_TABLE_PREFIX##*/}$(echo "$to" | tr . _) (i INT) ENGINE = Aria" | galera_sql
+    log "mariadb: upgraded the tables from $from to $to"
 )

@@ -1,8 +1,11 @@
 #!/bin/sh
-# Has a cluster of which no node writes go on here. For `npm run recover -- database`, which finds the node that has the most.
+# Restarts the cluster from this node when no node accepts writes. `ha-cluster recover database` runs it on the node
+# with the newest data.
 #
-#   galera-without.sh look         "serves"; or "has CLUSTER FOUNDED SEQNO", of which the numbers say who has the most; or "nothing"
-#   galera-without.sh [ADDRESS…]   without those, among which are all that do not answer here: silence does not show that they are off
+#   galera-without.sh look         prints "serves", "nothing" or "has UUID BOOTSTRAP_TIME SEQNO", which
+#                                  operations/recover/database.ts parses to find the newest node
+#   galera-without.sh [ADDRESS…]   bootstraps without these lost nodes. Every unreachable node must be listed, because
+#                                  being unreachable does not prove that it is powered off.
 set -eu
 trap '' HUP PIPE
 
@@ -12,53 +15,53 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/galera-sync.sh"
 . "$HERE/galera.sh"
 
-is_outvoted() { [ "$(mariadb_state)" = active ] && [ "$(galera_wsrep cluster_status)" = non-Primary ]; }
+is_running_without_quorum() { [ "$(mariadb_state)" = active ] && [ "$(galera_wsrep_status cluster_status)" = non-Primary ]; }
 
-look() {
-    local has
-    if [ "$(galera_wsrep cluster_status)" = Primary ]; then echo serves && return; fi
-    if is_outvoted; then
-        has=$(galera_wsrep local_state_uuid):$(galera_wsrep last_committed)
+print_recovery_status() {
+    local position
+    if [ "$(galera_wsrep_status cluster_status)" = Primary ]; then echo serves && return; fi
+    if is_running_without_quorum; then
+        position=$(galera_wsrep_status local_state_uuid):$(galera_wsrep_status last_committed)
     else
         [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] ||
-            fail "MariaDB is $(mariadb_state), and does not say what it has. If it stays so, there: systemctl kill -s KILL mariadb; systemctl stop mariadb"
+            fail "Cannot read this node's position while MariaDB is $(mariadb_state). If this persists, run on that server: systemctl kill -s KILL mariadb; systemctl stop mariadb"
         history_recover_position
-        ! history_no_uuid || fail "Galera does not vouch for the data here. See $NONE_RUNS."
-        has=$(history_position_on_disk)
+        ! history_has_zero_uuid || fail "This node's data may be inconsistent (grastate.dat has a zero UUID). See $DOCS_GALERA_DOWN."
+        position=$(history_position_on_disk)
     fi
-    case $has in
+    case $position in
     nothing) echo nothing ;;
-    *:[0-9]*) echo "has ${has%:*} $(history_last_founding) ${has#*:}" ;;
-    *) fail "how much data there is can't be told ($has). See $NONE_RUNS." ;;
+    *:[0-9]*) echo "has ${position%:*} $(history_last_bootstrap_time) ${position#*:}" ;;
+    *) fail "Cannot determine this node's seqno (its position is $position). See $DOCS_GALERA_DOWN." ;;
     esac
 }
 
 if [ "${1-}" = look ]; then
-    look
+    print_recovery_status
     exit
 fi
-TABLE=$(history_ask_peers)
-writes=$(history_of_table 'mode == "primary" || mode == "founding"')
-[ -z "$writes" ] || fail "nothing was changed: a cluster runs on $writes"
-for each in $(history_of_table 'mode == "silent"'); do
-    case " $* " in *" $each "*) continue ;; esac
-    fail "nothing was changed: $each does not answer $(uname -n), and is not said to be off.
-Where only the link between them is cut, switch one side off (openstack server stop): else there would be two truths."
+PEER_STATES=$(galera_query_peers)
+primary_nodes=$(galera_filter_peers "mode == \"primary\" || $PEER_IS_BOOTSTRAPPING")
+[ -z "$primary_nodes" ] || fail "Nothing was changed: a cluster is already running on $primary_nodes."
+for peer in $(galera_filter_peers 'mode == "silent"'); do
+    case " $* " in *" $peer "*) continue ;; esac
+    fail "Nothing was changed: $peer is unreachable from $(uname -n), but is not confirmed to be powered off.
+If the nodes are only partitioned, power off one side first (openstack server stop). Otherwise two clusters would accept writes."
 done
-for each in $(history_of_table data); do
-    case " $* " in *" $each "*) fail "nothing was changed: $each is said to be lost, and answers $(uname -n) with data" ;; esac
+for peer in $(galera_filter_peers data); do
+    case " $* " in *" $peer "*) fail "Nothing was changed: $peer was declared lost, but it is reachable from $(uname -n) and has data." ;; esac
 done
-said=$(look)
-case $said in has*) ;; *) fail "nothing was changed: this database says '$said'" ;; esac
-if is_outvoted; then
-    echo "${said##* }" >$FOUNDED_AT
-    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | galera_sql || { rm $FOUNDED_AT && exit 1; }
+status=$(print_recovery_status)
+case $status in has*) ;; *) fail "Nothing was changed: this node already accepts writes or has no data (status '$status')." ;; esac
+if is_running_without_quorum; then
+    echo "${status##* }" >$BOOTSTRAP_SEQNO_FILE
+    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | galera_sql || { rm $BOOTSTRAP_SEQNO_FILE && exit 1; }
     "$HERE/galera-started.sh"
 else
     systemctl stop galera-boot
     stop_mariadb
-    history_mark_as_founder
-    timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
+    galera_mark_safe_to_bootstrap
+    timeout "$SYNC_STALL_SECONDS" galera_new_cluster || fail "MariaDB failed to start:
 $(recent_logs mariadb)"
 fi
-log "$(uname -n) has started the cluster anew. The other nodes join when they come back."
+log "$(uname -n) has bootstrapped the cluster. The other nodes join when they come back."

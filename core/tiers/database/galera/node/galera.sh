@@ -1,121 +1,126 @@
 #!/bin/sh
-# MariaDB as a node of a Galera cluster: found it, join it, restart without hurting it. Sourced by engine-galera.sh.
+# Bootstraps, joins and safely restarts a Galera node. Sourced by engine-galera.sh.
 set -eu
 
 GALERA_CONFIG=/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf
-PEER_SECONDS=10
-NOTICED_SECONDS=2 # until the load balancers have seen that this machine is not to be asked (DATABASE_CHECK in plan/timers.ts)
-SETTLE_SECONDS=20 # after a reboot it recovers and joins by itself, in 5 s as a rule
+PEER_SYNC_WAIT_SECONDS=10
+GALERA_MARK_DOWN_SECONDS=2 # until the load balancers mark this node down (DATABASE_CHECK_TIMERS in plan/timers.ts)
+MARIADB_WAIT_SECONDS=20 # after a reboot, MariaDB usually recovers and rejoins within 5 s
 
-# galera_sql: runs its standard input as root; never hangs on a node that does.
+# galera_sql: runs the SQL on standard input as root. Times out if MariaDB hangs.
 galera_sql() {
     timeout -k 2 15 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root \
         --connect-timeout=3 --batch --skip-column-names
 }
 
-# galera_wsrep NAME…: a line each. A client that can't connect may be gone before it is asked, of which printf would tell.
-galera_wsrep() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | galera_sql | cut -f 2; } 2>/dev/null; }
+# galera_wsrep_status NAME…: prints the value of each wsrep_NAME status variable on its own line. Errors are hidden
+# because printf reports a broken pipe when the client cannot connect and exits early.
+galera_wsrep_status() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | galera_sql | cut -f 2; } 2>/dev/null; }
 
 mariadb_state() { systemctl show -p ActiveState --value mariadb; }
 
-# galera_refuses_change CHANGES: refuses, before anything is touched, what a running cluster would suffer from.
-galera_refuses_change() {
-    if sync_transferring; then return; fi
-    wait_for $SETTLE_SECONDS mariadb_settled || fail \
-        "MariaDB has been '$(mariadb_state)' on this machine for $SETTLE_SECONDS s and more.
-$(galera_way_out)"
+# galera_check_change CHANGES_FILE: fails, before any file is installed, if the push would endanger the cluster.
+galera_check_change() {
+    if galera_is_receiving_sst; then return; fi
+    wait_for $MARIADB_WAIT_SECONDS mariadb_is_active_or_stopped || fail \
+        "MariaDB has been in the state '$(mariadb_state)' on this server for at least $MARIADB_WAIT_SECONDS s.
+$(galera_recovery_hint)"
     if [ "$(mariadb_state)" = active ]; then
-        galera_ask_membership
-        [ ! -e "$ASIDE" ] || [ "$(galera_room)" -ge "$BACK_MIB" ] ||
-            fail "this node takes no clients, as $(galera_room) MiB are left for $DATA: make room first (docs/recover-a-database.md of ha-cluster, \"A database's disk is full\")"
-        if galera_in_cluster; then
-            if galera_stuck_as_donor; then
-                galera_refuses_restart "MariaDB is stuck as a donor here and has to restart"
+        mariadb_require_responsive
+        [ ! -e "$DISK_FULL_MARKER" ] || [ "$(galera_free_mib)" -ge "$RESUME_FREE_MIB" ] ||
+            fail "This node is out of rotation because only $(galera_free_mib) MiB are free in $MARIADB_DATA_DIR. Free some disk space first. See docs/recover-a-database.md of ha-cluster, \"A database's disk is full\"."
+        if galera_is_cluster_member; then
+            if galera_is_stuck_as_donor; then
+                galera_check_restart "Cannot restart MariaDB, which is stuck as a donor"
             elif grep -q " $GALERA_CONFIG\$" "$1"; then
-                galera_refuses_restart "a change of $GALERA_CONFIG restarts MariaDB here"
+                galera_check_restart "Cannot restart MariaDB to apply $GALERA_CONFIG"
             fi
             return
         fi
     fi
-    galera_refuses_start
+    galera_check_start
 }
 
-galera_refuses_restart() {
-    galera_need_peers "$1"
-    may_start "$GALERA"
+galera_check_restart() {
+    galera_require_synced_peers "$1"
+    run_start_guard "$GALERA_FACTS"
 }
 
-# galera_need_peers WHY: all the others are synced. One that has just given data away, or is busy, says so a moment later.
-galera_need_peers() {
+# galera_require_synced_peers ERROR_PREFIX: fails unless all other nodes are synced. Retries briefly, because a busy
+# node or a recent donor needs a moment to report that it is synced.
+galera_require_synced_peers() {
     local peer
     for peer in $(galera_peers); do
-        wait_for $PEER_SECONDS peer_synced "$peer" ||
-            fail "$1, and $peer is not synced: ${PEER_SAID:-no answer on port $STATUS_PORT}.
-Heal $peer first (systemctl status mariadb there), then try again."
+        wait_for $PEER_SYNC_WAIT_SECONDS is_galera_peer_synced "$peer" ||
+            fail "$1, because $peer is not synced: ${GALERA_PEER_RESPONSE:-no response on port $STATUS_PORT}.
+Repair $peer first (run systemctl status mariadb on it), then try again."
     done
 }
 
-peer_synced() { PEER_SAID=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
+is_galera_peer_synced() { GALERA_PEER_RESPONSE=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
 
-# galera_refuses_start: in a subshell; what this push brings counts, as far as it brings it.
-galera_refuses_start() {
+# galera_check_start: fails if MariaDB can neither join nor bootstrap safely. Uses the node list of the incoming
+# bundle if it has one. Call it in a subshell, because it overwrites GALERA_FACTS.
+galera_check_start() {
     local facts
-    facts=$INCOMING/files$GALERA
-    [ -e "$facts" ] || facts=$GALERA
+    facts=$INCOMING/files$GALERA_FACTS
+    [ -e "$facts" ] || facts=$GALERA_FACTS
     [ -e "$facts" ] || return 0
-    GALERA=$facts
-    decide_patiently
-    case $DECISION in
-    join) may_start "$facts" ;;
-    wait) fail "$WHY" ;;
+    GALERA_FACTS=$facts
+    decide_start_action
+    case $START_ACTION in
+    join) run_start_guard "$facts" ;;
+    wait) fail "$WAIT_REASON" ;;
     esac
 }
 
-may_start() {
-    local why
-    why=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$why"
+run_start_guard() {
+    local reason
+    reason=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$reason"
 }
 
-# decide_patiently: like history_decide. On a first build the others may still be booting, and nodes that look for each other
-# after a power cut are joined by one that has data; the guard sees to it that it keeps them.
-decide_patiently() {
+# decide_start_action: like history_decide, but waits for peers, which may still be booting during the first
+# deployment. A node with data also joins peers that are waiting for each other after a power failure. galera-guard.sh
+# protects its data in that case.
+decide_start_action() {
     local peer
     history_recover_position
     history_decide nothing
-    [ "$DECISION" != join ] || return 0 # a cluster runs, whoever else is silent
+    [ "$START_ACTION" != join ] || return 0 # a cluster is running, so unreachable peers do not matter
     for peer in $(galera_peers); do
-        wait_for 60 peer_answers "$peer" || fail \
-            "cannot tell whether a cluster exists: $peer does not answer (port $GALERA_PORT: neither open nor closed).
-Start that machine and let the database servers reach each other on port $GALERA_PORT, then push again."
+        wait_for 60 is_galera_peer_reachable "$peer" || fail \
+            "Cannot determine whether a Galera cluster exists: $peer does not respond on port $GALERA_PORT.
+Start that server, allow port $GALERA_PORT between the database servers, and run pulumi up again."
     done
     history_recover_position
     history_decide nothing
-    [ "$DECISION" != join ] || return 0
-    if [ "$MINE" = nothing ] && [ -n "$(history_of_table data)" ]; then return; fi
+    [ "$START_ACTION" != join ] || return 0
+    if [ "$OWN_POSITION" = nothing ] && [ -n "$(galera_filter_peers data)" ]; then return; fi
     for peer in $(galera_peers); do
-        [ "$("$HERE/ask.sh" tcp "$peer" "$GALERA_PORT" 2)" = closed ] || DECISION='join'
+        [ "$("$HERE/ask.sh" tcp "$peer" "$GALERA_PORT" 2)" = closed ] || START_ACTION='join'
     done
 }
 
-peer_answers() { [ "$("$HERE/ask.sh" tcp "$1" "$GALERA_PORT" 2)" != silent ]; }
+is_galera_peer_reachable() { [ "$("$HERE/ask.sh" tcp "$1" "$GALERA_PORT" 2)" != silent ]; }
 
-# A MariaDB that the image or the package's installation left running belongs to no cluster, and says so. Ask first
-# whether it answers at all: a busy one may be the last that has the data.
-galera_in_cluster() { [ -n "$(galera_wsrep cluster_state_uuid)" ] && [ "$(galera_wsrep cluster_size)" != 0 ]; }
+# False for a standalone MariaDB that the image or the package installation started. It is also false if MariaDB does
+# not respond, so call mariadb_require_responsive first: a busy node may hold the only copy of the data.
+galera_is_cluster_member() { [ -n "$(galera_wsrep_status cluster_state_uuid)" ] && [ "$(galera_wsrep_status cluster_size)" != 0 ]; }
 
-# A donor whose cluster has no majority when the transfer ends ("sst sent called when not SST donor") comes back as one, and stays so
-# until it restarts (MariaDB 10.11, Galera 26.4). One that really donates, or is desynced by hand, is ready.
-galera_stuck_as_donor() {
-    [ "$(galera_wsrep local_state)" = 2 ] && [ "$(galera_wsrep ready) $(galera_wsrep cluster_status)" = 'OFF Primary' ] &&
+# If the cluster has no quorum when a state transfer ends ("sst sent called when not SST donor"), the donor stays in
+# the Donor state until it restarts (MariaDB 10.11, Galera 26.4). An active donor or a manually desynced node differs
+# by having wsrep_ready ON.
+galera_is_stuck_as_donor() {
+    [ "$(galera_wsrep_status local_state)" = 2 ] && [ "$(galera_wsrep_status ready) $(galera_wsrep_status cluster_status)" = 'OFF Primary' ] &&
         ! pgrep -f -- 'wsrep_sst_[a-z_]* --role donor' >/dev/null
 }
 
-answers_sql() { { echo 'SELECT 1' | galera_sql; } >/dev/null 2>&1; }
+mariadb_is_responsive() { { echo 'SELECT 1' | galera_sql; } >/dev/null 2>&1; }
 
-galera_ask_membership() {
-    wait_for $SETTLE_SECONDS answers_sql || fail \
-        "MariaDB runs on this machine, but has not answered for $SETTLE_SECONDS s; it is left as it is.
-See what keeps it from it (mariadb -e 'SHOW PROCESSLIST'; journalctl -u mariadb), then push again."
+mariadb_require_responsive() {
+    wait_for $MARIADB_WAIT_SECONDS mariadb_is_responsive || fail \
+        "MariaDB has not responded on this server for $MARIADB_WAIT_SECONDS s. It was left running.
+Find the cause (mariadb -e 'SHOW PROCESSLIST'; journalctl -u mariadb), then run pulumi up again."
 }
 
 mariadb_apply() {
@@ -126,102 +131,103 @@ mariadb_apply() {
     fi
     case $(mariadb_state) in
     active)
-        galera_ask_membership
-        if ! galera_in_cluster; then
+        mariadb_require_responsive
+        if ! galera_is_cluster_member; then
             stop_mariadb
-            found_or_join
+            galera_bootstrap_or_join
         elif file_changed $GALERA_CONFIG; then
             restart_mariadb
-        elif galera_stuck_as_donor; then
-            log "mariadb: is stuck as a donor"
-            galera_refuses_restart "MariaDB has to restart here"
+        elif galera_is_stuck_as_donor; then
+            log "mariadb: this node is stuck as a donor and needs a restart"
+            galera_check_restart "Cannot restart MariaDB"
             restart_mariadb
         fi
         ;;
     *)
-        if [ -z "$WAY_BACK" ] && sync_transferring; then
-            log "mariadb: a state transfer is under way, from before this push"
+        if [ -z "$WAY_BACK" ] && galera_is_receiving_sst; then
+            log "mariadb: waiting for a state transfer that started before this push"
             wait_for_sync 0
         else
-            # Not active, or a start of this very push that hangs and is being taken back.
+            # MariaDB is stopped, or this push is rolling back a start that hangs.
             stop_mariadb
-            found_or_join
+            galera_bootstrap_or_join
         fi
         ;;
     esac
     keep_running_at_boot mariadb
-    : >"$JOINED"
-    : >"$WHOLE"
-    rm -f "$MAY_FOUND"
+    : >"$GALERA_JOINED_MARKER"
+    : >"$DATA_COMPLETE_MARKER"
+    rm -f "$GALERA_MAY_BOOTSTRAP_MARKER"
 }
 
-# A node that waits for its cluster ignores SIGTERM for minutes; it serves nobody, so it may be killed.
+# A node that is waiting for its cluster ignores SIGTERM for minutes. It has no clients, so SIGKILL is safe.
 stop_mariadb() {
     case $(mariadb_state) in
     active) systemctl stop mariadb ;;
     activating | deactivating | reloading)
         systemctl kill -s KILL mariadb
         systemctl stop --no-block mariadb
-        wait_for 20 mariadb_stopped || fail "MariaDB does not even die of SIGKILL: reboot this machine"
+        wait_for 20 mariadb_is_stopped || fail "MariaDB is still running 20 s after SIGKILL. Reboot this server."
         ;;
     esac
     systemctl reset-failed mariadb 2>/dev/null || :
 }
 
-mariadb_settled() { [ "$(mariadb_state)" = active ] || mariadb_stopped; }
+mariadb_is_active_or_stopped() { [ "$(mariadb_state)" = active ] || mariadb_is_stopped; }
 
-mariadb_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 1 ;; esac }
+mariadb_is_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 1 ;; esac }
 
-# Load balancers send new sessions to the next database, and end those that are here. A MariaDB that is shutting down takes them, and answers
-# with errors. That nobody is connected proves nothing, where each request connects anew.
-galera_send_clients_away() {
+# Fails the health check, so that the load balancers close this node's sessions and use the next node. Otherwise
+# MariaDB would accept connections during its shutdown and return errors. The fixed sleep is needed even with no open
+# connections, because some applications connect once per request.
+galera_drain_clients() {
     (umask 022 && mkdir -p "$RUN" && : >"$LEAVING_MARK")
-    sleep $NOTICED_SECONDS
+    sleep $GALERA_MARK_DOWN_SECONDS
     wait_for 8 leaving_nobody_on 3306 || :
 }
 
-not_synced() { ! synced; }
+mariadb_is_unsynced() { ! mariadb_is_synced; }
 
 restart_mariadb() {
-    local started before
+    local started old_pid
     started=$(uptime_centiseconds)
-    before=$(systemctl show -p MainPID --value mariadb)
+    old_pid=$(systemctl show -p MainPID --value mariadb)
     (
         trap 'rm -f "$LEAVING_MARK"' EXIT
         trap 'exit 1' INT TERM
-        galera_send_clients_away
+        galera_drain_clients
         systemctl restart --no-block mariadb
-        wait_for $SETTLE_SECONDS not_synced || :
+        wait_for $MARIADB_WAIT_SECONDS mariadb_is_unsynced || :
     )
-    wait_for_sync "$before"
-    log "mariadb: restarted and synced after $(seconds_since "$started") s, $(galera_wsrep cluster_size) nodes"
+    wait_for_sync "$old_pid"
+    log "mariadb: restarted and synced after $(seconds_since "$started") s, $(galera_wsrep_status cluster_size) nodes"
 }
 
-found_or_join() {
+galera_bootstrap_or_join() {
     local started
     started=$(uptime_centiseconds)
-    decide_patiently
-    case $DECISION in
-    found)
-        # Comes back when MariaDB is up.
-        timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
+    decide_start_action
+    case $START_ACTION in
+    bootstrap)
+        # galera_new_cluster blocks until MariaDB is up.
+        timeout "$SYNC_STALL_SECONDS" galera_new_cluster || fail "MariaDB failed to start:
 $(recent_logs mariadb)"
         wait_for_sync 0
-        log "mariadb: started the cluster ($(seconds_since "$started") s)"
+        log "mariadb: bootstrapped the cluster ($(seconds_since "$started") s)"
         ;;
     join)
         systemctl start --no-block mariadb
         wait_for_sync 0
-        log "mariadb: joined and synced after $(seconds_since "$started") s, $(galera_wsrep cluster_size) nodes"
+        log "mariadb: joined and synced after $(seconds_since "$started") s, $(galera_wsrep_status cluster_size) nodes"
         ;;
-    wait) fail "$WHY" ;;
+    wait) fail "$WAIT_REASON" ;;
     esac
 }
 
-galera_way_out() {
+galera_recovery_hint() {
     cat <<TEXT
-Database servers that lost their power together wait for each other: for a minute where the writer and one more are back, else for ever
-(journalctl -u mariadb says why). Bring back the missing one; all of them recover by themselves. If it is lost for good, see
-$NONE_RUNS.
+After a power failure of all database servers, the nodes wait for each other: for a minute if the writer and one other node are back, otherwise indefinitely
+(see journalctl -u mariadb). Start the missing server, and the cluster recovers automatically. If that server is permanently lost, see
+$DOCS_GALERA_DOWN.
 TEXT
 }

@@ -1,22 +1,22 @@
 #!/bin/sh
-# garbd: what role-witness.sh asks of an engine. Sourced by it, after engine-galera.sh.
-# shellcheck disable=SC2034 # GALERA is for galera-history.sh
+# The witness hooks for garbd, the Galera arbitrator. Sourced by role-witness.sh, after engine-galera.sh.
+# shellcheck disable=SC2034 # galera-history.sh reads GALERA_FACTS
 set -eu
 
 galera_witness_packages() { echo galera-arbitrator-4; }
 
 galera_witness_membership_problem() {
-    local each
-    GALERA=$1
-    pgrep -x garbd >/dev/null || { echo "it waits for a database that runs" && return; }
-    for each in $(galera_peers); do ! history_reports "$each" "$STATUS_WITNESS_VOTES" || return 0; done
-    echo "no database that writes counts it"
+    local peer
+    GALERA_FACTS=$1
+    pgrep -x garbd >/dev/null || { echo "the witness is waiting for a running database" && return; }
+    for peer in $(galera_peers); do ! galera_peer_reports "$peer" "$STATUS_WITNESS_VOTES" || return 0; done
+    echo "no database with quorum lists the witness as a member"
 }
 
 galera_witness_check_removable() {
-    GALERA=$1
-    galera_need_peers "this witness is about to stop"
+    GALERA_FACTS=$1
+    galera_require_synced_peers "Cannot stop this witness"
 }
 
-# garbd says goodbye when it is stopped.
+# Nothing to do: garbd leaves the cluster cleanly when it is stopped.
 galera_witness_leave_cluster() { :; }
