@@ -1,8 +1,8 @@
 #!/bin/sh
-# What a database server does with changed files; what it is, a folder beside this one knows. Sourced by roles.sh.
+# The role hooks of a database server. Most delegate to the engine's engine-NAME.sh. Sourced by roles.sh.
 set -eu
 
-# shellcheck disable=SC2034 # for the engines
+# shellcheck disable=SC2034 # used by the engine scripts
 DATABASE_SECRET=/etc/ha-cluster/secrets/database # DATABASE_PASSWORD=…
 
 . "$HERE/backup-push.sh"
@@ -12,9 +12,9 @@ for each in "$HERE"/engine-*.sh; do
     . "$each"
 done
 
-# engine: what this database is, by the file of its own that every engine has: the one that comes, else the one that is here, or was
-# before this push. Nothing on a fresh machine.
-engine() {
+# detect_database_engine: prints the engine whose facts file (/etc/ha-cluster/NAME) exists. It searches the incoming
+# files, then the installed files, then the files from before this push. Prints nothing on a new server.
+detect_database_engine() {
     local tree each
     for tree in "$INCOMING/files" '' $(cat "$INCOMING/old-trees" 2>/dev/null); do
         for each in "$HERE"/engine-*.sh; do
@@ -27,10 +27,10 @@ engine() {
     done
 }
 
-# call_engine_hook NAME: nothing where there is none yet, as secrets come first.
+# call_engine_hook NAME: does nothing while the engine is unknown, as when a new server receives its secrets bundle.
 call_engine_hook() {
     local engine
-    engine=$(engine)
+    engine=$(detect_database_engine)
     [ -z "$engine" ] || "${engine}_$1"
 }
 
@@ -44,19 +44,19 @@ database_daemons() { call_engine_hook daemons; }
 
 database_validate() { call_engine_hook validate; }
 
-# other_engine: says so where these scripts are not those of the data here.
-other_engine() {
+# print_engine_mismatch: prints an error if this server was deployed with a different engine than these scripts.
+print_engine_mismatch() {
     local each
     [ -s "$STATE/owned/files" ] || return 0
     for each in "$HERE"/engine-*.sh; do
         each=${each##*/engine-}
         ! file_owned "/etc/ha-cluster/${each%.sh}" || return 0
     done
-    echo "this machine has its data in another engine: write \`database.engine\` as it was"
+    echo "This server holds the data of a different database engine. Restore the previous value of \`database.engine\`."
 }
 
 database_pre_install() {
-    [ -z "$(other_engine)" ] || fail "$(other_engine)"
+    [ -z "$(print_engine_mismatch)" ] || fail "$(print_engine_mismatch)"
     call_engine_hook pre_install
     backup_take
 }
@@ -65,20 +65,20 @@ database_apply() {
     reload_unit_files
     network_apply
     call_engine_hook apply
-    users_apply "$(engine)"
+    users_apply "$(detect_database_engine)"
     backup_apply
 }
 
 database_unapplied_files() {
     call_engine_hook unapplied_files
-    # Not for an update: after a run that was cut, this node's files are older than the cluster's users.
-    [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(engine)")" ] || echo "$USERS_FACTS"
+    # Skip this during a package update: after an interrupted run, this node's files are older than the cluster's users.
+    [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(detect_database_engine)")" ] || echo "$USERS_FACTS"
     backup_unapplied
 }
 
-# upgrade.sh asks new scripts this before they take the place of those that run.
+# upgrade.sh calls this hook in the new scripts before they replace the installed ones.
 database_health_problem() {
-    other_engine
+    print_engine_mismatch
     call_engine_hook health_problem
 }
 

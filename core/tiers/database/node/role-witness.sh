@@ -1,21 +1,22 @@
 #!/bin/sh
-# What a witness does with changed files. Sourced by roles.sh. What votes there, witness-ENGINE.sh knows, by
-#   ENGINE_witness_packages   one a line
-#   ENGINE_witness_membership_problem      prints why the databases don't count it; nothing when they do
-#   ENGINE_witness_check_removable  refuses unless both databases do their part
-#   ENGINE_witness_leave_cluster    before its service stops: the databases stop counting it
+# The role hooks of a witness. Sourced by roles.sh. Each witness-ENGINE.sh defines:
+#   ENGINE_witness_packages            prints the required packages, one per line
+#   ENGINE_witness_membership_problem  prints why the witness is not a voting member, or nothing if it is
+#   ENGINE_witness_check_removable     fails unless both databases are healthy
+#   ENGINE_witness_leave_cluster       removes the witness from the cluster before its service stops
 set -eu
 
 WITNESS_FACTS=/etc/ha-cluster/witness # see tiers/database/witness.ts
-WITNESS_SECONDS=90
+WITNESS_JOIN_SECONDS=90
 
 for each in "$HERE"/witness-*.sh; do
     # shellcheck source=/dev/null
     . "$each"
 done
 
-# witness_facts: the file that is here, else the one that comes, or was before this push. None on a fresh machine, as secrets come first.
-witness_facts() {
+# witness_facts_path: prints the path of the installed facts file, or else of the incoming or the previous one.
+# Prints /dev/null on a new server, which receives its secrets bundle before any facts file.
+witness_facts_path() {
     local tree
     for tree in '' "$INCOMING/files" $(cat "$INCOMING/old-trees" 2>/dev/null); do
         [ ! -e "$tree$WITNESS_FACTS" ] || { echo "$tree$WITNESS_FACTS" && return; }
@@ -23,11 +24,11 @@ witness_facts() {
     echo /dev/null
 }
 
-# call_witness_hook NAME: the function gets the path of the facts.
+# call_witness_hook NAME: calls the engine's hook with the path of the facts file.
 call_witness_hook() {
     local engine
-    engine=$(setting "$(witness_facts)" ENGINE)
-    [ -z "$engine" ] || "${engine}_witness_$1" "$(witness_facts)"
+    engine=$(setting "$(witness_facts_path)" ENGINE)
+    [ -z "$engine" ] || "${engine}_witness_$1" "$(witness_facts_path)"
 }
 
 witness_packages() {
@@ -35,25 +36,25 @@ witness_packages() {
     call_witness_hook packages
 }
 
-witness_daemons() { setting "$(witness_facts)" SERVICE; }
+witness_daemons() { setting "$(witness_facts_path)" SERVICE; }
 
-# witness_reads: the files that it restarts for.
-witness_reads() {
+# witness_restart_files: prints the files whose change requires a restart of the witness.
+witness_restart_files() {
     local certificates
     echo "/etc/systemd/system/$(witness_daemons).service"
-    # They go with the secrets, before the unit does without.
-    certificates=$(setting "$(witness_facts)" CERTIFICATES)
+    # Ignore removed certificates: the secrets bundle deletes them before the unit file stops using them.
+    certificates=$(setting "$(witness_facts_path)" CERTIFICATES)
     [ ! -e "$certificates" ] || echo "$certificates"
 }
 
 witness_health_problem() {
-    if is_running "$(witness_daemons)"; then call_witness_hook membership_problem; else echo "$(witness_daemons) does not run"; fi
+    if is_running "$(witness_daemons)"; then call_witness_hook membership_problem; else echo "$(witness_daemons) is not running"; fi
 }
 
-witness_votes() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_health_problem)" ]; }
+witness_is_voting() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_health_problem)" ]; }
 
 witness_pre_install() {
-    if grep -qF "$(witness_reads)" "$INCOMING/changes" && witness_votes; then call_witness_hook check_removable; fi
+    if grep -qF "$(witness_restart_files)" "$INCOMING/changes" && witness_is_voting; then call_witness_hook check_removable; fi
 }
 
 witness_stop() {
@@ -64,9 +65,9 @@ witness_stop() {
 witness_start() {
     keep_running_at_boot "$(witness_daemons)"
     systemctl start --no-block "$(witness_daemons)"
-    wait_for $WITNESS_SECONDS witness_votes || fail "this witness has no vote: $(witness_health_problem)
+    wait_for $WITNESS_JOIN_SECONDS witness_is_voting || fail "This witness did not become a voting member: $(witness_health_problem)
 $(recent_logs "$(witness_daemons)")"
-    log "witness: votes"
+    log "witness: is a voting member"
 }
 
 witness_apply() {
@@ -74,10 +75,10 @@ witness_apply() {
         reload_unit_files
         network_apply
         # shellcheck disable=SC2046 # one word per path
-        if file_changed $(witness_reads); then witness_stop; fi
+        if file_changed $(witness_restart_files); then witness_stop; fi
         witness_start
     elif [ "$BUNDLE" = files ]; then
-        # A first push is taken back.
+        # The first push is being rolled back.
         (witness_stop) || :
         systemctl -q disable --now "$(witness_daemons)" 2>/dev/null || :
         reload_unit_files
@@ -88,17 +89,17 @@ witness_apply() {
 witness_unapplied_files() {
     local path
     file_owned $WITNESS_FACTS || return 0
-    if ! wait_for 5 witness_votes; then
-        witness_reads
+    if ! wait_for 5 witness_is_voting; then
+        witness_restart_files
         return
     fi
-    for path in $(witness_reads); do
+    for path in $(witness_restart_files); do
         ! changed_while_running "$(running_since "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
     done
 }
 
 witness_leave_service() {
-    if witness_votes; then call_witness_hook check_removable; fi
+    if witness_is_voting; then call_witness_hook check_removable; fi
     witness_stop
 }
 

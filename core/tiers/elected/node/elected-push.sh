@@ -1,9 +1,9 @@
 #!/bin/sh
-# What a push does about the watch of elected.ts. Sourced by those whose writer is elected.
+# The push steps for the connectivity monitor (see elected.ts). Sourced by the tiers that elect their writer.
 set -eu
 
-ELECTED_UNIT=/etc/systemd/system/ha-cluster-elected.service
+CONNECTIVITY_MONITOR_UNIT=/etc/systemd/system/ha-cluster-elected.service
 
-elected_apply() { running_unit_apply "${ELECTED_UNIT##*/}"; }
+elected_apply_monitor() { running_unit_apply "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
 
-elected_unapplied() { ! file_owned $ELECTED_UNIT || is_running "${ELECTED_UNIT##*/}" || echo $ELECTED_UNIT; }
+elected_unapplied_files() { ! file_owned $CONNECTIVITY_MONITOR_UNIT || is_running "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }

@@ -1,5 +1,6 @@
 #!/bin/sh
-# elected-yield.sh ROLE: where this machine is the writer it hands over as for a push, and goes on as a replica. For elected-watch.pl.
+# elected-yield.sh ROLE: if this server is the writer, hands over to a peer and continues as a replica.
+# elected-watch.pl runs this when the server cannot reach the load balancer.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -7,7 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 ROLE=$1
-# Not waited for: by then the way may be open again.
+# Do not wait for the lock: by then, the load balancer may be reachable again.
 exec 9>"$STATE/lock"
-flock -n 9 || fail "a push, an update or a restore is running on this machine: nothing is handed over meanwhile"
+flock -n 9 || fail "Cannot hand over the writer role while a push, an update or a restore is running on this server."
 call_role_hook step_down

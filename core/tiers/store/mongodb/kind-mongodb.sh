@@ -1,10 +1,10 @@
 #!/bin/sh
-# MongoDB's replica set: what role-store.sh asks of a store. Sourced by it.
+# The store hooks for a MongoDB replica set. Sourced by role-store.sh.
 set -eu
 
-MONGODB_KEYS=/etc/mongodb-ha-cluster/keys # by which its servers know each other
+MONGODB_KEY_FILE=/etc/mongodb-ha-cluster/keys # authenticates the replica set members to each other
 
-mongodb_node_problem() { "$HERE/mongodb.py" lacks "$1" || echo "mongodb.py fails"; }
+mongodb_node_problem() { "$HERE/mongodb.py" lacks "$1" || echo "the health check in mongodb.py failed"; }
 
 mongodb_is_member() { "$HERE/mongodb.py" is_member "$1"; }
 
@@ -14,41 +14,45 @@ mongodb_rejects_login() { "$HERE/mongodb.py" refuses; }
 
 mongodb_warnings() { store_disk_warns /var/lib/mongodb; }
 
-mongodb_next_key() { [ ! -e "$STORE_ACCEPTED" ] || setting "$STORE_ACCEPTED" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }
+mongodb_next_key() { [ ! -e "$STORE_EXTRA_PASSWORDS" ] || setting "$STORE_EXTRA_PASSWORDS" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }
 
-# mongod takes two at most: its own, and the one that all are to have in the end. So any two servers have one in common.
-mongodb_keys() {
+# mongod accepts at most two keys. Each server gets its current key and the target key of the rotation, so any two
+# servers have a key in common.
+mongodb_render_key_file() {
     {
         setting "$STORE_SECRETS" PEER_PASSWORD
         mongodb_next_key
     } | sort -u | sed 's/.*/- "&"/'
 }
 
-# It reads them at its start alone. Stopped before they are written: the file says what runs, wherever this is cut.
+# mongod reads the key file only at startup. It is stopped before the file is written, so the file matches the running
+# daemon even if this function is interrupted.
 mongodb_prepare() {
-    store_needs_origin
-    ! mongodb_keys | cmp -s - $MONGODB_KEYS || return 0
-    if [ -e $MONGODB_KEYS ]; then
-        # One too many stays until the end: going back needs no restart then, which is refused while a peer is away.
-        [ -z "$(mongodb_next_key)" ] || mongodb_keys | grep -qvxF -f $MONGODB_KEYS || return 0
+    store_require_data_source
+    ! mongodb_render_key_file | cmp -s - $MONGODB_KEY_FILE || return 0
+    if [ -e $MONGODB_KEY_FILE ]; then
+        # Keep a surplus key until the rotation ends. Reverting the rotation then needs no restart, which would be
+        # refused while a peer is down.
+        [ -z "$(mongodb_next_key)" ] || mongodb_render_key_file | grep -qvxF -f $MONGODB_KEY_FILE || return 0
         store_stop
     fi
-    (umask 377 && mongodb_keys >$MONGODB_KEYS.new)
-    chown mongodb $MONGODB_KEYS.new
-    sync $MONGODB_KEYS.new
-    mv $MONGODB_KEYS.new $MONGODB_KEYS
+    (umask 377 && mongodb_render_key_file >$MONGODB_KEY_FILE.new)
+    chown mongodb $MONGODB_KEY_FILE.new
+    sync $MONGODB_KEY_FILE.new
+    mv $MONGODB_KEY_FILE.new $MONGODB_KEY_FILE
 }
 
-mongodb_join() { if store_founds; then "$HERE/mongodb.py" found; else "$HERE/mongodb.py" join; fi; }
+mongodb_join() { if store_should_bootstrap; then "$HERE/mongodb.py" found; else "$HERE/mongodb.py" join; fi; }
 
 mongodb_apply_cluster_settings() { "$HERE/mongodb.py" settle; }
 
-# Users are the whole set's. A push takes none away: a server that was made just now does not know who else has to be let in.
+# Users are shared by the whole replica set. A push never removes any, because a newly created server does not have the
+# list of other passwords that must stay valid.
 mongodb_apply_passwords() {
     [ "${1-}" = only ] || return 0
     mongodb_prepare
-    store_units start --no-block
-    store_await
+    store_systemctl start --no-block
+    store_wait_until_healthy
     "$HERE/mongodb.py" only_these_users
 }
 

@@ -1,34 +1,38 @@
 #!/bin/sh
-# What the server of a store does with changed files. Sourced by roles.sh. What it is, kind-NAME.sh in a folder beside this one knows, by
-#   NAME_node_problem ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does. The line ends
-#                       with STORE_SYNCING_SUFFIX if the server only needs more time
-# and, where it needs them,
-#   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
-#   NAME_is_member ADDRESS  whether the server there belongs to a store that was founded; see store_founds
-#   NAME_join          again and again after its units have started, until it serves
-#   NAME_apply_cluster_settings        at the end of each push: what all servers share is brought to what this one was told
-#   NAME_removal_blocker      prints what this server alone has, although its peers serve; ends with 2 where waiting does not help
-#   NAME_has_clients    whether load balancers send it any, although it lacks something
-#   NAME_is_loading_data     whether it is reading its data, from its disk or a peer, which goes on by itself
-#   NAME_rejects_login        whether it answers applications' login with a no, which NAME_apply_passwords or NAME_apply_cluster_settings mends; silence is none
-#   NAME_warnings          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
-#   NAME_backup_packages   prints the packages that backup-NAME.sh needs
-#   NAME_hand_over     before its units stop, while all peers serve
-#   NAME_is_writer      whether this server is, where one is elected; see tiers/elected
-#   NAME_force_quorum       makes this server a majority by itself; see store-promote.sh
-#   NAME_apply_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
+# The role hooks of a store server. Sourced by roles.sh. Each store's kind-NAME.sh must define:
+#   NAME_node_problem ADDRESS    prints why the server at ADDRESS is unhealthy, or nothing if it is healthy. The line
+#                                ends with STORE_SYNCING_SUFFIX if the server only needs more time
+# These hooks are optional:
+#   NAME_prepare                 runs before the units start. A new server joins its peers, or bootstraps the store if
+#                                the file STORE_BOOTSTRAP_PERMIT exists
+#   NAME_is_member ADDRESS       whether that server belongs to a bootstrapped store; see store_should_bootstrap
+#   NAME_join                    runs repeatedly after the units have started, until the server is healthy
+#   NAME_apply_cluster_settings  applies the cluster-wide settings at the end of each push
+#   NAME_removal_blocker         prints the data that only this server has, even though its peers are healthy.
+#                                Returns 2 if waiting will not help
+#   NAME_has_clients             whether the load balancers send clients to this server, even if it is unhealthy
+#   NAME_is_loading_data         whether the server is loading data in the background, from disk or from a peer
+#   NAME_rejects_login           whether the server rejects the application's login; a timeout does not count.
+#                                NAME_apply_passwords or NAME_apply_cluster_settings must repair the login
+#   NAME_warnings                prints "PROBLEM => FIX" for each problem that may cause an outage; used by verify
+#   NAME_backup_packages         prints the packages that backup-NAME.sh needs
+#   NAME_hand_over               hands this server's duties to a peer before the units stop, while all peers are healthy
+#   NAME_is_writer               whether this server is the elected writer; see tiers/elected
+#   NAME_force_quorum            makes this server a quorum on its own; see store-promote.sh
+#   NAME_apply_passwords [only]  applies STORE_SECRETS and STORE_EXTRA_PASSWORDS. "only" revokes all other passwords
 set -eu
 
 STORE_FACTS=/etc/ha-cluster/store           # see render/stores.ts
 STORE_SECRETS=/etc/ha-cluster/secrets/store # CLIENT_PASSWORD, PEER_PASSWORD
-# shellcheck disable=SC2034 # for the kinds
-STORE_ACCEPTED=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS, OTHER_PEER_PASSWORDS, while passwords are turned over
-STORE_MAY_FOUND=$STATE/store-may-found
-STORE_SERVED=$STATE/store-served # a push has come to its end here
-STORE_SYNC_SECONDS=240 # to take all data from another
-STORE_PEERS_SECONDS=35
+# shellcheck disable=SC2034 # used by kind-*.sh
+STORE_EXTRA_PASSWORDS=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS and OTHER_PEER_PASSWORDS, during a rotation
+STORE_BOOTSTRAP_PERMIT=$STATE/store-may-found
+STORE_DEPLOYED_MARKER=$STATE/store-served # exists once a push has completed on this server
+STORE_SYNC_SECONDS=240 # time allowed for a full copy from a peer
+STORE_PEER_WAIT_SECONDS=35
 STORE_SYNCING_SUFFIX='yet' # see NAME_node_problem; mongodb.py prints it too
-STORE_SHUT=/etc/systemd/system/ha-cluster-shut.service # there while a restore keeps applications out; see backup-store.sh
+# This unit exists while a restore blocks application connections; see backup-store.sh.
+STORE_SHUT=/etc/systemd/system/ha-cluster-shut.service
 
 . "$HERE/backup-push.sh"
 . "$HERE/elected-push.sh"
@@ -37,7 +41,8 @@ for each in "$HERE"/kind-*.sh; do
     . "$each"
 done
 
-# store_fact KEY: of a fresh machine as the push says it that is under way. Nothing before, as secrets come first.
+# store_fact KEY: prints a value from the installed facts file, or from the incoming one on a new server.
+# Prints nothing while a new server receives its secrets bundle, which arrives first.
 store_fact() {
     local tree
     for tree in '' "$INCOMING/files"; do
@@ -49,13 +54,13 @@ store_fact() {
 }
 
 call_store_hook() {
-    local of_kind
-    of_kind=$(store_fact STORE)_$1
+    local hook
+    hook=$(store_fact STORE)_$1
     shift
-    ! command -v "$of_kind" >/dev/null || "$of_kind" "$@"
+    ! command -v "$hook" >/dev/null || "$hook" "$@"
 }
 
-store_units() { store_fact UNITS | xargs -r systemctl "$@"; }
+store_systemctl() { store_fact UNITS | xargs -r systemctl "$@"; }
 
 store_packages() {
     echo "nftables $(store_fact PACKAGES)" | xargs -n 1
@@ -67,12 +72,12 @@ store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
 store_version_key() { echo "stores.$(store_fact STORE).version"; }
 
 store_check_repositories() {
-    package_sources_answer || fail "apt can't read the repository:
+    package_sources_answer || fail "apt cannot read the repository:
 $(tail -n 6 "$APT_WORDS" | sed 's/^/    /')
-Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's way there$(network_knows_name_server || echo ": it has no name server, see \`nameservers\`")"
+Check stores.$(store_fact STORE).repository, its repositoryKey, and this server's network access$(network_knows_name_server || echo ": it has no name server, see \`nameservers\`")"
 }
 
-store_stands() {
+store_exists_on_peers() {
     local peer
     for peer in $(store_fact PEERS); do
         ! call_store_hook is_member "$peer" || return 0
@@ -80,18 +85,18 @@ store_stands() {
     return 1
 }
 
-store_founds() { [ -e "$STORE_MAY_FOUND" ] && ! store_stands; }
+store_should_bootstrap() { [ -e "$STORE_BOOTSTRAP_PERMIT" ] && ! store_exists_on_peers; }
 
-store_needs_origin() {
-    [ -e "$STORE_SERVED" ] || store_founds || wait_for $STORE_PEERS_SECONDS store_stands ||
-        fail "this machine has no data, and finds no server to take them from: bring the others back.
-If they are lost for good, see docs/$(store_fact STORE).md: \"Servers are lost\""
+store_require_data_source() {
+    [ -e "$STORE_DEPLOYED_MARKER" ] || store_should_bootstrap || wait_for $STORE_PEER_WAIT_SECONDS store_exists_on_peers ||
+        fail "This server has no data and found no peer to copy it from. Start the other servers.
+If they are permanently lost, see \"Recover lost servers\" in docs/$(store_fact STORE).md."
 }
 
-# store_disk_warns PATH
+# store_disk_warns PATH: prints a warning if the file system of PATH is at least 80% full.
 store_disk_warns() {
-    df --output=pcent "$1" | awk -v mend="write a stores.$(store_fact STORE).flavor with a larger disk, or delete data" '
-        NR == 2 && $1 + 0 >= 80 { print "its disk is " $1 " full => " mend }
+    df --output=pcent "$1" | awk -v hint="set stores.$(store_fact STORE).flavor to a flavor with a larger disk, or delete data" '
+        NR == 2 && $1 + 0 >= 80 { print "the disk is " $1 " full => " hint }
     '
 }
 
@@ -99,77 +104,78 @@ store_health_problem() { call_store_hook node_problem "$(store_fact NODE)"; }
 
 store_serves() { [ -z "$(store_health_problem)" ]; }
 
-# store_peers_serve: otherwise "lacking" says why not.
-store_peers_serve() {
+# store_peers_are_healthy: succeeds if all peers are healthy. Otherwise STORE_PEER_PROBLEMS holds the reasons.
+store_peers_are_healthy() {
     local peer
-    PEERS_LACK=$(for peer in $(store_fact PEERS); do call_store_hook node_problem "$peer" | sed "s/^/    $peer: /"; done)
-    [ -z "$PEERS_LACK" ]
+    STORE_PEER_PROBLEMS=$(for peer in $(store_fact PEERS); do call_store_hook node_problem "$peer" | sed "s/^/    $peer: /"; done)
+    [ -z "$STORE_PEER_PROBLEMS" ]
 }
 
+# For wait_for: returns 0 if all peers are healthy, 1 if they are only syncing, and 2 if any has another problem.
 store_peers_will_serve() {
-    ! store_peers_serve || return 0
-    if echo "$PEERS_LACK" | grep -qv "$STORE_SYNCING_SUFFIX\$"; then return 2; fi
+    ! store_peers_are_healthy || return 0
+    if echo "$STORE_PEER_PROBLEMS" | grep -qv "$STORE_SYNCING_SUFFIX\$"; then return 2; fi
     return 1
 }
 
 store_time_left() { echo $((STORE_DEADLINE - $(uptime_centiseconds) / 100)); }
 
-# One deadline for all of it: a farewell that takes 300 s is ended without a word (components/told.ts).
-store_needs_peers() {
+# All waits share one deadline: a decommission is killed without a message after 300 s (components/oneTimeCommands.ts).
+store_require_safe_to_stop() {
     STORE_DEADLINE=$(($(uptime_centiseconds) / 100 + STORE_SYNC_SECONDS))
-    wait_for $STORE_PEERS_SECONDS store_peers_serve || wait_for "$(store_time_left)" store_peers_will_serve || fail "this server is to stop, and the others can't do without it:
-$PEERS_LACK
-Heal them first, with the stack file as it was: npm run verify -- --repair"
-    wait_for "$(store_time_left)" store_can_be_spared || fail "this server is to stop, and the others lack what it has:
-$PEERS_NEED"
+    wait_for $STORE_PEER_WAIT_SECONDS store_peers_are_healthy || wait_for "$(store_time_left)" store_peers_will_serve || fail "Cannot stop this server while a peer is unhealthy:
+$STORE_PEER_PROBLEMS
+Restore the previous stack file and repair the peers first: ha-cluster verify --repair"
+    wait_for "$(store_time_left)" store_is_removable || fail "Cannot stop this server, because it holds data that no peer has:
+$STORE_REMOVAL_BLOCKER"
 }
 
-# store_can_be_spared: otherwise "needed" says why not.
-store_can_be_spared() {
-    PEERS_NEED=$(call_store_hook removal_blocker) || return $?
-    [ -z "$PEERS_NEED" ]
+# store_is_removable: succeeds if the peers have all of this server's data. Otherwise sets STORE_REMOVAL_BLOCKER.
+store_is_removable() {
+    STORE_REMOVAL_BLOCKER=$(call_store_hook removal_blocker) || return $?
+    [ -z "$STORE_REMOVAL_BLOCKER" ]
 }
 
-store_is_missed() {
-    [ -e "$STORE_SERVED" ] || return 1
+store_is_in_service() {
+    [ -e "$STORE_DEPLOYED_MARKER" ] || return 1
     store_serves || "$(store_fact STORE)_has_clients" 2>/dev/null
 }
 
 store_pre_install() {
     local package version path
     [ ! -e $STORE_SHUT ] || ! grep -qE '^removed /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" ||
-        fail "a restore keeps applications out of this server, which nothing could end without its backups: npm run restore -- --reopen"
+        fail "Cannot remove the backup configuration: an unfinished restore blocks applications on this server, and unblocking them needs that configuration. First run: ha-cluster restore --reopen"
     backup_take
     if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_check_repositories; fi
     [ "$(store_fact ONE_WAY)" != yes ] || packages_of_other_versions "$INCOMING/files$VERSIONS" | while read -r package version; do
         dpkg --compare-versions "$version" gt "$(package_version "$package")" ||
-            fail "this server has $package $(package_version "$package"), and no older one opens its data: write that under $(store_version_key)"
+            fail "Cannot downgrade $package from $(package_version "$package"): older versions cannot read its data. Set $(store_version_key) to the installed version."
     done
     fetch_packages "$INCOMING/files$VERSIONS"
     for path in $(store_fact RESTARTS_FOR); do
-        if grep -q " $path\$" "$INCOMING/changes" && store_is_missed; then
-            store_needs_peers
+        if grep -q " $path\$" "$INCOMING/changes" && store_is_in_service; then
+            store_require_safe_to_stop
             return
         fi
     done
 }
 
 store_stop() {
-    if store_is_missed; then
-        store_needs_peers
+    if store_is_in_service; then
+        store_require_safe_to_stop
         call_store_hook hand_over
     fi
-    store_units stop
+    store_systemctl stop
 }
 
 store_apply() {
     local daemon
     reload_unit_files
     network_apply
-    elected_apply
+    elected_apply_monitor
     if ! file_owned $STORE_FACTS; then
-        store_units stop 2>/dev/null || :
-        store_units -q disable 2>/dev/null || :
+        store_systemctl stop 2>/dev/null || :
+        store_systemctl -q disable 2>/dev/null || :
         backup_apply
         return
     fi
@@ -177,41 +183,42 @@ store_apply() {
     # shellcheck disable=SC2046 # one word per path
     if packages_differ || file_changed $(store_fact RESTARTS_FOR); then store_stop; fi
     change_packages
-    # From its first start on, a push that is taken back must leave it: the older one would never start again.
+    # Once the new version has started, a rollback must keep it, because the old version can no longer read the data.
     [ "$(store_fact ONE_WAY)" != yes ] || rm -f "$REPLACED"
     call_store_hook prepare
     for daemon in $(store_daemons); do keep_running_at_boot "$daemon"; done
-    store_units start --no-block
-    store_await
-    if file_changed $STORE_SECRETS || store_refuses; then call_store_hook apply_passwords; fi
+    store_systemctl start --no-block
+    store_wait_until_healthy
+    if file_changed $STORE_SECRETS || store_rejects_login; then call_store_hook apply_passwords; fi
     call_store_hook apply_cluster_settings
-    : >"$STORE_SERVED"
-    rm -f "$STORE_MAY_FOUND"
-    log "$(store_fact STORE): serves"
+    : >"$STORE_DEPLOYED_MARKER"
+    rm -f "$STORE_BOOTSTRAP_PERMIT"
+    log "$(store_fact STORE): healthy"
     backup_apply
-    # One that is new, in the midst of a restore. The first ones of a store have no writer to ask.
-    # shellcheck disable=SC2031 # the one that is here
+    # A server that is created during a restore must block applications as the writer does.
+    # Errors are ignored, because the first servers of a store have no writer to query.
+    # shellcheck disable=SC2031 # the installed file is intended, not the path that a subshell sets
     ! file_owned "$BACKUP_FACTS" || "$HERE/backup.sh" follow 2>/dev/null || :
 }
 
-store_await() {
+store_wait_until_healthy() {
     local daemon
-    ! wait_for $STORE_SYNC_SECONDS store_serves_yet || return 0
+    ! wait_for $STORE_SYNC_SECONDS store_poll_startup || return 0
     ! store_background_task | grep . >&2 || exit "$GOES_ON"
-    fail "$(store_fact STORE) does not serve: $(store_health_problem)
+    fail "$(store_fact STORE) did not become healthy: $(store_health_problem)
 $(for daemon in $(store_daemons); do recent_logs "$daemon"; done)"
 }
 
-store_takes_data() { "$(store_fact STORE)_is_loading_data" 2>/dev/null; }
+store_is_loading_data() { "$(store_fact STORE)_is_loading_data" 2>/dev/null; }
 
-store_refuses() { [ -e "$STORE_SERVED" ] && "$(store_fact STORE)_rejects_login" 2>/dev/null; }
+store_rejects_login() { [ -e "$STORE_DEPLOYED_MARKER" ] && "$(store_fact STORE)_rejects_login" 2>/dev/null; }
 
-store_background_task() { ! store_takes_data || echo "this server is still taking the data. That goes on by itself; run up again."; }
+store_background_task() { ! store_is_loading_data || echo "This server is still loading data in the background. Run pulumi up again to wait for it."; }
 
-# 2 when there is nothing to wait for: a daemon has ended by itself.
-store_serves_yet() {
+# For wait_for: returns 2 if a daemon has exited with an error, because waiting will not help.
+store_poll_startup() {
     ! store_serves || return 0
-    ! store_units show -p Result | grep -qx Result=exit-code || return 2
+    ! store_systemctl show -p Result | grep -qx Result=exit-code || return 2
     call_store_hook join || :
     return 1
 }
@@ -220,7 +227,7 @@ store_unapplied_files() {
     local daemon path
     file_owned $STORE_FACTS || return 0
     backup_unapplied
-    elected_unapplied
+    elected_unapplied_files
     for daemon in $(store_daemons); do
         if ! is_running "$daemon"; then
             echo $STORE_FACTS
@@ -230,25 +237,25 @@ store_unapplied_files() {
             ! changed_while_running "$(running_since "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
-    if ! store_takes_data && ! wait_for 5 store_serves; then
+    if ! store_is_loading_data && ! wait_for 5 store_serves; then
         store_fact RESTARTS_FOR | xargs -n 1
-    elif [ ! -e "$STORE_SERVED" ] || ! store_serves || store_refuses; then
-        echo $STORE_FACTS # to be waited for, and not to begin again
+    elif [ ! -e "$STORE_DEPLOYED_MARKER" ] || ! store_serves || store_rejects_login; then
+        echo $STORE_FACTS # makes the push wait for the server without restarting it
     fi
 }
 
-# Also where it does not serve: what it has may be the only copy, and its disk may be about to go.
+# Checks the peers even if this server is unhealthy: it may hold the only copy, and its disk may be about to be deleted.
 store_leave_service() {
-    store_needs_peers
+    store_require_safe_to_stop
     store_stop
 }
 
-store_resume_service() { store_units start --no-block || :; }
+store_resume_service() { store_systemctl start --no-block || :; }
 
 store_step_down() {
     [ ! -e $STORE_SHUT ] && call_store_hook is_writer || return 0
-    store_peers_serve || fail "this server stays the writer, as the others can't do without it:
-$PEERS_LACK"
+    store_peers_are_healthy || fail "Cannot hand over the writer role while a peer is unhealthy:
+$STORE_PEER_PROBLEMS"
     trap store_resume_service EXIT
     trap 'exit 143' TERM
     call_store_hook hand_over

@@ -1,9 +1,10 @@
 #!/bin/sh
-# For verify: says so where this server refuses what applications log in with; see NAME_rejects_login in role-store.sh. It only reads.
+# A read-only check for `ha-cluster verify`: prints a line if this server rejects the application's login.
+# See NAME_rejects_login in role-store.sh.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-! store_refuses || echo "it refuses the applications' account"
+! store_rejects_login || echo "the server rejects the application's login"

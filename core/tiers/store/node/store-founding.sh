@@ -1,5 +1,6 @@
 #!/bin/sh
-# Lets this machine begin its store without data, once. The first build of a store runs it on one machine; all others join.
+# Permits this server to bootstrap an empty store once.
+# The first deployment of a store runs this on one server, and all other servers join that one.
 set -eu
 umask 077
 
@@ -8,9 +9,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 if file_owned "$STORE_FACTS"; then
-    log "this machine has been in a store, and founds no other"
+    log "this server has already been a member of a store and will not bootstrap a new one"
     exit 0
 fi
 mkdir -p "$STATE"
-: >"$STORE_MAY_FOUND"
-log "this machine may found its store, once"
+: >"$STORE_BOOTSTRAP_PERMIT"
+log "this server may bootstrap its store once"

@@ -1,5 +1,6 @@
 #!/bin/sh
-# store-passwords.sh <accepted: has this server accept these passwords beside those that were pushed, and no others; see render/stores.ts.
+# store-passwords.sh <PASSWORDS: makes this server accept the pushed passwords and those on standard input, and revokes
+# all others. render/stores.ts defines the input format.
 set -eu
 umask 077
 trap '' HUP PIPE
@@ -9,11 +10,11 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 lock_server
-cat >"$STORE_ACCEPTED.new"
-[ "$(wc -l <"$STORE_ACCEPTED.new")" = 2 ] || fail "the passwords were cut on their way: pulumi up again"
-sync "$STORE_ACCEPTED.new"
-mv "$STORE_ACCEPTED.new" "$STORE_ACCEPTED"
-# Where it has stopped for them, it serves again whatever becomes of this.
+cat >"$STORE_EXTRA_PASSWORDS.new"
+[ "$(wc -l <"$STORE_EXTRA_PASSWORDS.new")" = 2 ] || fail "The list of store passwords was truncated in transit. Run pulumi up again."
+sync "$STORE_EXTRA_PASSWORDS.new"
+mv "$STORE_EXTRA_PASSWORDS.new" "$STORE_EXTRA_PASSWORDS"
+# Applying passwords may stop the store, so start it again after any failure.
 trap '[ $? -eq 0 ] || store_resume_service' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM

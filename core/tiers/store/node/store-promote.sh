@@ -1,6 +1,6 @@
 #!/bin/sh
-# store-promote.sh ADDRESS…: has this server go on with what it has, where all others are lost and so there is no majority. For operators,
-# who name those: one that is only cut off would go on as well.
+# store-promote.sh ADDRESS…: makes this server a quorum on its own, after all of its peers are permanently lost.
+# The operator confirms the loss by listing their addresses, because peers that are only partitioned would keep running.
 set -eu
 trap '' HUP PIPE
 
@@ -9,19 +9,19 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 lock_server
-[ -e "$STORE_FACTS" ] || fail "this server never had the data: nothing was changed"
-command -v "$(store_fact STORE)_force_quorum" >/dev/null || fail "$(store_fact STORE) needs no majority: nothing was changed"
+[ -e "$STORE_FACTS" ] || fail "This server never had the store's data, so nothing was changed. Promote a server that has the data."
+command -v "$(store_fact STORE)_force_quorum" >/dev/null || fail "$(store_fact STORE) does not use a quorum and needs no promotion, so nothing was changed."
 for peer in $(store_fact PEERS); do
-    [ "$("$HERE/ask.sh" tcp "$peer" "$(store_fact PORT)" 3)" != open ] || fail "$peer answers, and may have more: nothing was changed"
+    [ "$("$HERE/ask.sh" tcp "$peer" "$(store_fact PORT)" 3)" != open ] || fail "Cannot promote this server: $peer still answers and may have more recent data. Nothing was changed."
 done
 for peer in $(store_fact PEERS); do
     case " $* " in
     *" $peer "*) ;;
-    *) fail "$peer may only be stopped or cut off, and what it alone has would be lost: nothing was changed.
-See to it in the cloud that the others can't come back (docs/$(store_fact STORE).md), and say so: $0 $(store_fact PEERS)" ;;
+    *) fail "Cannot promote this server: $peer may only be stopped or partitioned, and any data that only it has would be lost. Nothing was changed.
+Make sure in the cloud that the other servers cannot return (docs/$(store_fact STORE).md), then confirm with: $0 $(store_fact PEERS)" ;;
     esac
 done
-# One that is cut short may have stopped them.
+# An interrupted promotion may leave the daemons stopped, so start them again.
 trap '[ $? -lt 128 ] || store_resume_service' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM

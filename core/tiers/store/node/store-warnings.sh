@@ -1,5 +1,6 @@
 #!/bin/sh
-# For verify: what will keep this server from serving, a line each; see NAME_warnings in role-store.sh. It only reads.
+# A read-only check for `ha-cluster verify`: prints one line per problem that may cause an outage of this server.
+# See NAME_warnings in role-store.sh.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)

@@ -1,65 +1,66 @@
 #!/bin/sh
-# Redis with Sentinel: what role-store.sh asks of a store. Sourced by it.
+# The store hooks for Redis with Sentinel. Sourced by role-store.sh.
 set -eu
 
-REDIS_JOINED=/var/lib/redis/redis.conf
-REDIS_BEHIND_SECONDS=2
-REDIS_FAILOVER_SECONDS=60 # beyond the longest downAfter, and some elections that nobody wins
+REDIS_RUNTIME_CONFIG=/var/lib/redis/redis.conf
+REDIS_MAX_LAG_SECONDS=2
+REDIS_FAILOVER_SECONDS=60 # covers the longest downAfter plus a few elections without a winner
 
-# Not as root, who would follow links that somebody put into the daemon's folder.
+# Runs as the daemon's user, because root would follow symlinks planted in the daemon's folder.
 redis_configure() {
     systemd-run -q --pipe --wait --collect -p User=redis -p EnvironmentFile="$STORE_FACTS" -p EnvironmentFile="$STORE_SECRETS" \
-        -p EnvironmentFile=-"$STORE_ACCEPTED" "$HERE/redis-configure.sh" "$@" </dev/null
+        -p EnvironmentFile=-"$STORE_EXTRA_PASSWORDS" "$HERE/redis-configure.sh" "$@" </dev/null
 }
 
 # redis_info ADDRESS [SECTION]
 redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO "${2:-replication}" 2>/dev/null | tr -d '\r'; }
 
-# redis_sentinel ADDRESS WORDS…
+# redis_sentinel ADDRESS ARGUMENT…: runs a SENTINEL command on that server, and ignores errors.
 redis_sentinel() {
-    local asked="$1"
+    local address="$1"
     shift
-    timeout 3 redis-cli -h "$asked" -p 26379 SENTINEL "$@" 2>/dev/null || :
+    timeout 3 redis-cli -h "$address" -p 26379 SENTINEL "$@" 2>/dev/null || :
 }
 
-# redis_writers ADDRESS…: whom the Sentinels there name, each once.
-redis_writers() {
-    local place
-    for place; do redis_sentinel "$place" get-master-addr-by-name writer | sed -n 1p; done | sort -u
+# redis_reported_writers ADDRESS…: prints the distinct writer addresses that those Sentinels report.
+redis_reported_writers() {
+    local address
+    for address; do redis_sentinel "$address" get-master-addr-by-name writer | sed -n 1p; done | sort -u
 }
 
-# redis_another_writes: all Sentinels elsewhere that answer name the same one, which is not this machine: "writer".
-redis_another_writes() {
+# redis_peer_is_writer: succeeds if all reachable peer Sentinels report the same writer, and that is another server.
+# Sets REDIS_WRITER.
+redis_peer_is_writer() {
     # shellcheck disable=SC2046 # one word per address
-    REDIS_WRITER=$(redis_writers $(store_fact PEERS))
+    REDIS_WRITER=$(redis_reported_writers $(store_fact PEERS))
     [ "$(echo "$REDIS_WRITER" | wc -w)" = 1 ] && [ "$REDIS_WRITER" != "$(store_fact NODE)" ] && redis_info "$REDIS_WRITER" | grep -qx role:master
 }
 
 redis_prepare() {
-    [ ! -e $REDIS_JOINED ] || return 0
+    [ ! -e $REDIS_RUNTIME_CONFIG ] || return 0
     # shellcheck disable=SC2046 # one word per address
-    if [ -e "$STORE_MAY_FOUND" ] && [ -z "$(redis_writers $(store_fact PEERS))" ]; then
+    if [ -e "$STORE_BOOTSTRAP_PERMIT" ] && [ -z "$(redis_reported_writers $(store_fact PEERS))" ]; then
         REDIS_WRITER=$(store_fact NODE)
-    elif ! wait_for $REDIS_FAILOVER_SECONDS redis_another_writes; then
-        fail "this machine has no data of Redis, and finds no writer to take them from: bring the other servers back.
-If they are lost for good, see docs/redis.md: \"No writer is left\""
+    elif ! wait_for $REDIS_FAILOVER_SECONDS redis_peer_is_writer; then
+        fail "This server has no Redis data and found no writer to copy it from. Start the other servers.
+If they are permanently lost, see \"No writer is left\" in docs/redis.md."
     fi
     redis_configure join "$REDIS_WRITER"
 }
 
 redis_node_problem() {
-    local info named
-    info=$(redis_info "$1") named=$(redis_writers "$1")
+    local info reported_writer
+    info=$(redis_info "$1") reported_writer=$(redis_reported_writers "$1")
     if [ -z "$info" ]; then
         echo "Redis does not answer"
-    elif [ -z "$named" ]; then
+    elif [ -z "$reported_writer" ]; then
         echo "Sentinel does not answer"
     elif timeout 3 redis-cli -h "$1" -p 26379 INFO sentinel 2>/dev/null | grep -q ^sentinel_tilt:1; then
-        echo "Sentinel was held up, or its clock jumped, and takes part in no failover for 30 s (TILT)"
-    elif [ "$named" = "$1" ]; then
-        echo "$info" | grep -qx role:master || echo "its Sentinel takes it for the writer, and it is a replica"
-    elif [ "$(echo "$info" | grep -cxF -e "master_host:$named" -e master_link_status:up -e slave_priority:100)" != 3 ]; then
-        echo "it does not have what the writer has ($named)"
+        echo "Sentinel is in TILT mode after a stall or a clock jump, and takes no part in failovers for 30 s"
+    elif [ "$reported_writer" = "$1" ]; then
+        echo "$info" | grep -qx role:master || echo "Sentinel reports this server as the writer, but Redis runs as a replica"
+    elif [ "$(echo "$info" | grep -cxF -e "master_host:$reported_writer" -e master_link_status:up -e slave_priority:100)" != 3 ]; then
+        echo "the replica is not in sync with the writer ($reported_writer)"
     fi
 }
 
@@ -67,54 +68,55 @@ redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_goo
 
 redis_is_loading_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
 
-# Rights are looked at before the syntax, for which this SET writes nothing.
+# Redis checks permissions before syntax, so this invalid SET tests write access without writing anything.
 redis_rejects_login() {
     printf '%s\n' 'EXISTS any' 'SET any thing NX XX' |
         REDISCLI_AUTH=$(setting "$STORE_SECRETS" CLIENT_PASSWORD) timeout 3 redis-cli -h "$(store_fact NODE)" 2>&1 | grep -qE 'WRONGPASS|NOPERM'
 }
 
 redis_warnings() {
-    redis_quorum_warns
-    redis_lag_warns
-    redis_memory_warns
+    redis_warn_unreachable_sentinels
+    redis_warn_replication_lag
+    redis_warn_memory_usage
 }
 
-# Not by CKQUORUM, which is content with two: one of those may be lost with the writer. Of a server that is away others tell.
-redis_quorum_warns() {
+# CKQUORUM is not enough: it accepts two Sentinels, and one of those may fail together with the writer.
+# Peers whose Redis is down are skipped, because other checks report them.
+redis_warn_unreachable_sentinels() {
     local peer
     for peer in $(redis_sentinel "$(store_fact NODE)" SENTINELS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /s_down/ { print ip }'); do
         case " $(store_fact PEERS) " in *" $peer "*) ;; *) continue ;; esac
         [ -z "$(redis_info "$peer")" ] ||
-            echo "its Sentinel does not hear that of $peer, and a failover may find no majority => does redis-sentinel run there, and is port 26379 open between them?"
+            echo "Sentinel cannot reach the Sentinel on $peer, so a failover may lack a quorum => check that redis-sentinel runs there, and that port 26379 is open between the servers"
     done
 }
 
-# redis_value ADDRESS KEY
-redis_value() { redis_info "$1" | sed -n "s/^$2://p"; }
+# redis_replication_field ADDRESS KEY: prints one field of INFO replication.
+redis_replication_field() { redis_info "$1" | sed -n "s/^$2://p"; }
 
-redis_has_applied() { [ "$(redis_value "$(store_fact NODE)" master_repl_offset)" -ge "$1" ]; }
+redis_has_reached_offset() { [ "$(redis_replication_field "$(store_fact NODE)" master_repl_offset)" -ge "$1" ]; }
 
-# The "lag" that a writer tells is only the time since it heard from a replica.
-redis_lag_warns() {
-    local source written
-    source=$(redis_value "$(store_fact NODE)" master_host)
+# Compares replication offsets, because the "lag" in INFO is only the time since the replica's last acknowledgement.
+redis_warn_replication_lag() {
+    local source writer_offset
+    source=$(redis_replication_field "$(store_fact NODE)" master_host)
     [ -n "$source" ] && store_serves || return 0
-    written=$(redis_value "$source" master_repl_offset)
-    wait_for $REDIS_BEHIND_SECONDS redis_has_applied "${written:-0}" ||
-        echo "it is more than $REDIS_BEHIND_SECONDS s behind the writer, and a failover may lose that => look at its load, its disk and its way to $source"
+    writer_offset=$(redis_replication_field "$source" master_repl_offset)
+    wait_for $REDIS_MAX_LAG_SECONDS redis_has_reached_offset "${writer_offset:-0}" ||
+        echo "the replica is more than $REDIS_MAX_LAG_SECONDS s behind the writer, so a failover may lose writes => check its load, its disk and its connection to $source"
 }
 
-# Of replicas too: they take whatever the writer has, and would refuse writes from the moment in which they are chosen.
-redis_memory_warns() {
+# Replicas are checked too: they copy all data regardless of maxmemory, and would reject writes once promoted.
+redis_warn_memory_usage() {
     redis_info "$(store_fact NODE)" memory | awk -F : -v backups="$([ ! -e "$BACKUP_FACTS" ] || echo yes)" '
-        { said[$1] = $2 }
+        { info[$1] = $2 }
         END {
-            refuses = said["maxmemory_policy"] == "noeviction"
-            if (!said["maxmemory"] || !refuses && !backups || said["used_memory"] < said["maxmemory"] * 0.8) exit
-            printf "its data take %s of %s", said["used_memory_human"], said["maxmemory_human"]
+            no_eviction = info["maxmemory_policy"] == "noeviction"
+            if (!info["maxmemory"] || !no_eviction && !backups || info["used_memory"] < info["maxmemory"] * 0.8) exit
+            printf "Redis memory usage is %s of %s", info["used_memory_human"], info["maxmemory_human"]
             if (backups) printf ", too much for a backup to be restored here"
-            if (refuses) printf ", and beyond that writes are refused"
-            print " => write a larger stores.redis.flavor, or delete keys"
+            if (no_eviction) printf ", and writes are rejected at the limit"
+            print " => set a larger stores.redis.flavor, or delete keys"
         }
     '
 }
@@ -125,24 +127,25 @@ redis_apply_passwords() { redis_configure passwords; }
 
 redis_is_writer() { redis_info "$(store_fact NODE)" | grep -qx role:master; }
 
-# A writer that stops takes no more writes, and waits until replicas have all it took (shutdown-timeout, from Redis 7 on). SENTINEL FAILOVER
-# alone would have it go on taking writes, which are lost. Its Sentinel stays for the election.
+# Hands over by stopping the writer, which pauses writes and waits for the replicas to catch up (shutdown-timeout, since
+# Redis 7). With SENTINEL FAILOVER alone, it would keep accepting writes that are then lost.
+# The local Sentinel keeps running, to vote in the election.
 redis_hand_over() {
     redis_is_writer || return 0
     redis_configure end_writer || :
     systemctl stop redis-server
-    wait_for $REDIS_FAILOVER_SECONDS redis_another_writes || fail "Sentinels have chosen no other writer:
+    wait_for $REDIS_FAILOVER_SECONDS redis_peer_is_writer || fail "The Redis Sentinels did not elect a new writer. Recent logs:
 $(recent_logs redis-sentinel)"
     redis_configure follow "$REDIS_WRITER"
-    # The Sentinel that leads the failover may be this one, and has yet to tell the other replica.
-    wait_for $REDIS_FAILOVER_SECONDS store_peers_serve || :
+    # The local Sentinel may be leading the failover, so give it time to reconfigure the other replica.
+    wait_for $REDIS_FAILOVER_SECONDS store_peers_are_healthy || :
     log "redis: $REDIS_WRITER is the writer now"
 }
 
 redis_force_quorum() {
-    if [ ! -e $REDIS_JOINED ] || [ -e /var/lib/redis/empty ]; then fail "this server never had the data: nothing was changed"; fi
-    store_units stop
+    if [ ! -e $REDIS_RUNTIME_CONFIG ] || [ -e /var/lib/redis/empty ]; then fail "This server never had the Redis data, so nothing was changed. Promote a server that has the data."; fi
+    store_systemctl stop
     redis_configure join "$(store_fact NODE)"
-    store_units start
-    log "this server is the writer, and takes writes as soon as another one has joined it"
+    store_systemctl start
+    log "this server is the writer now, and will accept writes as soon as a replica joins"
 }

@@ -1,21 +1,22 @@
 #!/bin/sh
-# redis-notified.sh EVENT DETAILS: Sentinel runs this for what it logs as a warning (notification-script). It shortens a failover, and
-# decides nothing: where it fails, Sentinel comes to the same end later.
-# shellcheck disable=SC2153 # the unit's variables
+# redis-notified.sh EVENT DETAILS: Sentinel's notification-script, which runs for every warning-level event.
+# It only speeds up a failover. If it fails, Sentinel reaches the same result later.
+# shellcheck disable=SC2153 # the systemd unit sets the variables
 set -eu
 
-# ask ADDRESS WORDS…: the Sentinel there.
-ask() { timeout 1 redis-cli -p 26379 -h "$@"; }
+# sentinel_cli ADDRESS ARGUMENT…: sends a command to the Sentinel at ADDRESS.
+sentinel_cli() { timeout 1 redis-cli -p 26379 -h "$@"; }
 
-sentinel() { ask "$NODE" SENTINEL "$@"; }
+local_sentinel() { sentinel_cli "$NODE" SENTINEL "$@"; }
 
-# downAfter counts from a ping without an answer, of which there is one a second; no line of the configuration changes that. A replica is
-# chosen only if its INFO, of every second, is younger than five of these periods (sentinelSelectSlave): so not below 300 ms.
+# downAfter counts from the first unanswered ping. Sentinel pings once a second, and no configuration directive changes
+# that. The period must not go below 300 ms: a replica is eligible only if its INFO, which is refreshed every second,
+# is less than five ping periods old (sentinelSelectSlave).
 ping_more_often() {
-    if [ "$(sentinel MASTER writer | sed -n '/^down-after-milliseconds$/{n;p}')" -le 1000 ]; then sentinel DEBUG ping-period 300; fi
+    if [ "$(local_sentinel MASTER writer | sed -n '/^down-after-milliseconds$/{n;p}')" -le 1000 ]; then local_sentinel DEBUG ping-period 300; fi
 }
 
-becomes_writer() {
+wait_for_promotion() {
     for _ in $(seq 20); do
         if REDISCLI_AUTH=none timeout 1 redis-cli --user check -h "$1" INFO replication | grep -q ^role:master; then return 0; fi
         sleep 0.02
@@ -23,29 +24,30 @@ becomes_writer() {
     return 1
 }
 
-# announce CHOSEN FORMER: the chosen one takes no write before it has a replica, and Sentinel sees that it was promoted only by its next INFO, up
-# to a second later. This is the hello that it would send then (sentinelSendHello), upon which the others run redis-follow.sh. Nobody follows
-# before a Sentinel has that on its disk: writes would be lost if the failover came to nothing.
-announce() {
+# announce_new_writer NEW_WRITER OLD_WRITER: the new writer rejects writes until it has a replica, and Sentinel notices
+# the promotion only at its next INFO, up to a second later. This sends Sentinel's hello message (sentinelSendHello)
+# early, which makes the other Sentinels run redis-follow.sh. No replica switches before a Sentinel has saved the new
+# writer to disk, because writes would be lost if the failover were then aborted.
+announce_new_writer() {
     local id epoch peer
-    id=$(sentinel MYID)
-    # With epoch 0 this asks for no vote, and tells the last one. An epoch is for whoever has won it alone.
-    epoch=$(sentinel is-master-down-by-addr "$2" "$PORT" 0 "$id" | sed -n "/^$id\$/{n;p}")
+    id=$(local_sentinel MYID)
+    # With epoch 0, this returns the last vote without requesting a new one. Only the winner of an epoch may use it.
+    epoch=$(local_sentinel is-master-down-by-addr "$2" "$PORT" 0 "$id" | sed -n "/^$id\$/{n;p}")
     [ -n "$epoch" ] || return 0
-    sentinel REPLICAS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /promoted/ { print ip }' | grep -qxF "$1" || return 0
-    becomes_writer "$1" || return 0
+    local_sentinel REPLICAS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /promoted/ { print ip }' | grep -qxF "$1" || return 0
+    wait_for_promotion "$1" || return 0
     for peer in $PEERS; do
-        ask "$peer" PUBLISH __sentinel__:hello "$NODE,26379,$id,$epoch,writer,$1,$PORT,$epoch" &&
+        sentinel_cli "$peer" PUBLISH __sentinel__:hello "$NODE,26379,$id,$epoch,writer,$1,$PORT,$epoch" &&
             [ "$peer" = "$1" ] && "${0%/*}/redis-follow.sh" by "$peer" &
     done
     wait
 }
 
-# Sentinel would run it again half a minute after an exit code of 1.
+# Always exit with 0: after exit code 1, Sentinel would run the script again 30 s later.
 trap 'exit 0' EXIT
 # shellcheck disable=SC2086 # "slave NAME ADDRESS PORT @ writer ADDRESS PORT"
 set -f -- "$1" $2
 case $1 in
 +monitor) ping_more_often ;;
-+selected-slave) announce "$4" "$8" ;;
++selected-slave) announce_new_writer "$4" "$8" ;;
 esac >/dev/null

@@ -1,5 +1,5 @@
 #!/bin/sh
-# PostgreSQL under Patroni, with etcd: what role-database.sh asks of an engine. Sourced by it.
+# The database engine hooks for PostgreSQL with Patroni and etcd. Sourced by role-database.sh.
 set -eu
 
 . "$HERE/postgresql-ask.sh"
@@ -10,59 +10,59 @@ set -eu
 PATRONI_UNIT=/etc/systemd/system/patroni.service
 PATRONI_WATCHDOG=/etc/systemd/system/patroni.service.d/watchdog.conf
 ETCD_UNIT=/etc/systemd/system/etcd.service
-PG_STUCK_SECONDS=120 # without any progress
-PG_JOIN_SECONDS=700  # of a push, which is stopped from outside after 900 (components/remote.ts)
+PG_STUCK_SECONDS=120 # a push fails if the node makes no progress for this long
+PG_JOIN_SECONDS=700  # counted from the start of the push, which times out after 900 s (components/remote.ts)
 
 postgresql_packages() { printf '%s\n' postgresql patroni python3-etcd etcd-server etcd-client; }
 
 postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
-# Patroni's own --validate-config wants its ports free, and etcd's in use.
+# `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
 postgresql_validate() {
     ! validate_in_view "$PATRONI_CONFIG" ||
         validate_by patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
 postgresql_pre_install() {
-    if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$PATRONI_WATCHDOG|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_counts; then
-        pg_need_peers "these files restart this database"
+    if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$PATRONI_WATCHDOG|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_is_active_member; then
+        pg_require_healthy_peers "Cannot restart this database to apply the new files"
     fi
 }
 
-# pg_counts: whether others may rely on something that runs here.
-pg_counts() {
+# Succeeds if other nodes may depend on this one, because it is in the etcd quorum or is the primary.
+pg_is_active_member() {
     [ -e "$PG_FACTS" ] && { etcd_agrees "$(pg_fact NODE)" || patroni_is "$(pg_fact NODE)" primary; }
 }
 
 postgresql_apply() {
-    elected_apply
+    elected_apply_monitor
     if ! file_owned "$PATRONI_CONFIG"; then
-        pg_withdraw
+        pg_roll_back_first_push
         return
     fi
     if file_changed "$PATRONI_CONFIG" $PATRONI_UNIT $PATRONI_WATCHDOG $ETCD_UNIT; then
-        # Debian's own cluster, 15/main, has the same port.
+        # Debian's default cluster, 15/main, listens on the same port.
         systemctl -q disable --now postgresql
         systemctl stop 'postgresql@*'
-        # On the way back there may be nobody to hand over to.
-        if [ -z "$WAY_BACK" ]; then pg_hand_over; else (pg_hand_over) || :; fi
+        # During a rollback there may be no standby to switch over to, so a failure is ignored.
+        if [ -z "$WAY_BACK" ]; then pg_switch_over; else (pg_switch_over) || :; fi
         pg_stop
     fi
-    pg_may_found
+    pg_check_bootstrap_permission
     keep_running_at_boot etcd
     keep_running_at_boot patroni
     systemctl start --no-block etcd patroni
     pg_wait
-    rm -f "$PG_MAY_FOUND"
-    pg_forget_departed
-    pg_settings_apply
+    rm -f "$PG_BOOTSTRAP_PERMIT"
+    pg_remove_former_members
+    pg_apply_settings
     if file_changed "$PG_FACTS" "$DATABASE_SECRET" && [ -e "$DATABASE_SECRET" ]; then
         setting "$DATABASE_SECRET" DATABASE_PASSWORD | pg_accept also
     fi
 }
 
-# pg_withdraw: a first push is taken back, after which the cluster must not count on this member. The data stay.
-pg_withdraw() {
+# Stops the node so that the cluster no longer depends on it, but keeps its data.
+pg_roll_back_first_push() {
     local facts tree
     facts=$PG_FACTS
     while read -r tree; do
@@ -73,116 +73,118 @@ pg_withdraw() {
     systemctl -q disable --now patroni etcd 2>/dev/null || :
 }
 
-# pg_may_found: a state that was lost gives leave anew. It holds only where no other machine has anything running.
-pg_may_found() {
+# Revokes the permission to bootstrap if any peer already runs etcd, Patroni or PostgreSQL.
+# The permission alone is not enough, because it is granted again if the Pulumi state is lost.
+pg_check_bootstrap_permission() {
     local peer
-    [ -e "$PG_MAY_FOUND" ] && [ ! -d "$ETCD_DATA" ] || return 0
+    [ -e "$PG_BOOTSTRAP_PERMIT" ] && [ ! -d "$ETCD_DATA" ] || return 0
     for peer in $(pg_peers); do
-        wait_for 60 pg_hears "$peer" || fail "cannot tell whether a cluster exists: $peer does not answer (port $PG_HEARD_AT: neither open nor closed).
-Start that machine and let the database servers reach each other, then push again."
-        [ "$PG_HEARD" = closed ] || rm -f "$PG_MAY_FOUND"
+        wait_for 60 pg_probe_peer "$peer" || fail "Cannot determine whether a PostgreSQL cluster exists: $peer does not answer on port $PG_PROBED_PORT.
+Start that server, check that the database servers can reach each other, and run pulumi up again."
+        [ "$PG_PORT_STATE" = closed ] || rm -f "$PG_BOOTSTRAP_PERMIT"
     done
-    [ ! -e "$PG_MAY_FOUND" ] || etcd_may_begin
+    [ ! -e "$PG_BOOTSTRAP_PERMIT" ] || etcd_require_stopped_witness
 }
 
-pg_hears() {
-    # etcd listens without a majority too, Patroni only with one.
-    for PG_HEARD_AT in 2379 2380 8008 5432; do
-        PG_HEARD=$("$HERE/ask.sh" tcp "$1" $PG_HEARD_AT 2)
-        [ "$PG_HEARD" = closed ] || break
+pg_probe_peer() {
+    # etcd listens even without a quorum. Patroni listens only when etcd has one.
+    for PG_PROBED_PORT in 2379 2380 8008 5432; do
+        PG_PORT_STATE=$("$HERE/ask.sh" tcp "$1" $PG_PROBED_PORT 2)
+        [ "$PG_PORT_STATE" = closed ] || break
     done
-    [ "$PG_HEARD" != silent ]
+    [ "$PG_PORT_STATE" != silent ]
 }
 
-# pg_wait: until this node serves, however long it takes to get data that keep coming.
+# pg_wait: waits until this node is healthy. It keeps waiting while data is being copied or replayed.
 pg_wait() {
-    local node started moved seen now
-    node=$(pg_fact NODE) started=$(uptime_centiseconds) moved=$(uptime_centiseconds) seen=
-    until wait_for 3 pg_serves "$node"; do
-        case $PG_LACKS in *"$ETCD_IS_LEARNER"*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
+    local node started last_progress_at last_progress progress
+    node=$(pg_fact NODE) started=$(uptime_centiseconds) last_progress_at=$(uptime_centiseconds) last_progress=
+    until wait_for 3 pg_is_healthy "$node"; do
+        case $PG_PROBLEMS in *"$ETCD_IS_LEARNER"*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
         pg_renew
-        now="$(du -s "$PG_DATA" 2>/dev/null | cut -f 1) $(pg_value "$node" 'SELECT pg_last_wal_replay_lsn()' || :)"
-        [ "$now" = "$seen" ] || seen=$now moved=$(uptime_centiseconds)
-        [ $(($(uptime_centiseconds) - moved)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "$PG_LACKS, and nothing has moved for $PG_STUCK_SECONDS s (docs/postgresql.md):
+        progress="$(du -s "$PG_DATA" 2>/dev/null | cut -f 1) $(pg_value "$node" 'SELECT pg_last_wal_replay_lsn()' || :)"
+        [ "$progress" = "$last_progress" ] || last_progress=$progress last_progress_at=$(uptime_centiseconds)
+        [ $(($(uptime_centiseconds) - last_progress_at)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "This database has made no progress for $PG_STUCK_SECONDS s: $PG_PROBLEMS. See \"Troubleshooting\" in docs/postgresql.md. Recent logs:
 $(recent_logs etcd)
 $(recent_logs patroni)"
         if [ $(($(uptime_centiseconds) - BEGAN)) -ge $((PG_JOIN_SECONDS * 100)) ]; then
-            pg_join_words >&2
+            pg_print_still_copying >&2
             exit "$GOES_ON"
         fi
     done
-    log "postgresql: serves as $(pg_part "$node") ($(seconds_since "$started") s)"
+    log "postgresql: running as $(pg_part "$node") ($(seconds_since "$started") s)"
 }
 
-# pg_renew: a standby that was away for more than the writer keeps (wal_keep_size) asks for that for ever. It has nothing of its own.
+# pg_renew: reinitializes a standby that needs WAL which the primary has removed (wal_keep_size).
+# It would otherwise request that WAL forever. No data is lost, because the standby only holds a copy.
 pg_renew() {
     [ "$(pg_source "$node" || :)" = nobody ] || return 0
     journalctl -q -o cat -u patroni --since -2s | grep 'requested WAL segment .* has already been removed' >/dev/null || return 0
-    log "postgresql: was away for longer than the writer remembers, and takes all data anew"
-    patroni_do reinit --force "$(pg_fact CLUSTER)" "$(pg_fact NAME)" >/dev/null || :
+    log "postgresql: the primary no longer has the WAL that this standby needs; taking a full copy"
+    run_patronictl reinit --force "$(pg_fact CLUSTER)" "$(pg_fact NAME)" >/dev/null || :
 }
 
-pg_join_words() { echo "this database is still taking the data of the others, and goes on with that: run up again, which waits for it"; }
+pg_print_still_copying() { echo "This database is still copying data from the primary in the background. Run pulumi up again to wait for it."; }
 
-# A datacenter that has left would count as a member that is down.
-pg_forget_departed() {
+# Removes the etcd members that are no longer in the stack file. They would otherwise count as failed members.
+pg_remove_former_members() {
     local id address
-    pg_departed | while read -r id address; do
-        wait_for 20 etcd_forgets "$(pg_fact NODE)" "$id" || fail "etcd does not forget its member $address, which has left"
-        log "etcd: has forgotten $address"
+    pg_list_former_members | while read -r id address; do
+        wait_for 20 etcd_remove_member "$(pg_fact NODE)" "$id" || fail "Cannot remove the former member $address from etcd. Check journalctl -u etcd, then run pulumi up again."
+        log "etcd: removed former member $address"
     done
 }
 
-pg_departed() {
+pg_list_former_members() {
     etcd_members "$(pg_fact NODE)" | awk -v nodes=" $(pg_fact NODES) $(pg_fact WITNESS) " '!index(nodes, " " $2 " ") { print $1, $2 }'
 }
 
-# Patroni reads these from etcd alone, where they are the same for all nodes.
-pg_settings_apply() {
-    pg_settings_hold || {
+# Patroni reads its cluster-wide settings only from etcd, so they cannot be pushed as a file.
+pg_apply_settings() {
+    pg_settings_are_applied || {
         # shellcheck disable=SC2046 # one word per setting
-        patroni_do edit-config --force --quiet $(pg_fact SETTINGS | sed 's/[^ ]*/--set &/g') "$(pg_fact CLUSTER)" >/dev/null
-        log "patroni: has $(pg_fact SETTINGS), on all nodes"
+        run_patronictl edit-config --force --quiet $(pg_fact SETTINGS | sed 's/[^ ]*/--set &/g') "$(pg_fact CLUSTER)" >/dev/null
+        log "patroni: set $(pg_fact SETTINGS) on all nodes"
     }
 }
 
-pg_settings_hold() {
-    local lacking
-    lacking=$(pg_settings_lacking) && [ -z "$lacking" ]
+pg_settings_are_applied() {
+    local missing
+    missing=$(pg_settings_lacking) && [ -z "$missing" ]
 }
 
 postgresql_unapplied_files() {
     file_owned "$PATRONI_CONFIG" || return 0
-    if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_serves "$(pg_fact NODE)" || ! pg_settings_hold ||
-        [ -n "$(pg_departed)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
+    if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
+        [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
         echo "$PG_FACTS"
     fi
-    elected_unapplied
-    pg_unread patroni "$PATRONI_CONFIG"
-    pg_unread patroni $PATRONI_UNIT
-    pg_unread etcd $ETCD_UNIT
+    elected_unapplied_files
+    pg_print_if_unapplied patroni "$PATRONI_CONFIG"
+    pg_print_if_unapplied patroni $PATRONI_UNIT
+    pg_print_if_unapplied etcd $ETCD_UNIT
 }
 
-# pg_unread UNIT FILE: prints FILE where it is newer than the daemon that runs.
-pg_unread() {
-    local second
-    second=$(running_since "$(unit_property "$1" MainPID)")
-    [ -z "$second" ] || ! changed_while_running "$second" "$2" || echo "$2"
+# pg_print_if_unapplied UNIT FILE: prints FILE if it has changed since the daemon started.
+pg_print_if_unapplied() {
+    local started_at
+    started_at=$(running_since "$(unit_property "$1" MainPID)")
+    [ -z "$started_at" ] || ! changed_while_running "$started_at" "$2" || echo "$2"
 }
 
-postgresql_health_problem() { pg_lacks "$(pg_fact NODE)"; }
+postgresql_health_problem() { pg_node_problems "$(pg_fact NODE)"; }
 
 postgresql_leave_service() {
-    # Also where it is stopped: what this machine has may be the newest, and its disk may be about to go.
-    pg_need_peers "this database is about to go"
-    pg_hand_over
+    # Check even if this node is stopped: it may hold the newest data, and its disk may be about to be deleted.
+    pg_require_healthy_peers "Cannot take this database out of service"
+    pg_switch_over
     : >"$STOPPED"
     pg_stop
 }
 
-# Nothing is waited for: by then the way may be open again.
-postgresql_step_down() { ! patroni_find sync >/dev/null || pg_hand_over 1; }
+# Does not wait for a synchronous standby or a long checkpoint: by then, clients may reach this primary again.
+postgresql_step_down() { ! patroni_find sync >/dev/null || pg_switch_over 1; }
 
 postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 
-postgresql_background_task() { ! pgrep -x pg_basebackup >/dev/null || pg_join_words; }
+postgresql_background_task() { ! pgrep -x pg_basebackup >/dev/null || pg_print_still_copying; }

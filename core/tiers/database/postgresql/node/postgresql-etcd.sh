@@ -1,42 +1,45 @@
 #!/bin/sh
-# postgresql-etcd.sh join|vote [FACTS]: before and after every start of etcd.service, as root. FACTS are those of a witness.
+# postgresql-etcd.sh join|vote [FACTS]: etcd.service runs "join" before and "vote" after every start, as root.
+# A witness passes the path of its own facts file as FACTS.
 #
-# A node that is no member becomes one by itself, as a learner first: one that counted before it runs would take the majority away
-# from a cluster of one. It founds a cluster only with the leave of postgresql-founding.sh; etcd itself would whenever it has no data.
+# A node that is not an etcd member adds itself, first as a learner. A voting member that is not running yet would cost
+# a single-member cluster its quorum. A node bootstraps a new cluster only if postgresql-founding.sh has permitted it.
+# Without this check, etcd would bootstrap whenever it has no data.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
 
-JOINING=/run/etcd-joining # the unit's EnvironmentFile
+JOIN_ENV_FILE=/run/etcd-joining # the unit's EnvironmentFile
 
-# find_cluster: sets MEMBER, another node that has a majority, and OWN, this node's "ID LEARNER" there.
+# find_cluster: sets QUORUM_PEER to a peer that has a quorum, and OWN_MEMBERSHIP to this node's "ID IS_LEARNER".
 find_cluster() {
     local members
-    for MEMBER in $(pg_peers); do
-        etcd_agrees "$MEMBER" || continue
-        members=$(etcd_members "$MEMBER") || continue
-        OWN=$(printf '%s\n' "$members" | awk -v node="$NODE" '$2 == node { print $1, $3 }')
+    for QUORUM_PEER in $(pg_peers); do
+        etcd_agrees "$QUORUM_PEER" || continue
+        members=$(etcd_members "$QUORUM_PEER") || continue
+        OWN_MEMBERSHIP=$(printf '%s\n' "$members" | awk -v node="$NODE" '$2 == node { print $1, $3 }')
         return
     done
     return 1
 }
 
-join() {
-    : >$JOINING
+join_cluster() {
+    : >$JOIN_ENV_FILE
     if find_cluster; then
-        if [ -z "$OWN" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_anew; fi
-    elif [ ! -d $ETCD_DATA/member/wal ] && [ ! -e "$PG_MAY_FOUND" ]; then
-        fail "this machine is no member of etcd, and no other database has a majority there to let it in (docs/postgresql.md, Two are lost)"
+        if [ -z "$OWN_MEMBERSHIP" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_as_learner; fi
+    elif [ ! -d $ETCD_DATA/member/wal ] && [ ! -e "$PG_BOOTSTRAP_PERMIT" ]; then
+        fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Two are lost\" in docs/postgresql.md."
     elif [ "$NODE" = "$(pg_fact WITNESS)" ]; then
-        is_missed || fail "this witness waits for a database that runs"
+        is_listed_by_peer || fail "Cannot start etcd on this witness until a running database server lists it as a member."
     fi
 }
 
-# is_missed: a database counts it among its members. One that is not heard may have begun anew; see etcd_may_begin.
-# By the port of peers: after a start that of clients says nothing before there is a majority.
-is_missed() {
+# is_listed_by_peer: succeeds if a database server lists this node as an etcd member. An unreachable server may have
+# bootstrapped a new cluster; see etcd_require_stopped_witness.
+# It queries the peer port, because after a start the client port does not answer until there is a quorum.
+is_listed_by_peer() {
     local peer
     for peer in $(pg_peers); do
         ! "$HERE/ask.sh" http "$peer" 2380 /members 2 2>/dev/null | grep -qF "//$NODE:" || return 0
@@ -44,30 +47,30 @@ is_missed() {
     return 1
 }
 
-join_anew() {
-    local ours theirs added
-    ours=$(pg_id) theirs=$(etcd_value "$MEMBER" initialize)
-    [ -z "$ours" ] || [ "$ours" = "$theirs" ] ||
-        fail "the data here ($ours) is of another cluster than that of $MEMBER (${theirs:-which does not say}); it stays as it is (docs/postgresql.md)"
+join_as_learner() {
+    local local_id cluster_id added
+    local_id=$(pg_id) cluster_id=$(etcd_read_key "$QUORUM_PEER" initialize)
+    [ -z "$local_id" ] || [ "$local_id" = "$cluster_id" ] ||
+        fail "Cannot join: the local data ($local_id) belongs to a different PostgreSQL cluster than $QUORUM_PEER (${cluster_id:-unknown identifier}). The data was not changed. See \"Troubleshooting\" in docs/postgresql.md."
     rm -rf $ETCD_DATA
-    [ -z "$OWN" ] || etcd_do "$MEMBER" member remove "${OWN% *}"
-    added=$(etcd_do "$MEMBER" member add "$(pg_fact NAME)" --learner --peer-urls "http://$NODE:2380")
-    printf '%s\n' "$added" | grep '^ETCD_INITIAL_CLUSTER' >$JOINING
+    [ -z "$OWN_MEMBERSHIP" ] || run_etcdctl "$QUORUM_PEER" member remove "${OWN_MEMBERSHIP% *}"
+    added=$(run_etcdctl "$QUORUM_PEER" member add "$(pg_fact NAME)" --learner --peer-urls "http://$NODE:2380")
+    printf '%s\n' "$added" | grep '^ETCD_INITIAL_CLUSTER' >$JOIN_ENV_FILE
 }
 
-# votes: etcd refuses it to a learner that has not caught up.
-votes() {
+# promote_learner: makes this node a voting member. etcd refuses until the learner has caught up.
+promote_learner() {
     if find_cluster; then
-        [ "${OWN#* }" != true ] || etcd_do "$MEMBER" member promote "${OWN% *}" >/dev/null 2>&1
+        [ "${OWN_MEMBERSHIP#* }" != true ] || run_etcdctl "$QUORUM_PEER" member promote "${OWN_MEMBERSHIP% *}" >/dev/null 2>&1
     else
-        [ ! -s $JOINING ]
+        [ ! -s $JOIN_ENV_FILE ]
     fi
 }
 
 PG_FACTS=${2:-$PG_FACTS}
 NODE=$(pg_fact NODE)
 case ${1-} in
-join) join ;;
-vote) wait_for 60 votes || fail "etcd has not caught up with the others within 60 s" ;;
+join) join_cluster ;;
+vote) wait_for 60 promote_learner || fail "This etcd learner did not catch up with the cluster within 60 s. Check journalctl -u etcd." ;;
 *) fail "usage: postgresql-etcd.sh join|vote" ;;
 esac

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Lets this machine found the cluster of databases, once. The first build of a stack runs it on one machine; all others join.
+# Permits this server to bootstrap the PostgreSQL cluster once.
+# The first deployment of a stack runs this on one server, and all other servers join that one.
 set -eu
 umask 077
 
@@ -8,10 +9,10 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/postgresql-ask.sh"
 
 if [ -e $PG_DATA/PG_VERSION ]; then
-    log "this machine has been in a cluster, and founds no other"
+    log "this server already has PostgreSQL data and will not bootstrap a new cluster"
     exit 0
 fi
 mkdir -p "$STATE"
-: >"$PG_MAY_FOUND"
-sync "$PG_MAY_FOUND"
-log "this machine may found the cluster of databases, once"
+: >"$PG_BOOTSTRAP_PERMIT"
+sync "$PG_BOOTSTRAP_PERMIT"
+log "this server may bootstrap the database cluster once"

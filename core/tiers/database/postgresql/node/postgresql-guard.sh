@@ -1,6 +1,6 @@
 #!/bin/sh
-# Before every start of patroni.service, as root: names the programs that suit the data, and keeps a machine without data from
-# founding an empty cluster, which Patroni would whenever etcd knows of none.
+# Runs as root before every start of patroni.service. It links the PostgreSQL binaries that match the data's version.
+# It also stops a server without data from bootstrapping an empty cluster, which Patroni does whenever etcd lists none.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -8,5 +8,5 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/postgresql-ask.sh"
 
 ln -sfn "$(pg_programs)" /run/postgresql-programs
-[ -n "$(pg_id)" ] || [ -e "$PG_MAY_FOUND" ] || [ -n "$(etcd_value "$(pg_fact NODE)" initialize)" ] ||
-    fail "this machine has no data, and etcd here knows of no cluster to take them from"
+[ -n "$(pg_id)" ] || [ -e "$PG_BOOTSTRAP_PERMIT" ] || [ -n "$(etcd_read_key "$(pg_fact NODE)" initialize)" ] ||
+    fail "Cannot start Patroni: this server has no data, and etcd lists no cluster to copy it from. See \"Troubleshooting\" in docs/postgresql.md."

@@ -1,85 +1,88 @@
 #!/bin/sh
-# How a node stops without hurting its cluster. Sourced by engine-postgresql.sh.
+# Stops a PostgreSQL node without disrupting the cluster. Sourced by engine-postgresql.sh.
 set -eu
 
-# pg_need_peers WHY
-pg_need_peers() {
+# pg_require_healthy_peers ERROR_PREFIX: fails unless all peers are healthy, including a voting witness.
+pg_require_healthy_peers() {
     local peer witness
     for peer in $(pg_peers); do
-        wait_for 15 pg_serves "$peer" || fail "$1, and the others can't do without it: on $peer $PG_LACKS.
-Heal $peer first (systemctl status patroni etcd there), then try again."
+        wait_for 15 pg_is_healthy "$peer" || fail "$1 while a peer is unhealthy: on $peer, $PG_PROBLEMS.
+Repair $peer first (run systemctl status patroni etcd there), then try again."
     done
     witness=$(pg_fact WITNESS)
-    if [ -n "$witness" ] && etcd_members "$peer" | grep -qF " $witness false"; then etcd_need "$witness" "$1"; fi
+    if [ -n "$witness" ] && etcd_members "$peer" | grep -qF " $witness false"; then etcd_require_voter "$witness" "$1"; fi
 }
 
-# etcd_need ADDRESS WHY
-etcd_need() {
-    wait_for 15 etcd_votes "$1" || fail "$2, and the others would have no majority: on $1 etcd $(etcd_part "$1").
-Heal $1 first (systemctl status etcd there), then try again."
+# etcd_require_voter ADDRESS ERROR_PREFIX: fails unless ADDRESS is a healthy voting member.
+etcd_require_voter() {
+    wait_for 15 etcd_is_voter "$1" || fail "$2, because the remaining members would have no quorum: on $1, etcd $(etcd_part "$1").
+Repair $1 first (run systemctl status etcd there), then try again."
 }
 
-etcd_votes() { [ "$(etcd_part "$1")" = votes ]; }
+etcd_is_voter() { [ "$(etcd_part "$1")" = votes ]; }
 
-# pg_serves ADDRESS: PG_LACKS says why not.
-pg_serves() {
-    PG_LACKS=$(pg_lacks "$1" | paste -s -d ';' | sed 's/;/, and /')
-    [ -z "$PG_LACKS" ]
+# pg_is_healthy ADDRESS: succeeds if the node is healthy. Otherwise PG_PROBLEMS holds the reasons.
+pg_is_healthy() {
+    PG_PROBLEMS=$(pg_node_problems "$1" | paste -s -d ';' | sed 's/;/, and /')
+    [ -z "$PG_PROBLEMS" ]
 }
 
-# pg_hand_over [SECONDS]: that its checkpoint may take before.
-pg_hand_over() {
-    local node next name words
+# pg_switch_over [SECONDS]: if this node is the primary, switches over to the synchronous standby.
+# SECONDS limits the checkpoint that precedes the switchover.
+pg_switch_over() {
+    local node standby name output
     node=$(pg_fact NODE)
     patroni_is "$node" primary || return 0
-    # What is written now is not while nobody can write.
+    # A checkpoint now shortens the shutdown checkpoint, during which clients cannot write.
     echo CHECKPOINT | pg_sql "$node" "${1:-120}" >/dev/null 2>&1 || :
-    next=$(wait_for 20 patroni_find sync) || fail "this database is the writer, and has no synchronous standby to hand over to:
-$(patroni_do list 2>&1)"
-    name=$(pg_value "$node" "SELECT application_name FROM pg_stat_replication WHERE client_addr = '$next' LIMIT 1")
-    # It ends with 0 whatever became of it.
-    words=$(patroni_do switchover --force --candidate "$name" "$(pg_fact CLUSTER)" 2>&1) || :
-    wait_for 30 pg_another_leads || fail "this database could not hand over to $name:
-$words"
+    standby=$(wait_for 20 patroni_find sync) || fail "Cannot switch over: this database is the primary and has no synchronous standby. Cluster members:
+$(run_patronictl list 2>&1)"
+    name=$(pg_value "$node" "SELECT application_name FROM pg_stat_replication WHERE client_addr = '$standby' LIMIT 1")
+    # patronictl exits with 0 even if the switchover fails.
+    output=$(run_patronictl switchover --force --candidate "$name" "$(pg_fact CLUSTER)" 2>&1) || :
+    wait_for 30 pg_peer_is_primary || fail "The PostgreSQL switchover to $name failed:
+$output"
     log "postgresql: $(patroni_find primary) is the writer now"
 }
 
-pg_another_leads() {
+pg_peer_is_primary() {
     local leader
     leader=$(patroni_find primary) && [ "$leader" != "$node" ]
 }
 
-# pg_stop: of two members one alone is no majority, so this one leaves; its next start joins anew.
+# pg_stop: stops Patroni and etcd. In a two-member etcd cluster the node leaves first, because the other member would
+# otherwise lose its quorum. The node rejoins at its next start.
 pg_stop() {
     local node
     node=$(pg_fact NODE)
-    # A writer whose last standby goes while it is being made the synchronous one waits for it for ever (Patroni 3.0.2).
-    if [ -n "$(pg_id)" ] && systemctl -q is-active patroni && pg_another_leads; then wait_for 20 patroni_find sync >/dev/null || :; fi
+    # In Patroni 3.0.2, a primary waits forever if its last standby stops while it is being made synchronous.
+    if [ -n "$(pg_id)" ] && systemctl -q is-active patroni && pg_peer_is_primary; then wait_for 20 patroni_find sync >/dev/null || :; fi
     systemctl stop patroni
-    etcd_steps_back 2
+    etcd_step_down 2
     systemctl stop etcd
 }
 
-# etcd_steps_back VOTERS: this member leads no more; where they are that many, it leaves.
-etcd_steps_back() {
-    local node members own other
+# etcd_step_down VOTERS: transfers the etcd leadership to another member.
+# If the cluster has exactly VOTERS voting members, this member also leaves it.
+etcd_step_down() {
+    local node members own_id other_voter
     node=$(pg_fact NODE)
     members=$(etcd_members "$node") || members=
-    own=$(printf '%s\n' "$members" | awk -v node="$node" '$2 == node { print $1 }')
-    other=$(printf '%s\n' "$members" | awk -v node="$node" '$2 != node && $3 == "false" { print $1, $2; exit }')
-    if [ -n "$own" ] && [ -n "$other" ]; then
-        # Refused where another one leads etcd. Else they would miss this one for a second, and elect.
-        etcd_do "$node" move-leader "${other% *}" >/dev/null 2>&1 || :
+    own_id=$(printf '%s\n' "$members" | awk -v node="$node" '$2 == node { print $1 }')
+    other_voter=$(printf '%s\n' "$members" | awk -v node="$node" '$2 != node && $3 == "false" { print $1, $2; exit }')
+    if [ -n "$own_id" ] && [ -n "$other_voter" ]; then
+        # Avoids a second without a leader and an election. It fails harmlessly if this member is not the leader.
+        run_etcdctl "$node" move-leader "${other_voter% *}" >/dev/null 2>&1 || :
         if [ "$(printf '%s\n' "$members" | grep -c ' false$')" = "$1" ]; then
-            wait_for 20 etcd_forgets "${other#* }" "$own" || fail "etcd on ${other#* } does not let this member go"
+            wait_for 20 etcd_remove_member "${other_voter#* }" "$own_id" || fail "Cannot remove this member from etcd through ${other_voter#* }. Check journalctl -u etcd there, then try again."
         fi
     fi
 }
 
-# etcd_forgets ADDRESS ID: etcd refuses it within seconds of another member's start.
-etcd_forgets() {
-    local left
-    etcd_do "$1" member remove "$2" >/dev/null 2>&1 || :
-    left=$(etcd_members "$1") || return 1
-    ! printf '%s\n' "$left" | grep -q "^$2 "
+# etcd_remove_member ADDRESS ID: callers must retry, because etcd refuses for a few seconds after any member starts.
+etcd_remove_member() {
+    local remaining
+    run_etcdctl "$1" member remove "$2" >/dev/null 2>&1 || :
+    remaining=$(etcd_members "$1") || return 1
+    ! printf '%s\n' "$remaining" | grep -q "^$2 "
 }

@@ -1,42 +1,43 @@
 #!/bin/sh
-# postgresql-promote.sh ADDRESS…: makes this database the writer, and a majority by itself, when all others are lost for good.
-# They are named by their addresses, as silence does not show that they are; see docs/postgresql.md.
-# postgresql-promote.sh look: for `npm run recover -- database`.
+# postgresql-promote.sh ADDRESS…: makes this node the primary and the only etcd member, after all other nodes are
+# permanently lost. The operator confirms the loss by listing their addresses, because an unreachable node may still be
+# running. See docs/postgresql.md.
+# postgresql-promote.sh look: prints the state of this node for `ha-cluster recover database`.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
 
-leads() { patroni_is "$NODE" primary && [ -n "$(etcd_value "$NODE" initialize)" ] && [ -n "$(etcd_value "$NODE" config)" ]; }
+is_leader() { patroni_is "$NODE" primary && [ -n "$(etcd_read_key "$NODE" initialize)" ] && [ -n "$(etcd_read_key "$NODE" config)" ]; }
 
 NODE=$(pg_fact NODE)
 if [ "${1-}" = look ]; then
     if patroni_is "$NODE" primary; then echo serves; elif [ -n "$(pg_id)" ]; then echo "has $(pg_id)"; else echo nothing; fi
     exit
 fi
-[ -n "$(pg_id)" ] || fail "nothing was changed: this machine has no data"
-running=
+[ -n "$(pg_id)" ] || fail "Cannot promote this server: it has no PostgreSQL data. Nothing was changed."
+running_peers_hint=
 for peer in $(pg_peers); do
     for port in 2379 5432 8008; do
-        heard=$("$HERE/ask.sh" tcp "$peer" $port 2)
-        [ "$heard" != open ] || fail "nothing was changed: $peer answers on port $port, and may have more. Mend it, or switch it off for good."
+        port_state=$("$HERE/ask.sh" tcp "$peer" $port 2)
+        [ "$port_state" != open ] || fail "Cannot promote this server: $peer answers on port $port and may have more recent data. Repair that server, or shut it down permanently. Nothing was changed."
     done
-    [ "$heard" != closed ] || running="$running
-A machine runs at $peer, without these daemons: if it has data, start them there instead."
+    [ "$port_state" != closed ] || running_peers_hint="$running_peers_hint
+The server at $peer is up, but etcd and Patroni are stopped. If it has data, start them there instead."
 done
 [ "$(printf '%s\n' "$@" | sort)" = "$(pg_peers | sort)" ] ||
-    fail "nothing was changed: what only the others have would be lost, and if they write elsewhere, there would be two clusters.$running
-When they will never start again with their disks: $0 $(pg_peers | paste -s -d ' ')"
-etcd_may_begin
+    fail "Promoting this server needs confirmation. Data that only the other nodes have would be lost, and if they still accept writes, the cluster would split in two. Nothing was changed.$running_peers_hint
+If the other nodes will never start again with their disks, run: $0 $(pg_peers | paste -s -d ' ')"
+etcd_require_stopped_witness
 
-# In an empty etcd nothing says that others had more, and Patroni tells it all else from the data.
+# An empty etcd has no record that other nodes were ahead. Patroni rebuilds its keys from the data directory.
 systemctl stop patroni etcd
 rm -rf $ETCD_DATA
-: >"$PG_MAY_FOUND"
+: >"$PG_BOOTSTRAP_PERMIT"
 systemctl start etcd patroni
-wait_for 180 leads || fail "Patroni does not lead yet:
+wait_for 180 is_leader || fail "Patroni did not become the leader within 180 s. Recent logs:
 $(recent_logs etcd)
 $(recent_logs patroni)"
-rm "$PG_MAY_FOUND"
-log "this database is the writer, alone. Now make the others anew, for which writes wait where it is strict: pulumi up --refresh"
+rm "$PG_BOOTSTRAP_PERMIT"
+log "This database is now the primary and the only node. With database.strict, writes block until a standby joins. To recreate the other nodes, run: pulumi up --refresh"

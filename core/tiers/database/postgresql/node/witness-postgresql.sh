@@ -1,26 +1,28 @@
 #!/bin/sh
-# A third member of etcd: what role-witness.sh asks of an engine. Sourced by it, after engine-postgresql.sh.
-# shellcheck disable=SC2034 # PG_FACTS is for postgresql-ask.sh
+# The witness hooks for PostgreSQL, whose witness is a third etcd member.
+# Sourced by role-witness.sh, after engine-postgresql.sh.
+# shellcheck disable=SC2034 # postgresql-ask.sh uses PG_FACTS
 set -eu
 
 postgresql_witness_packages() { printf '%s\n' etcd-server etcd-client; }
 
 postgresql_witness_membership_problem() {
-    local part
-    part=$(etcd_part "$(setting "$1" NODE)")
-    [ "$part" = votes ] || echo "etcd $part"
+    local state
+    state=$(etcd_part "$(setting "$1" NODE)")
+    [ "$state" = votes ] || echo "etcd $state"
 }
 
 postgresql_witness_check_removable() {
     local peer
-    for peer in $(setting "$1" NODES); do etcd_need "$peer" "this witness is about to stop"; done
+    for peer in $(setting "$1" NODES); do etcd_require_voter "$peer" "Cannot stop this witness"; done
 }
 
-# Else it would count as a member that is down, and neither database could stop. Its next start joins anew.
+# A stopped witness that stayed in etcd would count as a failed member, and neither database could then be stopped.
+# The witness rejoins at its next start.
 postgresql_witness_leave_cluster() {
     local peer
     PG_FACTS=$1
-    # Not where one of them is away: the other would be left without a majority.
+    # Stay a member if one database is down, because the other would be left without a quorum.
     for peer in $(pg_peers); do etcd_agrees "$peer" || return 0; done
-    etcd_steps_back 3
+    etcd_step_down 3
 }

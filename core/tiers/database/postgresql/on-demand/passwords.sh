@@ -1,6 +1,6 @@
 #!/bin/sh
-# Has the databases accept these passwords of the application's account, and no others: "passwords", one a line, set in front of
-# this text, which comes over SSH and is never installed. Any node may be told. Who is connected stays so.
+# Makes PostgreSQL accept exactly the given passwords for the application's account. Open connections keep working.
+# The caller prepends the variable "passwords" (one per line) and sends this script over SSH to any node.
 set -eu
 
 : "${passwords:?}"

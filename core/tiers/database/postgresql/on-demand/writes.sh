@@ -1,5 +1,5 @@
 #!/bin/sh
-# How a drill writes to PostgreSQL; set in front of operate/measure/probes/writes.sh.
+# The PostgreSQL test writes of `ha-cluster drill`. Prepended to operations/measure/probes/writes.sh.
 HERE=/opt/ha-cluster
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"

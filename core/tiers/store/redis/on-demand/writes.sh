@@ -1,15 +1,15 @@
 #!/bin/sh
-# How a drill writes to Redis; set in front of operate/measure/probes/writes.sh.
+# The Redis test writes of `ha-cluster drill`. Prepended to operations/measure/probes/writes.sh.
 # shellcheck source=/dev/null
 . /etc/ha-cluster/secrets/store
 
-# Without -e it ends with 0 also where Redis refuses.
-writes_ask() { REDISCLI_AUTH=$CLIENT_PASSWORD timeout "$PATIENCE" redis-cli -e -h "$VIP" -p "$VIP_PORT" "$@"; }
+# Without -e, redis-cli exits with 0 even if Redis returns an error.
+writes_request() { REDISCLI_AUTH=$CLIENT_PASSWORD timeout "$PATIENCE" redis-cli -e -h "$VIP" -p "$VIP_PORT" "$@"; }
 
 writes_begin() { writes_end; }
 
-writes_one() { writes_ask SADD ha_cluster_drill "$1"; }
+writes_one() { writes_request SADD ha_cluster_drill "$1"; }
 
-writes_kept() { writes_ask SMEMBERS ha_cluster_drill; }
+writes_kept() { writes_request SMEMBERS ha_cluster_drill; }
 
-writes_end() { writes_ask DEL ha_cluster_drill; }
+writes_end() { writes_request DEL ha_cluster_drill; }
