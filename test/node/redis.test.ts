@@ -10,7 +10,7 @@ let site: Site;
 let redis: Redis;
 let writer: number;
 
-/** Other files of tests run beside this one, and keep a server from answering for longer than the default. */
+/** Other test files run in parallel, and can stall a server for longer than the default `downAfter`. */
 const downAfter = 4000;
 
 before(async () => {
@@ -25,7 +25,7 @@ afterEach(async () => {
 });
 after(() => site.close());
 
-test("applications can't change who writes, the health check reads no data, and no password lies open", async () => {
+test("applications cannot change the writer, the health check user cannot read data, and no password is exposed", async () => {
   assert.match(await redis.ask("REPLICAOF NO ONE"), /^NOPERM/);
   assert.match(await redis.ask("PUBLISH __sentinel__:hello me"), /^NOPERM/);
   assert.match(await redis.ask(`EVAL "return redis.call('publish', '__sentinel__:hello', 'me')" 0`), /^(NOPERM|ERR)/);
@@ -40,7 +40,7 @@ test("applications can't change who writes, the health check reads no data, and 
   assert.match(assertDone(await redis.push(1)).stdout, /nothing to change/);
 });
 
-test("passwords are turned over while it is written to", async (t) => {
+test("rotating the passwords under load loses no write", async (t) => {
   await redis.accept(1, 2);
   redis.version = 2;
   const lost = await lostWrites(t, "redis", redis.client, async () => {
@@ -54,27 +54,27 @@ test("passwords are turned over while it is written to", async (t) => {
   assert.equal(await redis.ask("PUBLISH news me"), "0");
 });
 
-test("a server whose memory is all but full is warned of", async () => {
+test("a server whose memory is nearly full causes a warning", async () => {
   const replica = redis.servers[(writer + 1) % 3]!;
   assert.equal(await replica.output("/opt/ha-cluster/store-warnings.sh"), "");
   await redis.tell(replica, "CONFIG SET maxmemory 1mb");
   assert.match(
     await replica.output("/opt/ha-cluster/store-warnings.sh"),
-    /^its data take .* of 1.00M, .* => write a larger/,
+    /^Redis memory usage is .* of 1.00M, .* => set a larger/,
   );
   await redis.tell(replica, "CONFIG SET maxmemory 100mb");
 });
 
-test("nobody stops while another one is away, and a push brings that back", async () => {
+test("a server refuses to stop while a peer is down, and a push restarts that peer", async () => {
   const other = (writer + 1) % 3;
   await redis.servers[other]!.output("systemctl stop redis-sentinel");
   const { code, stderr } = await redis.servers[writer]!.run("/opt/ha-cluster/farewell.sh store");
   assert.equal(code, 1);
-  assert.match(stderr, /can't do without it:\n.*: Sentinel does not answer/);
-  assert.match(assertDone(await redis.push(other)).stdout, /in force again/);
+  assert.match(stderr, /while a peer is unhealthy:\n.*: Sentinel does not answer/);
+  assert.match(assertDone(await redis.push(other)).stdout, /configuration reapplied/);
 });
 
-test("another setting restarts one after the other, and loses no write", async (t) => {
+test("changing a setting restarts the servers one at a time, and loses no write", async (t) => {
   redis.keys = { downAfter, cache: true };
   const lost = await lostWrites(t, "redis", redis.client, async () => {
     assert.match(assertDone(await redis.push(writer)).stdout, /is the writer now/);
@@ -84,7 +84,7 @@ test("another setting restarts one after the other, and loses no write", async (
   assert.match(await redis.ask("INFO memory"), /maxmemory:[1-9][^]*maxmemory_policy:allkeys-lru/);
 });
 
-test("an empty machine in the writer's place takes the others' data, even with leave to found", async () => {
+test("an empty replacement for the writer copies the existing data, even if it is permitted to bootstrap", async () => {
   redis.servers[writer]!.powerOff();
   const fresh = await redis.make(writer, "store-new");
   await fresh.output("/opt/ha-cluster/store-founding.sh");

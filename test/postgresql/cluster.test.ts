@@ -38,7 +38,7 @@ describe("a cluster with PostgreSQL", () => {
     await removeLeftovers();
   });
 
-  test("is built by one run; verify and drill find all well", async (t) => {
+  test("one run builds the cluster, and it passes verify and the drill's health check", async (t) => {
     await upInSecret(await opened(), async () => [await asApplication("echo $DATABASE_PASSWORD")]);
     await cluster.writeAndReadAcrossDatacenters("first");
     await clean();
@@ -48,11 +48,12 @@ describe("a cluster with PostgreSQL", () => {
     await up("--expect-no-changes");
   });
 
-  test("its writer is drilled, and no write is lost", async (t) => drillWriter(t, await opened(), "database"));
+  test("a writer failover drill loses no write", async (t) => drillWriter(t, await opened(), "database"));
 
-  test("its writer's datacenter loses its power", async (t) => loseWritersDatacenter(t, await opened(), "postgresql"));
+  test("the cluster survives a power failure in the writer's datacenter", async (t) =>
+    loseWritersDatacenter(t, await opened(), "postgresql"));
 
-  test("gets another password, and becomes strict, while every request writes", async (t) => {
+  test("rotating the password and enabling strict mode fails no write request", async (t) => {
     const [user, password] = (await asApplication("echo $DATABASE_USER $DATABASE_PASSWORD")).trim().split(" ");
     file.set("secretVersions", { databasePassword: 2 }).set("database.strict", true);
     await unnoticed(t, () => up(), { path: "/" });
@@ -61,12 +62,12 @@ describe("a cluster with PostgreSQL", () => {
     assert.ok(!(await (await opened()).runOrThrow(["stack", "export", "--stack", "test"])).includes(password!));
   });
 
-  test("its founder, which writes, is made anew, and no write is lost", async (t) => {
+  test("replacing the node that bootstrapped the cluster loses no write", async (t) => {
     assert.equal(await lostWrites(t, "postgresql", asApplication, () => does("replace", "--yes", "db-dc3")), 0);
     await kept();
   });
 
-  test("a daemon that somebody stopped is found and mended", async () => {
+  test("verify --repair detects and starts a stopped Patroni", async () => {
     await lab.sshOrThrow("test-db-dc3", "systemctl stop patroni");
     const fleet = await Fleet.open(await opened());
     const { problems } = await checkClusterHealth(fleet, [{ address: INTERNAL_VIP, kind: "internal" }]).finally(() =>
@@ -85,7 +86,7 @@ describe("a cluster with PostgreSQL", () => {
     await clean();
   });
 
-  test("gets backups: one is taken and checked, and it goes back to a moment and to that backup", async (t) => {
+  test("a backup can be taken, tested and restored, and point-in-time recovery works", async (t) => {
     const { keys, privateKey } = await startKeeper();
     t.after(removeKeeper);
     file.set("backup", { ...keys, logDays: 1 });
@@ -118,7 +119,7 @@ describe("a cluster with PostgreSQL", () => {
     await up();
   });
 
-  test("a datacenter leaves, and comes back", async () => {
+  test("a datacenter can be removed and added again", async () => {
     const risk = { acceptedBy: "the tests", on: "2026-12-26" };
     file.delete("database.strict");
     file.set("datacenters", { dc1: {}, dc2: {} }).set("quorumRisk", risk).set("mayDelete", ["db-dc3"]);

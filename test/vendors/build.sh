@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# An apt repository in the place of a vendor's, which closed networks don't reach: build.sh mongodb|elasticsearch prints its folder, in which
-# key.asc signs it. Built when it is missing, and kept; run it as root.
+# build.sh mongodb|elasticsearch: builds a substitute for the vendor's apt repository, for tests without internet
+# access, and prints its folder. key.asc in that folder is the signing key. The result is cached. Run it as root.
 #
-# The daemons are real. The packages are not the vendors': they have those paths, users and habits of theirs that matter here.
+# The daemons are real. The packages only imitate the vendors' paths, users and behaviour that ha-cluster relies on.
 set -euo pipefail
 umask 022
 
@@ -13,24 +13,24 @@ target=$cache/vendor-$store-$(cat "$here/build.sh" "$here/files-limit.c" | sha25
 work=$cache/vendor-$store.building
 tree=$work/tree
 
-# needs COMMAND PACKAGE…
-needs() {
+# install_if_missing COMMAND PACKAGE…
+install_if_missing() {
     command -v "$1" >/dev/null && return
     apt-get -o DPkg::Lock::Timeout=300 update -qq
     DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "${@:2}"
 }
 
-# pack PACKAGE VERSION USER
-pack() {
+# build_package PACKAGE VERSION USER
+build_package() {
     mkdir -p "$tree/DEBIAN"
-    printf 'Package: %s\nVersion: %s\nArchitecture: %s\nMaintainer: the tests\nDescription: stands in\n' \
+    printf 'Package: %s\nVersion: %s\nArchitecture: %s\nMaintainer: the tests\nDescription: test substitute\n' \
         "$1" "$2" "$(dpkg --print-architecture)" >"$tree/DEBIAN/control"
     printf '#!/bin/sh\ngetent passwd %s >/dev/null || useradd --system --user-group %s\n' "$3" "$3" >"$tree/DEBIAN/postinst"
     chmod 755 "$tree/DEBIAN/postinst"
     dpkg-deb -Znone -b "$tree" "$work/repository/$1_$2.deb"
 }
 
-# conda-forge's build, under several numbers: it has one of this series.
+# conda-forge has only one build of this release series, so it is packaged under several version numbers.
 mongodb() {
     suite=bookworm/mongodb-org/8.0
     local micromamba
@@ -40,15 +40,15 @@ mongodb() {
     ldd "$work/conda/bin/mongod" | awk -v own="$work" 'index($3, own) == 1 { print $3 }' | xargs install -D -t "$tree/usr/lib/mongodb/lib"
     mkdir "$tree/usr/bin"
     ln -s ../lib/mongodb/bin/mongod "$tree/usr/bin"
-    for version in 8.0.{22..25}; do pack mongodb-org-server "$version" mongodb; done
+    for version in 8.0.{22..25}; do build_package mongodb-org-server "$version" mongodb; done
 }
 
-# The vendor's build for testing plugins: with security, without most other modules; on the machines' own Java.
+# Uses Elastic's plugin test distribution, which has the security module but few others. It runs on the system's Java.
 elasticsearch() {
     suite=stable
-    needs mvn maven
-    needs unzip unzip
-    needs gcc gcc libc6-dev
+    install_if_missing mvn maven
+    install_if_missing unzip unzip
+    install_if_missing gcc gcc libc6-dev
     local home=$tree/usr/share/elasticsearch
     for version in 8.19.20 8.19.21; do
         mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -DoutputDirectory="$work" \
@@ -63,19 +63,20 @@ elasticsearch() {
         echo ES_PATH_CONF=/etc/elasticsearch >"$tree/etc/default/elasticsearch"
         sed -i '/^export HOSTNAME=/a source /etc/default/elasticsearch' "$home/bin/elasticsearch-env"
         gcc -shared -fPIC -o "$home/files-limit.so" "$here/files-limit.c"
-        # Machines see all memory of their host, and share two cores. The index of built-in roles needs modules that this build lacks.
+        # The test servers see all of the host's memory and share two cores, so the heap and the JIT are limited.
+        # The index of built-in roles is disabled, because it needs modules that this distribution lacks.
         printf '%s\n' '[Service]' Environment=LD_PRELOAD=/usr/share/elasticsearch/files-limit.so \
             'Environment="ES_JAVA_OPTS=-Des.total_memory_bytes=1073741824 -XX:TieredStopAtLevel=1 -Des.queryable_built_in_roles_enabled=false"' \
             >"$tree/usr/lib/systemd/system/elasticsearch.service.d/tests.conf"
-        pack elasticsearch $version elasticsearch
+        build_package elasticsearch $version elasticsearch
     done
-    # The same again, as there is no way back from which to measure another upgrade.
-    for version in 8.19.22 8.19.23; do pack elasticsearch $version elasticsearch; done
+    # Repackage the last build under higher versions: downgrades are impossible, so each upgrade test needs a new one.
+    for version in 8.19.22 8.19.23; do build_package elasticsearch $version elasticsearch; done
 }
 
-sign() {
-    needs dpkg-scanpackages dpkg-dev
-    needs gpg gpg gpg-agent
+sign_repository() {
+    install_if_missing dpkg-scanpackages dpkg-dev
+    install_if_missing gpg gpg gpg-agent
     local list
     list=main/binary-$(dpkg --print-architecture)/Packages
     cd "$work/repository"
@@ -106,7 +107,7 @@ if [ ! -d "$target" ]; then
     cd "$work"
     {
         "$store"
-        sign
+        sign_repository
     } >&2 9>&-
     mv -T "$work/repository" "$target"
 fi

@@ -1,7 +1,7 @@
-/** Runs a shell's command with an application's variables, of that version of its password. */
+/** Runs a shell script with the application's environment variables. `version` selects the password version. */
 type Client = (script: string, version?: number) => Promise<string>;
 
-/** What a Python expression is for an application, in which `db` is its database; or the name of the error. */
+/** Evaluates a Python expression as the application, with `db` as its database. Returns the value or the error name. */
 export function askMongodb(client: Client, expression: string, version?: number): Promise<string> {
   return client(
     `python3 - <<'END'
@@ -17,7 +17,7 @@ END`,
   );
 }
 
-/** The answer that an application gets, and in the last line its status. */
+/** Sends a request as the application. Returns the response body, followed by a line with the HTTP status. */
 export function askElasticsearch(client: Client, request: string, body?: object, version?: number): Promise<string> {
   const [method, path] = request.split(" ") as [string, string];
   const login = "-u $ELASTICSEARCH_USER:$ELASTICSEARCH_PASSWORD";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { exec, execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 
-/** Those that build.sh has of each, the oldest one first. */
+/** The package versions that build.sh provides for each store, oldest first. */
 export const VERSIONS = {
   mongodb: ["8.0.22", "8.0.23", "8.0.24", "8.0.25"],
   elasticsearch: ["8.19.20", "8.19.21", "8.19.22", "8.19.23"],
@@ -12,12 +12,15 @@ export const VERSIONS = {
 export type Vendored = keyof typeof VERSIONS;
 
 export interface Repository {
-  /** Of the stack file, for the oldest version. */
+  /** The stack file settings that install the oldest version from this repository. */
   keys: { version: string; repository: string; repositoryKey: string };
   close: () => void;
 }
 
-/** Serves what build.sh makes. @param within how a command is run where `address` is */
+/**
+ * Builds the repository with build.sh and serves it over HTTP.
+ * @param inNamespace wraps a command so that it runs in the network namespace that has `address`
+ */
 export async function serveRepository(
   store: Vendored,
   address: string,

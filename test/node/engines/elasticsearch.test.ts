@@ -3,4 +3,4 @@ import { vendored } from "../harness/vendored";
 
 const { store } = vendored("elasticsearch", { downAfter: 15_000 });
 
-storeFaults(store, "the Elasticsearch that has the clients", () => store().writer()).survivesOnce("loses its power");
+storeFaults(store, "the active Elasticsearch node", () => store().writer()).survivesOnce("loses its power");

@@ -4,7 +4,7 @@ import { faultsOf } from "../harness/database-faults";
 import { Postgres } from "../harness/postgresql";
 import { Site } from "../harness/site";
 
-test("PostgreSQL's writer loses its power: writes go on, none is lost, and it comes back", async (t) => {
+test("when the PostgreSQL primary loses power, writes continue, none is lost, and the server rejoins", async (t) => {
   const site = Site.open();
   t.after(() => site.close());
   const cluster = await Postgres.build(site, { leaderTtl: 20 });

@@ -31,7 +31,7 @@ const { survives, survivesFullDisk } = storeFaults(store, "the master", master);
 survives();
 survivesUpgrades();
 
-test("a silent machine is hung up on, once; where it drops pings alone it is back at once", async (t) => {
+test("connections to a server that stops answering pings are closed once, and it rejoins if only pings are dropped", async (t) => {
   const at = await master();
   const [server, watcher] = [store().servers[at]!, store().servers[others(at)[0]!]!];
   const since = await watcher.output("date +%s.%6N");
@@ -42,7 +42,7 @@ test("a silent machine is hung up on, once; where it drops pings alone it is bac
       "nft 'table ip deaf { chain input { type filter hook input priority -1; icmp type echo-request drop; }; }'",
     );
     await until(
-      "its master to be given up",
+      "the node to disconnect from its master",
       () => said("elasticsearch"),
       (text) => /master node .* disconnected/.test(text),
     );
@@ -55,7 +55,7 @@ test("a silent machine is hung up on, once; where it drops pings alone it is bac
   );
 });
 
-test("each write is flushed by all that have a copy", (t) =>
+test("every node with a copy of the shard flushes each write to disk", (t) =>
   assertFlushed(t, { machines: store().servers, user: "elasticsearch", log: "[.]tlog" }, async (careless) => {
     const index = careless ? "careless" : "flushed";
     const settings = { number_of_replicas: 2, ...(careless && { "translog.durability": "async" }) };
@@ -65,7 +65,7 @@ test("each write is flushed by all that have a copy", (t) =>
     await ask(`DELETE /${index}`);
   }));
 
-test("writes that are gone are counted", async (t) => {
+test("the write monitor detects lost writes", async (t) => {
   const drop = async () => {
     const [newest] = /^ids_\w+/.exec(await ask("GET /_cat/indices/ids_*?h=index&s=creation.date:desc"))!;
     assert.match(await ask(`DELETE /${newest}`), /200$/);
@@ -73,7 +73,7 @@ test("writes that are gone are counted", async (t) => {
   assert.ok((await lostWrites(t, "elasticsearch", store().client, drop)) > 100);
 });
 
-test("it is green again without the one that had the clients", async () => {
+test("the cluster returns to green after the active node loses power", async () => {
   await green(3);
   const server = store().servers[await store().writer()]!;
   server.powerOff();
@@ -82,7 +82,7 @@ test("it is green again without the one that had the clients", async () => {
   await green(3);
 });
 
-test("two are lost for good: the master goes on when it is told to, names what it lacks, and takes new ones in", async () => {
+test("after two nodes are permanently lost, the promoted master lists the lost indices and accepts new nodes", async () => {
   const last = await master();
   const lost = others(last);
   const elsewhere = { "routing.allocation.exclude._name": store().address(last) };

@@ -4,7 +4,7 @@ import { askElasticsearch } from "../../vendors/queries";
 import { storeFaults } from "../harness/store-faults";
 import { vendored } from "../harness/vendored";
 
-/** Three of them start on two cores. */
+/** `downAfter` is long because three Elasticsearch nodes start on two cores. */
 const { store, isKept } = vendored("elasticsearch", { downAfter: 10_000 });
 const ask = (request: string, body?: object, version?: number) =>
   askElasticsearch(store().client, request, body, version);
@@ -13,7 +13,7 @@ const kept = async (version?: number) =>
 const warnings = async () =>
   (await Promise.all(store().servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")))).join("");
 
-test("an application has the indices, and nothing else; strangers have less; the heap is half of the memory at most", async () => {
+test("the application can access only indices, anonymous clients are rejected, and the heap is at most half of the memory", async () => {
   await store().writer();
   assert.match(await ask("PUT /things/_doc/first?refresh=true&wait_for_active_shards=2", { is: "kept" }), /201$/);
   assert.ok(await kept());
@@ -33,7 +33,7 @@ test("an application has the indices, and nothing else; strangers have less; the
   );
 });
 
-test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
+test("a manual change to the application's account is detected, and a push reverts it", async () => {
   await store().assertAccountMended(
     ["users", "users_roles", "roles.yml"].map(
       (file) => (server) => server.output(`sed -i s/^app/other/ /run/elasticsearch/${file}`),
@@ -42,35 +42,35 @@ test("an applications' account that somebody has changed is seen, and a push tak
   assert.ok(await kept());
 });
 
-test("an index without a replica is warned of, and its server does not stop", async () => {
+test("an index without a replica causes a warning, and its server refuses to stop", async () => {
   assert.doesNotMatch(await warnings(), /index/);
   assert.match(await ask("PUT /lonely", { settings: { number_of_replicas: 0 } }), /200$/);
-  assert.match(await warnings(), /the index lonely has one copy alone of a shard => set its number_of_replicas to 1/);
+  assert.match(await warnings(), /the index lonely has only one copy of a shard => set its number_of_replicas to 1/);
   const holder = await ask("GET /_cat/shards/lonely?h=ip");
   const server = store().servers.find((_, at) => holder.includes(store().address(at)))!;
-  assert.match((await server.run("/opt/ha-cluster/farewell.sh store")).stderr, /lonely: it has no replica/);
+  assert.match((await server.run("/opt/ha-cluster/farewell.sh store")).stderr, /lonely: the index has no replica/);
   assert.match(await ask("DELETE /lonely"), /200$/);
 });
 
-test("a push that fails when the newer version has started leaves it there, and the lower one is refused from then on", async () => {
+test("a rollback keeps a newer version that has already started, and a later downgrade is refused", async () => {
   const [good, server] = [store().keys, store().servers[2]!];
   const kind = "/opt/ha-cluster/kind-elasticsearch.sh";
   await server.output(`echo 'elasticsearch_apply_cluster_settings() { [ -n "$WAY_BACK" ]; }' >>${kind}`);
   store().keys = { ...good, version: "8.19.21" };
-  assert.match((await store().push(2)).stderr, /The previous files are back and applied/);
+  assert.match((await store().push(2)).stderr, /The previous files were restored and applied/);
   await server.output(`sed -i '$d' ${kind}`);
   assert.equal(await server.output("dpkg-query -W -f='${Version}' elasticsearch"), "8.19.21");
   store().keys = { ...good, downAfter: 9000 };
   assert.match(
     (await store().push(2)).stderr,
-    /no older one opens its data: write that under stores.elasticsearch.version/,
+    /older versions cannot read its data\. Set stores.elasticsearch.version/,
   );
   store().keys = good;
 });
 
 isKept(kept);
 
-/** Of two the master has the vote, or both have one. */
+/** In a two-node cluster the master is always a voter, and may be the only one. */
 async function master(): Promise<number> {
   await store().writer();
   return Number((await ask("GET /_cat/master?h=ip")).includes(store().address(1)));

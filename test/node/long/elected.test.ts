@@ -9,7 +9,10 @@ import { Redis } from "../harness/redis";
 import { must } from "../harness/shell";
 import { Site } from "../harness/site";
 
-/* When a writer yields, and when not: by Redis, which is the quickest. That each engine does, its own faults show. */
+/*
+ * Tests when the connectivity monitor makes a writer step down. They use Redis because it is the fastest.
+ * The fault tests of each other engine check that its writer steps down too.
+ */
 
 const { unit } = CONNECTIVITY_MONITOR;
 
@@ -28,25 +31,25 @@ const cut = (server: Machine, from = balancer()) => server.output(`ip route add 
 const uncut = () => Promise.all(redis.servers.map((each) => each.output("ip route flush type blackhole")));
 const pids = () => Promise.all(redis.servers.map((each) => each.output("systemctl show -p MainPID redis-server")));
 
-/** The writer comes first. */
+/** Returns the three servers, with the writer first. */
 async function servers(): Promise<[Machine, Machine, Machine]> {
   const at = await redis.writer();
   return [redis.servers[at]!, ...redis.servers.toSpliced(at, 1)] as [Machine, Machine, Machine];
 }
 
-/** @returns what waits until the watch has said this, from now on */
+/** Returns a function that waits until the monitor's log, from now on, matches a pattern. */
 async function listenTo(server: Machine): Promise<(words: RegExp) => Promise<unknown>> {
   const since = await server.output("date +%s.%6N");
   const said = () => server.output(`journalctl -q -o cat -u ${unit} --since @${since}`);
   return (words) => until(String(words), said, (text) => words.test(text), { seconds: 40 });
 }
 
-/** Waits for some 40 of the watch's rounds, of which 15 are its patience. Each is a voluntary switch of context. */
+/** Waits for about 40 ping rounds; the monitor acts after 15. Each round is one voluntary context switch. */
 async function rounds(server: Machine): Promise<void> {
   const status = `/proc/$(systemctl show -p MainPID --value ${unit})/status`;
   const count = async () => Number(await server.output(`awk '/^voluntary_ctxt/ { print $2 }' ${status}`));
   const first = await count();
-  await until("40 rounds", count, (now) => now > first + 40, { seconds: 60 });
+  await until("40 ping rounds of the monitor", count, (now) => now > first + 40, { seconds: 60 });
 }
 
 async function nothingMoves(meanwhile: (...all: [Machine, Machine, Machine]) => Promise<unknown>): Promise<void> {
@@ -58,7 +61,7 @@ async function nothingMoves(meanwhile: (...all: [Machine, Machine, Machine]) => 
   assert.deepEqual(await pids(), running);
 }
 
-test("it stays where another one is cut off from clients too", () =>
+test("the writer does not step down if a replica is also partitioned from the load balancer", () =>
   nothingMoves(async (writer, other) => {
     await cut(other);
     await cut(writer);
@@ -66,7 +69,7 @@ test("it stays where another one is cut off from clients too", () =>
     await writer.output("ip route flush type blackhole");
   }));
 
-test("it stays while nobody has the VIP", () =>
+test("the writer does not step down while no load balancer holds the VIP", () =>
   nothingMoves(async (writer) => {
     const vip = (how: string) => redis.balancer.output(`ip address ${how} ${redis.planned.internal.vip}/32 dev eth0`);
     await vip("del");
@@ -74,13 +77,13 @@ test("it stays while nobody has the VIP", () =>
     await rounds(writer).finally(() => vip("add"));
   }));
 
-test("it stays where only the watch was held up", () =>
+test("the writer does not step down if only its monitor was paused", () =>
   nothingMoves(async (writer, other) => {
     await writer.output(`systemctl kill -s STOP ${unit}`);
     await rounds(other).finally(() => writer.output(`systemctl kill -s CONT ${unit}`));
   }));
 
-test("a replica that is cut off says so, and when it is over", () =>
+test("a replica logs the start and the end of a partition from the load balancer", () =>
   nothingMoves(async (_, other) => {
     const says = await listenTo(other);
     await cut(other);
@@ -90,10 +93,16 @@ test("a replica that is cut off says so, and when it is over", () =>
   }));
 
 for (const [what, whose, begin, end, words] of [
-  ["a push", 0, "systemd-run -u push flock /var/lib/ha-cluster/lock sleep inf", "stop push", /nothing is handed over/],
-  ["a peer that does not serve", 1, "systemctl stop redis-sentinel", "start redis-sentinel", /can't do without it/],
+  [
+    "a push is running",
+    0,
+    "systemd-run -u push flock /var/lib/ha-cluster/lock sleep inf",
+    "stop push",
+    /Cannot hand over the writer role while a push/,
+  ],
+  ["a peer is unhealthy", 1, "systemctl stop redis-sentinel", "start redis-sentinel", /while a peer is unhealthy/],
 ] as const)
-  test(`it waits for ${what}, and hands over then`, async (t) => {
+  test(`a partitioned writer waits while ${what}, and then hands over`, async (t) => {
     const all = await servers();
     const says = await listenTo(all[0]);
     const lost = await lostWrites(t, "redis", redis.client, async () => {
@@ -106,7 +115,7 @@ for (const [what, whose, begin, end, words] of [
     assert.notEqual(redis.servers[await redis.writer()], all[0]);
   });
 
-test("it stays while cut off from a load balancer that stands by, and hands over when that gets the VIP", async (t) => {
+test("a writer that cannot reach a standby load balancer hands over only when that load balancer takes the VIP", async (t) => {
   const { loadBalancers, internal } = redis.planned;
   const next = site.addNamespace("lb2", ["internal"]);
   const vip = async (here: string, there: string, told: Machine[]): Promise<void> => {
@@ -119,7 +128,7 @@ test("it stays while cut off from a load balancer that stands by, and hands over
 
   const [writer, ...others] = await servers();
   const says = await listenTo(writer);
-  // It never hears that the VIP has moved.
+  // A permanent ARP entry keeps the writer from learning that the VIP has moved.
   await writer.output(`ip neighbour change ${internal.vip} dev eth0 nud permanent`);
   await cut(writer, loadBalancers[0]!.internal);
   t.after(async () => {
@@ -130,18 +139,18 @@ test("it stays while cut off from a load balancer that stands by, and hands over
   await says(/is the writer now/);
 });
 
-test("a watch that somebody stopped is started by a push, and one of other scripts by itself", () =>
+test("a push starts a stopped monitor, and the monitor restarts when its script is replaced", () =>
   nothingMoves(async (writer) => {
     const pid = () => writer.output(`systemctl show -p MainPID --value ${unit}`);
     await writer.output(`systemctl stop ${unit}`);
-    assert.match(assertDone(await redis.push(redis.servers.indexOf(writer))).stdout, /in force again/);
+    assert.match(assertDone(await redis.push(redis.servers.indexOf(writer))).stdout, /configuration reapplied/);
     await rounds(writer);
     const first = await pid();
     await writer.output("cd /opt/ha-cluster && cp -a elected-watch.pl new && mv new elected-watch.pl");
-    await until("another one", pid, (now) => now !== first && now !== "0");
+    await until("a new monitor process", pid, (now) => now !== first && now !== "0");
   }));
 
-test("of two it hands over to the other", async (t) => {
+test("in a two-node store, a partitioned writer hands over to the other node", async (t) => {
   await redis.becomeTwo();
   const [writer] = await servers();
   assert.equal(await lostWrites(t, "redis", redis.client, () => cut(writer)), 0);

@@ -12,7 +12,7 @@ const { cut, uncut, survives, survivesFullDisk } = storeFaults(store, "the write
 survives();
 survivesUpgrades();
 
-test("each write is flushed by the writer", async (t) => {
+test("the writer flushes each write to disk", async (t) => {
   const machines = [store().servers[await store().writer()]!];
   await assertFlushed(t, { machines, user: "mongodb", log: "WiredTigerLog" }, (careless) => {
     const concern = `write_concern=pymongo.WriteConcern(${careless ? "w=1" : ""})`;
@@ -21,7 +21,7 @@ test("each write is flushed by the writer", async (t) => {
   });
 });
 
-test("a client that asks for the writer's word alone loses writes, and they are counted", async (t) => {
+test("a client with write concern 1 loses writes, and the write monitor detects them", async (t) => {
   const writer = store().servers[await store().writer()]!;
   const careless = (script: string) => store().client(`export WRITE_CONCERN=1\n${script}`);
   const lost = await lostWrites(t, "mongodb", careless, async (writes) => {
@@ -33,7 +33,8 @@ test("a client that asks for the writer's word alone loses writes, and they are 
   assert.ok(lost > 0);
 });
 
-// Its journal has room that was taken beforehand, and its tables have what earlier checkpoints left: it says "No space left" long before it gives up.
+// MongoDB logs "No space left" long before it exits, because its journal is preallocated and its tables reuse the
+// space of earlier checkpoints.
 survivesFullDisk(
   () => askMongodb(store().client, `db.large.insert_one({"of": os.urandom(4 << 20)})`).catch(String),
   "Main process exited",

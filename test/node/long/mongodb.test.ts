@@ -12,7 +12,7 @@ const { store, isKept } = vendored("mongodb");
 const ask = (expression: string, version?: number) => askMongodb(store().client, expression, version);
 const kept = async (version?: number) => (await ask(`db.things.find_one("first")["is"]`, version)) === "kept";
 
-test("an application has its database, with indexes, joins and transactions, and nothing else", async () => {
+test("the application can use indexes, joins and transactions in its own database, and has no other privileges", async () => {
   await store().writer();
   assert.equal(await ask(`db.things.insert_one({"_id": "first", "is": "kept"}).inserted_id`), "first");
   assert.equal(await ask(`db.things.create_index("is")`), "is_1");
@@ -31,7 +31,7 @@ test("an application has its database, with indexes, joins and transactions, and
     assert.equal(await ask(forbidden), "Unauthorized", forbidden);
 });
 
-test("the servers' key opens nothing by way of a load balancer", async () => {
+test("the replica set key cannot be used to log in through a load balancer", async () => {
   const login = `username="__system", password="${DERIVED.storePassword("mongodb", "peers")}", authSource="local"`;
   const ping = (host: string) =>
     `pymongo.MongoClient("${host}", directConnection=True, ${login}).admin.command("ping")["ok"]`;
@@ -46,7 +46,7 @@ const asPeer = (statement: string) => (server: Machine) =>
   server.output(`cd /opt/ha-cluster; python3 -Bc 'from mongodb import *
 with as_peer(NODE) as client: client.${statement}'`);
 
-test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
+test("a manual change to the application's account is detected, and a push reverts it", async () => {
   const user = await store().client("echo $MONGODB_USER");
   const changes = [`pwd="other"`, `roles=["read"]`, `authenticationRestrictions=[{"clientSource": ["::1"]}]`];
   const drifts = [...changes.map((each) => `"updateUser", "${user}", ${each}`), `"dropUser", "${user}"`];
@@ -54,18 +54,18 @@ test("an applications' account that somebody has changed is seen, and a push tak
   assert.ok(await kept());
 });
 
-test("a secondary that applies nothing is said to be behind", async () => {
+test("a secondary that stops applying the oplog is reported as lagging", async () => {
   const secondary = store().servers[((await store().writer()) + 1) % 3]!;
   await asPeer(`admin.command("fsync", lock=True)`)(secondary);
   const said = () => secondary.patch("store", "serves");
-  await until("that", said, ({ text }) => /is \d+ s behind the writer/.test(text), {
+  await until("the replication lag to be reported", said, ({ text }) => /is \d+ s behind the writer/.test(text), {
     seconds: 90,
     every: 2000,
   }).finally(() => asPeer(`admin.command("fsyncUnlock")`)(secondary));
   await store().writer();
 });
 
-test("another downAfter restarts nobody", async () => {
+test("changing downAfter does not restart mongod", async () => {
   const [server] = store().servers;
   const running = await server!.output("systemctl show -p MainPID mongod");
   store().keys = { ...store().keys, downAfter: 4000 };
@@ -80,9 +80,9 @@ test("another downAfter restarts nobody", async () => {
 isKept(kept);
 storeFaults(store, "the writer", () => store().writer()).survivesAsTwo(kept);
 
-test("one of two is lost: the other goes on when it is told to, and takes it in when it returns", async () => {
+test("after one of two nodes is lost, the other can be promoted, and the lost node can rejoin later", async () => {
   const [last, lost] = store().servers;
-  // As earlier docs had operators call it.
+  // Earlier documentation told operators to run this command, so it must keep working.
   assert.match((await last!.run("/opt/ha-cluster/mongodb.py promote")).stderr, /may have more: nothing was changed/);
   lost!.powerOff();
   assert.match(assertDone(await store().promote(0, 1)).stdout, /this server is the writer/);
@@ -94,8 +94,8 @@ test("one of two is lost: the other goes on when it is told to, and takes it in 
   assert.ok(await kept());
 });
 
-test("an empty machine that finds nobody founds nothing", async () => {
+test("an empty server that finds no peer does not bootstrap a new replica set", async () => {
   for (const each of store().servers) each.powerOff();
   await store().make(0, "store-last");
-  assert.match((await store().push(0)).stderr, /finds no server to take them from/);
+  assert.match((await store().push(0)).stderr, /found no peer to copy it from/);
 });

@@ -25,7 +25,7 @@ const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = fau
 
 losesNothing({
   ...common,
-  "all lose their power, and the writer stays away": {
+  "all servers lose power, and the writer stays down": {
     begin: (at) => {
       powerOff(at, ...others(at));
       return powerOn(...others(at));
@@ -42,17 +42,18 @@ losesNothing({
   },
 });
 
-test("a standby that replays nothing is said to be behind", async () => {
+test("a standby that stops replaying WAL is reported as lagging", async () => {
   const writer = await cluster.writer();
   const standby = others(writer)[0]!;
-  // Patroni would end a pg_wal_replay_pause().
+  // Freeze the process, because Patroni would undo pg_wal_replay_pause().
   const replays = await cluster.sql(standby, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
   await on(standby, `kill -STOP ${replays}`);
   await cluster.sql(writer, "CREATE TABLE behind ()");
   const lacks = async () => JSON.stringify((await cluster.state(standby)).lacks);
-  await until("that", lacks, (said) => said.includes("is behind"), { seconds: 90, every: 2000 }).finally(() =>
-    on(standby, `kill -CONT ${replays}`),
-  );
+  await until("the replication lag to be reported", lacks, (said) => said.includes("is behind"), {
+    seconds: 90,
+    every: 2000,
+  }).finally(() => on(standby, `kill -CONT ${replays}`));
   await cluster.writer();
 });
 
@@ -63,7 +64,7 @@ survivesUpdates(() => cluster, {
   starts: { etcd: 1, patroni: 1, postgresql: 0 },
 });
 
-test("all logs move to small disks", async () => {
+test("setup: move the WAL of every server to a small disk", async () => {
   for (const at of ALL) {
     await on(at, ontoSmallDisk("database", WAL));
     assertDone(await cluster.push(at));
@@ -78,13 +79,13 @@ losesNothing({
         await cluster.sql(at, "SELECT pg_switch_wal()").catch(String);
         return on(at, `journalctl -q -o cat -u patroni --since @${since} | grep 'PANIC.*No space left' || :`);
       };
-      await until("it to need room", full, Boolean, { seconds: 90 });
+      await until("PostgreSQL to run out of disk space", full, Boolean, { seconds: 90 });
     },
     heal: (at) => on(at, `rm ${WAL}/filler`),
   },
 });
 
-test("each commit is flushed by the writer, and by its synchronous standby", async (t) => {
+test("the writer and its synchronous standby flush each commit to disk", async (t) => {
   const machines = [await cluster.writer(), await cluster.synchronous()].map((at) => cluster.servers[at]!);
   await cluster.ask("CREATE TABLE flushed (i int)");
   const commit = (setting: string): Promise<string> =>
@@ -94,22 +95,22 @@ PGPASSWORD=$DATABASE_PASSWORD psql -Xqw -h $DATABASE_HOST -U $DATABASE_USER app 
     commit(careless ? "off" : "DEFAULT"),
   );
   t.diagnostic(
-    `median of a commit: ${await commit("DEFAULT")}; without waiting for the standby ${await commit("local")}`,
+    `median commit time: ${await commit("DEFAULT")}; without waiting for the standby ${await commit("local")}`,
   );
 });
 
-test("without synchronous mode a writer that is cut off loses writes, and they are counted", async (t) => {
+test("without synchronous mode, a partitioned writer loses writes, and the write monitor detects them", async (t) => {
   const writer = await cluster.writer();
   await on(writer, "patronictl -c /etc/patroni/config.yml edit-config --force --quiet --set synchronous_mode=false");
   await until(
-    "it to be off",
+    "synchronous mode to be off",
     () => cluster.sql(writer, "SHOW synchronous_standby_names"),
     (said) => said === "",
   );
   const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
     await cut(writer, ...peersOf(writer));
     await until(
-      "another writer",
+      "a new writer",
       () => cluster.writer([]),
       (at) => at !== writer,
       { seconds: 60 },
@@ -118,8 +119,8 @@ test("without synchronous mode a writer that is cut off loses writes, and they a
   assert.ok(lost > 0);
   const since = await on(writer, "date +%s");
   await uncut(writer);
-  assert.match(assertDone(await cluster.push(writer)).stdout, /patroni: has synchronous_mode=true/);
+  assert.match(assertDone(await cluster.push(writer)).stdout, /patroni: set synchronous_mode=true/);
   await cluster.writer();
-  // Where that fails it takes all data anew, and serves as well.
+  // Check the log: if pg_rewind failed, the node would take a full copy and become healthy anyway.
   assert.match(await on(writer, `journalctl -q -o cat -u patroni --since @${since}`), /pg_rewind exit code=0/);
 });

@@ -22,12 +22,12 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a migration can tell that the database is there", async () => {
+test("the readiness probe for migrations detects PostgreSQL", async () => {
   await cluster.client("/opt/ha-cluster/ask.sh greets $DATABASE_HOST $DATABASE_PORT 5");
 });
 
 for (const runtime of Object.keys(RUNTIMES))
-  test(`the sample in ${runtime} makes its table in PostgreSQL, and keeps the newest 100,000 rows there`, async (t) => {
+  test(`the ${runtime} sample application creates its PostgreSQL table and keeps the newest 100,000 rows`, async (t) => {
     cluster.rest = { appServers: { app: { runtime } } };
     const { plan } = cluster;
     const node = { ...plan.appServers[0]!, neighbours: [] };
@@ -60,5 +60,5 @@ for (const runtime of Object.keys(RUNTIMES))
       assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
       return cluster.ask("SELECT count(*), count(*) FILTER (WHERE token IN ('one', '1')) FROM ha_cluster_rows");
     };
-    await until("the oldest to go", writes, (found) => found === "100000|2", { seconds: 120 });
+    await until("the oldest rows to be deleted", writes, (found) => found === "100000|2", { seconds: 120 });
   });

@@ -9,7 +9,7 @@ const { cluster, on, powerOff, powerOn, keepsWrites, push } = witnessCases(
   (site) => new Postgres(site, "postgresql", {}, WITH_WITNESS),
 );
 
-test("all lose their power, and the writer stays away", async (t) => {
+test("no write is lost when all servers lose power and the writer stays down", async (t) => {
   const away = await cluster().writer();
   await keepsWrites(t, async () => {
     powerOff(away, 1 - away, WITNESS);
@@ -19,11 +19,11 @@ test("all lose their power, and the writer stays away", async (t) => {
   await cluster().writer();
 });
 
-test("while the witness is lost no database stops, until the stack file does without it", async (t) => {
+test("while the witness is down, a database refuses to stop until the witness is removed from the stack file", async (t) => {
   const farewell = "/opt/ha-cluster/farewell.sh database";
   await keepsWrites(t, async () => {
     powerOff(WITNESS);
-    assert.match((await cluster().servers[0]!.run(farewell)).stderr, /the others would have no majority/);
+    assert.match((await cluster().servers[0]!.run(farewell)).stderr, /the remaining members would have no quorum/);
     cluster().rest = AT_RISK;
     await push(DATABASES);
     await on(0, farewell);

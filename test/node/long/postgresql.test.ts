@@ -25,7 +25,7 @@ const state = (at: number) => cluster.state(at);
 
 before(async () => {
   site = Site.open();
-  // Other files of tests run beside this one.
+  // The leader TTL is long because other test files run in parallel.
   cluster = await Postgres.build(site, { leaderTtl: 20, readPort: 5433 });
   writer = await cluster.writer();
   assert.equal(await cluster.ask("CREATE TABLE first AS SELECT 'kept' AS word"), "");
@@ -36,7 +36,7 @@ afterEach(async () => {
 });
 after(() => site.close());
 
-test("all are one cluster, which the same push leaves alone", async () => {
+test("the nodes form one cluster, and repeating the push changes nothing", async () => {
   const states = await Promise.all(serving.map(state));
   assert.match(states[0]!.cluster!, /^\d{15,}$/);
   for (const each of states) assert.deepEqual(each, { lacks: [], astray: [], cluster: states[0]!.cluster, size: 3 });
@@ -44,14 +44,14 @@ test("all are one cluster, which the same push leaves alone", async () => {
   assert.doesNotMatch(await cluster.servers[writer]!.output("journalctl -q -u patroni --since -5s"), /Traceback/);
 });
 
-test("readers are spread over all nodes, and standbys let nobody write", async () => {
+test("the read port spreads connections over all nodes, and standbys are read-only", async () => {
   const ask = `PGPASSWORD=$DATABASE_PASSWORD psql -At -h $DATABASE_HOST -p 5433 -U $DATABASE_USER app -c "SELECT inet_server_addr(), current_setting('transaction_read_only'), word FROM first"`;
   const wanted = serving.map((at) => `${cluster.address(at)}|${at === writer ? "off" : "on"}|kept`).sort();
   const readers = () => cluster.client(`for _ in 1 2 3 4 5 6; do ${ask}; done | sort -u`);
   await until("all three to answer", readers, (said) => said === wanted.join("\n"));
 });
 
-test("nobody logs in, or tells Patroni or etcd anything, who has no business; no password lies open", async () => {
+test("PostgreSQL, Patroni and etcd reject unauthorized clients, and no password is exposed", async () => {
   assert.match(await cluster.ask("SELECT 1", PASSWORD, "postgres"), /rejects connection/);
   for (const user of ["app", "replicator"])
     assert.match(await cluster.ask("SELECT 1", PASSWORD, user), /authentication failed/);
@@ -72,7 +72,7 @@ test("nobody logs in, or tells Patroni or etcd anything, who has no business; no
   assert.ok(!open.includes(PASSWORD));
 });
 
-test("two passwords are good while they are turned over, and then one; what the first made is the second's", async (t) => {
+test("both passwords work during a rotation; afterwards only the new one does, and it can alter existing tables", async (t) => {
   const next = "TheSecondPassword";
   const accept = async (...passwords: string[]) =>
     assertDone(await cluster.visit((writer + 1) % 3, "passwords.sh", `passwords='${passwords.join("\n")}'\n`));
@@ -89,7 +89,7 @@ test("two passwords are good while they are turned over, and then one; what the 
   assert.equal(await cluster.ask("ALTER TABLE first ADD more int"), "");
 });
 
-test("keys of the stack file restart nothing, and leave what the operator has tuned", async () => {
+test("changing leaderTtl and strict restarts nothing, and keeps the operator's own settings", async () => {
   await cluster.servers[0]!.output("patronictl -c /etc/patroni/config.yml edit-config --force --quiet -p work_mem=7MB");
   const before = await pids();
   cluster.keys = { leaderTtl: 21, strict: true };
@@ -98,16 +98,16 @@ test("keys of the stack file restart nothing, and leave what the operator has tu
   assert.deepEqual(await pids(), before);
 });
 
-test("a setting of ours that somebody has changed is seen, and a push takes that back", async () => {
+test("a manual change to a managed Patroni setting is detected, and a push reverts it", async () => {
   const edit = "patronictl -c /etc/patroni/config.yml edit-config --force --quiet --set synchronous_mode=false";
   await cluster.servers[0]!.output(edit);
   assert.equal((await state(0)).astray[0]?.expected, "synchronous_mode=true");
-  assert.match(assertDone(await cluster.push(0)).stdout, /in force again/);
+  assert.match(assertDone(await cluster.push(0)).stdout, /configuration reapplied/);
   assert.equal((await state(0)).astray.length, 0);
   writer = await cluster.writer();
 });
 
-test("an application's login that somebody has locked, changed or dropped is seen, and a push takes that back", async () => {
+test("a locked, altered or dropped application login is detected, and a push restores it", async () => {
   const [login, standby, before] = [await cluster.client("echo $DATABASE_USER"), (writer + 1) % 3, await pids()];
   const altered = ["NOLOGIN", "PASSWORD 'other'", "VALID UNTIL '2017-01-01'", "CONNECTION LIMIT 0", "RESET role"];
   const others = [`REVOKE app FROM ${login}`, `DROP ROLE ${login}`];
@@ -121,13 +121,13 @@ test("an application's login that somebody has locked, changed or dropped is see
   assert.deepEqual(await pids(), before);
 });
 
-test("a watchdog is opened by the writer's confined Patroni, and missed where the machine has none", async () => {
+test("the primary's sandboxed Patroni opens the watchdog, and a missing device is reported", async () => {
   const good = cluster.keys;
   const pushed = async (keys: object): Promise<void> => {
     cluster.keys = keys;
     for (const at of serving) assertDone(await cluster.push(at));
   };
-  // These machines have no kernel of their own: the device is /dev/null, which can be opened and is no watchdog.
+  // The test servers share the host's kernel, so the device is /dev/null: it can be opened, but is not a watchdog.
   for (const each of cluster.servers) await each.output("mknod -m 600 /dev/watchdog c 1 3");
   await pushed({ ...good, watchdog: true });
   const at = await cluster.writer();
@@ -141,47 +141,47 @@ test("a watchdog is opened by the writer's confined Patroni, and missed where th
 });
 
 for (const strict of [true, false])
-  test(`with no standby left a write ${strict ? "waits, where it is strict" : "is acknowledged"}`, async () => {
+  test(`without a standby, a write ${strict ? "blocks in strict mode" : "is acknowledged"}`, async () => {
     cluster.keys = { leaderTtl: 20, strict };
     for (const at of serving) assertDone(await cluster.push(at));
     const synchronous = await cluster.synchronous();
     const others = [3 - writer - synchronous, synchronous];
     for (const at of others) await cluster.servers[at]!.output("systemctl stop patroni");
     const names = () => cluster.sql(writer, "SHOW synchronous_standby_names");
-    await until("the writer to know", names, (said) => said === (strict ? "*" : ""));
+    await until("the writer to notice that it has no standby", names, (said) => said === (strict ? "*" : ""));
     const write = `timeout 3 psql -XqtAw -h $DATABASE_HOST -U $DATABASE_USER app -c 'UPDATE first SET word = word'`;
     assert.equal(await cluster.client(`PGPASSWORD=$DATABASE_PASSWORD ${write}; echo $?`), strict ? "124" : "0");
     assert.deepEqual((await state(others[0]!)).lacks, [
       { what: "PostgreSQL", expected: "primary or standby", found: "does not answer" },
     ]);
-    for (const at of others) assert.match(assertDone(await cluster.push(at)).stdout, /in force again/);
+    for (const at of others) assert.match(assertDone(await cluster.push(at)).stdout, /configuration reapplied/);
   });
 
 const RESTARTS = (text: string): string => text.replace("500ms", "400ms");
 
-test("nobody stops or restarts while another one is away, and a push brings that back", async () => {
+test("a node refuses to stop or restart while a peer is down, and a push restarts that peer", async () => {
   const other = (writer + 1) % 3;
   await cluster.servers[other]!.output("systemctl stop etcd");
   const { code, stderr } = await farewell(writer);
   assert.equal(code, 1);
-  assert.match(stderr, /can't do without it: on [\d.]+ etcd does not answer/);
-  assertRefused(await cluster.push(writer, RESTARTS), /can't do without it/);
-  assert.match(assertDone(await cluster.push(other)).stdout, /in force again/);
+  assert.match(stderr, /while a peer is unhealthy: on [\d.]+, etcd does not answer/);
+  assertRefused(await cluster.push(writer, RESTARTS), /while a peer is unhealthy/);
+  assert.match(assertDone(await cluster.push(other)).stdout, /configuration reapplied/);
 });
 
-test("files that Patroni can't read, and those of another engine, are refused", async () => {
-  assertRefused(await cluster.push(writer, (text) => text.replace("watchdog:", "watchdog: [")), /patroni refuses/);
+test("an invalid Patroni configuration and the files of a different engine are refused", async () => {
+  assertRefused(await cluster.push(writer, (text) => text.replace("watchdog:", "watchdog: [")), /patroni rejected/);
   const [machine, scripts] = [cluster.servers[writer]!, readScripts("database", "galera")];
   const text = renderScriptInstaller(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
   const { stderr } = await machine.run(`sh -s database ${computeScriptsVersion(scripts)}`, text);
-  assert.match(stderr, /refused, nothing was touched: on this machine patch\.sh fails/);
+  assert.match(stderr, /refused, nothing was touched: the new patch\.sh fails on this server/);
   machine.hasScripts("galera");
   const pushed = await machine.push("database", "files", databaseFiles(211));
   machine.hasScripts("postgresql");
-  assertRefused(pushed, /has its data in another engine/);
+  assertRefused(pushed, /holds the data of a different database engine/);
 });
 
-test("other files restart one after the other, and no write is lost", async (t) => {
+test("a configuration change restarts the primary after a switchover, and no write is lost", async (t) => {
   const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
     assert.match(assertDone(await cluster.push(writer, RESTARTS)).stdout, /is the writer now/);
     assert.equal(await cluster.sql(writer, "SHOW wal_retrieve_retry_interval"), "400ms");
@@ -190,7 +190,7 @@ test("other files restart one after the other, and no write is lost", async (t) 
   assert.equal(lost, 0);
 });
 
-test("a machine without data or packages in the writer's place takes the others' data, even with leave to found", async (t) => {
+test("an empty replacement for the writer copies the existing data, even if it is permitted to bootstrap", async (t) => {
   const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
     assertDone(await farewell(writer));
     cluster.servers[writer]!.powerOff();
@@ -199,20 +199,20 @@ test("a machine without data or packages in the writer's place takes the others'
     await fresh.output("/opt/ha-cluster/postgresql-founding.sh");
     assert.match(
       assertDone(await cluster.push(writer)).stdout,
-      /installed postgresql patroni etcd-server[^]*serves as standby/,
+      /installed postgresql patroni etcd-server[^]*running as standby/,
     );
   });
   assert.equal(lost, 0);
 });
 
-test("a standby that was away for longer than the writer remembers takes all data anew", async () => {
+test("a standby takes a full copy if the primary no longer has the WAL that it needs", async () => {
   const away = (writer + 1) % 3;
   await cluster.servers[writer]!.output(
     "patronictl -c /etc/patroni/config.yml edit-config --force --quiet -p wal_keep_size=16MB",
   );
   assertDone(await farewell(away));
   await until(
-    "its slot to go",
+    "the standby's replication slot to be dropped",
     () => cluster.sql(writer, "SELECT count(*) FROM pg_replication_slots"),
     (said) => said === "1",
     { seconds: 60 },
@@ -220,14 +220,14 @@ test("a standby that was away for longer than the writer remembers takes all dat
   for (let round = 0; round < 5; round++)
     for (const each of ["SELECT txid_current()", "SELECT pg_switch_wal()", "CHECKPOINT"])
       await cluster.sql(writer, each);
-  assert.match(assertDone(await cluster.push(away)).stdout, /takes all data anew/);
+  assert.match(assertDone(await cluster.push(away)).stdout, /taking a full copy/);
 });
 
-test("a datacenter leaves; of the two that stay each can be stopped; it comes back", async (t) => {
+test("no write is lost when a datacenter is removed, each remaining node is stopped in turn, and it is added again", async (t) => {
   const lost = await lostWrites(t, "postgresql", cluster.client, async (writes) => {
     assertDone(await farewell(0));
     cluster.rest = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "the tests", on: "2026-12-26" } };
-    assert.match(assertDone(await cluster.push(1)).stdout, /has forgotten/);
+    assert.match(assertDone(await cluster.push(1)).stdout, /removed former member/);
     assertDone(await cluster.push(2));
     cluster.servers[0]!.powerOff();
     serving = [1, 2];
@@ -248,7 +248,7 @@ test("a datacenter leaves; of the two that stay each can be stopped; it comes ba
   assert.equal(lost, 0);
 });
 
-test("two are lost for good: nobody founds anything, until the last one is told whose data go on", async () => {
+test("after two nodes are permanently lost, their replacements do not bootstrap, and join once the survivor is promoted", async () => {
   const synchronous = await cluster.synchronous();
   const last = 3 - writer - synchronous;
   const promote = (...lost: number[]) =>
@@ -262,11 +262,11 @@ test("two are lost for good: nobody founds anything, until the last one is told 
     "/opt/ha-cluster/postgresql-founding.sh; sed -i 's/^PG_STUCK_SECONDS=120/PG_STUCK_SECONDS=8/' /opt/ha-cluster/engine-postgresql.sh",
   );
   await cluster.make(synchronous);
-  assert.match((await cluster.push(writer)).stderr, /no other database has a majority/);
+  assert.match((await cluster.push(writer)).stderr, /no other database server has a quorum/);
   assert.equal((await fresh.run("test -e /var/lib/postgresql/ha-cluster/PG_VERSION")).code, 1);
   await fresh.output("sed -i 's/^PG_STUCK_SECONDS=8/PG_STUCK_SECONDS=120/' /opt/ha-cluster/engine-postgresql.sh");
-  assert.match((await promote(writer)).stderr, /A machine runs at [^]*will never start again/);
-  assert.match(await cluster.recover(synchronous), /this database is the writer, alone/);
+  assert.match((await promote(writer)).stderr, /The server at \S+ is up[^]*will never start again/);
+  assert.match(await cluster.recover(synchronous), /This database is now the primary and the only node/);
   assert.match(await cluster.recover(writer, synchronous), /accepts writes, so no recovery is needed/);
   assert.match(
     await cluster.servers[last]!.output("patronictl -c /etc/patroni/config.yml show-config"),

@@ -19,7 +19,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** What the client writes in the five seconds that docs/redis.md names. */
+/** The number of writes that the client makes in the five-second loss window documented in docs/redis.md. */
 const UNREPLICATED = 500;
 
 const { cut, uncut, survives, survivesFullDisk } = storeFaults(
@@ -30,17 +30,17 @@ const { cut, uncut, survives, survivesFullDisk } = storeFaults(
 );
 
 survives({
-  "is cut off from its peers alone": {
+  "is partitioned from its peers but not from clients": {
     loses: UNREPLICATED,
     begin: async (writer) => {
       await cut(writer, "$PEERS");
       const info = () =>
         writer.output(". /etc/ha-cluster/store; REDISCLI_AUTH=none redis-cli -h $NODE --user check INFO");
-      await until("it knows", info, (said) => said.includes("good_slaves:0"));
+      await until("the writer to notice that it has no replica", info, (said) => said.includes("good_slaves:0"));
     },
     heal: uncut,
   },
-  "is voted out while it lives, and keeps a replica": {
+  "is demoted while it is still running and has a replica": {
     loses: UNREPLICATED,
     begin: async (writer) => {
       const [next, kept] = redis.servers.filter((each) => each !== writer) as [Machine, Machine];
@@ -48,7 +48,7 @@ survives({
         next.output(`. /etc/ha-cluster/store; redis-cli -h $NODE -p 26379 SENTINEL ${words} writer`);
       await next.output(`ip route add blackhole ${await kept.output(". /etc/ha-cluster/store; echo $NODE")}`);
       await until(
-        "the other replica is missed",
+        "Sentinel to mark the other replica as down",
         () => sentinel("REPLICAS"),
         (said) => said.includes("s_down"),
       );
@@ -76,7 +76,7 @@ const epochs = () =>
     redis.servers.map((each) => each.output("grep -E 'sentinel (monitor|config-epoch)' /var/lib/redis/sentinel.conf")),
   );
 
-test("Sentinels hear of a promotion before its leader has seen it, and all end with one writer and epoch", async () => {
+test("Sentinels learn of a promotion before the failover leader detects it, and all agree on the writer and epoch", async () => {
   const first = async (): Promise<string> => {
     const writer = redis.servers[await redis.writer()]!;
     const since = await writer.output("date +%s.%6N; systemctl kill -s KILL redis-server");
@@ -86,11 +86,11 @@ test("Sentinels hear of a promotion before its leader has seen it, and all end w
     const said = await Promise.all(redis.servers.map((each) => each.output(events)));
     return said.filter(Boolean).sort()[0] ?? "";
   };
-  // Now and then the leader's INFO comes just in time.
-  await until("such a failover", first, (said) => /^.*switch-master/.test(said), { seconds: 90 });
+  // Retry, because the leader's periodic INFO occasionally detects the promotion first.
+  await until("a failover that is announced early", first, (said) => /^.*switch-master/.test(said), { seconds: 90 });
 });
 
-test("nothing is announced of a server that no failover has chosen", async () => {
+test("a server that no failover has selected is not announced as the writer", async () => {
   const writer = await redis.writer();
   const other = (writer + 1) % 3;
   const before = await epochs();
@@ -106,7 +106,7 @@ sh -x /opt/ha-cluster/redis-notified.sh +selected-slave "slave - ${redis.address
 });
 
 for (const behind of [false, true])
-  test(`a writer that hands over waits for ${behind ? "a replica that is behind" : "none that has all"}`, async () => {
+  test(`during a handover, the writer ${behind ? "waits for a lagging replica" : "does not wait for replicas that are in sync"}`, async () => {
     const at = await redis.writer();
     if (behind) await redis.tell(redis.servers[(at + 1) % 3]!, "CLIENT PAUSE 20000 WRITE");
     await redis.ask(`SET behind ${behind}`);
@@ -119,7 +119,7 @@ journalctl -q -o cat -u redis-server --since @$since`);
     assert.equal(await redis.ask("GET behind"), String(behind));
   });
 
-// redis-server asks for its very version of redis-tools.
+// redis-tools is not updated, because redis-server depends on its exact version.
 survivesUpdates(() => redis, {
   kind: "redis",
   role: "store",
@@ -127,7 +127,7 @@ survivesUpdates(() => redis, {
   starts: { "redis-server": 1, "redis-sentinel": 1 },
 });
 
-test("each write is flushed by the writer", async (t) => {
+test("the writer flushes each write to disk", async (t) => {
   const writer = redis.servers[await redis.writer()]!;
   t.after(() => redis.tell(writer, "CONFIG SET appendfsync always"));
   await assertFlushed(t, { machines: [writer], user: "redis", log: "appendonly" }, async (careless) => {
@@ -136,7 +136,7 @@ test("each write is flushed by the writer", async (t) => {
   });
 });
 
-test("a replica that is linked and applies nothing is warned of", async () => {
+test("a connected replica that stops applying writes causes a warning", async () => {
   const replica = redis.servers[((await redis.writer()) + 1) % 3]!;
   const warnings = () => Promise.all(redis.servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")));
   await redis.tell(replica, "CLIENT PAUSE 60000 WRITE");
@@ -150,7 +150,7 @@ for (const [who, step] of [
   ["a replica", 1],
   ["a former writer", 0],
 ] as const)
-  test(`after a power cut ${who} that was away loses against the one that was there`, async (t) => {
+  test(`after a power failure, ${who} with stale data loses the election to an up-to-date server`, async (t) => {
     for (let round = 0; round < 3; round++) {
       const stale = redis.servers[((await redis.writer()) + step) % 3]!;
       const lost = await lostWrites(t, "redis", redis.client, async (writes) => {
@@ -163,21 +163,21 @@ for (const [who, step] of [
         for (const each of [stale, current]) await each.powerOn();
         await writes().finally(() => writer.powerOn());
       });
-      assert.ok(lost <= UNDER_WAY, `${lost} are lost`);
+      assert.ok(lost <= UNDER_WAY, `${lost} writes were lost`);
     }
   });
 
-test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
+test("a manual change to the application's account is detected, and a push reverts it", async () => {
   const drifts = ["off", "resetpass", "-@write", "resetkeys"];
   await redis.assertAccountMended(drifts.map((each) => (server) => redis.tell(server, `ACL SETUSER default ${each}`)));
   assert.equal(await redis.ask("SET let in"), "OK");
 });
 
-test("writes that are gone are counted", async (t) => {
+test("the write monitor detects lost writes", async (t) => {
   assert.ok((await lostWrites(t, "redis", redis.client, () => redis.ask("FLUSHALL"))) > 100);
 });
 
-test("a server that takes the data for longer than a push may goes on with it, and the next push waits for that", async () => {
+test("a full sync that outlasts the push continues in the background, and the next push waits for it", async () => {
   const at = ((await redis.writer()) + 1) % 3;
   const writer = redis.servers[await redis.writer()]!;
   await redis.ask("<<END\n$(seq -f 'SET slow%g 1' 40)\nEND\n:");
@@ -186,23 +186,23 @@ test("a server that takes the data for longer than a push may goes on with it, a
   const fresh = await redis.make(at, "store-slow");
   await fresh.output("sed -i 's/^STORE_SYNC_SECONDS=240/STORE_SYNC_SECONDS=10/' /opt/ha-cluster/role-store.sh");
   const process = (): Promise<string> => fresh.output("systemctl show -p MainPID redis-server");
-  assert.match((await redis.push(at)).stderr, /not finished after[^]*still taking the data/);
+  assert.match((await redis.push(at)).stderr, /not finished after[^]*still loading data/);
   const first = await process();
-  assert.match((await redis.push(at)).stderr, /not in force yet[^]*still taking the data/);
+  assert.match((await redis.push(at)).stderr, /not in effect yet[^]*still loading data/);
   await redis.tell(writer, "CONFIG SET rdb-key-save-delay 0");
   await redis.writer();
-  assert.match(assertDone(await redis.push(at)).stdout, /redis: serves/);
+  assert.match(assertDone(await redis.push(at)).stdout, /redis: healthy/);
   assert.equal(await process(), first);
 });
 
-test("two are lost for good: an empty machine founds nothing, and joins when the last one is made the writer", async () => {
+test("after two servers are permanently lost, their replacements do not bootstrap, and join once the survivor is promoted", async () => {
   const writer = await redis.writer();
   const [gone, last] = [(writer + 1) % 3, (writer + 2) % 3];
   assert.equal(await redis.ask("<<END\nSET last kept\nWAIT 2 5000\nEND\n:"), "OK\n2");
   for (const at of [gone, writer]) redis.servers[at]!.powerOff();
   for (const at of [gone, writer]) await redis.make(at, `store-new${at}`);
-  assert.match((await redis.push(writer)).stderr, /finds no writer to take them from/);
-  assert.match((await redis.promote(last, gone)).stderr, /may only be stopped or cut off/);
+  assert.match((await redis.push(writer)).stderr, /found no writer to copy it from/);
+  assert.match((await redis.promote(last, gone)).stderr, /may only be stopped or partitioned/);
   assertDone(await redis.promote(last, gone, writer));
   for (const at of [gone, writer]) assertDone(await redis.push(at));
   await redis.writer();

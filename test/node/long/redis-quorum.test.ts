@@ -20,23 +20,23 @@ after(() => site.close());
 
 const warnings = (at: number): Promise<string> => redis.servers[at]!.output("/opt/ha-cluster/store-warnings.sh");
 
-test("Sentinels that don't hear each other are warned of, although all serve", async () => {
+test("Sentinels that cannot reach each other cause a warning, even though all servers are healthy", async () => {
   const rule = (what: string) =>
     redis.servers[0]!.output(`ip rule ${what} to ${redis.address(1)} ipproto tcp dport 26379 blackhole`);
   assert.equal(await warnings(0), "");
   await rule("add");
   const said = await until("a warning", () => warnings(0), Boolean);
-  assert.match(said, new RegExp(`^its Sentinel does not hear that of ${redis.address(1)}, .* => .*$`));
+  assert.match(said, new RegExp(`^Sentinel cannot reach the Sentinel on ${redis.address(1)}, .* => .*$`));
   assert.equal(await warnings(2), "");
   await rule("del");
   await until(
-    "its end",
+    "the warning to clear",
     () => warnings(0),
     (now) => now === "",
   );
 });
 
-test("a writer that hands over calls the election itself", async () => {
+test("during a handover, the writer starts the Sentinel failover itself", async () => {
   const at = await redis.writer();
   await redis.servers[at]!.output("/opt/ha-cluster/farewell.sh store");
   assertDone(await redis.push(at));
@@ -44,7 +44,7 @@ test("a writer that hands over calls the election itself", async () => {
   assert.match(await redis.servers[at]!.output("journalctl -u redis-sentinel -o cat"), /user requested FAILOVER/);
 });
 
-test("a datacenter leaves, and nobody is warned of", async () => {
+test("removing a datacenter causes no warning about its Sentinel", async () => {
   await redis.becomeTwo();
   await redis.writer();
   assert.equal(await warnings(0), "");

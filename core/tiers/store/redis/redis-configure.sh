@@ -145,7 +145,7 @@ sentinel_cli() { timeout 1 redis-cli -p 26379 -h "$@"; }
 
 # Starts the failover without waiting for downAfter. All replicas must have caught up, because SENTINEL FAILOVER chooses
 # by offsets that are up to 10 s old. It also requests no votes, so another Sentinel could win the same epoch. The votes
-# are therefore requested first: a Sentinel that has voted delays its own_position failover (sentinelVoteLeader).
+# are therefore requested first: a Sentinel that has voted delays its own failover (sentinelVoteLeader).
 start_failover() {
     local id epoch peer
     id=$(sentinel_id "$NODE") epoch=$(sed -n 's/^sentinel current-epoch //p' sentinel.conf)

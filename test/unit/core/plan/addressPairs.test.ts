@@ -10,7 +10,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];
 
-/** VIPs with both families, of the ranges that the provider gave, or by addresses alone. */
+/** A stack with `count` dual-stack VIPs. `vipRanges` defaults to the provider's ranges. */
 function withVips(count: number, vipRanges?: string[]): Raw {
   const all = Array.from({ length: count }, (_, index) => ({
     ipv4: `203.0.113.${97 + index}`,

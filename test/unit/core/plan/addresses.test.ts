@@ -64,7 +64,7 @@ describe("addresses assigned by the provider", () => {
       const spec = specOf(dualStack({ external: { ipv4, ipv6: { ...ipv6, firstSubnet }, vipRanges } }));
       return checkPlan(spec, createPlan(spec), new Date("2026-11-27"));
     };
-    // The last of nine is the application server in slot 3: number 33 of 11.
+    // The last of the nine servers is the application server in slot 3. It has number 33, and numbering starts at 11.
     assert.deepEqual(problems("2001:db8:45:67e9::/64"), []);
     const [problem, ...others] = problems("2001:db8:45:67ea::/64");
     assert.deepEqual(others, []);

@@ -9,10 +9,10 @@ import type { Backend, Frontend } from "../../../../core/plan/haproxy";
 import type { TrackScript, VrrpInstance } from "../../../../core/plan/vrrp";
 import { specOf, type Raw } from "../../../support/specs";
 
-/** A moment at which every certificate of the tests is valid. */
+/** A time at which all test certificates are valid. */
 export const NOW = new Date("2026-12-01T00:00:00Z");
 
-/** Whose plan has no part in common with itself, so that a change of one place is one. */
+/** Creates a plan without shared object references, so that a mutation affects exactly one place. */
 export function freshPlan(spec: Spec): Plan {
   return JSON.parse(JSON.stringify(createPlan(spec))) as Plan;
 }
@@ -24,7 +24,7 @@ export function problemsOf(raw: Raw, mutate: (planned: Plan) => void = () => und
   return [...checkPlan(spec, planned, now), ...checkDecisions(spec, planned)];
 }
 
-/** Breaks a good plan in one way, and expects exactly one problem. */
+/** Declares a test that applies `mutate` to a valid plan and expects exactly one problem. */
 export function breaking(title: string, raw: Raw, mutate: (planned: Plan) => void, path: string, cause: RegExp): void {
   test(title, () => {
     const problems = problemsOf(raw, mutate);
@@ -59,13 +59,13 @@ export function backend(planned: Plan, id: string, name: string): Backend {
 
 function found<T, Key extends keyof T>(items: T[], key: Key, value: T[Key]): T {
   const item = items.find((each) => each[key] === value);
-  assert.ok(item, `no ${String(value)}`);
+  assert.ok(item, `the plan does not contain ${String(value)}`);
   return item;
 }
 
-/** Takes the items away for which `which` holds; there must be one. */
+/** Removes the first item that matches `predicate`, and fails if there is none. */
 export function drop<T>(items: T[], which: (item: T) => boolean): void {
   const index = items.findIndex(which);
-  assert.ok(index >= 0, "nothing to drop");
+  assert.ok(index >= 0, "no item matches the predicate");
   items.splice(index, 1);
 }

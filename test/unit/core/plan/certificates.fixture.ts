@@ -1,5 +1,5 @@
 /*
- * Certificates of 100 years from November 2026, whose keys nobody has.
+ * Test certificates that are valid for 100 years from November 2026. Their private keys were discarded.
  */
 
 /** A server's certificate, issued by {@link INTERMEDIATE}. */
@@ -31,7 +31,7 @@ BFp/F0UYOQrPE7akZ6CGSdOciJE4QQRBmicXw8XwK+4=
 -----END CERTIFICATE-----
 `;
 
-/** Signed by itself. */
+/** A self-signed root certificate. */
 export const ROOT = `-----BEGIN CERTIFICATE-----
 MIIBlDCCATugAwIBAgIUPPPnPjExYzwV5FcKJyqlNcDan/IwCgYIKoZIzj0EAwIw
 FzEVMBMGA1UEAwwMRXhhbXBsZSBSb290MCAXDTI2MTEyMjIyMzE0NVoYDzIxMjYx
@@ -59,7 +59,7 @@ ETSOqowQSHgaw3bKlJvR8zgHNQIz/7Zl
 -----END CERTIFICATE-----
 `;
 
-/** Its extended key usage is clientAuth alone. */
+/** Its only extended key usage is clientAuth. */
 export const CLIENT = `-----BEGIN CERTIFICATE-----
 MIIBsTCCAVagAwIBAgIURqe/NLW96r5JbEevRwHaEwD0QqwwCgYIKoZIzj0EAwIw
 HzEdMBsGA1UEAwwURXhhbXBsZSBJbnRlcm1lZGlhdGUwIBcNMjYxMTIyMjIzMTQ1
@@ -104,7 +104,7 @@ gv+yaPuxtmlDTsyzVqOdqcY782P6fHc1j15sM+GugNg=
 -----END CERTIFICATE-----
 `;
 
-/** Says where its issuer's certificate can be had. */
+/** Contains the URL of its issuer's certificate (Authority Information Access). */
 export const OFFERED = `-----BEGIN CERTIFICATE-----
 MIIBxDCCAWqgAwIBAgIBAzAKBggqhkjOPQQDAjAfMR0wGwYDVQQDDBRFeGFtcGxl
 IEludGVybWVkaWF0ZTAgFw0yNjExMjIwMDAwMDBaGA8yMTI2MTAyOTAwMDAwMFow

@@ -12,7 +12,7 @@ function withCertificate(certificate: string): Raw {
   return dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
 }
 
-/** Moments before and after the beginning and the end of the good stack's certificate. */
+/** Times before the default test certificate becomes valid, shortly before it expires, and after it has expired. */
 const BEFORE = new Date("2026-11-22T00:00:00Z");
 const SOON = new Date("2046-11-08T00:00:00Z");
 const AFTER = new Date("2046-11-18T00:00:00Z");
@@ -32,22 +32,24 @@ describe("certificates", () => {
     assert.deepEqual(problemsOf(withCertificate(LEAF + INTERMEDIATE + ROOT)), []);
   });
 
-  test("expired", () => only(dualStack(), AFTER, /^expired on 2046-11-17/));
+  test("an expired certificate is refused", () => only(dualStack(), AFTER, /^expired on 2046-11-17/));
 
-  test("not yet valid", () => only(dualStack(), BEFORE, /not valid before 2026-11-22T19:21:41/));
+  test("a certificate that is not yet valid is refused", () =>
+    only(dualStack(), BEFORE, /not valid before 2026-11-22T19:21:41/));
 
-  test("no host name in subjectAltName", () => only(withCertificate(NAMELESS), NOW, /has no DNS name or IP address/));
+  test("a certificate without a host name in subjectAltName is refused", () =>
+    only(withCertificate(NAMELESS), NOW, /has no DNS name or IP address/));
 
-  test("a client-only certificate", () => only(withCertificate(CLIENT), NOW, /lacks serverAuth/));
+  test("a client-only certificate is refused", () => only(withCertificate(CLIENT), NOW, /lacks serverAuth/));
 
-  test("chain in the wrong order", () => {
+  test("a chain in the wrong order is refused", () => {
     const cause = /block 2 \(CN=.*\) did not issue block 1 \(CN=.*\)/;
     only(withCertificate(INTERMEDIATE + LEAF), NOW, cause);
     only(withCertificate(LEAF + ROOT), NOW, cause);
     only(withCertificate(LEAF + ROOT + INTERMEDIATE), NOW, cause);
   });
 
-  test("a key or a signature that OpenSSL refuses, anywhere in the chain", () => {
+  test("a key or a signature that is too weak for OpenSSL is refused", () => {
     only(withCertificate(SHORT), NOW, /^has a key that is too short/);
     only(withCertificate(SHA1), NOW, /^is signed with SHA-1/);
   });
@@ -58,7 +60,7 @@ describe("certificates", () => {
   });
 
   breaking(
-    "one that goes to no load balancer",
+    "detects a certificate that is not deployed to any load balancer",
     dualStack(),
     (plan) => plan.certificates.pop(),
     "services.web.certificate",
@@ -69,18 +71,18 @@ describe("certificates", () => {
 describe("warnings", () => {
   const warnings = (raw: Raw, now: Date): string[] => {
     const { plan, warnings } = validateAndPlan(raw, "dev", now);
-    assert.ok(plan, "a warning is no error");
+    assert.ok(plan, "a warning must not prevent planning");
     return warnings.map(({ path, cause }) => `${path}: ${cause}`);
   };
 
   test("a valid stack has no warnings", () => assert.deepEqual(warnings(dualStack(), NOW), []));
 
-  test("a certificate that expires soon", () => {
+  test("warns about a certificate that expires soon", () => {
     assert.deepEqual(warnings(dualStack(), SOON), ["certificates.www.certificate: expires on 2046-11-17, in 9 days"]);
     assert.deepEqual(warnings(dualStack(), new Date("2046-10-27T00:00:00Z")), []);
   });
 
-  test("a missing issuer, with the URL to download it from", () => {
+  test("warns about a missing issuer, and gives its download URL", () => {
     const [cut, ...others] = warnings(withCertificate(LEAF), NOW);
     assert.match(cut!, /ends with block 1 \(CN=www\.example\.com\), .*\(CN=Example Intermediate\) is missing/);
     assert.deepEqual(others, []);
@@ -91,7 +93,7 @@ describe("warnings", () => {
     assert.match(checkMissingIssuer(parseCertificates(OFFERED))!.mend, /from http:\/\/ca\.example\/issuer\.der/);
   });
 
-  test("an advert interval that makes failover slower than the detection limit", () => {
+  test("warns about an advert interval that makes failover slower than the detection limit", () => {
     const [warning, ...others] = warnings(dualStack({ vrrp: { advertInterval: 4 } }), NOW);
     assert.match(warning!, /^vrrp\.advertInterval: .* only after 14\.4 s/);
     assert.deepEqual(others, []);

@@ -22,28 +22,28 @@ function matches(each: FirewallRule, which: Partial<FirewallRule>): boolean {
 
 describe("the firewall of the load balancers", () => {
   breaking(
-    "a service's port is closed on the machines",
+    "detects a service port that the server firewall blocks",
     dualStack(),
     (plan) => close(plan, "flows", "lb-external", { family: "ipv6", port: 443 }),
     "services.web.https",
     /the servers' firewall \(lb-external\) does not allow ipv6 tcp 443 from anybody/,
   );
   breaking(
-    "a service's port is closed in the cloud",
+    "detects a service port that the security group blocks",
     dualStack(),
     (plan) => close(plan, "cloudFlows", "lb-external", { family: "ipv6", port: 443 }),
     "services.web.https",
     /the cloud's security group \(lb-external\) does not allow ipv6 tcp 443/,
   );
   breaking(
-    "a service's port is open to some",
+    "detects a public service port that is open to only one network",
     dualStack(),
     (plan) => (flow(plan, "flows", "lb-external", { family: "ipv4", port: 80 }).from = ["203.0.113.0/24"]),
     "services.web.http",
     /allows ipv4 tcp 80 from 203\.0\.113\.0\/24, but should allow it from anybody only/,
   );
   breaking(
-    "a port that no service has is open",
+    "detects an open port that no service uses",
     elaborate(),
     (plan) =>
       plan.firewall.flows["lb-external"].push({
@@ -57,63 +57,63 @@ describe("the firewall of the load balancers", () => {
     /the servers' firewall \(lb-external\) allows ipv4 tcp 8080, which no service needs/,
   );
   breaking(
-    "VRRP from a load balancer is left out",
+    "detects a VRRP rule that omits a load balancer",
     dualStack(),
     (plan) => flow(plan, "flows", "lb-external", { family: "ipv6", protocol: "vrrp" }).from.pop(),
     "datacenters",
     /does not allow ipv6 vrrp from 2001:db8:45:d::1/,
   );
   breaking(
-    "VRRP inside is left out",
+    "detects a missing VRRP rule on the internal network",
     dualStack(),
     (plan) => close(plan, "flows", "lb-internal", { protocol: "vrrp" }),
     "datacenters",
     /\(lb-internal\) does not allow ipv4 vrrp/,
   );
   breaking(
-    "VRRP from anybody",
+    "detects VRRP that is allowed from any source",
     dualStack(),
     (plan) => (flow(plan, "flows", "lb-external", { family: "ipv4", protocol: "vrrp" }).from = []),
     "datacenters",
     /allows ipv4 vrrp from anybody, but should allow it from .* only/,
   );
   breaking(
-    "VRRP from another group of the cloud",
+    "detects VRRP that is allowed from the wrong security group",
     dualStack(),
     (plan) => (flow(plan, "cloudFlows", "lb-external", { family: "ipv4", protocol: "vrrp" }).fromZone = "app"),
     "datacenters",
     /the cloud's security group \(lb-external\) allows ipv4 vrrp from 198\.51\.100\.33/,
   );
   breaking(
-    "SSH from anybody",
+    "detects SSH that is allowed from any source",
     elaborate(),
     (plan) => (flow(plan, "flows", "lb-external", { family: "ipv4", port: 22 }).from = []),
     "ssh.allowedFrom",
     /tcp 22 from anybody, but should allow it from 198\.51\.100\.0\/24 only/,
   );
   breaking(
-    "metrics for anybody",
+    "detects a metrics port that is open to any source",
     elaborate(),
     (plan) => (flow(plan, "cloudFlows", "lb-external", { family: "ipv6", port: 8404 }).from = []),
     "monitoring.from",
     /tcp 8404 from anybody, but should allow it from 2001:db8:ffff::\/48 only/,
   );
   breaking(
-    "the database's frontend is closed",
+    "detects a blocked database frontend",
     dualStack(),
     (plan) => close(plan, "flows", "lb-internal", { port: 3306 }),
     "database.port",
     /tcp 3306/,
   );
   breaking(
-    "the cloud does not let through what the gateway passes on",
+    "detects a security group that blocks the gateway's forwarded traffic",
     dualStack(),
     (plan) => close(plan, "cloudFlows", "lb-internal", { protocol: "any" }),
     "internal.cidr",
     /does not allow ipv4 any/,
   );
   breaking(
-    "masquerades another network",
+    "detects masquerading of the wrong network",
     dualStack(),
     (plan) => (plan.firewall.masquerade = "198.51.100.0/25"),
     "internal.cidr",
@@ -127,56 +127,56 @@ describe("the firewall of the internal servers", () => {
       assert.deepEqual(problemsOf(dualStack({ database: { engine, readPort: 6000 }, stores: { redis: {} } })), []);
   });
   breaking(
-    "an application's port is closed",
+    "detects a blocked application port",
     elaborate(),
     (plan) => close(plan, "flows", "app", { port: 9000 }),
     "appServers.backend.port",
     /the servers' firewall \(app\) does not allow ipv4 tcp 9000/,
   );
   breaking(
-    "a load balancer may not ask an application",
+    "detects an application port that one load balancer cannot reach",
     dualStack(),
     (plan) => flow(plan, "flows", "app", { port: 8080 }).from.shift(),
     "appServers.app.port",
     /tcp 8080 from 198\.51\.100\.11/,
   );
   breaking(
-    "an application server can't take its release from another",
+    "detects that application servers cannot copy releases from each other",
     dualStack(),
     (plan) => close(plan, "cloudFlows", "app", { port: 9201 }),
     "appServers",
     /cloud's security group \(app\) does not allow ipv4 tcp 9201 from 198\.51\.100\.3[123]/,
   );
   breaking(
-    "MariaDB is closed in the cloud",
+    "detects a security group that blocks MariaDB",
     dualStack(),
     (plan) => close(plan, "cloudFlows", "database", { port: 3306 }),
     "database",
     /cloud's security group \(database\) does not allow ipv4 tcp 3306/,
   );
   breaking(
-    "the health check of the database is closed to load balancers",
+    "detects a database health check port that load balancers cannot reach",
     dualStack(),
     (plan) => close(plan, "flows", "database", { port: 9200, why: "health check of Galera" }),
     "database",
     /tcp 9200 from 198\.51\.100\.1[123]/,
   );
   breaking(
-    "the cloud names the group of gateways, whose ports pass on what anybody sends",
+    "detects a rule that trusts the gateways' security group, which forwards traffic from any source",
     dualStack(),
     (plan) => Object.assign(flow(plan, "cloudFlows", "database", { port: 22 }), { fromZone: "lb-internal" }),
     "database",
     /cloud's security group \(database\) allows ipv4 tcp 22 from 0\.0\.0\.0\/1, 128\.0\.0\.0\/2, 192\.0\.0\.0\/3, but should allow it from .* only/,
   );
   breaking(
-    "the nodes can't reach each other",
+    "detects blocked traffic between database nodes",
     dualStack(),
     (plan) => close(plan, "flows", "database", { port: 4567, protocol: "udp" }),
     "database.engine",
     /ipv4 udp 4567/,
   );
   breaking(
-    "applications reach the database past the load balancers",
+    "detects database access that bypasses the load balancers",
     dualStack(),
     (plan) => flow(plan, "flows", "database", { port: 3306 }).from.push("198.51.100.31"),
     "database",

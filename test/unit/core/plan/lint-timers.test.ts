@@ -29,22 +29,22 @@ describe("timers", () => {
   });
 
   keepalived(
-    "a script that outlasts its turn",
+    "detects a track script whose timeout is too long for its interval",
     "maintenance",
     { timeout: 3 },
     /“a script run skips at most one interval”/,
   );
   keepalived(
-    "a verdict beyond the goal",
+    "detects a track script that takes longer than the detection limit to fail",
     "maintenance",
     { fall: 5 },
     /“a failure moves the VIPs within the detection limit”: .* \(11 s\) exceeds the detection limit \(10 s\)/,
   );
   breaking(
-    "a reload that counts as a fault",
+    "detects timers that would count a reload as a failure",
     dualStack(),
     (plan) => {
-      // Faster checks of the servers, so that this rule alone is broken.
+      // Speed up the server checks, so that only this rule is violated.
       Object.assign(script(plan, "lb-dc2", "haproxy"), { fall: 1 });
       Object.assign(balancer(plan, "lb-dc2").haproxy.timers, { inter: 0.5, check: 1 });
     },
@@ -52,17 +52,17 @@ describe("timers", () => {
     /lb-dc2: keepalived's script haproxy violates the rule “a reload does not count as a failure”: a reload \(1 s\) exceeds .* \(0 s\)/,
   );
   haproxy(
-    "servers that go after the load balancer",
+    "detects server checks that are slower than a load balancer failover",
     { inter: 1.5 },
     /“a backend server is marked down before a load balancer fails over”/,
   );
   haproxy(
-    "a check beyond its verdict",
+    "detects a check timeout that exceeds the time to mark a server down",
     { check: 3 },
     /“a check times out within the time needed to mark a refusing server down”/,
   );
   breaking(
-    "a server that hangs beyond the goal",
+    "detects that a hanging server would stay up beyond the detection limit",
     dualStack(),
     (plan) => {
       Object.assign(balancer(plan, "lb-dc2").haproxy.timers, { fall: 4, check: 1.6 });
@@ -72,52 +72,56 @@ describe("timers", () => {
     /“a hanging server is marked down within the detection limit”/,
   );
   haproxy(
-    "retries that end before the server is down",
+    "detects retries that end before the server is marked down",
     { retries: 1 },
     /“retries last until the failed server is marked down”/,
   );
   haproxy(
-    "a request that is given up unread",
+    "detects a request timeout that exceeds the client timeout",
     { httpRequest: 61 },
     /“the request timeout expires before the client timeout”/,
   );
-  haproxy("an idle connection kept too long", { httpKeepAlive: 61 }, /“an idle connection is kept no longer/);
   haproxy(
-    "a reload that cuts connections",
+    "detects a keep-alive timeout that is too long",
+    { httpKeepAlive: 61 },
+    /“an idle connection is kept no longer/,
+  );
+  haproxy(
+    "detects a hard-stop-after that would close connections after a reload",
     { hardStopAfter: 300 },
     /to backend database violates the rule “a reload closes no connection/,
   );
 
   breaking(
-    "clients cut before their servers",
+    "detects a client timeout that is shorter than the server timeout",
     dualStack({ services: { web: { http: 80 } } }),
     (plan) => Object.assign(balancer(plan, "lb-dc2").haproxy.timers, { server: 90 }),
     "(timers)",
     /http-in to backend web violates the rule “the client timeout covers/,
   );
   breaking(
-    "the database's clients cut before a long query ends",
+    "detects a database client timeout that would interrupt long queries",
     dualStack(),
     (plan) => delete frontend(plan, "lb-dc2", "database-in").clientTimeout,
     "(timers)",
     /database-in to backend database violates the rule “the client timeout covers the server timeout”: timeout server \(600 s\) exceeds timeout client \(60 s\)/,
   );
   breaking(
-    "the database's servers cut before their clients",
+    "detects a database server timeout that is shorter than the client timeout",
     dualStack(),
     (plan) => delete backend(plan, "lb-dc2", "database").serverTimeout,
     "(timers)",
     /“the server timeout covers the client timeout”/,
   );
   breaking(
-    "a doubtful database looked at less often",
+    "detects that a failing database would be checked less often than a healthy one",
     dualStack(),
     (plan) => Object.assign(backend(plan, "lb-dc2", "database").check, { fastInter: 0.6 }),
     "(timers)",
     /“a failing database is checked more often”/,
   );
   breaking(
-    "a database that hangs beyond the goal",
+    "detects that a hanging database would stay up beyond the detection limit",
     dualStack(),
     (plan) => Object.assign(backend(plan, "lb-dc2", "database").check, { inter: 8 }),
     "(timers)",

@@ -6,42 +6,42 @@ const V6 = "2001:db8:45:67bb::1";
 
 describe("VIPs in the allowed address pairs", () => {
   breaking(
-    "one is missing",
+    "detects a VIP without an address pair",
     dualStack(),
     (plan) => drop(balancer(plan, "lb-dc2").externalPairs, (pair) => pair === V6),
     "vips.www.ipv6",
     /^lb-dc2: 2001:db8:45:67bb::1 is not an allowed address pair of the external port/,
   );
   breaking(
-    "what is missing everywhere is one problem",
+    "reports an address pair that is missing on all load balancers only once",
     dualStack(),
     (plan) => plan.loadBalancers.forEach((node) => drop(node.externalPairs, (pair) => pair === V6)),
     "vips.www.ipv6",
     /^lb-dc1, lb-dc2, lb-dc3: /,
   );
   breaking(
-    "one too many",
+    "detects an address pair that is not a VIP",
     dualStack(),
     (plan) => balancer(plan, "lb-dc1").externalPairs.push("203.0.113.109"),
     "(allowed address pairs)",
     /203\.0\.113\.109, which is not a VIP/,
   );
   breaking(
-    "one twice",
+    "detects a duplicate address pair",
     dualStack(),
     (plan) => balancer(plan, "lb-dc1").externalPairs.push("203.0.113.100"),
     "(allowed address pairs)",
     /is listed twice/,
   );
   breaking(
-    "the internal VIP is missing",
+    "detects a missing address pair for the internal VIP",
     dualStack(),
     (plan) => drop(balancer(plan, "lb-dc1").internalPairs, (pair) => pair === "198.51.100.1"),
     "internal.vip",
     /internal port/,
   );
   breaking(
-    "a part of what the gateway passes on is missing",
+    "detects a missing address pair for the gateway's forwarded traffic",
     dualStack(),
     (plan) => drop(balancer(plan, "lb-dc1").internalPairs, (pair) => pair === "128.0.0.0/2"),
     "internal.cidr",
@@ -51,7 +51,7 @@ describe("VIPs in the allowed address pairs", () => {
 
 describe("the plan's list of VIPs", () => {
   breaking(
-    "not those of the stack file",
+    "detects VIPs that differ from the stack file",
     dualStack(),
     (plan) => delete plan.vips[0]!.ipv6,
     "vips",
@@ -61,21 +61,21 @@ describe("the plan's list of VIPs", () => {
 
 describe("VIPs in keepalived", () => {
   breaking(
-    "one is missing",
+    "detects a VIP that is in no VRRP instance",
     elaborate(),
     (plan) => drop(instance(plan, "lb-ams", "EXTERN").excludedAddresses, ({ address }) => address === "203.0.113.102"),
     "vips.legacy.ipv4",
     /lb-ams: 203\.0\.113\.102 is not in any VRRP instance/,
   );
   breaking(
-    "an instance is missing",
+    "detects a missing VRRP instance",
     dualStack(),
     (plan) => drop(balancer(plan, "lb-dc3").syncGroup.instances, ({ name }) => name === "EXTERN6"),
     "vips.www.ipv6",
     /not in any VRRP instance \(it belongs in EXTERN6\)/,
   );
   breaking(
-    "one too many",
+    "detects a virtual address that is not a VIP",
     dualStack(),
     (plan) =>
       instance(plan, "lb-dc1", "EXTERN").excludedAddresses.push({
@@ -87,7 +87,7 @@ describe("VIPs in keepalived", () => {
     /203\.0\.113\.109, which is not a VIP/,
   );
   breaking(
-    "one twice",
+    "detects a duplicate virtual address",
     elaborate(),
     (plan) => {
       const { excludedAddresses } = instance(plan, "lb-ams", "EXTERN");
@@ -97,7 +97,7 @@ describe("VIPs in keepalived", () => {
     /203\.0\.113\.101 is a virtual address twice/,
   );
   breaking(
-    "one in the wrong instance",
+    "detects a VIP in the wrong VRRP instance",
     elaborate(),
     (plan) => {
       const moved = instance(plan, "lb-ams", "EXTERN6").excludedAddresses.pop()!;
@@ -107,14 +107,14 @@ describe("VIPs in keepalived", () => {
     /in the VRRP instance EXTERN, but belongs in EXTERN6/,
   );
   breaking(
-    "with the length of its network",
+    "detects a VIP with the wrong prefix length",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN").virtualAddress.prefixLength = 24),
     "vips.www.ipv4",
     /set as \/24 on eth0, but should be \/32 on eth0/,
   );
   breaking(
-    "on the other interface",
+    "detects a VIP on the wrong interface",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN6").virtualAddress.interface = "eth1"),
     "vips.www.ipv6",
@@ -124,49 +124,49 @@ describe("VIPs in keepalived", () => {
 
 describe("VRRP between the load balancers", () => {
   breaking(
-    "from an address that is not the server's own",
+    "detects a source address that is not the server's own",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN").sourceIp = "203.0.113.100"),
     "(keepalived)",
     /EXTERN sends from 203\.0\.113\.100, but the server's own address is 203\.0\.113\.11/,
   );
   breaking(
-    "by multicast, where the others are spoken to by unicast",
+    "detects a multicast instance in a unicast cluster",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "INTERN").transport = "multicast"),
     "(keepalived)",
     /INTERN sends by multicast, and not by unicast/,
   );
   breaking(
-    "without a peer",
+    "detects a missing unicast peer",
     dualStack(),
     (plan) => instance(plan, "lb-dc1", "EXTERN6").peers.pop(),
     "(keepalived)",
     /lb-dc1: EXTERN6 lacks the unicast peers 2001:db8:45:d::1/,
   );
   breaking(
-    "with a stranger as a peer",
+    "detects a unicast peer that is not a load balancer",
     dualStack(),
     (plan) => instance(plan, "lb-dc1", "INTERN").peers.push("198.51.100.31"),
     "(keepalived)",
-    /no other load balancer: 198\.51\.100\.31/,
+    /not other load balancers: 198\.51\.100\.31/,
   );
   breaking(
-    "with itself as a peer",
+    "detects a load balancer that lists itself as a peer",
     dualStack(),
     (plan) => instance(plan, "lb-dc1", "INTERN").peers.push("198.51.100.11"),
     "(keepalived)",
-    /no other load balancer: 198\.51\.100\.11/,
+    /not other load balancers: 198\.51\.100\.11/,
   );
   breaking(
-    "on the other interface",
+    "detects a VRRP instance on the wrong interface",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "INTERN").interface = "eth0"),
     "(keepalived)",
     /INTERN runs on the interface eth0/,
   );
   breaking(
-    "two instances of one name",
+    "detects two VRRP instances with the same name",
     elaborate(),
     (plan) => {
       const extern = instance(plan, "lb-ams", "EXTERN");
@@ -177,49 +177,49 @@ describe("VRRP between the load balancers", () => {
     /EXTERN has a different virtual_ipaddress on some load balancers/,
   );
   breaking(
-    "a router id that differs",
+    "detects a router id that differs between load balancers",
     dualStack(),
     (plan) => (instance(plan, "lb-dc2", "EXTERN6").routerId = 51),
     "(keepalived)",
     /EXTERN6 has a different virtual_router_id on some load balancers: 52 on lb-dc3, lb-dc1; 51 on lb-dc2/,
   );
   breaking(
-    "a router id that two instances share",
+    "detects a router id that two instances share",
     dualStack(),
     (plan) => plan.loadBalancers.forEach(({ id }) => (instance(plan, id, "EXTERN6").routerId = 51)),
     "vrrp.routerIds",
     /EXTERN and EXTERN6 share the virtual_router_id 51/,
   );
   breaking(
-    "an advert interval that differs",
+    "detects an advert interval that differs between load balancers",
     dualStack(),
     (plan) => (instance(plan, "lb-dc2", "EXTERN").advertInterval = 2),
     "(keepalived)",
     /a different advert interval/,
   );
   breaking(
-    "a virtual_ipaddress that differs",
+    "detects a virtual_ipaddress that differs between load balancers",
     elaborate(),
     (plan) => swapPrimary(plan, "lb-ams"),
     "(keepalived)",
     /a different virtual_ipaddress on some load balancers/,
   );
   breaking(
-    "a virtual_ipaddress that is not the primary VIP's",
+    "detects a virtual_ipaddress that is not the primary VIP",
     elaborate(),
     (plan) => plan.loadBalancers.forEach(({ id }) => swapPrimary(plan, id)),
     "vips.www.primary",
     /EXTERN advertises 203\.0\.113\.101, but the primary VIP is 203\.0\.113\.100/,
   );
   breaking(
-    "a fraction of a second in version 2",
+    "detects a sub-second advert interval with VRRPv2",
     dualStack(),
     (plan) => plan.loadBalancers.forEach(({ id }) => Object.assign(instance(plan, id, "EXTERN"), { version: 2 })),
     "(keepalived)",
     /VRRPv2, which cannot advertise every 0\.3 s/,
   );
   breaking(
-    "IPv6 in version 2",
+    "detects IPv6 with VRRPv2",
     elaborate(),
     (plan) =>
       plan.loadBalancers.forEach(({ id }) =>
@@ -229,14 +229,14 @@ describe("VRRP between the load balancers", () => {
     /VRRPv2, which does not support IPv6/,
   );
   breaking(
-    "a password in version 3",
+    "detects VRRPv3 with a password",
     elaborate(),
     (plan) => (instance(plan, "lb-ams", "EXTERN6").authentication = true),
     "(keepalived)",
     /VRRPv3 with a password/,
   );
   breaking(
-    "no password in version 2",
+    "detects VRRPv2 without a password",
     elaborate(),
     (plan) => (instance(plan, "lb-ams", "EXTERN").authentication = false),
     "(keepalived)",
@@ -246,14 +246,14 @@ describe("VRRP between the load balancers", () => {
 
 describe("VRRP priorities", () => {
   breaking(
-    "an instance with one of its own",
+    "detects an instance whose priority differs from the base priority",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN6").priority = 109),
     "(keepalived)",
     /lb-dc1: the base priority is 128, but these instances differ: EXTERN6 109/,
   );
   breaking(
-    "two load balancers with the same",
+    "detects two load balancers with the same priority",
     dualStack(),
     (plan) => {
       const node = balancer(plan, "lb-dc1");
@@ -264,21 +264,21 @@ describe("VRRP priorities", () => {
     /lb-dc2, lb-dc1 have the same priority 114/,
   );
   breaking(
-    "a master that does not stay",
+    "detects weights that let a backup preempt a healthy master",
     dualStack(),
     (plan) => (script(plan, "lb-dc1", "master").weight = 10),
     "(keepalived)",
     /a master with priority 100 \+ 10 loses the VIPs/,
   );
   breaking(
-    "a failure that does not move the VIPs",
+    "detects weights that let a failing master keep the VIPs",
     dualStack(),
     (plan) => (script(plan, "lb-dc1", "haproxy").weight = -40),
     "(keepalived)",
     /keeps the VIPs although its check haproxy fails/,
   );
   breaking(
-    "beyond keepalived's limits",
+    "detects priorities outside keepalived's range",
     dualStack(),
     (plan) =>
       plan.loadBalancers.forEach((node) => {

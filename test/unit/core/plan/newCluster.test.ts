@@ -28,7 +28,11 @@ test("a future acceptance date is an error for a new cluster, and a warning for 
   const [none, warned] = said(signedOn("2099-01-01"), { ...NOTHING_DEPLOYED, built: true });
   assert.deepEqual(none, []);
   assert.match(warned.join("\n"), cause);
-  assert.deepEqual(said(signedOn("2026-12-02"), NOTHING_DEPLOYED), [[], []], "it is that day somewhere");
+  assert.deepEqual(
+    said(signedOn("2026-12-02"), NOTHING_DEPLOYED),
+    [[], []],
+    "that date has already begun in some time zone",
+  );
 });
 
 test("a gateway in any server's /64 is refused, except on existing hosts", () => {

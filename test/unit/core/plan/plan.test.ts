@@ -62,7 +62,7 @@ describe("connections", () => {
     ["debian-12", 6666],
     ["ubuntu-18.04", 5333],
   ] as const)
-    test(`strangers leave a fifth of them to the database and the metrics: ${release}`, () => {
+    test(`public frontends leave a fifth of the connections for the database and the metrics: ${release}`, () => {
       const [node] = createPlan(specOf(existingElaborate(release))).loadBalancers;
       const totals = node!.haproxy.frontends.map(({ limits }) => limits!.total);
       assert.deepEqual(totals, [each, each, each]);
@@ -225,20 +225,20 @@ describe("errors that need a plan", () => {
     return checkPlan(spec, createPlan(spec), new Date("2026-12-01")).map((problem) => problem.path);
   };
 
-  test("a good stack has no problem", () => assert.deepEqual(paths({}), []));
+  test("a valid stack has no errors", () => assert.deepEqual(paths({}), []));
 
-  test("the internal VIP on a server's address", () => {
+  test("an internal VIP that equals a server's address is refused", () => {
     assert.deepEqual(paths({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.31" } }), ["internal.vip"]);
   });
 
-  test("the gateway on a load balancer's address", () => {
+  test("a gateway that equals a load balancer's address is refused", () => {
     const external = dualStack().external as object;
     assert.deepEqual(paths({ external: { ...external, ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.12" } } }), [
       "external.ipv4.gateway",
     ]);
   });
 
-  test("VIPs on the load balancers' own addresses and in their own /64", () => {
+  test("a VIP that equals a load balancer's address or is in its /64 is refused", () => {
     const external = dualStack().external as object;
     const wide = { ...external, vipRanges: ["203.0.113.0/27", "2001:db8:45:b::/64", "2001:db8:45:c::/64"] };
     const vips = {
@@ -248,7 +248,7 @@ describe("errors that need a plan", () => {
     assert.deepEqual(paths({ external: wide, vips }), ["vips.own.ipv4", "vips.own.ipv6", "vips.near.ipv6"]);
   });
 
-  test("more application servers than fit into the internal network", () => {
+  test("application servers that do not fit into the internal network are refused", () => {
     const internal = { cidr: "198.51.100.0/25", vip: "198.51.100.1" };
     const group = { perDatacenter: 20 };
     assert.deepEqual(paths({ internal, appServers: { app: group, other: group } }), ["internal.cidr"]);

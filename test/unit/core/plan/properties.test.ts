@@ -44,7 +44,7 @@ function vips(hasIpv6: boolean): fc.Arbitrary<Record<string, object>> {
     );
 }
 
-/** What tells each of four services apart that share the usual ports. */
+/** The hosts and paths that distinguish four services when they share ports 80 and 443. */
 const APART = [
   {},
   { hosts: ["b.example.com"] },
@@ -52,7 +52,7 @@ const APART = [
   { paths: ["/d"] },
 ];
 
-/** One to four services; each has ports that no other one has, now and then the usual ones, or those of HTTP share them. */
+/** Generates one to four services. Either each has its own ports, or the HTTP services share ports 80 and 443. */
 function services(names: string[], groups: string[]): fc.Arbitrary<Record<string, object>> {
   const service = fc.record({
     kind: fc.constantFrom("http", "https", "both", "redirect", "tcp"),

@@ -14,13 +14,13 @@ import { dualStack, existing, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** What the provider gave a customer, each a number of its own. */
+/** The addresses that the provider has allocated to one customer. */
 interface Given {
   name: string;
-  /** First of three in 203.0.113.0/24. */
+  /** The last octet of the first of three load balancer addresses in 203.0.113.0/24. */
   own: number;
   vip: number;
-  /** Of the /64s. */
+  /** The subnet ID of the first /64. */
   first: number;
   vip6: string;
 }
@@ -57,7 +57,7 @@ function tenant(raw: Raw, name: string, cloud = "provider"): Tenant {
   return { file: `Pulumi.${name}.yaml`, cloud, spec, plan: createPlan(spec) };
 }
 
-/** Of a stack that was not built yet. */
+/** Returns the conflicts between two stacks. By default, `own` is treated as not yet deployed. */
 const refused = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USAGE): Problem[] => {
   const found = checkTenants(own, [other], held);
   if (!held.built) assert.deepEqual(found.warnings, []);
@@ -66,16 +66,16 @@ const refused = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USA
 
 const of = (each: Given): Tenant => tenant(rawOf(each), each.name);
 
-/** By what two customers have both: the keys that are named, on either side. */
+/** For each kind of conflict: how to cause it, and the key that is reported in each of the two stack files. */
 const SHARED: Record<string, { given: (other: Given) => Partial<Given>; here: string; there: string }> = {
   "a VIP": { given: ({ vip }) => ({ vip }), here: "vips.www.ipv4", there: "vips.www.ipv4" },
   "an IPv6 VIP": { given: ({ vip6 }) => ({ vip6 }), here: "vips.www.ipv6", there: "vips.www.ipv6" },
-  "an own address": {
+  "a load balancer address": {
     given: ({ own }) => ({ own: own + 2 }),
     here: "external.ipv4.loadBalancers",
     there: "external.ipv4.loadBalancers",
   },
-  "an own address that is a VIP": {
+  "an address that one uses for a load balancer and the other as a VIP": {
     given: ({ vip }) => ({ own: vip - 1 }),
     here: "external.ipv4.loadBalancers",
     there: "vips.www.ipv4",
@@ -85,7 +85,7 @@ const SHARED: Record<string, { given: (other: Given) => Partial<Given>; here: st
     here: "external.ipv6.firstSubnet",
     there: "external.ipv6.firstSubnet",
   },
-  "a /64 that a VIP is in": {
+  "a /64 that contains a VIP": {
     given: ({ first }) => ({ vip6: `2001:db8:45:${first.toString(16)}::99` }),
     here: "vips.www.ipv6",
     there: "external.ipv6.firstSubnet",
@@ -95,7 +95,7 @@ const SHARED: Record<string, { given: (other: Given) => Partial<Given>; here: st
 describe("stack files of customers on one network", () => {
   const two = fc.uniqueArray(fc.integer({ min: 0, max: 7 }), { minLength: 2, maxLength: 2 });
 
-  test("that share nothing", () => {
+  test("stacks with separate addresses do not conflict", () => {
     fc.assert(
       fc.property(two, ([a, b]) => {
         const [own, other] = [of(given(a!)), of(given(b!))];
@@ -106,7 +106,7 @@ describe("stack files of customers on one network", () => {
   });
 
   for (const [what, { given: taken, here, there }] of Object.entries(SHARED)) {
-    test(`that share ${what}: both name both keys`, () => {
+    test(`if two stacks share ${what}, each reports the keys of both files`, () => {
       fc.assert(
         fc.property(two, ([a, b]) => {
           const theirs = given(b!);
@@ -131,7 +131,7 @@ describe("stack files of customers on one network", () => {
     });
   }
 
-  test("that use the same default addresses: each address is reported, and the /64s once", () => {
+  test("if two stacks use the default addresses, each address is reported, and the /64s once", () => {
     const [own, other] = [tenant(dualStack(), "one"), tenant(dualStack(), "two")];
     const problems = refused(own, other);
     assert.deepEqual(problems.map(({ path }) => path).sort(), [
@@ -161,7 +161,7 @@ describe("stack files of customers on one network", () => {
     const held = addressesInUse(parseDeployedState(stateOf(own.plan)));
     assert.deepEqual(checkTenants(own, [other], held), { problems: [], warnings: all });
 
-    // Each of them by itself, on a stack that has all others.
+    // Introduce one new conflict at a time into the deployed stack.
     for (const [what, { given: taken, here }] of Object.entries(SHARED)) {
       const theirs = given(2);
       const now = of({ ...given(1), ...taken(theirs) });
@@ -170,7 +170,7 @@ describe("stack files of customers on one network", () => {
     }
   });
 
-  test("are not compared if the networks have different names, or only one uses the lab cloud", () => {
+  test("stacks are not compared if their networks have different names, or only one uses the lab cloud", () => {
     const raw = dualStack();
     const elsewhere = { ...raw, external: { ...(raw.external as object), network: "public" } };
     assert.deepEqual(refused(tenant(raw, "one"), tenant(elsewhere, "two")), []);
@@ -178,7 +178,7 @@ describe("stack files of customers on one network", () => {
     assert.notDeepEqual(refused(tenant(raw, "one", "lab-x"), tenant(raw, "two", "lab-dev")), []);
   });
 
-  test("need different names only within one project", () => {
+  test("stacks need different names only within one project", () => {
     const named = (number: number, name: string, cloud?: string): Tenant =>
       tenant({ ...rawOf(given(number)), customer: "acme" }, name, cloud);
     const [problem, ...others] = refused(named(1, "one"), named(2, "two"));
@@ -196,7 +196,7 @@ describe("stack files of customers on one network", () => {
     );
   });
 
-  test("need different router ids if one of them uses multicast", () => {
+  test("stacks need different router ids if one of them uses multicast", () => {
     const hosts = (number: number, raw: Raw): Tenant => {
       const host = (index: number): object => ({
         ...(existing().machines as { loadBalancers: Record<string, object> }).loadBalancers[`dc${index}`],
@@ -260,7 +260,7 @@ test("the other stack files in a folder are read even if one is invalid", () => 
     const secret =
       '  ha-cluster:rootSecret: { secure: "v1:AAAA:AAAA" }\n  ha-cluster:services: { web: { http: 80 } }\n';
     write("Pulumi.good.yaml", "");
-    assert.deepEqual(readOtherStackFiles(folder.path, "own"), [], "a folder of no project");
+    assert.deepEqual(readOtherStackFiles(folder.path, "own"), [], "a folder without Pulumi.yaml is ignored");
     write("Pulumi.yaml", "name: ha-cluster\n");
     write("Pulumi.own.yaml", "no: yaml: at all\n");
     write("Pulumi.good.yaml", `config:\n  openstack:cloud: theirs\n${good}${secret}`);

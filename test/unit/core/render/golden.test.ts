@@ -5,7 +5,7 @@ import { describe, test } from "node:test";
 import { bundleFiles } from "../../../../core/render/bundle";
 import { EXPECTED, goldenCases } from "../../../golden/cases";
 
-/** `UPDATE_GOLDEN=1` writes them anew; the diff in git is then what has to be read. */
+/** `UPDATE_GOLDEN=1` regenerates the golden files. Review the result with `git diff`. */
 const update = process.env.UPDATE_GOLDEN === "1";
 
 describe("golden files", () => {

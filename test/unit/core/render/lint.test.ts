@@ -75,7 +75,7 @@ for (const [before, after, cause] of [
     /unplanned setting: .* allows ipv4 tcp 22 from anybody/,
   ],
 ] as const) {
-  test(`${String(before).trim()} becomes "${after}": the problem says what, where, and whose fault it is`, () => {
+  test(`replacing ${String(before).trim()} with "${after}" is reported as a renderer bug, with the affected setting`, () => {
     const problems = problemsWith(PLANS[0]!, (text) => text.replace(before, after));
     assert.match(problems.map((problem) => problem.cause).join("\n"), cause);
     for (const { mend } of problems) assert.match(mend, /not in the stack file: fix core\/render\/\w+\.ts/);

@@ -13,7 +13,7 @@ import { fc } from "../../../support/randomCases";
 const secrets = new DerivedSecrets("correct horse battery staple, thirty-two at least");
 
 describe("derived secrets", () => {
-  test("the same root gives the same secrets, another root others", () => {
+  test("the same root secret gives the same secrets, and a different root secret gives different ones", () => {
     const again = new DerivedSecrets("correct horse battery staple, thirty-two at least");
     const other = new DerivedSecrets("another horse battery staple, thirty-two at least");
     const all = (from: DerivedSecrets): string[] => [
@@ -27,7 +27,7 @@ describe("derived secrets", () => {
     all(other).forEach((secret, index) => assert.notEqual(secret, mine[index]));
   });
 
-  test("of a cluster that stands stay as they are, byte for byte", () => {
+  test("the secrets of deployed clusters stay the same, byte for byte", () => {
     const keys = [secrets.clientKey(), secrets.hostKey("lb-dc1")];
     assert.deepEqual(
       [secrets.vrrpPassword(), secrets.databasePassword("app"), ...keys.map(({ publicKey }) => publicKey)],
@@ -42,11 +42,11 @@ describe("derived secrets", () => {
     assert.equal(digest.digest("hex"), "1b3e42c85ac50ada88035363b2a37778f603ec825b94d1e2193b8969eca909a6");
   });
 
-  test("of a root that says v2 are others in each cluster, and cost something", () => {
+  test("a v2 root secret gives different secrets per cluster, and is expensive to brute-force", () => {
     const root = `v2.correct horse battery staple, thirty-two at least`;
     const began = process.cpuUsage();
     const [one, same, other] = ["acme", "acme", "acme-test"].map((name) => new DerivedSecrets(root, undefined, name));
-    assert.ok(process.cpuUsage(began).user > 100_000, "a guess is nearly free");
+    assert.ok(process.cpuUsage(began).user > 100_000, "key derivation is too cheap to slow down guessing");
     assert.equal(one!.databasePassword("app"), same!.databasePassword("app"));
     assert.notEqual(one!.databasePassword("app"), other!.databasePassword("app"));
     assert.notEqual(one!.clientKey().publicKey, other!.clientKey().publicKey);
@@ -54,7 +54,7 @@ describe("derived secrets", () => {
     assert.equal(first[0], first[1]);
   });
 
-  test("while the root secret is turned over, one version is of the old and of the new one", () => {
+  test("during a root secret rotation, the keys of both the old and the new root secret are available", () => {
     const turned = { databasePassword: 1, vrrpPassword: 1, sshKey: "1.new", hostKeys: "1.new" } as const;
     const both = new DerivedSecrets(
       "another horse battery staple",
@@ -72,7 +72,7 @@ describe("derived secrets", () => {
     }
   });
 
-  test("another version of one is another one, and all others stay", () => {
+  test("changing the version of one secret changes only that secret", () => {
     const all = (versions: Partial<SecretVersions>): Record<keyof SecretVersions, string> => {
       const given = { ...INITIAL_SECRET_VERSIONS, ...versions };
       const of = new DerivedSecrets("another horse battery staple, thirty-two at least", given);
@@ -93,12 +93,12 @@ describe("derived secrets", () => {
     );
   });
 
-  test("every purpose and every server has its own", () => {
+  test("the client key and each server's host key are all different", () => {
     const keys = ["lb-dc1", "lb-dc2", "db-dc1"].map((server) => secrets.hostKey(server).publicKey.split(" ")[1]);
     assert.equal(new Set([...keys, secrets.clientKey().publicKey.split(" ")[1]]).size, 4);
   });
 
-  test("passwords have the length and the letters that their files take without quoting", () => {
+  test("passwords have the required length and need no quoting", () => {
     assert.match(secrets.vrrpPassword(), /^[A-Za-z0-9]{8}$/);
     assert.match(secrets.databasePassword("app"), /^[A-Za-z0-9]{32}$/);
   });
@@ -111,7 +111,7 @@ describe("derived secrets", () => {
         writeFileSync(path, privateKey, { mode: 0o600 });
         return execFileSync("ssh-keygen", ["-y", "-f", path], { encoding: "utf8" }).trim();
       };
-      // Of numbers that begin with a zero, or would be negative, some are among them.
+      // 80 versions include keys whose integers have a leading zero byte or the high bit set.
       for (let version = 1; version <= 80; version++) {
         const { privateKey, publicKey } = secrets.hostKey("lb-dc1", version);
         assert.equal(read(privateKey), publicKey);

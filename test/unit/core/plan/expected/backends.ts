@@ -18,7 +18,7 @@ const FILE = "core/plan/planHaproxy.ts";
 
 type Target = Pick<Backend["servers"][number], "address" | "port">;
 
-/** Every backend has the servers that exist, all of them, at their addresses and ports, and the check of its kind. */
+/** Checks that each backend has exactly the planned servers, addresses and ports, and the right health check. */
 export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
   const cluster = planned.database;
   if (cluster) {
@@ -44,7 +44,7 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     const database = cluster && take(databaseBackendOf(cluster));
     if (database) {
       yield* checkServers("database", database, databases);
-      if (database.mode !== "tcp") yield internalPlanError("database", `its backend speaks ${database.mode}`, FILE);
+      if (database.mode !== "tcp") yield internalPlanError("database", `its backend has mode ${database.mode}`, FILE);
       yield* checkStatus(database, cluster.statusPort);
     } else if (cluster) {
       yield internalPlanError("database", "haproxy has no backend for the database", FILE);
@@ -72,7 +72,7 @@ function* checkService(service: Service, backend: Backend | undefined, apps: Bac
     return;
   }
   if (backend.mode !== service.kind) {
-    yield internalPlanError(path, `its backend speaks ${backend.mode}, but the service ${service.kind}`, FILE);
+    yield internalPlanError(path, `its backend has mode ${backend.mode}, but the service uses ${service.kind}`, FILE);
   }
   const targets = apps.map((app) => ({ name: app.hostname, address: app.internal, port: app.port }));
   yield* checkServers(`${path}.servers`, backend, targets);
@@ -96,7 +96,7 @@ function* checkServers(
     const target = left.get(name);
     left.delete(name);
     if (!target) {
-      yield internalPlanError(path, `haproxy has the server ${name}, which is none of these, or has it twice`, FILE);
+      yield internalPlanError(path, `haproxy has the server ${name}, which is unexpected or listed twice`, FILE);
     } else if (target.address !== address || target.port !== port) {
       const cause = `haproxy looks for ${name} at ${address}:${port}, but it is at ${target.address}:${target.port}`;
       yield internalPlanError(path, cause, FILE);
@@ -115,7 +115,7 @@ function* checkStatus({ check }: Backend, statusPort: number): Iterable<Problem>
   );
 }
 
-/** Of two that write one may fail at commit, so all load balancers must choose the same one. */
+/** All load balancers must choose the same writer, because writes on two nodes can conflict at commit. */
 function* checkWriter({ loadBalancers }: Plan, cluster: DatabaseCluster): Iterable<Problem> {
   const writers = groupBy(loadBalancers, ({ haproxy }) => {
     const database = haproxy.backends.find((backend) => backend.name === databaseBackendOf(cluster));
@@ -128,10 +128,10 @@ function* checkWriter({ loadBalancers }: Plan, cluster: DatabaseCluster): Iterab
   const shown = [...writers].map(([names, on]) => `${names || "nobody"} on ${on.map(({ id }) => id).join(", ")}`);
   const one = shown.length === 1 && ![...writers.keys()].some((names) => names === "" || names!.includes(" and "));
   if (writers.size === 0 || one) return;
-  yield internalPlanError("database", `it has not one writer, the same everywhere: ${shown.join("; ")}`, FILE);
+  yield internalPlanError("database", `the load balancers do not agree on one writer: ${shown.join("; ")}`, FILE);
 }
 
-/** What the database's own configuration and the application are told. */
+/** Checks the database addresses that the nodes and the application are configured with, and the bootstrap node. */
 function* checkDatabase(spec: Spec, { databases }: Plan, database: DatabaseCluster): Iterable<Problem> {
   const file = "core/tiers/database/cluster.ts";
   if (database.address !== spec.internal.vip || database.port !== spec.database.port) {
@@ -149,10 +149,9 @@ function* checkDatabase(spec: Spec, { databases }: Plan, database: DatabaseClust
     members(database.nodes),
     members(databases.map(({ id, internal }) => ({ id, address: internal }))),
   ];
-  if (is !== wants)
-    yield internalPlanError("database", `its nodes look for each other at ${is}, but are ${wants}`, file);
+  if (is !== wants) yield internalPlanError("database", `the member list is ${is}, but the nodes are ${wants}`, file);
   const founders = databases.filter((node) => node.founder).map((node) => node.id);
   if (founders.length === 1) return;
-  const cause = `${founders.join(", ") || "no node"} would found it, but one node must: each makes a cluster of its own`;
+  const cause = `exactly one node must bootstrap the cluster, but the plan selects ${founders.join(", ") || "no node"}`;
   yield internalPlanError("database", cause, "core/plan/plan.ts");
 }

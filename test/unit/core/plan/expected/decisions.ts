@@ -6,7 +6,7 @@ import { checkBackends } from "./backends";
 import { checkFlows } from "./flows";
 import { checkInstances } from "./instances";
 
-/** What the plan decides, lint does not derive again: this is what the tests expect of it. */
+/** Compares the plan's decisions with independently derived expectations. The product's lint does not check these. */
 export function checkDecisions(spec: Spec, planned: Plan): Problem[] {
   return [
     ...checkEachLoadBalancer(planned, (node) => checkInstances(spec, node, planned.loadBalancers)),

@@ -16,10 +16,10 @@ import { engineOf } from "../../../../../core/tiers/database/engines";
 import { storeOf } from "../../../../../core/tiers/store/stores";
 import { AGENT_PORT } from "../../../../../core/tiers/app/agent";
 
-/** Who may reach whom on the internal network, and pings and adverts outside. */
+/** Checks the firewall rules of the internal network, and the external rules for ICMP and VRRP. */
 export function checkFlows(spec: Spec, planned: Plan): Problem[] {
   if (!planned.database) return [];
-  // A gateway's port passes on what is for others, so the cloud can't look closer there.
+  // The gateway's port forwards traffic for other hosts, so its security group cannot filter by protocol or port.
   const gateway: RequiredTraffic[] = [
     { family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" },
   ];

@@ -8,7 +8,7 @@ import type { VrrpInstance } from "../../../../../core/plan/vrrp";
 const FILE = "core/plan/vrrp.ts";
 const PATH = "(keepalived)";
 
-/** The address a load balancer speaks VRRP from. */
+/** The source address of the load balancer's VRRP adverts for this instance. */
 function ownAddress(node: LoadBalancer, name: VrrpInstance["name"]): string | undefined {
   switch (name) {
     case "EXTERN":
@@ -33,7 +33,7 @@ export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers
         FILE,
       );
     }
-    // keepalived drops adverts of an address that is not among unicast_peer, and both sides become master.
+    // keepalived drops adverts from an address that is not in unicast_peer, and both sides then become master.
     const others = balancers.filter((each) => each.id !== node.id).map((each) => ownAddress(each, name));
     const meant = name === "EXTERN6" ? "unicast" : spec.vrrp.transport;
     if (transport !== meant) yield internalPlanError(PATH, `${name} sends by ${transport}, and not by ${meant}`, FILE);
@@ -45,7 +45,7 @@ export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers
     if (strangers.length > 0) {
       yield internalPlanError(
         PATH,
-        `${name} has unicast peers that are no other load balancer: ${strangers.join(", ")}`,
+        `${name} has unicast peers that are not other load balancers: ${strangers.join(", ")}`,
         FILE,
       );
     }
