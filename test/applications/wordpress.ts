@@ -14,7 +14,9 @@ export const SQL_IN_POST =
 
 const PACKAGES = ["wordpress", "wordpress-theme-twentytwentythree", "php-getid3", "libjs-cropper", "libjs-underscore"];
 
-/** The only file of the release that is not Debian's. The last two constants keep WordPress from calling other hosts. */
+/**
+ * The only file of the release that is not Debian's. The last two constants keep WordPress from calling other hosts.
+ */
 const WP_CONFIG = `<?php
 define('DB_HOST', getenv('DATABASE_HOST') . ':' . getenv('DATABASE_PORT'));
 define('DB_NAME', getenv('DATABASE_NAME'));
@@ -41,7 +43,7 @@ export async function buildRelease(folder: string): Promise<string> {
   return release;
 }
 
-/** Installs WordPress on a standalone MariaDB whose tables are MyISAM, writes the posts, and returns the path of the dump. */
+/** Installs WordPress on a standalone MariaDB with MyISAM tables, writes the posts, and returns the dump's path. */
 export async function dumpStandaloneSite(folder: string, titles: readonly string[]): Promise<string> {
   chmodSync(folder, 0o755);
   writeFileSync(join(folder, "posts.json"), JSON.stringify({ titles, content: SQL_IN_POST }));

@@ -1,4 +1,4 @@
-# The good stack on load balancers that somebody else built: what the files existing-*.yaml change, as they do _good.yaml.
+# A valid stack with existing load balancers. It overrides _good.yaml, and is the base of the existing-*.yaml files.
 config:
   ha-cluster:machines:
     source: existing

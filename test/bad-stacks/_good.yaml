@@ -1,5 +1,5 @@
-# The stack that every other file here changes: it has no problem. A file replaces the keys that it has, as a whole;
-# a key without a value takes the key away. The last lines of the comment say what `npm run plan` must answer:
+# The valid base of every other file in this folder. Each file replaces whole top-level keys, and an empty value removes
+# a key. Comment lines in this format list the problems that `ha-cluster plan` must report:
 #   # expect: <path> | <part of the message>
 config:
   ha-cluster:customer: acme

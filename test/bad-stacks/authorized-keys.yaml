@@ -1,4 +1,4 @@
-# A private key, one that is cut, options, two lines, one key twice, a name that would be another line.
+# A private key, a truncated key, key options, two lines, a duplicate key, and a name with a line break.
 # expect: ssh.authorizedKeys.ann | use the line from `~/.ssh/id_ed25519.pub`, or one line of the output of `ssh-add -L`. Generate a new key pair first, because anyone who has read this file has the private key
 # expect: ssh.authorizedKeys.bob | is not a complete public SSH key
 # expect: ssh.authorizedKeys.carl | remove that text, so that the value starts with ssh-ed25519

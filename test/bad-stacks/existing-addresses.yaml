@@ -1,4 +1,4 @@
-# Addresses outside their networks, and one that two hosts have.
+# Addresses outside their networks, and an address that two hosts share.
 # expect: machines.loadBalancers.dc1.external.ipv4 | 192.0.2.11 is outside its network 203.0.113.0/24
 # expect: machines.loadBalancers.dc1.external.ipv6 | 2001:db8:99::1 is outside its network 2001:db8:45::/48
 # expect: machines.loadBalancers.dc2.internal | 198.51.101.12 is outside its network 198.51.100.0/24

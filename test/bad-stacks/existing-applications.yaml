@@ -1,4 +1,4 @@
-# An application on servers that somebody else runs, machines to be made among hosts, and two groups whose hosts would be one in the state.
+# Application settings for unmanaged servers, cloud servers mixed with existing hosts, and colliding host ids.
 # expect: appServers.app.addresses | remove one of the two keys, or split the servers into two groups
 # expect: appServers.app.perDatacenter | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
 # expect: appServers.app.environment.LISTEN_PORT | is reserved: ha-cluster sets this variable for the application

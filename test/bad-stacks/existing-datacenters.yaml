@@ -1,4 +1,4 @@
-# A datacenter without a host, and a host in a datacenter that there isn't.
+# A datacenter without a host, and a host in an undefined datacenter.
 # expect: machines.loadBalancers | has no entry for `dc3`
 # expect: machines.loadBalancers.dc33 | did you mean `dc3`?
 config:

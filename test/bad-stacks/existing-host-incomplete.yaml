@@ -1,4 +1,4 @@
-# Hosts without what is needed to reach them.
+# Hosts with missing connection settings.
 # expect: machines.loadBalancers.dc1.hostKey | is missing
 # expect: machines.loadBalancers.dc2.user | is missing
 # expect: machines.loadBalancers.dc3.internal | is missing

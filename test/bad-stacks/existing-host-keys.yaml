@@ -1,4 +1,4 @@
-# A line of known_hosts, a private key, and a key that is cut.
+# Invalid host keys: a known_hosts line, a private key, and a truncated key.
 # expect: machines.loadBalancers.dc1.hostKey | remove that text, so that the value starts with ssh-ed25519
 # expect: machines.loadBalancers.dc2.hostKey | is a private key
 # expect: machines.loadBalancers.dc3.hostKey | "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5" is not a public SSH host key

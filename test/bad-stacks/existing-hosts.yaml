@@ -1,4 +1,4 @@
-# Hosts that can't be reached, or that two have.
+# Application hosts that are unreachable or listed twice.
 # expect: appServers.app.hosts.web1.datacenter | did you mean `dc1`?
 # expect: appServers.app.hosts.web1.release | "ubuntu-24.04" is not a supported OS release for this host; supported: `debian-12` and `debian-13`
 # expect: appServers.app.hosts.web2.internal | 198.51.100.11 is already the address of `machines.loadBalancers.dc1.internal`

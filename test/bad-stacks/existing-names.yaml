@@ -1,4 +1,4 @@
-# Names that can't be any, and a release that is not known.
+# Invalid names, and an unknown operating system release.
 # expect: machines.loadBalancers.dc1.hostname | "lb 1" is not a valid host name
 # expect: machines.loadBalancers.dc1.release | did you mean `ubuntu-16.04`?
 # expect: machines.loadBalancers.dc2.user | "Root" is not a valid user name

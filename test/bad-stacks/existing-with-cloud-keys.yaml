@@ -1,4 +1,4 @@
-# Keys that describe machines to be made, on machines that exist.
+# Keys that apply only to cloud servers, in a stack of existing hosts.
 # expect: image | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
 # expect: database | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
 # expect: ssh | applies only to servers that ha-cluster creates, but `machines.source` is `existing`

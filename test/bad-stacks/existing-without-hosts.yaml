@@ -1,4 +1,4 @@
-# Machines that exist, and nothing said of them.
+# `machines.source` is `existing`, but no hosts are listed.
 # expect: machines.loadBalancers | is missing; expected one existing load balancer per datacenter
 # expect: machines.privateKey | is missing; expected the private SSH key for logging in to the hosts
 # expect: appServers.app.addresses | is missing; with `machines.source: existing`, each group needs `addresses` or `hosts`

@@ -1,4 +1,4 @@
-# A host that exists among machines that are made.
+# An existing application host in a stack of cloud servers.
 # expect: appServers.app.hosts | applies only to existing hosts, but `machines.source` is `openstack`
 config:
   ha-cluster:appServers:

@@ -1,4 +1,4 @@
-# Hosts and addresses that exist, but machines are to be made.
+# Existing hosts and backend addresses in a stack of cloud servers.
 # expect: machines.loadBalancers | applies only to existing hosts, but `machines.source` is `openstack`
 # expect: machines.privateKey | remove it, or set `source: existing`
 # expect: appServers.app.addresses | remove it, or set `source: existing`

@@ -1,4 +1,4 @@
-# A source of machines that there isn't.
+# An unknown value for `machines.source`.
 # expect: machines.source | did you mean `existing`?
 config:
   ha-cluster:machines: { source: exsisting }

@@ -1,4 +1,4 @@
-# A problem of shape in one key does not hide what is wrong with the others.
+# A schema error in one key does not hide the problems in other keys.
 # expect: datacenters | has only two entries. If one datacenter or the link between them fails, the database loses quorum and rejects writes until an operator decides which side continues
 # expect: vips.www.ipv4 | is outside every range
 # expect: services.web.http | is the string "80"; expected a port (a whole number from 1 to 65535)

@@ -1,4 +1,4 @@
-# The primary VIP is always in the adverts, and one without IPv4 never.
+# VRRP advertisements always include the primary VIP, and never a VIP without IPv4.
 # expect: vips.www.advertised | is false, but the primary VIP is always included in VRRP advertisements
 # expect: vips.mail.advertised | applies only to an IPv4 address, but this VIP has none
 config:

@@ -26,7 +26,10 @@ import { temporaryFolder } from "../support/folder";
 import { RELEASES, writeRelease } from "../support/releases";
 import { SAMPLES } from "../support/samples";
 
-/* What test/long/runtimes.test.ts does by Pulumi, by pushes alone: two cores carry the full rate to four machines, and not to a cloud of 18. */
+/*
+ * The scenarios of test/long/runtimes.test.ts, with direct pushes instead of Pulumi. Two cores can sustain the full
+ * request rate with four machines, but not with a lab cloud of 18.
+ */
 
 const TARGETS = [`http://${RENDERED_VIPS[0]!}/`, `http://[${RENDERED_VIPS[1]!}]/`].map((url) => ({
   url,
@@ -34,7 +37,7 @@ const TARGETS = [`http://${RENDERED_VIPS[0]!}/`, `http://[${RENDERED_VIPS[1]!}]/
 }));
 
 for (const [runtime, { says, broken }] of Object.entries(RELEASES))
-  describe(`${runtime}: three servers behind a load balancer, under ${RATE} new connections a second and family`, () => {
+  describe(`${runtime}: three servers behind a load balancer, at ${RATE} new connections per second and IP family`, () => {
     const folder = temporaryFolder();
     const spec = renderedSpec({ appServers: { app: { runtime, release: "shop" } } });
     const planned = createPlan(spec);
@@ -72,7 +75,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
       );
     }
 
-    /** Columns `wretr` and `wredis`. */
+    /** Reads HAProxy's retry and redispatch counters (`wretr` and `wredis`). */
     const retried = () =>
       balancer.output(
         "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | grep ^web,BACKEND | cut -d , -f 16,17",
@@ -130,7 +133,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
       folder.remove();
     });
 
-    test("the next release, and back", (t) =>
+    test("deploying a release and rolling it back fails no request", (t) =>
       unnoticed(t, async () => {
         const next = await build(says({ word: "good two" }));
         const before = await retried();
@@ -144,32 +147,32 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
 
     for (const [what, files, words] of [
       ["does not load", broken, /no_such|parse error/i],
-      ["answers 500", says({ word: "bad", status: 500 }), /as load balancers want it: 500/],
-      ["hangs", says({ word: "bad", seconds: 60 }), /does not answer as load balancers want it/],
+      ["answers 500", says({ word: "bad", status: 500 }), /fails its health check: 500/],
+      ["hangs", says({ word: "bad", seconds: 60 }), /fails its health check/],
     ] as const)
-      test(`one that ${what} is served to nobody`, (t) =>
+      test(`a release that ${what} is never served to clients`, (t) =>
         unnoticed(t, async () => {
           const { stderr } = await deploy(0, await build(files));
           assert.match(stderr, words);
-          assert.match(stderr, /The previous files are back and applied/);
+          assert.match(stderr, /The previous files were restored and applied/);
           await inRotation(3);
           await allSay("good one");
         }));
 
-    test("one that came in part is refused, and goes through when it comes whole", (t) =>
+    test("a truncated upload is refused, and a complete upload then succeeds", (t) =>
       unnoticed(t, async () => {
         const next = await build(says({ word: "good three" }));
         const { path } = await next.archive!.packed();
         const whole = readFileSync(path);
         truncateSync(path, whole.length >> 1);
-        assert.match((await bring(apps[0]!, next)).stderr, /did not come whole:\n.*pulumi up/);
+        assert.match((await bring(apps[0]!, next)).stderr, /incomplete or corrupt .*\n.*pulumi up/);
         await allSay("good one");
         writeFileSync(path, whole);
         for (const at of nodes.keys()) assertDone(await deploy(at, next));
         await allSay("good three");
       }));
 
-    test("a worker that is killed, and a server without power, cost requests only until checks know", async (t) => {
+    test("after a worker is killed or a server loses power, requests fail only until health checks detect it", async (t) => {
       const main = `main=$(systemctl show -p MainPID --value ${runtime === "php" ? "app-php" : "app"})`;
       const faults = {
         killed: () => apps[0]!.output(`${main}; kill -9 $(pgrep -o -P $main || echo $main)`),

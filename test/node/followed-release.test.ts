@@ -41,17 +41,17 @@ async function released(path: string): Promise<Release> {
   return releases["app"]!;
 }
 
-/** On the operator's machine. */
+/** Creates a release folder on the operator's machine. */
 function build(name: string, text: string): Promise<Release> {
   mkdirSync(join(folder, name));
   writeFileSync(join(folder, name, "wsgi.py"), text);
   return released(name);
 }
 
-test("the first build serves the release, and never the sample", async () => {
+test("the first deployment serves the configured release, never the sample", async () => {
   const one = await build("one", says("one"));
   await letServeSample(founder);
-  assert.match(assertDone(await deploy(founder, FOUNDER, one)).stdout, new RegExp(`current leads to ${one.path}`));
+  assert.match(assertDone(await deploy(founder, FOUNDER, one)).stdout, new RegExp(`current to ${one.path}`));
   assertDone(await deploy(second, SECOND, one));
   for (const [machine, node] of [
     [founder, FOUNDER],
@@ -67,12 +67,12 @@ test("the first build serves the release, and never the sample", async () => {
   }
 });
 
-test("answers what it has with the old release, then runs the new one; of an archive too", async () => {
+test("open requests finish on the old release before the switch; tar and zip archives are supported", async () => {
   await build("two", says("two"));
   execFileSync("tar", ["-czf", join(folder, "two.tar.gz"), "-C", join(folder, "two"), "."]);
   const slow = ask(founder, FOUNDER, "/slow");
   await until(
-    "the slow request is there",
+    "the slow request to connect",
     () => founder.output(`ss -Htn state established 'sport = :${FOUNDER.port}'`),
     (said) => said !== "",
   );
@@ -87,23 +87,23 @@ test("answers what it has with the old release, then runs the new one; of an arc
   assert.equal(await ask(founder, FOUNDER), "two");
 });
 
-test("one that does not load is not served, nor one whose push was killed", async () => {
+test("a release is rolled back if it does not load, or if its push was killed", async () => {
   const before = await running(founder);
   const broken = await deploy(founder, FOUNDER, await build("broken", "import no_such_module\n"));
-  assert.match(broken.stderr, /the release does not load:(.*\n)*.*no_such_module(.*\n)*.*previous files are back/);
+  assert.match(broken.stderr, /the release does not load:(.*\n)*.*no_such_module(.*\n)*.*previous files were restored/);
   assert.equal(await running(founder), before);
   assert.equal(await ask(founder, FOUNDER), "two");
 
   const late = await build("late", `import time\ntime.sleep(4)\n${says("late")}`);
   const killed = deploy(founder, FOUNDER, late);
   await until(
-    "it is linked",
+    "the new release to be linked",
     () => running(founder),
     (path) => path === late.path,
   );
   await founder.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await killed).code, 0);
-  // An operator who goes back to the files from before.
+  // The operator reverts the stack file to the previous release.
   const three = await released("three.zip");
   assertDone(await push(founder, FOUNDER, three));
   assert.equal(await running(founder), before);
@@ -112,7 +112,7 @@ test("one that does not load is not served, nor one whose push was killed", asyn
   assert.equal(await ask(founder, FOUNDER), "late");
 });
 
-test("an operator who goes back decides until the content changes, also for a server made anew", async () => {
+test("a manual rollback holds until the configured release changes, even on a recreated server", async () => {
   const late = await released("late");
   const one = await released("one");
   assertDone(await founder.run(`/opt/ha-cluster/switch-release.sh ${one.path.replace("releases/", "")}`));
@@ -130,44 +130,50 @@ test("an operator who goes back decides until the content changes, also for a se
   const next = await build("next", says("next"));
   second.powerOff();
   second = await bootApp(site, "app5", SECOND);
-  // Its neighbour was not told of it yet.
+  // The peer has not received the new release yet.
   assertDone(await deploy(second, SECOND, next));
   assert.equal(await ask(second, SECOND), "next");
   assertDone(await deploy(founder, FOUNDER, next));
   assert.equal(await ask(founder, FOUNDER), "next");
 });
 
-test("the last five stay, what ran before, and what was put there by hand", async () => {
+test("pruning keeps the last five releases, the previous release and manually installed ones", async () => {
   await founder.output("mkdir /srv/app/releases/mine");
   const there = async (): Promise<string[]> => (await founder.output("ls /srv/app/releases")).split("\n");
   const names = (await there()).map((name) => name.replace(/-[0-9a-f]{12}$/, ""));
   assert.deepEqual(names.sort(), ["broken", "late", "mine", "next", "one", "sample", "three", "two"]);
 });
 
-test("what comes cut, or has no room, is not unpacked, and the message says what to do", async () => {
+test("a corrupt or oversized release is not unpacked, and the error explains the fix", async () => {
   const fresh = await build("fresh", says("fresh"));
-  assert.match((await bring(founder, fresh, 10 ** 12)).stderr, /no room for the release: it takes 1000000000000 KiB/);
+  assert.match(
+    (await bring(founder, fresh, 10 ** 12)).stderr,
+    /not enough disk space for the release: it needs 1000000000000 KiB/,
+  );
   const asked = (name: string): Promise<string> =>
     founder.output(`cd && /opt/ha-cluster/release-room.sh ${name} 1 ${10 ** 12} .ha-cluster-release 2>&1 || :`);
-  assert.match(await asked("fresh-1"), /no room for the release(.*\n)+ +\/.*: \d+ KiB, beside \d+ that are left\n/);
-  assert.equal(await asked("mine"), "", "one that is here takes no more room unpacked");
+  assert.match(
+    await asked("fresh-1"),
+    /not enough disk space for the release(.*\n)+ +\/.*: needs \d+ KiB more than the \d+ KiB available\n/,
+  );
+  assert.equal(await asked("mine"), "", "an installed release needs no space for unpacking");
   const packed = await fresh.archive!.packed();
   const cut: Release = {
     ...fresh,
     archive: { ...fresh.archive!, packed: () => Promise.resolve({ ...packed, sha256: "0".repeat(64) }) },
   };
-  assert.match((await bring(founder, cut)).stderr, /did not come whole:\npulumi up --replace/);
+  assert.match((await bring(founder, cut)).stderr, /incomplete or corrupt .*\n.*pulumi up --replace/);
   const untold = await push(founder, FOUNDER, fresh);
   assert.match(
     untold.stderr,
-    /refused, nothing was touched(.*\n)*.*the stack file says releases\/fresh-\w+, and .* is not here/,
+    /refused, nothing was touched(.*\n)*.*the stack file specifies releases\/fresh-\w+, but .* is missing/,
   );
   assert.equal(await ask(founder, FOUNDER), "next");
   assertDone(await deploy(founder, FOUNDER, fresh));
   assert.equal(await ask(founder, FOUNDER), "fresh");
 });
 
-test("lists what there is, and goes back to what ran before", async () => {
+test("switch-release.sh lists the releases, and switches back to the previous one", async () => {
   const seen = parseServerReleases("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list"));
   const { path } = await released("fresh");
   assert.deepEqual([`releases/${seen.runs}`, `releases/${seen.file}`], [path, path]);
@@ -180,7 +186,7 @@ test("lists what there is, and goes back to what ran before", async () => {
   assert.equal(resolveRelease(after, "no-such"), undefined);
 });
 
-test("what runs beside the application has its release and its settings, and goes with its line", async () => {
+test("workers use the application's release and environment, and are removed with their stack file entry", async () => {
   const release = (await running(founder)).replace("releases/", "");
   const told = (workers: [string, string][]): Promise<Result> => {
     const node = {
@@ -197,7 +203,7 @@ test("what runs beside the application has its release and its settings, and goe
   assert.match(await said("queue"), new RegExp(`100% of a b in /srv/app/releases/${release}`));
   assert.match(assertDone(await told([["queue", queue]])).stdout, /nothing to change/);
   await founder.output("systemctl stop app-worker-queue");
-  assert.match(assertDone(await told([["queue", queue]])).stdout, /not in force on this machine/);
+  assert.match(assertDone(await told([["queue", queue]])).stdout, /not in effect on this server/);
   assert.equal(await founder.output("systemctl is-active app-worker-queue"), "active");
 
   const previous = resolveRelease(
@@ -212,8 +218,8 @@ test("what runs beside the application has its release and its settings, and goe
     ]),
   );
   const { code, stderr } = await switched(previous);
-  assert.equal(code, 0, "a worker that only a later release has keeps nobody from going back");
-  assert.match(stderr, /app-worker-later\.service does not go on running/);
+  assert.equal(code, 0, "a worker that needs a newer release must not block a rollback");
+  assert.match(stderr, /app-worker-later\.service exited right after it started/);
   assert.match(await said("queue"), new RegExp(`100% of a b in /srv/app/releases/${previous}`));
   assertDone(await switched(release));
   assertDone(await told([["queue", queue]]));
@@ -221,7 +227,7 @@ test("what runs beside the application has its release and its settings, and goe
   const failed = await told([["other", "echo no such queue; false"]]);
   assert.match(
     failed.stderr,
-    /app-worker-other\.service does not go on running:\n(.*\n)* +no such queue(.*\n)*.*previous files are back/,
+    /app-worker-other\.service exited right after it started:\n(.*\n)* +no such queue(.*\n)*.*previous files were restored/,
   );
   assert.equal(
     await founder.output("systemctl is-active app-worker-queue; systemctl is-active app-worker-other || :"),
@@ -232,7 +238,7 @@ test("what runs beside the application has its release and its settings, and goe
   assert.equal(await founder.output("systemctl is-active app-worker-queue || :"), "inactive");
 });
 
-test("what a release asks for once is done before any server runs it, or nobody does", async () => {
+test("the migration runs once before the release is activated, and a failed migration blocks the release", async () => {
   const namespace = site.addNamespace("db", ["internal"]);
   must("ip", "-n", namespace, "addr", "add", "198.51.100.200/26", "dev", "eth0");
   const greets = `import socket
@@ -248,13 +254,13 @@ while True: server.accept()[0].sendall(b"hello")`;
     const failed = await told("echo no such table; exit 3");
     assert.match(
       failed.stderr,
-      /failed in releases\/schema-\w+, which no server runs: echo no such .*\n +no such table\n/,
+      /migration failed, so releases\/schema-\w+ was not activated: echo no such .*\n +no such table\n/,
     );
     assert.equal(await running(founder), fresh);
 
     const early =
       'pwd | grep -q /schema- && ! readlink /srv/app/current | grep -q schema && x=app && test "$DATABASE_NAME" = "${x}"';
-    assert.match(assertDone(await told(early)).stdout, /release: did pwd/);
+    assert.match(assertDone(await told(early)).stdout, /release: ran the migration: pwd/);
     assert.equal(await ask(founder, FOUNDER), "schema");
     assert.match(assertDone(await told(early)).stdout, /nothing to change/);
   } finally {
@@ -262,7 +268,7 @@ while True: server.accept()[0].sendall(b"hello")`;
   }
 });
 
-test("an application answers from its own folder until it is told to run another, and then from that alone", async () => {
+test("an application imports from its own release folder until it is reloaded, even if the link changes", async () => {
   const late = `from own import STATUS
 def application(environ, start):
     from word import WORD

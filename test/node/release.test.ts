@@ -32,7 +32,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** Deleted in the cloud, and made anew by Pulumi: the same address, an empty disk. */
+/** Simulates a server that Pulumi recreates, with the same address and an empty disk. */
 async function remade(machine: Machine, node: App): Promise<Machine> {
   machine.powerOff();
   made += 1;
@@ -42,19 +42,19 @@ async function remade(machine: Machine, node: App): Promise<Machine> {
 const MARK = "ls /var/lib/ha-cluster/may-serve-sample 2>/dev/null || :";
 const LEFT = "ls -A /srv/app 2>/dev/null || :";
 const RUNNING = "readlink /srv/app/current";
-const SECTION = /, see\ndocs\/recover\.md of ha-cluster, "No release comes"\./;
+const SECTION = /, see\ndocs\/recover\.md of ha-cluster, "A new server cannot get a release"\./;
 
 const mainPid = (machine: Machine): Promise<string> => machine.output("systemctl show -p MainPID --value app");
 const health = (machine: Machine, { internal, port }: App): Promise<string> =>
   machine.output(`/opt/ha-cluster/ask.sh http ${internal} ${port} /healthz`);
 
-/** What haproxy would get to see of it. */
+/** Asserts that HAProxy could not connect to the application. */
 async function assertServesNobody(machine: Machine, { port }: App): Promise<void> {
   assert.equal(await machine.output(`ss -Hltn 'sport = :${port}'`), "");
   assert.equal(await machine.output("systemctl is-active app || :"), "inactive");
 }
 
-/** As docs/deploy.md has it. */
+/** Deploys a release manually; see docs/deploy.md. */
 async function deploy(machine: Machine, name: string, make: string): Promise<void> {
   await machine.output(`mkdir -p /srv/app/releases/${name} && cd /srv/app/releases/${name} && ${make}
 ln -sfn releases/${name} /srv/app/next && mv -T /srv/app/next /srv/app/current && systemctl reload app`);
@@ -63,25 +63,25 @@ ln -sfn releases/${name} /srv/app/next && mv -T /srv/app/next /srv/app/current &
 const says = (release: string): string =>
   `printf '%s\\n' 'def application(environ, start):' '    start("200 OK", [])' '    return [b"${release}"]' >wsgi.py`;
 
-/** Everything that a copy could lose. */
+/** Creates files with every attribute that a copy could lose. */
 const ODD = `mkdir -m 2775 shared && chgrp www-data shared && mkdir -m 0700 empty
 head -c 3000000 /dev/urandom >'shared/with blanks, ä and "quotes"' && chown www-data:www-data shared/*
 echo secret >key && chmod 0640 key && chgrp www-data key && echo root >roots && chmod 0600 roots
 ln -s shared/none dangling && ln -s /etc/shadow outside && ln -s shared inside && ln wsgi.py hard
 echo tool >tool && chmod 4755 tool && touch -d 2020-02-02T02:02:02 tool && mkdir .hidden && echo x >.hidden/x`;
 
-/** Path, kind, mode, owner, size, time and where it leads, and all contents. */
+/** Lists each file's path, type, mode, owner, modification time, link target and checksum. */
 const listing = (machine: Machine, release: string): Promise<string> =>
   machine.output(`cd /srv/app/releases/${release}
 find . -printf '%P %y %m %u:%g %T@ %l\\n' | sed 's/\\.[0-9]* / /' | sort
 find . -type f -exec sha256sum {} + | sort -k 2`);
 
-/** Cuts what a machine gives in the middle, again and again. */
+/** Keeps interrupting the release transfers that this machine sends. */
 const cut = (machine: Machine): Promise<string> =>
   machine.output("systemd-run -q --unit=cutter sh -c 'while :; do pkill -KILL -x gzip; sleep 0.05; done'");
 const heal = (machine: Machine): Promise<string> => machine.output("systemctl stop cutter");
 
-/** From a server of another group. */
+/** Requests the release as a server of another group. */
 const asked = ({ internal }: App): Promise<Result> =>
   run([
     "ip",
@@ -97,9 +97,9 @@ const asked = ({ internal }: App): Promise<Result> =>
     "10",
   ]);
 
-test("a server without leave serves nobody while none of its group gives it a release, and says why", async () => {
+test("a push fails with each peer's reason if no peer provides a release and the sample is not allowed", async () => {
   const refused = await pushApp(second, SECOND);
-  assertRefused(refused, /this server has no release, and nobody in its group gives it one/, SECTION);
+  assertRefused(refused, /this server has no release, and cannot copy one from a peer in its group/, SECTION);
   for (const { internal } of [FOUNDER, THIRD]) {
     assert.ok(refused.stderr.includes(`${internal}: cannot connect to port ${PORT}: Connection refused`), refused.text);
   }
@@ -107,42 +107,45 @@ test("a server without leave serves nobody while none of its group gives it a re
   assert.equal(await second.output(LEFT), "");
 });
 
-test("leave to serve the sample outlives a push that fails, and is used once", async () => {
-  assert.match(await letServeSample(founder), /may serve the sample, once/);
+test("the permission to serve the sample survives a failed push, and is used only once", async () => {
+  assert.match(await letServeSample(founder), /may serve the sample application for its first deployment/);
   await founder.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${FOUNDER.internal} ${PORT}`);
   await until(
-    "the squatter listens",
+    "the conflicting process to listen",
     () => founder.output(`ss -Hltn 'sport = :${PORT}'`),
     (said) => said !== "",
   );
   const failed = await pushApp(founder, FOUNDER);
-  assert.match(failed.stderr, /app-release\.socket does not start(.*\n)*.*previous files are back/);
+  assert.match(failed.stderr, /app-release\.socket failed to start(.*\n)*.*previous files were restored/);
   await founder.output("systemctl stop squatter");
   assert.doesNotMatch(await founder.output(LEFT), /current/);
   assert.notEqual(await founder.output(MARK), "");
 
-  assert.match(assertDone(await pushApp(founder, FOUNDER)).stdout, /current leads to releases\/sample/);
+  assert.match(assertDone(await pushApp(founder, FOUNDER)).stdout, /current to releases\/sample/);
   assert.match(await health(founder, FOUNDER), /"server":"dev-app-dc3-1"/);
   assert.equal(await founder.output(MARK), "");
-  assert.match(await letServeSample(founder), /has a release, and needs no sample/);
+  assert.match(await letServeSample(founder), /has a release, and does not need the sample/);
   assert.equal(await founder.output(MARK), "");
 });
 
-test("the others of a group that is being built serve the sample as well", async () => {
-  assert.match(assertDone(await pushApp(second, SECOND)).stdout, new RegExp(`the sample, as on ${FOUNDER.internal}`));
+test("the other servers of a new group also serve the sample", async () => {
+  assert.match(
+    assertDone(await pushApp(second, SECOND)).stdout,
+    new RegExp(`the sample application, which ${FOUNDER.internal}`),
+  );
   assert.equal(await second.output(RUNNING), "releases/sample");
   assert.match(assertDone(await pushApp(second, SECOND)).stdout, /nothing to change/);
 });
 
-test("a new server takes the release whole, before the sample that another still serves", async () => {
+test("a new server copies a peer's release exactly, and prefers it to another peer's sample", async () => {
   await deploy(second, "42", `${says("42")}\n${ODD}`);
   assert.match(
     assertDone(await pushApp(third, THIRD)).stdout,
-    new RegExp(`release: releases/42, from ${SECOND.internal}`),
+    new RegExp(`release: copied releases/42 from ${SECOND.internal}`),
   );
   assert.equal(await health(third, THIRD), "42");
   assert.equal(await third.output(RUNNING), "releases/42");
-  // What would make its code root.
+  // The setuid bit is cleared, because it would let the application become root.
   const given = (await listing(second, "42")).replace("tool f 4755", "tool f 755");
   assert.equal(await listing(third, "42"), given);
   assert.match(given, /outside l 777 root:root \d+ \/etc\/shadow/);
@@ -150,7 +153,7 @@ test("a new server takes the release whole, before the sample that another still
   assert.deepEqual((await third.output(LEFT)).split("\n"), ["current", "releases"]);
 });
 
-test("who is no neighbour is given nothing, and who asks and never ends keeps nobody away", async () => {
+test("the release service rejects non-peers, and closes stalled connections", async () => {
   await second.output(`nft insert rule inet ha_cluster input ip saddr ${STRANGER} tcp dport ${PORT} accept`);
   const refused = await asked(SECOND);
   assert.deepEqual([refused.code, refused.stdout], [1, ""]);
@@ -160,18 +163,18 @@ test("who is no neighbour is given nothing, and who asks and never ends keeps no
     `bash -c 'for i in 3 4 5 6; do eval "exec $i<>/dev/tcp/${SECOND.internal}/${PORT}"; done; touch /run/held; sleep 20'`,
   );
   await until(
-    "connections are held",
+    "the stalled connections to open",
     () => third.run("test -e /run/held"),
     ({ code }) => code === 0,
   );
   const instances = (): Promise<string> => second.output("systemctl list-units --plain --no-legend 'app-release@*'");
   assert.notEqual(await instances(), "");
-  await until("they are dropped", instances, (said) => said === "", { seconds: 15 });
+  await until("the stalled connections to be closed", instances, (said) => said === "", { seconds: 15 });
   assert.equal(await second.output("systemctl list-units --failed --plain --no-legend 'app-release*'"), "");
   await held;
 });
 
-test("a founder made anew takes the release too, also when the transfer is cut at first: no half one is left", async () => {
+test("a recreated bootstrap server copies the release, and an interrupted transfer leaves no partial copy", async () => {
   for (const machine of [second, third]) {
     await deploy(machine, "43", `${says("43")}\nhead -c 30000000 /dev/urandom >large`);
     await cut(machine);
@@ -189,20 +192,20 @@ test("a founder made anew takes the release too, also when the transfer is cut a
   for (const machine of [second, third]) await heal(machine);
   const push = pushApp(founder, FOUNDER);
   await until(
-    "it takes",
+    "the download to start",
     () => founder.run("test -s /srv/app/.ha-cluster-taken.tar.gz"),
     ({ code }) => code === 0,
   );
   await founder.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await push).code, 0);
   assert.doesNotMatch(await founder.output(LEFT), /current/);
-  assert.match(assertDone(await pushApp(founder, FOUNDER)).stdout, /current leads to releases\/43/);
+  assert.match(assertDone(await pushApp(founder, FOUNDER)).stdout, /current to releases\/43/);
   assert.equal(await health(founder, FOUNDER), "43");
   assert.equal(await listing(founder, "43"), await listing(second, "43"));
   assert.deepEqual((await founder.output(LEFT)).split("\n"), ["current", "releases"]);
 });
 
-test("a release that does not load is not kept, nor one whose push was killed, and the next push asks anew", async () => {
+test("a copied release is discarded if it does not load or its push was killed, and the next push copies again", async () => {
   for (const machine of [founder, second]) {
     await machine.output(`mkdir /srv/app/releases/44 && cd /srv/app/releases/44
 printf '%s\\n' 'import time' 'time.sleep(5)' 'import no_such_module' >wsgi.py
@@ -211,14 +214,14 @@ ln -sfn releases/44 /srv/app/current`);
   third = await remade(third, THIRD);
   const killed = pushApp(third, THIRD);
   await until(
-    "it is linked",
+    "the release to be linked",
     () => third.run(`test -e /srv/app/current`),
     ({ code }) => code === 0,
   );
   await third.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await killed).code, 0);
   const failed = await pushApp(third, THIRD);
-  assert.match(failed.stderr, /the release does not load:(.*\n)*.*no_such_module(.*\n)*.*previous files are back/);
+  assert.match(failed.stderr, /the release does not load:(.*\n)*.*no_such_module(.*\n)*.*previous files were restored/);
   await assertServesNobody(third, THIRD);
   assert.doesNotMatch(await third.output(`${LEFT}; ls /srv/app/releases`), /44|current/);
   for (const machine of [founder, second]) await machine.output("ln -sfn releases/43 /srv/app/current");
@@ -226,7 +229,7 @@ ln -sfn releases/44 /srv/app/current`);
   assert.equal(await health(third, THIRD), "43");
 });
 
-test("nothing outside /srv/app is given, and a release put there by hand is left as it is", async () => {
+test("a release outside /srv/app is not served to peers, and a manually linked release is kept", async () => {
   for (const machine of [founder, second]) {
     await machine.output("cp -a /srv/app/releases/43 /opt/43 && ln -sfn /opt/43 /srv/app/current");
   }
@@ -241,7 +244,7 @@ ln -s releases/mine /srv/app/current`);
   assert.equal(await health(third, THIRD), "mine");
 });
 
-test("a machine as the version before pushed to it gets what is new, and its application runs on", async () => {
+test("a server deployed by an older version gets the release service without an application restart", async () => {
   third = await remade(third, THIRD);
   await third.output("mkdir -p /srv/app && ln -s releases/sample /srv/app/current");
   assertDone(await pushApp(third, THIRD, filesBefore(THIRD)));
@@ -252,11 +255,11 @@ test("a machine as the version before pushed to it gets what is new, and its app
   assert.deepEqual([await mainPid(third), await third.output(workers)], [pid, before]);
   assert.notEqual(await third.output(`ss -Hltn 'sport = :${PORT}'`), "");
   await third.output("systemctl stop app-release.socket");
-  assert.match(assertDone(await pushApp(third, THIRD)).stdout, /app-release\.socket\n(.*\n)*.*in force again/);
+  assert.match(assertDone(await pushApp(third, THIRD)).stdout, /app-release\.socket\n(.*\n)*.*configuration reapplied/);
   assert.equal(await mainPid(third), pid);
 });
 
-test("the release that the long tests deploy loads with the sample as it is", async () => {
+test("the release that the long tests deploy still loads with the current sample", async () => {
   for (const [name, folder] of Object.entries({
     sample: "core/tiers/app/python/sample",
     wsgi: "test/monitors/release",

@@ -19,12 +19,12 @@ import type { Result } from "./harness/shell";
 import { Site } from "./harness/site";
 import { followsItsMachine } from "./harness/sizes";
 
-/** All that is special within the quotes of an environment file. */
+/** Contains every character that is special in a quoted value of an environment file. */
 const GREETING = `it's "so" \\ $HOME \`x\` #1`;
 const TOKEN = `a "secret" \\$1`;
 const PASSWORD = "a password of the tests";
 const DATABASE = "198.51.100.200";
-/** Nobody else reaches applications. */
+/** The firewall lets only load balancers reach applications. */
 const BALANCER = "198.51.100.203";
 const CLIENT = "192.0.2.7";
 
@@ -32,14 +32,13 @@ let site: Site;
 let database: Machine;
 
 /**
- * Asks every runtime the same, each on a machine of its own.
- *
- * @param deep those that are also asked what takes several restarts
+ * Declares the same tests for every runtime, each on its own machine.
+ * @param fullSuite the runtimes that also get the slow tests, which need several restarts
  */
 export function tryRuntimes(deep: readonly string[]): void {
   before(begin);
   after(() => site.close());
-  test("each runtime is tried here", () => {
+  test("every runtime has test releases", () => {
     assert.deepEqual(Object.keys(RELEASES).sort(), Object.keys(RUNTIMES).sort());
   });
   Object.keys(RUNTIMES).forEach((runtime, index) => tryRuntime(runtime, index, deep.includes(runtime)));
@@ -63,11 +62,11 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         appServers: { app: { runtime, environment: { GREETING }, secrets: { TOKEN } } },
       }),
     );
-    // The tests' network is smaller than a stack file may have.
+    // Set after validation, because the test network is smaller than a stack file allows.
     spec.internal = { ...spec.internal, cidr: "198.51.100.192/26", builtAs: "198.51.100.192/26" };
     const planned = createPlan(spec);
     const node: PlannedAppServer = { ...planned.appServers[0]!, internal: `198.51.100.${220 + index}`, neighbours: [] };
-    // What load balancers ask it for goes by its address.
+    // A server's health checks are looked up by its address.
     for (const { servers } of planned.loadBalancers[0]!.haproxy.backends)
       for (const server of servers) if (server.name === node.hostname) server.address = node.internal;
     const url = `http://${node.internal}:${node.port}`;
@@ -104,7 +103,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
       assertDone(await push());
     });
 
-    test("has a sample, which knows the client and keeps rows in the database", async () => {
+    test("the sample reports the client's address and stores rows in the database", async () => {
       assert.match(await ask("/healthz"), /"server":"dev-app-dc3-1".* 200$/s);
       const [, answer] = /^(.*) 200$/s.exec(await ask("/"))!;
       const visit = JSON.parse(answer!) as { client: { realIp: string }; database: { written: string; read: string } };
@@ -121,7 +120,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
       assert.match(await ask(`/rows/${runtime}`), / 200$/);
     });
 
-    test("its sample keeps the newest 100,000 rows, whoever writes more", async () => {
+    test("the sample keeps only the newest 100,000 rows", async () => {
       const sql = (statement: string): Promise<string> => database.output(`mariadb -N app -e "${statement}"`);
       await sql(
         "INSERT INTO ha_cluster_rows (token, server, datacenter, written) SELECT seq, '', '', NOW() - INTERVAL 1 DAY - INTERVAL seq SECOND FROM seq_1_to_100500",
@@ -130,16 +129,16 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
         return sql("SELECT COUNT(*), SUM(token = '1'), SUM(token = '100500') FROM ha_cluster_rows");
       };
-      await until("the oldest to go", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
+      await until("the oldest rows to be deleted", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
       await sql("TRUNCATE ha_cluster_rows");
     });
 
     if (deep)
-      test("follows the cores and the memory that it has at its start", () =>
+      test("scales to the cores and memory that the server has at startup", () =>
         followsItsMachine(app, runtime, () => ask("/")));
 
     if (deep)
-      test("takes another password from a file without a restart, and from a variable again", async () => {
+      test("reads a rotated password from a file without a restart, and can switch back to the variable", async () => {
         const reading = { ...node, readsPasswordFile: true as const };
         const told = async (password: string, as: PlannedAppServer): Promise<string> => {
           await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
@@ -166,7 +165,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         assert.match(await ask("/"), / 200$/);
       });
 
-    test("it has the customer's variables as they are written", async () => {
+    test("receives custom environment variables and secrets verbatim", async () => {
       const pid = await app.output("systemctl show -p MainPID --value app");
       const variables = (await app.output(`tr '\\0' '\\n' </proc/${pid}/environ`)).split("\n");
       assert.ok(
@@ -174,14 +173,14 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         variables.join("\n"),
       );
       if (runtime !== "php") return;
-      // A service of its own, which writes its title over what others see of its variables.
+      // php-fpm is a separate service, and its process title overwrites /proc/PID/environ.
       const script = "/srv/app/releases/sample/variables.php";
       await app.output(`cat >${script} <<'END'\n<?php echo getenv("GREETING"), "\\n", getenv("TOKEN");\nEND\n`);
       assert.equal(await ask("/variables.php"), `${GREETING}\n${TOKEN} 200`);
       await app.output(`rm ${script}`);
     });
 
-    test("nothing changes with the same push, and its services may do little", async (t) => {
+    test("a repeated push changes nothing, and the services are sandboxed and resource-limited", async (t) => {
       assert.match(assertDone(await push()).stdout, /nothing to change/);
       const units = await app.output("systemctl list-units --plain --no-legend 'app*.service' | cut -d ' ' -f 1");
       assert.match(units, /^app\.service$/m);
@@ -191,34 +190,34 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         )!;
         assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
         t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
-        if (unit === AGENT_DAEMON.unit) continue; // it runs nothing of the customer's
+        if (unit === AGENT_DAEMON.unit) continue; // the agent runs no application code
         const [most, pid] = await Promise.all(
           ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
         );
-        assert.ok(Number(most) < totalmem(), `${unit} may take ${most!}`);
+        assert.ok(Number(most) < totalmem(), `${unit} has MemoryMax=${most!}`);
         assert.match(await app.output(`cat /proc/${pid!}/limits`), /^Max open files +\d{5}/m);
       }
     });
 
-    test("answers what it has of one release before it runs the next, and after a boot", async () => {
+    test("finishes open requests before switching releases, and serves the new release after a reboot", async () => {
       await release("one", says({ word: "one", slow: 4 }));
       await release("two", says({ word: "two" }));
       assertDone(await run("one"));
       assert.equal(await ask("/"), "one 200");
       const slow = ask("/slow");
       await until(
-        "the slow request is there",
+        "the slow request to connect",
         () => app.output(`ss -Htn state established 'sport = :${node.port}'`),
         (said) => said !== "",
       );
-      assert.match(assertDone(await run("two")).stdout, /runs releases\/two, and ran releases\/one before/);
+      assert.match(assertDone(await run("two")).stdout, /switched from releases\/one to releases\/two/);
       assert.equal(await slow, "one 200");
       assert.equal(await ask("/"), "two 200");
 
       app.powerOff();
       await app.powerOn();
       await until(
-        "it serves after a boot",
+        "the application to respond after the reboot",
         () => ask("/").catch(String),
         (said) => said === "two 200",
         { seconds: 30 },
@@ -226,7 +225,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
     });
 
     if (deep)
-      test("shows a release that does not answer as it should to nobody", async () => {
+      test("never exposes clients to a release that fails its health check", async () => {
         await release("bad", says({ word: "bad", status: 500 }));
         const asking = database.output(
           `rm -f /run/enough; until [ -e /run/enough ]; do
@@ -234,20 +233,23 @@ curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; don
         );
         const refused = await run("bad");
         await database.output("touch /run/enough");
-        assert.match(refused.stderr, /load balancers want it: 500 (.*\n)*.*releases\/two serves as before/);
+        assert.match(
+          refused.stderr,
+          /fails its health check: 500 (.*\n)*.*rolled back to releases\/two, which is serving again/,
+        );
         const answers = (await asking).split("\n").map((line) => line.trim().replace(/^\d+ ?/, ""));
         assert.deepEqual(answers.sort(), ["", "two"]);
       });
 
-    // Tomcat has to be started to tell.
+    // This test is slow for Java, because only starting Tomcat reveals the error.
     if (deep || runtime !== "java") {
-      test("says why a release does not load, while the one before goes on", async () => {
+      test("reports why a release does not load, and keeps serving the previous one", async () => {
         await release("broken", broken);
         const refused = await run("broken");
         assert.equal(refused.code, 1, refused.text);
         assert.match(
           refused.stderr,
-          /(the release does not load:\n|want it: 404 ).*(no_such|parse error).*releases\/two serves as before/is,
+          /(the release does not load:\n|fails its health check: 404 ).*(no_such|parse error).*rolled back to releases\/two, which is serving again/is,
         );
         assert.equal(await ask("/"), "two 200");
         assert.match(assertDone(await push()).stdout, /nothing to change/);
@@ -255,7 +257,7 @@ curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; don
     }
 
     if (deep)
-      test("answers as many requests at a time as it is told", async () => {
+      test("handles the configured number of concurrent requests", async () => {
         const { fixed } = RUNTIMES[runtime]!;
         const [processes, threads] = fixed === "threads" ? [30, 1] : fixed === "processes" ? [1, 30] : [5, 6];
         assertDone(await push({ processes, threads }));
@@ -265,7 +267,7 @@ curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; don
           `for each in $(seq 29); do curl -s --interface ${BALANCER} ${url}/slow >/dev/null 2>&1 & done`,
         );
         await until(
-          "all but one are busy",
+          "all workers but one to be busy",
           () => app.output(`ss -Htn state established 'sport = :${node.port}' | wc -l`),
           (said) => said === "29",
         );

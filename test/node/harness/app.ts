@@ -5,17 +5,17 @@ import { must } from "./shell";
 
 export const APP_ADDRESS = "198.51.100.210";
 
-/** An application server on the internal network whose answers take their time; see slow-app.ts. */
+/** A stub application server on the internal network that responds slowly; see slow-app.ts. */
 export class App {
   private constructor(private readonly child: ChildProcess) {}
 
-  /** @param others addresses at which it answers as well, as other servers would */
+  /** @param others additional addresses to listen on, which simulate more servers */
   static async on(site: Site, at = APP_ADDRESS, ...others: string[]): Promise<App> {
     const namespace = site.addNamespace("app", ["internal"]);
     for (const address of [at, ...others])
       must("ip", "-n", namespace, "address", "add", `${address}/26`, "dev", "eth0");
     const script = ["--import", "tsx", join(__dirname, "slow-app.ts")];
-    // Its input ends with ours: it never outlives the tests.
+    // The child exits when its standard input closes, so it never outlives the tests.
     const child = spawn("ip", ["netns", "exec", namespace, process.execPath, ...script], {
       stdio: ["pipe", "pipe", "inherit"],
     });

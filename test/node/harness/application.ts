@@ -8,10 +8,10 @@ import type { Machine } from "./machine";
 import type { Result } from "./shell";
 import type { Site } from "./site";
 
-/** With what an SQL string, a shell and a sed expression could trip over. */
+/** Contains characters that are special in SQL strings, shells and sed expressions. */
 export const PASSWORD = `Pass'word"$&\\7`;
 
-/** In an EnvironmentFile, systemd.exec(5). */
+/** Quotes a value for an EnvironmentFile; see systemd.exec(5). */
 const environment = (value: string): string => `"${value.replaceAll(/["\\$`]/g, "\\$&")}"`;
 
 export const appFiles = (sample = sampleApp()): string =>
@@ -23,11 +23,11 @@ export const appFiles = (sample = sampleApp()): string =>
 
 export function assertDone(result: Result): Result {
   assert.equal(result.code, 0, result.text);
-  assert.ok(!result.text.includes(PASSWORD), "the password shows");
+  assert.ok(!result.text.includes(PASSWORD), "the output contains the password");
   return result;
 }
 
-/** An application server beside the databases. */
+/** An application server that acts as the client in database tests. */
 export class Application {
   private constructor(readonly machine: Machine) {}
 
@@ -37,7 +37,7 @@ export class Application {
     return new Application(machine);
   }
 
-  /** Its first pushes. */
+  /** Runs the initial pushes, which start the sample application. */
   async serve(): Promise<void> {
     const secrets = fixture("app-server.secrets", { PASSWORD: environment(PASSWORD) });
     assertDone(await this.machine.push("app-server", "secrets", secrets));
@@ -45,15 +45,15 @@ export class Application {
     assertDone(await this.machine.push("app-server", "files", appFiles()));
   }
 
-  /** A database's status service's answer, as another node gets it. */
+  /** Returns the HTTP response of a database node's status service, as a peer would receive it. */
   async status(host: number): Promise<string> {
     return (await this.machine.run(`curl -si --max-time 5 http://${address(host)}:9200/`)).stdout.replaceAll("\r", "");
   }
 
-  /** Waits until haproxy's question gets this answer, and this status after it. */
+  /** Waits until HAProxy's health check URL returns the expected text: the body followed by the status code. */
   async balancersHear(host: number, words: string): Promise<void> {
     const ask = () => this.machine.output(`curl -s --max-time 2 -w '%{http_code}' http://${address(host)}:9200/synced`);
-    await until(`load balancers to hear "${words}"`, ask, (said) => said === words);
+    await until(`the health check to return "${words}"`, ask, (said) => said === words);
   }
 
   ask(path: string, ...options: string[]): Promise<string> {

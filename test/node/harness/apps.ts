@@ -9,19 +9,19 @@ import type { Result } from "./shell";
 import type { Site } from "./site";
 
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
-// The tests' network is smaller than a stack file may have.
+// Set after validation, because the test network is smaller than a stack file allows.
 spec.internal = { ...spec.internal, cidr: "198.51.100.192/26", builtAs: "198.51.100.192/26" };
 const planned = createPlan(spec);
 
 export type App = PlannedAppServer;
 
-/** In the order of a rollout: the first one may serve the sample in the first build. */
+/** The planned servers in rollout order. The first one may serve the sample in the first deployment. */
 export const GROUP = planned.appServers as [App, App, App];
 
-/** As of a server of another group, which the firewall lets in as well. */
+/** The address of a server in another group, which the firewall also admits. */
 export const STRANGER = "198.51.100.240";
 
-/** What the program pushes, as the release before knew it: without what gives and takes releases. */
+/** The bundle of an older ha-cluster version, without the peer list, the release service and the agent. */
 export function filesBefore(node: App): string {
   return bundleFiles(appFiles(node).filter(({ path }) => !/neighbours$|app-(release|agent)/.test(path)));
 }
@@ -30,7 +30,7 @@ export function appFiles(node: App): ConfigFile[] {
   return appServerFiles(planned, node, readNodeFiles().samples);
 }
 
-/** As the cloud makes it: fresh, with its address, before any push. */
+/** Boots a server in the state in which the cloud creates it: it has an address, but has had no push. */
 export async function bootApp(site: Site, name: string, { internal, runtime }: App): Promise<Machine> {
   const machine = await site.boot(name, ["internal"]);
   machine.hasScripts(runtime);
@@ -47,5 +47,5 @@ export async function pushApp(machine: Machine, node: App, files = bundleFiles(a
   return secrets.code === 0 ? machine.push("app-server", "files", files) : secrets;
 }
 
-/** What the first build of a group does on one machine; see components/remote.ts. */
+/** Runs the bootstrap step that a group's first deployment runs on one server; see components/appServer.ts. */
 export const letServeSample = (machine: Machine): Promise<string> => machine.output("/opt/ha-cluster/app-founding.sh");

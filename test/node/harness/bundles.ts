@@ -6,12 +6,12 @@ import { type Scripts, selectScripts } from "../../../core/render/scripts";
 
 const FIXTURES = join(__dirname, "../fixtures");
 
-/** What a machine of that role has in /opt/ha-cluster, by name. */
+/** Returns the scripts that a server of this role has in /opt/ha-cluster, by file name. */
 export function readScripts(role: Role, tier?: string): Scripts {
   return selectScripts(readNodeFiles(), role, tier);
 }
 
-/** A fixture is a bundle with names like @ADDRESS@ in it; every name must have a value, and every value be used. */
+/** Reads a bundle template and fills in placeholders like @ADDRESS@. Throws if a value is missing or unused. */
 export function fixture(name: string, values: Record<string, string> = {}): string {
   let text = readFileSync(join(FIXTURES, name), "utf8");
   for (const [key, value] of Object.entries(values)) {
@@ -19,17 +19,17 @@ export function fixture(name: string, values: Record<string, string> = {}): stri
     text = text.replaceAll(`@${key}@`, () => value);
   }
   const left = /@[A-Z_]+@/.exec(text);
-  if (left) throw new Error(`fixture ${name} wants a value for ${left[0]}`);
+  if (left) throw new Error(`fixture ${name} needs a value for ${left[0]}`);
   return text;
 }
 
-/** One replacement that must take place. */
+/** Replaces the first occurrence of `from`, and throws if there is none. */
 export function edit(text: string, from: string, to: string): string {
   if (!text.includes(from)) throw new Error(`nothing to replace: ${from}`);
   return text.replace(from, () => to);
 }
 
-/** The sample application's text, in Python. */
+/** Returns the source of the Python sample application. */
 export function sampleApp(): string {
   return readNodeFiles().samples["python/sample/wsgi.py"]!;
 }

@@ -4,8 +4,8 @@ import { basename, dirname, join } from "node:path";
 const ROOT = "/sys/fs/cgroup";
 
 /**
- * A control group per machine, in every hierarchy of the host (v1) or in the one (v2). Without it all machines' systemds
- * share the host's groups, and one that stops a service kills the other machines' processes of the same name.
+ * Creates a machine's cgroup in every hierarchy of the host (v1), or in the unified one (v2). Otherwise all machines
+ * would share the host's cgroups, and stopping a service on one machine would kill it on the others too.
  */
 export function makeCgroup(directory: string): string[] {
   return folders(directory).map((folder) => {
@@ -14,23 +14,26 @@ export function makeCgroup(directory: string): string[] {
   });
 }
 
-/** What a group weighs unless somebody says otherwise, under v1 and v2. */
+/** The default CPU weights in cgroups v1 and v2. */
 const WEIGHTS = { "cpu.shares": 1024, "cpu.weight": 100 };
 
-/** Where processors are scarce, it gets as much of them as `times` other machines. */
+/** Gives the machine `times` the default CPU share when the host is busy. */
 export function weighCgroup(directory: string, times: number): void {
   for (const folder of folders(directory))
     for (const [name, usual] of Object.entries(WEIGHTS))
       if (existsSync(join(folder, name))) writeFileSync(join(folder, name), `${usual * times}`);
 }
 
-/** Under v1, where systemd in a container can limit nothing by itself. @param most as in `4G`; `-1` is no limit */
+/**
+ * Limits memory under cgroups v1, where systemd in a container cannot set limits itself.
+ * @param limit such as `4G`, or `-1` for no limit
+ */
 export function limitCgroup(directory: string, most: string): void {
   for (const path of folders(directory).map((folder) => join(folder, "memory.limit_in_bytes")))
     if (existsSync(path)) writeFileSync(path, most);
 }
 
-/** Once all its processes are gone. */
+/** Call this after all of the machine's processes have exited. */
 export function removeCgroup(directory: string): void {
   for (const folder of folders(directory)) {
     if (!existsSync(folder)) continue;
@@ -41,14 +44,14 @@ export function removeCgroup(directory: string): void {
       try {
         rmdirSync(path);
       } catch (error) {
-        // A group that has just lost its last process may be busy for a moment; empty, it does no harm.
+        // A cgroup may stay busy briefly after its last process exits. Leaving an empty one behind is harmless.
         if (!["EBUSY", "ENOENT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
       }
     }
   }
 }
 
-/** `directory` is the machine's own: its last two names tell site and machine. */
+/** @param directory the machine's directory, whose last two components identify the site and the machine */
 function folders(directory: string): string[] {
   const name = `${basename(dirname(directory))}-${basename(directory)}`;
   const unified = existsSync(join(ROOT, "cgroup.controllers"));

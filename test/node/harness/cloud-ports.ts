@@ -1,10 +1,10 @@
 import { must } from "./shell";
 import type { Network, Site } from "./site";
 
-/** A cloud's internal network is a tunnel itself. */
+/** A cloud's internal network is tunneled, which reduces its MTU. */
 const INTERNAL_MTU = "1450";
 
-/** Packets on a bridge meet these by br_netfilter, which every new namespace has switched on. */
+/** These rules apply to bridged packets through br_netfilter, which is enabled in every new namespace. */
 const RULES = `
 table inet security {
     chain forward {
@@ -14,8 +14,9 @@ table inet security {
 }`;
 
 /**
- * Ports as OpenStack has them (Neutron with OVN, openvswitch or iptables): the hypervisor follows connections at each one, and drops
- * what continues none that it has seen there. Each is a bridge in a namespace of its own, between machine and network.
+ * Simulates OpenStack port security (Neutron with OVN, Open vSwitch or iptables). The hypervisor tracks connections per
+ * port, and drops packets that are invalid for that port's conntrack state. Each simulated port is a bridge in its own
+ * namespace, between the machine and the network.
  */
 export function securePorts(site: Site, name: string, legs: Network[]): void {
   legs.forEach((network, index) => {
@@ -38,7 +39,7 @@ export function securePorts(site: Site, name: string, legs: Network[]): void {
   });
 }
 
-/** How many packets were dropped at a port: "lb1-0" is that of eth0. */
+/** Counts the packets dropped at a port. For example, the port "lb1-0" is eth0 of lb1. */
 export function droppedAt(site: Site, port: string): number {
   const shown = must("ip", "netns", "exec", namespaceOf(site, port), "nft", "list", "table", "inet", "security");
   return Number(/counter packets (\d+)/.exec(shown)![1]);

@@ -4,11 +4,11 @@ import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import type { RenderedDatabases } from "./rendered-databases";
 
-/** Both are given the place of whom it befalls. */
+/** A fault to inject. Both callbacks receive the index of the target server. */
 export interface Fault {
   begin: (at: number) => unknown;
   heal?: (at: number) => Promise<unknown>;
-  /** The writer, unless this says another. */
+  /** Selects the target server. The default is the writer. */
   whom?: () => Promise<number>;
 }
 
@@ -16,7 +16,10 @@ export const ALL = [0, 1, 2];
 
 export const others = (at: number): number[] => ALL.filter((each) => each !== at);
 
-/** What can befall databases of any engine. @param units its daemons */
+/**
+ * Returns the faults that apply to every database engine, and helpers to test them.
+ * @param units the engine's systemd units
+ */
 export function faultsOf(cluster: () => RenderedDatabases, units: string) {
   const on = (at: number, script: string): Promise<string> => cluster().servers[at]!.output(script);
   const powerOff = (...places: number[]): void => places.forEach((at) => cluster().servers[at]!.powerOff());
@@ -35,16 +38,16 @@ export function faultsOf(cluster: () => RenderedDatabases, units: string) {
     },
     "the writer loses its power": { begin: powerOff, heal: powerOn },
     "the writer freezes": { begin: signal("STOP"), heal: signal("CONT") },
-    "the writer freezes with its machine": {
+    "the writer's whole server freezes": {
       begin: (at) => cluster().servers[at]!.freeze(),
       heal: (at) => cluster().servers[at]!.thaw(),
     },
-    "the writer is cut off from all": {
+    "the writer is partitioned from peers and clients": {
       begin: (at) => cut(at, ...peersOf(at), cluster().planned.internal),
       heal: uncut,
     },
-    "the writer is cut off from the other databases alone": { begin: (at) => cut(at, ...peersOf(at)), heal: uncut },
-    "the writer is cut off from clients alone": { begin: (at) => cut(at, cluster().planned.internal), heal: uncut },
+    "the writer is partitioned from its peers only": { begin: (at) => cut(at, ...peersOf(at)), heal: uncut },
+    "the writer is partitioned from clients only": { begin: (at) => cut(at, cluster().planned.internal), heal: uncut },
     "all lose their power": {
       begin: (at) => {
         powerOff(at, ...others(at));
@@ -69,7 +72,7 @@ export function faultsOf(cluster: () => RenderedDatabases, units: string) {
 
   function losesNothing(faults: Record<string, Fault>): void {
     for (const [name, fault] of Object.entries(faults))
-      test(`${name}, three times`, async (t) => {
+      test(`no acknowledged write is lost when ${name} (3 rounds)`, async (t) => {
         for (let round = 0; round < 3; round++) assert.equal(await lostBy(t, fault), 0);
       });
   }

@@ -5,7 +5,7 @@ import type { Machine } from "./machine";
 import type { Result } from "./shell";
 import type { Site } from "./site";
 
-/** Their last numbers, in the order of their names; the last one founds the cluster. */
+/** The last address octets of db1, db2 and db3. The last node bootstraps the cluster. */
 export const HOSTS = [211, 212, 213] as const;
 
 export const address = (host: number): string => `198.51.100.${host}`;
@@ -14,10 +14,10 @@ export const databaseFiles = (host: number): string => fixture("database.files",
 
 export const databaseSecrets = (password: string): string => fixture("database.secrets", { PASSWORD: password });
 
-/** A database server as the cloud makes it: fresh, with its address, before any push. */
+/** Boots a database server in the state in which the cloud creates it: it has an address, but has had no push. */
 export async function bootDatabase(site: Site, name: string, host: number, enabled: string[] = []): Promise<Machine> {
   const machine = await site.boot(name, ["internal"], enabled);
-  // What cloud-init would have set: the first push asks its peers whether there is a cluster.
+  // cloud-init would set this address. The first push needs it to query the peers for a running cluster.
   await machine.output(`ip addr add ${address(host)}/26 dev eth0`);
   return machine;
 }
@@ -29,7 +29,7 @@ export const bootDatabases = (site: Site): Promise<[Machine, Machine, Machine]> 
     bootDatabase(site, "db3", HOSTS[2]),
   ]);
 
-/** What the first build of a stack does on one machine; see components/remote.ts. */
+/** Runs the bootstrap step that a stack's first deployment runs on one node; see components/push.ts. */
 export const letFound = (machine: Machine): Promise<string> => machine.output("/opt/ha-cluster/galera-founding.sh");
 
 export async function pushDatabase(machine: Machine, host: number): Promise<Result> {
@@ -43,7 +43,7 @@ export function assertDone(result: Result): Result {
   return result;
 }
 
-/** Nothing was started, no file came; the words that name the mend. */
+/** Asserts that a push was refused before it changed anything, and that its error matches every pattern. */
 export function assertRefused(result: Result, ...words: RegExp[]): void {
   assert.notEqual(result.code, 0, result.text);
   assert.match(result.stderr, /nothing was touched/);
@@ -66,7 +66,7 @@ if galera_is_synced $state; then said cluster_size; else echo "not synced: $stat
   );
 }
 
-/** Rows that were acknowledged, one transaction each. */
+/** Inserts rows, one transaction each, and asserts that all were acknowledged. */
 export async function write(machine: Machine, rows: number): Promise<void> {
   const inserts = "INSERT INTO app.rows_of_tests () VALUES ();\n".repeat(rows);
   const table = "CREATE TABLE IF NOT EXISTS app.rows_of_tests (i BIGINT AUTO_INCREMENT PRIMARY KEY);\n";
@@ -83,7 +83,7 @@ export const count = async (machine: Machine): Promise<number> =>
 export const position = (machine: Machine): Promise<string> =>
   machine.output("sed -n 's/^uuid: *//p; s/^seqno: *//p' /var/lib/mysql/grastate.dat | paste -s -d :");
 
-/** The steps of docs/recover-a-database.md on the node that has the newest data. */
+/** Runs the manual bootstrap from docs/recover-a-database.md. Use it on the node that has the newest data. */
 export async function foundByHand(machine: Machine): Promise<void> {
   await machine.output(`systemctl stop mariadb; systemctl reset-failed mariadb || :; rm -f /var/lib/mysql/gvwstate.dat
 sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat; galera_new_cluster`);
@@ -92,7 +92,7 @@ sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.d
 export const journal = (machine: Machine, unit: string): Promise<string> =>
   machine.output(`journalctl -q -b -o cat -u ${unit}`);
 
-/** Its rows, while it runs for nobody but the one who looks at them; the steps of docs/recover-a-database.md. */
+/** Counts the rows of a node that could not join, by starting it standalone as in docs/recover-a-database.md. */
 export async function rowsOfRefused(machine: Machine): Promise<number> {
   const dump = await machine.output(`socket=/run/mysqld/alone.sock
 mariadbd --user=mysql --wsrep_on=OFF --wsrep_provider=none --skip-networking --socket=$socket >/dev/null 2>&1 &

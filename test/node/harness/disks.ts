@@ -3,24 +3,28 @@ import type { TestContext } from "node:test";
 import { until } from "../../../clients/poll";
 import type { Machine } from "./machine";
 
-/** Of one client, one after the other: no two can share a flush. */
+/** The number of commits per measurement. One client sends them sequentially, so no two can share a flush. */
 export const COMMITS = 200;
 
-/** @param user whose processes are watched @param log a part of the path of what they have to flush */
+/**
+ * Counts the fsync and fdatasync calls on each machine while `commit` runs.
+ * @param user the owner of the processes to trace
+ * @param log part of the path of the file that they must flush
+ */
 async function flushesOf(machines: Machine[], user: string, log: string, commit: () => Promise<unknown>) {
   const onAll = (script: string) => Promise.all(machines.map((each) => each.output(script)));
   await onAll(`pgrep -u ${user} >/run/traced
 strace -qq -f -y -e trace=fsync,fdatasync -o /run/flushes -p "$(cat /run/traced)" >/dev/null 2>&1 & echo $! >/run/tracer`);
   const untraced = () => onAll("grep -ls 'TracerPid:.0' $(sed 's|.*|/proc/&/task/*/status|' /run/traced) || :");
-  await until("strace", untraced, (said) => said.join("") === "");
+  await until("strace to attach", untraced, (said) => said.join("") === "");
   await commit().finally(() => onAll("read -r pid </run/tracer; kill $pid; tail -s 0.1 --pid $pid -f /dev/null"));
   return (await onAll(`grep -c 'sync(.*${log}' /run/flushes || :`)).map(Number);
 }
 
 /**
- * Machines of the tests keep their page cache when they lose their power, so calls of the kernel are counted.
- *
- * @param commit makes {@link COMMITS}: as it is set up, then with a setting that is known to flush less
+ * Asserts that every commit is flushed to disk. It counts system calls, because test machines keep their page cache
+ * through a simulated power loss.
+ * @param commit runs {@link COMMITS} commits, with either the deployed settings or one that is known to flush less
  */
 export async function assertFlushed(
   t: TestContext,
@@ -34,7 +38,7 @@ export async function assertFlushed(
   assert.ok(Math.max(...bad) < COMMITS / 2);
 }
 
-/** Stops a server, and moves this folder to a file system that can be filled. It does not outlast the power. */
+/** A script that stops a server's daemons and moves `folder` to a small tmpfs. A power-off loses its contents. */
 export function ontoSmallDisk(role: string, folder: string): string {
   return `/opt/ha-cluster/farewell.sh ${role} && cp -a ${folder} /var/tmp/moved &&
 mount -t tmpfs -o size=1g none ${folder} && cp -a /var/tmp/moved/. ${folder}`;

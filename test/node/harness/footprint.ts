@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import type { Machine } from "./machine";
 
-/** What changes on any host that runs, or asks apt for something; and the scripts, which the harness brings in Pulumi's place. */
+/** Paths that change on any running host or with any use of apt, and the scripts that the harness installs. */
 const PASSING = [
   ...["/var/log", "/var/tmp", "/tmp", "/var/cache/apt", "/var/lib/apt/lists", "/var/backups"],
-  // Caches of the packages' tools, and their copies of what was before.
+  // Caches and backup copies of the package tools.
   ...["/var/cache/debconf", "/var/cache/ldconfig", "/var/lib/dpkg/*-old", "/var/lib/ucf/*.[0-9]", "/etc/*-"],
-  // Their notes on packages that are gone.
+  // Records of removed packages.
   ...["/var/lib/apt/extended_states", "/var/lib/php/modules/*/disabled_by_maint"],
   ...["/archive", "/opt/ha-cluster"],
 ];
@@ -21,7 +21,10 @@ apt-mark showmanual | sed 's/^/manual /'
 systemctl list-units --no-legend --plain --state=running,listening,waiting,failed --type=service,socket,timer | awk '{ print $1, $3 }'
 nft list ruleset`;
 
-/** Notes the machines' whole disks, their packages and what runs. The function fails with the lines that are gone (-) or new (+) since. */
+/**
+ * Records the machines' files, packages and running units. Returns a function that asserts that nothing has changed
+ * since, and otherwise lists the removed (-) and added (+) lines.
+ */
 export async function noteFootprint(machines: Machine[]): Promise<() => Promise<void>> {
   const lines = async (machine: Machine): Promise<string[]> =>
     (await machine.output(LOOK)).split("\n").map((line) => `${machine.name} ${line}`);
@@ -32,6 +35,6 @@ export async function noteFootprint(machines: Machine[]): Promise<() => Promise<
   return async () => {
     const now = await look();
     const changes = [...lacks("-", now, before), ...lacks("+", before, now)];
-    assert.ok(changes.length === 0, `not as they were:\n${changes.join("\n")}`);
+    assert.ok(changes.length === 0, `the hosts differ from their original state:\n${changes.join("\n")}`);
   };
 }

@@ -3,13 +3,13 @@ import type { AdvertSettings } from "../../../core/diff/adverts";
 import type { Client } from "./load-balancers";
 import { type Result, run } from "./shell";
 
-/** What a stranger sends, from wherever it says that it is. */
+/** The header fields of a spoofed packet. */
 export interface Forged {
-  /** MAC of whoever is to get it. */
+  /** The destination MAC address. */
   to: string;
   source: string;
   destination: string;
-  /** TTL or hop limit: 255 is from a neighbour alone, as every router takes one off. */
+  /** The TTL or hop limit. Only an on-link sender can deliver 255, because every router decrements it. */
   hops: number;
 }
 
@@ -24,7 +24,7 @@ export function advert(
   return frame(forged, PROTOCOL.vrrp, Buffer.concat([head, ...addresses.map(bytes)]), 6);
 }
 
-/** A router that is preferred to all others (RFC 4191), and an address for everybody. */
+/** A router advertisement with high preference (RFC 4191) and a prefix for address autoconfiguration. */
 export function routerAdvertisement(forged: Forged): Buffer {
   const [HIGH, seconds] = [0x08, [0x07, 0x08]];
   const head = Buffer.from([134, 0, 0, 0, 64, HIGH, ...seconds, ...Array<number>(8).fill(0)]);
@@ -32,7 +32,7 @@ export function routerAdvertisement(forged: Forged): Buffer {
   return frame(forged, PROTOCOL.icmp6, Buffer.concat([head, prefix, bytes("2001:db8:bad::")]), 2);
 }
 
-/** That what is for `whom` is better sent by way of `by` (RFC 792, RFC 4861 section 4.5), as if of an answer to a ping. */
+/** An ICMP redirect of `target` to `gateway` (RFC 792, RFC 4861 section 4.5), as if caused by an echo reply. */
 export function redirect(whom: string, by: string, forged: Forged): Buffer {
   if (whom.includes(":"))
     return frame(
@@ -45,7 +45,7 @@ export function redirect(whom: string, by: string, forged: Forged): Buffer {
   return frame(forged, PROTOCOL.icmp, Buffer.concat([Buffer.from([5, 1, 0, 0]), bytes(by), sent.subarray(14)]), 2);
 }
 
-/** Asks for a connection (RFC 9293 section 3.1), and is never heard of again. */
+/** A TCP SYN (RFC 9293 section 3.1) whose handshake is never completed. */
 export function syn(port: number, forged: Forged): Buffer {
   const [from, to] = [Buffer.from([0xc0, 0]), Buffer.alloc(2)];
   to.writeUInt16BE(port);
@@ -54,13 +54,13 @@ export function syn(port: number, forged: Forged): Buffer {
   return frame(forged, PROTOCOL.tcp, segment, 16);
 }
 
-/** Eight of each a second, for so long. */
+/** Sends each frame eight times per second from the client. */
 export function send(client: Client, frames: readonly Buffer[], seconds: number): Promise<Result> {
   const [file, args] = client.inside(...sending(frames, seconds, "eth0"));
   return run([file, ...args]);
 }
 
-/** The command that does so, from an interface of wherever it is run. */
+/** Returns a command that sends each frame eight times per second on `device`. */
 export function sending(frames: readonly Buffer[], seconds: number, device: string): string[] {
   const script = `
     use Socket;
@@ -75,7 +75,7 @@ export function sending(frames: readonly Buffer[], seconds: number, device: stri
   return ["perl", "-e", script, device, `${seconds * 8}`, ...frames.map((each) => each.toString("hex"))];
 }
 
-/** @param at where in the payload its checksum stands */
+/** @param checksumOffset the position of the checksum in the payload */
 function frame({ to, source, destination, hops }: Forged, protocol: number, payload: Buffer, at: number): Buffer {
   const ends = Buffer.concat([bytes(source), bytes(destination)]);
   const isIpv6 = source.includes(":");

@@ -7,7 +7,7 @@ import { edit } from "./bundles";
 import type { Client } from "./load-balancers";
 import type { Machine } from "./machine";
 
-/** The fixture's haproxy answers at once: here a server behind it does, and takes its time. */
+/** Makes the fixture's HAProxy forward requests to the slow application, instead of responding itself. */
 export function behind(text: string): string {
   return edit(
     text
@@ -15,15 +15,18 @@ export function behind(text: string): string {
       .replace("hard-stop-after 10s", "hard-stop-after 10m")
       .replaceAll(/ {4}http-request return status 200 .*\n/g, "    default_backend app\n"),
     "frontend http-in\n",
-    // As core/render/haproxy.ts has it: without it a reload closes a kept connection at any moment, also under a request.
+    // As in core/render/haproxy.ts. Without this option, a reload may close a keep-alive connection during a request.
     `backend app\n    server app ${APP_ADDRESS}:8080\n\nfrontend http-in\n    option idle-close-on-response\n`,
   );
 }
 
-/** Below those that the kernel gives other clients. */
+/** Starts below the kernel's ephemeral port range, which other clients use. */
 let clientPort = 20_000;
 
-/** A connection that asks once a second from a port of its own, until three answers have come over a later one, or for a minute; tells what it got. */
+/**
+ * Sends one request per second over a keep-alive connection from a unique port. Stops after three responses on a
+ * replacement connection, or after a minute. The outcome is the number of connections used, or the error code.
+ */
 export function keptAlive(client: Client): { port: number; kept: Promise<string> } {
   const [port, requests] = [clientPort++, 60];
   const script = `
@@ -41,7 +44,7 @@ export function keptAlive(client: Client): { port: number; kept: Promise<string>
   return { port, kept: ended.then(({ code, stdout }) => (code === 0 ? stdout.trim() : "silence")) };
 }
 
-/** Connections of clients that have gone may be left for a while: it has to be this one. */
+/** Waits for the connection from this client port, because connections of earlier clients may linger. */
 export async function connected(machine: Machine, port: number): Promise<void> {
   await until(
     "the connection",
@@ -50,11 +53,11 @@ export async function connected(machine: Machine, port: number): Promise<void> {
   );
 }
 
-/** Over one connection, ten full packets and more ten times a second, which come back; see slow-app.ts. */
+/** A connection that sends over ten full-size packets every 100 ms, which slow-app.ts echoes. */
 export interface Talk {
-  /** The longest silence in milliseconds once it was ended, or why it broke. */
+  /** Resolves when the stream ends, with the longest stall in milliseconds or the error code. */
   outcome: Promise<string>;
-  /** Waits until what is sent in a whole second has come back. */
+  /** Waits until another full second of data has been echoed. */
   goesOn: () => Promise<unknown>;
   end: () => void;
 }
@@ -83,7 +86,7 @@ export function talk(host: string, inside: Client["inside"]): Talk {
     goesOn: () => {
       const more = `${said}..`;
       return until(
-        `the talk with ${host} to go on`,
+        `more echoed data from ${host}`,
         () => Promise.resolve(said),
         (now) => now.startsWith(more),
       );

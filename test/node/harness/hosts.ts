@@ -15,7 +15,7 @@ export const INTERNAL_VIP = "198.51.100.200";
 export const PASSWORD = "hunter2";
 export const NUMBERS = [1, 2, 3];
 
-/** A stack whose load balancers somebody else has built, or whose hosts have been. */
+/** Plans a stack whose load balancers are existing hosts. */
 export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
   const host = (number: number): object => ({
     hostname: `lb${number}`,
@@ -52,7 +52,7 @@ export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
   );
 }
 
-/** The hosts of {@link hostsPlan}, with an application on each, and no configuration of load balancers. */
+/** The hosts of {@link planExistingHosts}. Each runs an application, and has no load balancer configuration yet. */
 export class Hosts {
   private constructor(private readonly machines: Readonly<Record<string, Machine>>) {}
 
@@ -80,7 +80,7 @@ export class Hosts {
     return this.machines[hostname]!;
   }
 
-  /** One host, as components/push.ts does it. */
+  /** Adopts one host and pushes both bundles, like components/push.ts. */
   async push(planned: Plan, node: PlannedLoadBalancer, facts = renderTakeoverSettings(planned, node)): Promise<string> {
     const machine = this.get(node);
     const adopted = await machine.run("/opt/ha-cluster/adopt.sh", facts);
@@ -97,7 +97,7 @@ export class Hosts {
     return text;
   }
 
-  /** The one host that has all of these addresses; waits for it. */
+  /** Waits until exactly one host holds all of these addresses, and returns its name. */
   async oneHolder(...addresses: string[]): Promise<string> {
     const seen = await until(
       `one host to have ${addresses.join(", ")}`,

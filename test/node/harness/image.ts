@@ -7,10 +7,10 @@ import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 
 const FIRST = "debian-12";
 
-/** What the tests' machines run. */
+/** The operating system release of the test machines. */
 export const RELEASE = process.env["HA_CLUSTER_IMAGE"] === "debian-13" ? "debian-13" : FIRST;
 
-/** Of the machines' image; all of these are in a finished one. */
+/** An image is completely built if it has all of these files. */
 const MARKS = [
   "usr/sbin/keepalived",
   "usr/sbin/haproxy",
@@ -21,7 +21,7 @@ const MARKS = [
   "usr/bin/patroni",
 ];
 
-/** Root of the lab's newest image of that release; machines only ever see it through an overlay. */
+/** Returns the root directory of the lab's newest image of that release. Machines mount it through an overlay. */
 export function findImage(release = FIRST): string {
   const cache = process.env["HA_CLUSTER_CACHE"] ?? "/var/cache/ha-cluster";
   const images = (existsSync(cache) ? readdirSync(cache) : [])
@@ -37,12 +37,15 @@ export function findImage(release = FIRST): string {
   return images[0];
 }
 
-/** Unless it is there. */
+/** Builds the image if it is not cached. */
 export async function buildImage(release: string): Promise<void> {
   await execOrThrow(LAB_SCRIPT, ["image", release], { timeout: 1_200_000 });
 }
 
-/** Root of a fresh host of {@link RELEASE}, whose archive has what load balancers and applications ask for. Minutes, the first time. */
+/**
+ * Returns the root directory of a minimal {@link OS_RELEASE} host, with a local apt repository of the packages that
+ * load balancers and applications need. The first build takes minutes.
+ */
 export async function bareImage(): Promise<string> {
   const { scripts } = readNodeFiles();
   const asking = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);

@@ -5,7 +5,7 @@ import { assertDone } from "./databases";
 import type { Machine } from "./machine";
 import type { Site } from "./site";
 
-/** A machine with the internal VIP, and those sections of a load balancer's haproxy whose names begin so. */
+/** Boots a machine with the internal VIP, and only the HAProxy sections whose names start with `namePrefix`. */
 export async function bootInner(
   site: Site,
   { haproxy, internal }: PlannedLoadBalancer,

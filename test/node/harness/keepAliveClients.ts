@@ -6,7 +6,10 @@ import type { Client } from "./load-balancers";
 
 const WITNESS = join(__dirname, "..", "..", "monitors", "client.ts");
 
-/** Clients that ask again and again over one connection each, until `change` is over; how often each had to open another one. */
+/**
+ * Runs one keep-alive client per URL during `change`. Asserts that no request fails, and returns how often each client
+ * had to reconnect.
+ */
 export async function kept(
   client: Client,
   urls: readonly string[],
@@ -32,7 +35,7 @@ export async function kept(
 async function untilAnswered(witnesses: Witnesses, more: number): Promise<void> {
   const before = new Map(witnesses.seen.map(({ witness, beats }) => [witness, beats]));
   await until(
-    `${more} answers`,
+    `${more} more responses`,
     () => Promise.resolve(witnesses.seen),
     (seen) => seen.every(({ witness, beats }) => beats >= before.get(witness)! + more),
   );

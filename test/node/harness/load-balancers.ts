@@ -11,11 +11,11 @@ import { until } from "../../../clients/poll";
 import { type Result, must, run } from "./shell";
 import { Site } from "./site";
 
-/** Exactly what a password of keepalived may have: 8 letters. */
+/** Has exactly 8 characters, the maximum for a keepalived password. */
 const PASSWORD = "s3cr3tPW";
 export const VIPS = ["203.0.113.48", "2001:db8:40::80", "198.51.100.200"];
 
-/** The files bundle of each. */
+/** The configuration bundle of each load balancer. */
 export const files = {
   lb1: withRelay("193", "194", {
     ...{ NAME: "lb1", PRIORITY: "128", HOST: "33", PEER: "34", INTERNAL: "193", INTERNAL_PEER: "194" },
@@ -25,7 +25,7 @@ export const files = {
   }),
 };
 
-/** The relay's files as they are rendered for a cluster; the fixture has all others, and haproxy's listeners. */
+/** Adds the rendered relay files to the fixture, which supplies all other files and HAProxy's listeners. */
 function withRelay(self: string, peer: string, values: Record<string, string>): string {
   const text = fixture("load-balancer.files", values);
   const listeners = /\/etc\/ha-cluster\/listeners .*\n((?!==>)(.*\n)+?)==>/.exec(text)![1]!;
@@ -54,7 +54,7 @@ export function secretsWith(pem: string): string {
   return fixture("load-balancer.secrets", { CERTIFICATE: pem, PASSWORD });
 }
 
-/** A namespace on the external network that plays the internet. */
+/** A network namespace on the external network that simulates an internet client. */
 export class Client {
   private constructor(private readonly namespace: string) {}
 
@@ -65,19 +65,19 @@ export class Client {
     return new Client(namespace);
   }
 
-  /** How to run a command there. */
+  /** Wraps a command so that it runs in the client's namespace. */
   inside(...command: string[]): [file: string, args: string[]] {
     return ["ip", ["netns", "exec", this.namespace, ...command]];
   }
 
-  /** The body; what came of it when the whole doesn't come within `seconds`. */
+  /** Returns the response body, or the part of it that arrived within `seconds`. */
   async get(url: string, seconds = 2): Promise<string> {
     const [file, args] = this.inside("curl", "-gsk", "--max-time", `${seconds}`, url);
     return (await run([file, ...args])).stdout;
   }
 }
 
-/** A certificate followed by its key, made on a machine. */
+/** Generates a self-signed certificate on the machine, and returns it followed by its key. */
 export async function certificate(machine: Machine, name: string): Promise<string> {
   const curve = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
   return machine.output(
@@ -86,7 +86,7 @@ export async function certificate(machine: Machine, name: string): Promise<strin
   );
 }
 
-/** Those that the machine holds. */
+/** Returns the VIPs that the machine holds. */
 export async function vips(machine: Machine, of: readonly string[] = VIPS): Promise<string[]> {
   const addresses = (await machine.output(SHOW_ADDRESSES)).split("\n");
   return of.filter((vip) => holdsVip(addresses, vip));
@@ -107,8 +107,8 @@ const lastWords = (machine: Machine): Promise<string> =>
   machine.output("journalctl -q -o short-precise -n 40 -u keepalived");
 
 /**
- * After their first pushes: the VIPs are at the first one. Mastership is sticky, so one that has lost them while the others came, as by a check
- * that failed on a busy host, does not get them back by itself; the log then says why it was.
+ * Ensures that `first` holds the VIPs after the initial pushes. It may have lost them while the others started, for
+ * example if a check failed on a busy host. There is no automatic failback, so this logs the cause and moves them back.
  */
 export async function beginAt(
   first: Machine,
@@ -117,16 +117,16 @@ export async function beginAt(
 ): Promise<void> {
   const held = await Promise.all(others.map((each) => vips(each, all)));
   if (held.flat().length === 0) return untilMaster(first, all);
-  console.log(`${first.name} has lost the VIPs while the others came:\n${await lastWords(first)}`);
+  console.log(`${first.name} lost the VIPs while the other load balancers started:\n${await lastWords(first)}`);
   for (const each of others) await each.output("touch /run/ha-cluster/maintenance");
   await untilMaster(first, all);
   const isSticky = () => first.output("journalctl -q -o cat -u keepalived | grep -F 'VRRP_Script(master)' | tail -n 1");
-  await until(`${first.name} keeps them`, isSticky, (said) => said.endsWith("succeeded"));
+  await until(`${first.name} to become the sticky master`, isSticky, (said) => said.endsWith("succeeded"));
   for (const each of others) await each.output("rm /run/ha-cluster/maintenance");
   for (const each of others) await untilDrained(each);
 }
 
-/** The drain ends when no connection is left, and the mark is the operator's, or gone. */
+/** Waits until the drain has ended, which requires all connections to close, and asserts that its marker is gone. */
 export async function untilDrained(machine: Machine): Promise<void> {
   await until(
     `the drain of ${machine.name} is over`,
@@ -136,7 +136,7 @@ export async function untilDrained(machine: Machine): Promise<void> {
   assert.equal(await machine.output("ls /run/ha-cluster/draining 2>/dev/null || :"), "");
 }
 
-/** Two that were pushed to, the first of which has the VIPs. */
+/** Two deployed load balancers. lb1 holds the VIPs. */
 export interface Pair {
   lb1: Machine;
   lb2: Machine;
@@ -144,7 +144,7 @@ export interface Pair {
   pem: string;
 }
 
-/** @param change what each one's files are beside the fixture's */
+/** @param change edits each load balancer's fixture bundle before the push */
 export async function bootPair(site: Site, change = (text: string): string => text): Promise<Pair> {
   const [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),

@@ -12,10 +12,10 @@ import { type Result, may, must, run } from "./shell";
 
 const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
 
-/** What the tests start by pushes alone; a machine starts with them off unless it says otherwise. */
+/** Services that are disabled at boot unless a test enables them, so that only a push starts them. */
 const DAEMONS = ["keepalived", "haproxy", "mariadb", "nftables", "garb", "cloud-init"];
 
-/** A Debian with its own systemd under systemd-nspawn, in a network namespace. */
+/** A Debian container that runs its own systemd under systemd-nspawn, in a network namespace. */
 export class Machine {
   private process?: ChildProcess;
   private leader = 0;
@@ -31,13 +31,13 @@ export class Machine {
     return join(this.directory, "root");
   }
 
-  /** Whose scripts it has; its name says it. */
+  /** The role is derived from the machine's name, and determines which scripts are installed. */
   private get role(): Role {
     if (this.name.startsWith("store")) return "store";
     return this.name.startsWith("lb") ? "load-balancer" : this.name.startsWith("db") ? "database" : "app-server";
   }
 
-  /** `enabled`: daemons that already run, as after an installation that nobody held back. */
+  /** @param enabled daemons to start at boot, as after a default package installation */
   async boot(enabled: string[], image?: string): Promise<void> {
     const [upper, work] = [join(this.directory, "upper"), join(this.directory, "work")];
     for (const path of [upper, work, this.root]) mkdirSync(path, { recursive: true });
@@ -52,14 +52,14 @@ export class Machine {
     await this.reached("multi-user.target");
   }
 
-  /** Those of one tier alone, as the program brings them; or of all tiers of its role. */
+  /** Installs the scripts for one tier, as a deployment does, or by default for all tiers of the machine's role. */
   hasScripts(tier?: string): void {
     rmSync(join(this.root, "opt/ha-cluster"), { recursive: true, force: true });
     for (const [name, text] of Object.entries(readScripts(this.role, tier)))
       this.write(`/opt/ha-cluster/${name}`, text, 0o755);
   }
 
-  /** See {@link limitCgroup}. */
+  /** See {@link setCgroupMemoryLimit}. */
   hasMemory(most: string): void {
     limitCgroup(this.directory, most);
   }
@@ -75,7 +75,7 @@ export class Machine {
       ],
       {
         stdio: ["ignore", console, console],
-        detached: true, // a Ctrl-C is for the tests, which then clear away
+        detached: true, // Ctrl-C must reach only the test process, which then cleans up
         env: { PATH: process.env["PATH"] },
       },
     );
@@ -98,20 +98,21 @@ export class Machine {
   }
 
   /**
-   * For one that has to keep up with an open-loop client, which has the highest priority itself. haproxy does TLS handshakes when it has nothing
-   * else to do: with an equal share of two processors beside other tests they queue up for half a minute, while plain HTTP is answered.
+   * Lets HAProxy keep up with an open-loop client that runs at the highest priority. HAProxy handles TLS handshakes
+   * only when it is otherwise idle. If it shares two cores equally with other tests, handshakes queue for half a minute
+   * while plain HTTP is still served.
    */
   async keepUp(): Promise<void> {
     weighCgroup(this.directory, 4);
     await this.output("renice -n -5 -p $(ps -L -o tid= -C haproxy)");
   }
 
-  /** As if the plug was pulled. */
+  /** Simulates a power loss. */
   powerOff(): void {
-    // First of all: the kernel would say goodbye on behalf of the processes that are killed.
+    // Take the links down first, or the kernel would send FIN or RST for the killed processes' connections.
     for (const leg of this.legs) must("ip", "-n", this.namespace, "link", "set", leg, "down");
     this.kill();
-    // A machine that starts finds its interfaces bare, and none of its own making.
+    // The namespace outlives the machine, so reset its network state as a reboot would.
     for (const leg of this.legs) must("ip", "-n", this.namespace, "addr", "flush", "dev", leg);
     may("ip", "-n", this.namespace, "link", "del", "ha-relay");
     for (const family of ["-4", "-6"]) {
@@ -123,7 +124,10 @@ export class Machine {
     must("ip", "netns", "exec", this.namespace, "nft", "flush", "ruleset");
   }
 
-  /** As if its hypervisor held it: nothing runs, and no packet comes or goes. By signals, as what a cgroup v1 has frozen can't be killed. */
+  /**
+   * Simulates a paused VM: no process runs, and all packets are dropped. Uses signals, because processes in a frozen v1
+   * cgroup cannot be killed.
+   */
   async freeze(): Promise<void> {
     const chains = ["input", "output"].map(
       (hook) => `chain ${hook} { type filter hook ${hook} priority 0; policy drop; };`,
@@ -143,24 +147,24 @@ export class Machine {
     await this.reached("basic.target");
   }
 
-  /** A shell command as root, from outside: quick, with all of the host's rights. */
+  /** Runs a shell command as root through nsenter. This is fast, and keeps all of the host's capabilities. */
   run(script: string, input: ExecOptions["input"] = "", echo?: ExecOptions["echo"]): Promise<Result> {
     return run([...this.enter(), "sh", "-c", script], input, undefined, echo);
   }
 
-  /** The same, but must succeed; its output. */
+  /** Like {@link run}, but throws on failure and returns the trimmed standard output. */
   async output(script: string): Promise<string> {
     const result = await this.run(script);
     if (result.code !== 0) throw new Error(`${this.name}: ${script}: ${result.text}`);
     return result.stdout.trim();
   }
 
-  /** A push as SSH brings it: a child of the machine's own systemd, with a machine's rights only. */
+  /** Runs a push as it would run over SSH: under the machine's systemd, with only the machine's capabilities. */
   push(role: string, bundle: "files" | "secrets", text: string): Promise<Result> {
     return this.script(["push.sh", role, bundle], text);
   }
 
-  /** The same of updates, see core/scripts/push/patch.sh. */
+  /** Runs core/scripts/push/patch.sh in the same way as a push. */
   patch(role: string, ...words: string[]): Promise<Result> {
     return this.script(["patch.sh", role, ...words]);
   }
@@ -170,7 +174,7 @@ export class Machine {
     return run([...this.enter(), "systemd-run", "-q", "--pipe", "--wait", "--collect", ...command], input, 320);
   }
 
-  /** Has it see a folder of the host. By open_tree(2) and move_mount(2), so that the host has no mount to clear away. */
+  /** Mounts a host folder in the machine. open_tree(2) and move_mount(2) leave no mount to clean up on the host. */
   async mount(folder: string, at: string): Promise<void> {
     await this.output(`mkdir -p ${at}`);
     const open = "my $from = shift; exec @ARGV, syscall(428, -100, $from, 1)";
@@ -183,7 +187,7 @@ export class Machine {
     return ["nsenter", "-t", `${this.leader}`, "-m", "-u", "-i", "-n", "-p", "--", ...environment];
   }
 
-  /** Before boot only: a running machine is written to from inside. */
+  /** Use only before boot. Files of a running machine must be written from inside it. */
   private write(path: string, text: string, mode = 0o644): void {
     mkdirSync(dirname(join(this.root, path)), { recursive: true });
     writeFileSync(join(this.root, path), text, { mode });
@@ -194,13 +198,13 @@ export class Machine {
   }
 }
 
-/** The machine's own init: the one child of its nspawn process; 0 while there is none. */
+/** Returns the PID of the machine's init, the only child of its nspawn process, or 0 if there is none. */
 function leaderOf(pid: number): number {
   const children = `/proc/${pid}/task/${pid}/children`;
   return existsSync(children) ? Number(readFileSync(children, "utf8").trim().split(" ")[0]) : 0;
 }
 
-/** Ends the machine in `directory` by its own pid; nspawn goes with its init. Waits until both are gone. */
+/** Kills the init of the machine in `directory` by PID, which also ends nspawn. Waits until both have exited. */
 export function killMachine(directory: string): void {
   const file = join(directory, "pid");
   if (!existsSync(file)) return;

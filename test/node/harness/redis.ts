@@ -12,7 +12,7 @@ export class Redis extends StoreServers {
     return this.client(`REDISCLI_AUTH=$REDIS_PASSWORD redis-cli -h $REDIS_HOST ${words} 2>&1 || :`, version);
   }
 
-  /** What an application may not. */
+  /** Runs an administrative command that the application's account is not allowed to run. */
   async tell(server: Machine, words: string): Promise<void> {
     const script = "set -a; . /etc/ha-cluster/store; /opt/ha-cluster/redis-configure.sh tell_server";
     assertDone(await server.run(script, `${words}\n`));

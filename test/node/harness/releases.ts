@@ -6,7 +6,7 @@ import { assertDone } from "./databases";
 import type { Machine } from "./machine";
 import type { Result } from "./shell";
 
-/** An application that answers everything with one word, `/slow` after 4 s. */
+/** The source of a WSGI application that returns `word` for every path. `/slow` takes 4 s. */
 export const says = (word: string): string => `import time
 def application(environ, start):
     if environ["PATH_INFO"] == "/slow":
@@ -15,7 +15,7 @@ def application(environ, start):
     return [b"${word}"]
 `;
 
-/** As components/release.ts has it. */
+/** Uploads and unpacks a release, like components/release.ts. */
 export async function bring(machine: Machine, { path, archive }: Release, kib = archive!.kib): Promise<Result> {
   const packed = await archive!.packed();
   await machine.run("cd && base64 -d >.ha-cluster-release", readFileSync(packed.path).toString("base64"));

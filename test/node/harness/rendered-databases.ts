@@ -34,11 +34,14 @@ import type { Site } from "./site";
 
 export const PASSWORD = "TheFirstPasswordOfTheTests";
 
-/** Databases as the program renders them, by their order in a rollout, behind one haproxy on which clients run too. */
+/**
+ * A database cluster with the real rendered configuration, behind one HAProxy machine that also runs the clients.
+ * Servers are indexed in rollout order.
+ */
 export class RenderedDatabases {
   readonly servers: Machine[] = [];
   password = PASSWORD;
-  /** Of which certificates are made. */
+  /** The source of the TLS certificates. */
   derived = new DerivedSecrets("of the tests");
   backup?: BackupSecrets;
   userPasswords?: Record<string, string>;
@@ -47,8 +50,8 @@ export class RenderedDatabases {
   private made = 0;
 
   /**
-   * @param keys of `database` in the stack file
-   * @param rest what it has beside; a witness there is the last of the servers
+   * @param keys the `database` section of the stack file
+   * @param otherKeys the other stack file keys. If they define a witness, it is the last server.
    */
   constructor(
     private readonly site: Site,
@@ -64,7 +67,7 @@ export class RenderedDatabases {
     return this.foundAnew(places);
   }
 
-  /** On fresh machines. */
+  /** Powers off any existing servers, and bootstraps a new cluster on new machines. */
   async foundAnew(places = [0, 1, 2]): Promise<this> {
     for (const machine of this.servers) machine.powerOff();
     await Promise.all(places.map((at) => this.make(at)));
@@ -77,7 +80,7 @@ export class RenderedDatabases {
     return createPlan(renderedSpec({ database: { engine: this.engine, ...this.keys }, ...this.rest }));
   }
 
-  /** The load balancer, of the datacenter that never leaves. */
+  /** The load balancer of dc1, the datacenter that tests never remove. */
   get planned(): PlannedLoadBalancer {
     return this.plan.loadBalancers.find(({ id }) => id === "lb-dc1")!;
   }
@@ -86,7 +89,7 @@ export class RenderedDatabases {
     return this.nodes[at]!.internal;
   }
 
-  /** A fresh machine in this place, with its secrets. */
+  /** Boots a new machine for this server index, and pushes its secrets. */
   async make(at: number): Promise<Machine> {
     const machine = (this.servers[at] = await this.site.boot(`db${this.made++}`, ["internal"]));
     machine.hasScripts(this.engine);
@@ -113,18 +116,18 @@ export class RenderedDatabases {
     );
   }
 
-  /** A script of `on-demand/`, after these lines. */
+  /** Runs a script from `on-demand/`, preceded by the shell code in `before`. */
   visit(at: number, name: string, before = ""): Promise<Result> {
     return this.servers[at]!.run("sh -s -- app", before + readFileSync(onDemandScriptPath(this.engine, name), "utf8"));
   }
 
-  /** As `verify` reads it. */
+  /** Reads a node's status in the same way as `verify`. */
   async state(at: number): Promise<DatabaseNodeStatus> {
     const lines = assertDone(await this.visit(at, "inspect.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
     return engineOf(this).parseStatus(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
   }
 
-  /** `npm run recover -- database`, with a cloud that says of these that they are gone. */
+  /** Runs `ha-cluster recover database` with a fake cloud that reports these servers as deleted. */
   recover(...gone: number[]): Promise<string> {
     const planned = this.plan;
     const there = this.nodes.filter((node) => listInternalServers(planned).some(({ id }) => id === node.id));
@@ -147,7 +150,7 @@ export class RenderedDatabases {
     });
   }
 
-  /** A shell's command with an application's variables. */
+  /** Runs a shell command with the application's database variables. */
   readonly client = (script: string, password = this.password): Promise<string> => {
     const { database } = this.plan;
     const told = `DATABASE_USER=${databaseCredentialsOf(database!, password).user ?? database!.user} DATABASE_PASSWORD=${password}`;
@@ -156,7 +159,10 @@ export class RenderedDatabases {
     );
   };
 
-  /** Waits until these serve, and haproxy has them up as its engine has it. @returns the place of the one that gets clients */
+  /**
+   * Waits until these servers are healthy, and HAProxy reports as many of them UP as the engine requires.
+   * @returns the index of the writer
+   */
   async writer(serving = [0, 1, 2]): Promise<number> {
     const names = this.nodes.map(({ hostname }) => hostname);
     const databases = serving.filter((at) => this.nodes[at]!.role === "database");
@@ -168,11 +174,11 @@ export class RenderedDatabases {
       return (said + (await this.balancer.output(up))).split("\n");
     };
     const fits = (said: string[]): boolean => said.length === count && said.every((each) => names.includes(each));
-    const up = await until("one writer, and the others", look, fits, { seconds: 120, every: 500 });
+    const up = await until("one writer and healthy peers", look, fits, { seconds: 120, every: 500 });
     const recorded = await this.balancer.output(showStickyWriter(databaseBackendOf(this)));
     return names.indexOf(up.includes(recorded) ? recorded : up[0]!);
   }
 
-  /** What else has to be before a cluster counts as well. */
+  /** An additional, engine-specific health check. Returns the problem, or an empty string. */
   protected lacks?(serving: number[]): Promise<string>;
 }

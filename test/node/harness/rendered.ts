@@ -10,7 +10,7 @@ import { SAMPLES } from "../../support/samples";
 import { parseDeployedState } from "../../../core/diff/parseState";
 import { renderTransitionFiles } from "../../../core/diff/transitions";
 
-/** The first server that the rendered files name for the application; there are no others. */
+/** The address of the first application server in the rendered files. Tests do not start the others. */
 export const RENDERED_APP = "198.51.100.223";
 export const RENDERED_VIPS = ["203.0.113.48", "2001:db8:40:67bb::1", "198.51.100.200"];
 
@@ -21,13 +21,13 @@ export const EXTERNAL = {
   vipRanges: ["203.0.113.48/32", "2001:db8:40:67bb::/64"],
 };
 
-/** No word of IPv6 in the stack file. */
+/** Overrides that remove all IPv6 settings from the stack file. */
 export const IPV4_ONLY: Raw = {
   external: { ipv4: IPV4, vipRanges: ["203.0.113.48/32"] },
   vips: { www: { ipv4: "203.0.113.48" } },
 };
 
-/** A stack file's, in the tests' networks. */
+/** Returns the spec of a stack on the test networks. */
 export function renderedSpec(changes: Raw = {}): Spec {
   const raw = dualStack({
     external: EXTERNAL,
@@ -37,19 +37,19 @@ export function renderedSpec(changes: Raw = {}): Spec {
   });
   if (!changes["database"]) delete raw["database"];
   const spec = specOf(raw);
-  // The tests' networks are smaller than a stack file may have.
+  // Set after validation, because the test networks are smaller than a stack file allows.
   spec.external.ipv4.cidr = "203.0.113.32/27";
   spec.internal = { ...spec.internal, cidr: "198.51.100.192/26", builtAs: "198.51.100.192/26" };
   return spec;
 }
 
-/** The files bundles of the load balancers of three datacenters, as the program renders them for a stack file. */
+/** Renders the configuration bundles for the load balancers of three datacenters. */
 export function rendered(changes: Raw = {}): Bundles {
   const planned = createPlan(renderedSpec(changes));
   return ofEach(planned, (node) => loadBalancerFiles(planned, node));
 }
 
-/** Those for the time between the one and the other. */
+/** Renders the transitional bundles that load balancers run during the change from `before` to `now`. */
 export function renderedBetween(before: Raw, now: Raw): Bundles {
   const planned = createPlan(renderedSpec(now));
   const { moves } = computeChange(planned, parseDeployedState(stateOf(createPlan(renderedSpec(before)))));

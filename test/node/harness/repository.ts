@@ -1,6 +1,6 @@
 /**
- * A script that makes a machine one without these packages, whose apt has a repository with nothing but them: built anew from what was
- * installed, with Debian's own maintainer scripts, which start daemons unless policy-rc.d forbids it.
+ * Returns a script that rebuilds these installed packages into a local repository, makes it apt's only source, and
+ * purges them. The packages keep Debian's maintainer scripts, which start daemons unless policy-rc.d forbids it.
  */
 export function repacked(...packages: string[]): string {
   return `set -eu
@@ -9,11 +9,11 @@ for package in ${packages.join(" ")}; do
     mkdir -p "/root/build/$package/DEBIAN"
     cd "/root/build/$package"
     dpkg-query -L "$package" | while read -r path; do
-        # Of links those to files: dpkg lists /lib, which is one to a directory.
+        # Skip symlinks to directories, such as /lib, which dpkg also lists.
         if [ -f "$path" ] || { [ -L "$path" ] && [ ! -d "$path" ]; }; then
             cp -a --parents "$path" .
         elif [ ! -L "$path" ]; then
-            mkdir -p ".$path" # ifup fails where one of its empty ones is missing
+            mkdir -p ".$path" # ifup fails if one of its empty directories is missing
         fi
     done
     for script in preinst postinst prerm postrm conffiles; do

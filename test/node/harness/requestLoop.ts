@@ -3,7 +3,7 @@ import { afterEach, beforeEach } from "node:test";
 import { type Client, assertRefused } from "./load-balancers";
 import type { Machine } from "./machine";
 
-/** A request under way from `began` until `ended`, ms since the epoch. */
+/** A completed request. Times are in milliseconds since the epoch. */
 export interface Asked {
   url: string;
   began: number;
@@ -11,14 +11,14 @@ export interface Asked {
   answer: string;
 }
 
-/** A client that asks all through each test of a file, and to whom every request has to be answered. */
+/** Sends requests throughout each test of a file, and fails the test if any request fails. */
 export class Asking {
   private enough = false;
   private asked: Promise<Asked[]> = Promise.resolve([]);
-  /** Whose failure a test allows. */
+  /** Selects the failures that the current test allows. */
   private excused: (asked: Asked) => boolean = () => false;
 
-  /** @param client asked for when a test begins: it is made in a file's `before` */
+  /** @param client a getter, because the client is only created in the file's `before` hook */
   constructor(private readonly client: () => Client) {
     beforeEach(() => {
       this.enough = false;
@@ -32,7 +32,7 @@ export class Asking {
       assert.deepEqual(
         failed.filter((asked) => !this.excused(asked)),
         [],
-        `of ${all.length} requests`,
+        `some of ${all.length} requests failed`,
       );
     });
   }
@@ -54,7 +54,7 @@ export class Asking {
   }
 }
 
-/** A refusal or a failure in these words; then the machine is as it was, and the next push brings what it shall. */
+/** Asserts that a push fails with these messages, and leaves HAProxy running unchanged, with no open push journal. */
 export async function failsWith(
   lb1: Machine,
   bundle: "files" | "secrets",

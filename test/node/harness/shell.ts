@@ -2,11 +2,11 @@ import { spawnSync } from "node:child_process";
 import { type ExecResult as Ended, exec, type ExecOptions } from "../../../clients/exec";
 
 export interface Result extends Ended {
-  /** Both, as an operator sees them. */
+  /** Standard output followed by standard error. */
   text: string;
 }
 
-/** Runs a command to its end; `limit` in seconds, after which it is killed and the result's code is not 0. */
+/** Runs a command and waits for it. On timeout, the command is killed and the exit code is non-zero. */
 export async function run(
   [file, ...args]: string[],
   input: ExecOptions["input"] = "",
@@ -17,14 +17,14 @@ export async function run(
   return { ...ended, text: ended.stdout + ended.stderr };
 }
 
-/** The same at once, for setting up and clearing away; throws with the command's words. */
+/** Runs a setup or cleanup command synchronously. Throws with its error output if it fails. */
 export function must(...command: string[]): string {
   const { status, stdout, stderr, error } = spawnSync(command[0]!, command.slice(1), { encoding: "utf8" });
   if (status !== 0) throw new Error(`${command.join(" ")}: ${error?.message ?? stderr.trim()}`);
   return stdout;
 }
 
-/** For clearing away what may be gone already. */
+/** Runs a command and ignores failure, for example to remove something that may already be gone. */
 export function may(...command: string[]): void {
   spawnSync(command[0]!, command.slice(1), { stdio: "ignore" });
 }

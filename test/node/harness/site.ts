@@ -5,40 +5,40 @@ import { tellLastWords } from "./failureLogs";
 import { Machine, killMachine } from "./machine";
 import { may, must } from "./shell";
 
-/** Where sites keep their machines; not /tmp, which may be memory. */
+/** The parent directory of all sites. /tmp is avoided because it may be a tmpfs. */
 const PLACE = "/var/tmp";
 const PREFIX = "ha-cluster-node-test-";
 
-/** Ranges of documentation (RFC 5737, RFC 3849) that the tests' machines use; nothing for them may leave the host. */
+/** The documentation ranges (RFC 5737, RFC 3849) that test machines use. Their traffic must not leave the host. */
 const RANGES = ["198.51.100.192/26", "203.0.113.32/27"];
 
-/** Tells the routes that sites made, the last of which removes them: ip-route(8), a number nobody has. */
+/** An unassigned protocol number (ip-route(8)) that tags the sites' routes. The last site to close removes them. */
 const ROUTES_MARK = "188";
 
-/** Every systemd holds some; when the host's 128 are used up, the next machine hangs in mid-boot without a word. */
+/** Each systemd uses several inotify instances. Once the default 128 are used up, a booting machine hangs silently. */
 const INOTIFY = "/proc/sys/fs/inotify/max_user_instances";
 const INOTIFY_INSTANCES = 1024;
 
-/** The networks of a site: a bridge each, in a namespace of its own without any leg on the host. */
+/** Each network of a site is a bridge, in a separate namespace with no link to the host. */
 export type Network = "external" | "internal";
 
 const open = new Set<Site>();
-// Benchmarks have sites too, and would become runs of tests.
+// Benchmarks also use sites, and registering a test hook would start the test runner in them.
 if (process.env["NODE_TEST_CONTEXT"]) tellLastWords(() => [...open].flatMap((site) => site.machines));
 
 /** A few machines on an external and an internal network. */
 export class Site {
   readonly machines: Machine[] = [];
-  /** The release of those that boot from now on, or the root of a bare one; Debian 12 unless given. */
+  /** For machines booted from now on: an OS release, or the root directory of a bare image. Defaults to Debian 12. */
   image = process.env["HA_CLUSTER_IMAGE"];
   private constructor(
-    /** Starts the names of all its namespaces. */
+    /** The prefix of the site's namespace names. */
     readonly name: string,
     readonly directory: string,
     private readonly cloud: boolean,
   ) {}
 
-  /** @param cloud whether its ports are as a cloud's, see cloud-ports.ts */
+  /** @param cloud whether to simulate a cloud's port security; see cloud-ports.ts */
   static open({ cloud = false } = {}): Site {
     clearLeftovers();
     const directory = mkdtempSync(join(PLACE, `${PREFIX}${process.pid}-`));
@@ -49,7 +49,8 @@ export class Site {
     for (const range of RANGES) {
       // Another site may be adding it at this very moment.
       may("ip", "route", "add", "unreachable", range, "proto", ROUTES_MARK);
-      if (must("ip", "route", "show", "exact", range).trim() === "") throw new Error(`no route keeps ${range} here`);
+      if (must("ip", "route", "show", "exact", range).trim() === "")
+        throw new Error(`cannot add the unreachable route that keeps traffic for ${range} on this host`);
     }
     if (Number(readFileSync(INOTIFY, "utf8")) < INOTIFY_INSTANCES) writeFileSync(INOTIFY, `${INOTIFY_INSTANCES}`);
     must("ip", "netns", "add", site.switch);
@@ -65,7 +66,7 @@ export class Site {
     return `${this.name}-switch`;
   }
 
-  /** A namespace with a leg on each of `legs`: eth0, eth1, … */
+  /** Creates a namespace with one interface per network: eth0, eth1, … */
   addNamespace(name: string, legs: Network[]): string {
     const namespace = `${this.name}-${name}`;
     must("ip", "netns", "add", namespace);
@@ -104,7 +105,7 @@ function sites(): string[] {
   return readdirSync(PLACE).filter((entry) => entry.startsWith(PREFIX));
 }
 
-/** Removes what a run left that was killed itself. */
+/** Removes the sites of test processes that were killed. */
 function clearLeftovers(): void {
   for (const entry of sites()) {
     const pid = entry.slice(PREFIX.length).split("-")[0]!;
@@ -112,7 +113,7 @@ function clearLeftovers(): void {
     const claimed = join(PLACE, `cleared-${entry}`);
     try {
       for (const machine of readdirSync(join(PLACE, entry))) killMachine(join(PLACE, entry, machine));
-      // Another file of tests may be at it at this very moment: whoever renames it has it. Mounts move along.
+      // Another test process may be cleaning up too. Renaming claims the folder, and its mounts move with it.
       renameSync(join(PLACE, entry), claimed);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;

@@ -1,13 +1,13 @@
 import { until } from "../../../clients/poll";
 import type { Machine } from "./machine";
 
-/** What `look` prints of the unit's process `$main` with so many cores and so much memory. */
+/** The expected output of `command` for each combination of cores and memory. `$main` is the unit's main PID. */
 interface Following {
   unit: string;
-  /** A variable that has it say more. */
+  /** An environment variable that enables the log output that `command` needs. */
   tells?: string;
   look: string;
-  sizes: [cores: number, memory: string, said: string][];
+  sizes: [cores: number, memory: string, expected: string][];
 }
 
 const PROCESSES: Following = {
@@ -25,7 +25,7 @@ const FOLLOWING: Record<string, Following> = {
   rails: PROCESSES,
   php: {
     unit: "app-php",
-    // Its title names the file that it has read.
+    // The process title contains the path of the loaded configuration file.
     look: "sed -n 's/^pm.max_spare_servers = //p' $(ps -o args= -p $main | grep -o '/[^)]*')",
     sizes: [
       [8, "4G", "24"],
@@ -40,14 +40,14 @@ const FOLLOWING: Record<string, Following> = {
   },
 };
 
-/** Restarts the sample on machines of several sizes: a cgroup's limit says the memory, and a stand-in for nproc(1) the cores. */
+/** Restarts the sample with several server sizes, simulated by a cgroup memory limit and a fake nproc(1). */
 export async function followsItsMachine(app: Machine, runtime: string, ask: () => Promise<string>): Promise<void> {
   const { unit, tells, look, sizes } = FOLLOWING[runtime]!;
   const [nproc, limit] = ["/usr/local/bin/nproc", `/etc/systemd/system/${unit}.service.d/mine.conf`];
   const restartAfter = async (change: string): Promise<void> => {
     await app.output(`${change}\nsystemctl daemon-reload && systemctl restart app`);
     await until(
-      "it serves",
+      "the application to respond",
       () => ask().catch(String),
       (said) => said.endsWith(" 200"),
       { seconds: 90 },

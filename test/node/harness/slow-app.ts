@@ -2,15 +2,15 @@ import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 
 /**
- * Until its standard input ends, on port 8080 of every address.
+ * A test HTTP server on port 8080 of every address. It exits when its standard input closes.
  *
- *   /download  over eight seconds
- *   /held      lines with numbers, twenty a second, until somebody asks for /release; the last line is "end"
- *   /holding   how many of those are under way
- *   /echo      what is sent, at once
- *   /upload    once the body is there, "BYTES SHA256" of it
- *   /once      "served" to the first request of a connection; the next one it has closed by then, as one that was idle for too long
- *   others     "served", after 50 to 300 ms
+ *   /download  streams a body for eight seconds
+ *   /held      streams 20 numbered lines per second until /release is requested; the last line is "end"
+ *   /holding   returns the number of open /held responses
+ *   /echo      echoes the request body as it arrives
+ *   /upload    returns "BYTES SHA256" of the request body
+ *   /once      returns "served" once per connection, and closes it on the next request, like an idle timeout
+ *   others     return "served" after 50 to 300 ms
  */
 const DOWNLOAD = { pieces: 80, every: 100, bytes: 1000 };
 const HELD = { every: 50 };
@@ -80,6 +80,6 @@ const server = createServer((request, response) => {
       setTimeout(() => response.end("served"), 50 + Math.random() * 250);
   }
 });
-server.requestTimeout = 0; // an upload may last
+server.requestTimeout = 0; // uploads may take arbitrarily long
 server.listen(8080, "0.0.0.0", () => process.stdout.write("listening\n"));
 process.stdin.resume().on("end", () => process.exit(0));

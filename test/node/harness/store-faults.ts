@@ -12,19 +12,19 @@ import { ontoSmallDisk } from "./disks";
 import type { Machine } from "./machine";
 import { ALL, type StoreServers } from "./stores";
 
-/** What befalls a server. */
+/** A fault to inject into a store server. */
 export interface Fault {
-  /** Acknowledged writes that it may lose, where not as many as others. */
+  /** How many acknowledged writes this fault may lose, if that differs from the store's default. */
   loses?: number;
   begin: (server: Machine) => unknown;
   heal?: (server: Machine) => Promise<unknown>;
 }
 
 /**
- * Tests of what can befall any store.
- *
- * @param whom the place of the server that it hurts most to lose, which tests call `title`
- * @param underWay acknowledged writes that a server may take along
+ * Returns functions that declare the fault tests that all stores share.
+ * @param title what test titles call the target server
+ * @param selectTarget returns the index of the server whose loss has the most impact
+ * @param defaultMaxLostWrites how many acknowledged writes may be lost with a server
  */
 export function storeFaults(store: () => StoreServers, title: string, whom: () => Promise<number>, underWay = 0) {
   const others = (server: Machine): Machine[] => store().servers.filter((each) => each !== server);
@@ -49,11 +49,11 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     "is killed": { begin: (server) => server.output(`systemctl kill -s KILL ${units()[0]!}`) },
     "loses its power": { begin: (server) => server.powerOff(), heal: (server) => server.powerOn() },
     freezes: { begin: signal("STOP"), heal: signal("CONT") },
-    "freezes with its machine": { begin: (server) => server.freeze(), heal: (server) => server.thaw() },
-    "is cut off from all": { begin: (server) => cut(server, `${clients()} $PEERS`), heal: uncut },
-    "is cut off from its peers alone": { begin: (server) => cut(server, "$PEERS"), heal: uncut },
-    "loses its power with all others": { begin: (server) => blackout(server, store().servers) },
-    "loses its power with all others, and stays away": {
+    "is paused with its whole machine": { begin: (server) => server.freeze(), heal: (server) => server.thaw() },
+    "is partitioned from peers and clients": { begin: (server) => cut(server, `${clients()} $PEERS`), heal: uncut },
+    "is partitioned from its peers but not from clients": { begin: (server) => cut(server, "$PEERS"), heal: uncut },
+    "and all its peers lose power": { begin: (server) => blackout(server, store().servers) },
+    "stays down after all servers lose power": {
       begin: (server) => blackout(server, others(server)),
       heal: (server) => server.powerOn(),
     },
@@ -70,11 +70,11 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
       }
       await store().writer();
     });
-    assert.ok(lost <= loses, `${lost} are lost`);
+    assert.ok(lost <= loses, `${lost} acknowledged writes were lost`);
   }
 
   function thrice(name: string, fault: Fault, place = whom): void {
-    test(`${name}, three times`, async (t) => {
+    test(`writes resume within the data loss limit when ${name} (3 rounds)`, async (t) => {
       for (let round = 0; round < 3; round++) await once(t, fault, place);
     });
   }
@@ -82,9 +82,9 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
   async function awayAndBack(server: Machine): Promise<void> {
     server.powerOff();
     const backends = () => store().balancer.output(SHOW_BACKENDS);
-    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"), { seconds: 60 }).finally(
-      () => server.powerOn(),
-    );
+    await until("HAProxy to report the backend as down", backends, (said) => said.includes("BACKEND DOWN"), {
+      seconds: 60,
+    }).finally(() => server.powerOn());
     await store().writer();
   }
 
@@ -94,7 +94,7 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     const { text, args } = buildWriteProbe(resolveDrilledTier(store().planned, store().name));
     const ended = other.run(`cat >/run/probe && sh /run/probe /run/probed 20 ${args.join(" ")}`, text);
     const seen = async () => parseWrites((await other.run("cat /run/probed")).stdout, 0);
-    await until("a write", seen, ({ attempts }) => attempts.some(({ ok }) => ok));
+    await until("a successful write", seen, ({ attempts }) => attempts.some(({ ok }) => ok));
     await signal("KILL")(server);
     assertDone(await ended);
     const writes = await seen();
@@ -108,33 +108,36 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     cut,
     uncut,
 
-    /** @param fault the name of one that all stores have */
+    /** @param fault the name of one of the common faults */
     survivesOnce: (fault: string): void => {
-      test(`${title} ${fault}: writes go on, none is lost, and it comes back`, (t) => once(t, common[fault]!));
+      test(`when ${title} ${fault}, writes resume without loss and the server rejoins`, (t) => once(t, common[fault]!));
     },
 
-    /** @param own further ones, or in the place of those of the same name */
+    /** @param own additional faults, which override common faults of the same name */
     survives: (own: Record<string, Fault> = {}): void => {
       for (const [name, fault] of Object.entries({ ...common, ...own })) thrice(`${title} ${name}`, fault);
       const fault = { loses: 0, begin: (server: Machine) => cut(server, clients()), heal: uncut };
-      thrice("the one that has the clients is cut off from them alone", fault, () => store().writer());
-      test("a drill's probe writes while the one that has the clients is killed, and finds it again", probed);
+      thrice("the active server is partitioned from clients only", fault, () => store().writer());
+      test("a drill's write probe resumes after the active server is killed, and reads back its writes", probed);
     },
 
-    /** Of two datacenters. @param kept whether what was written before is read */
+    /** Tests for two datacenters. @param kept checks that previously written data is still readable */
     survivesAsTwo: (kept: () => Promise<boolean>): void => {
-      test(`of two ${title} loses its power: nobody gets clients until it is back`, (t) =>
+      test(`with two servers, the store is unavailable while ${title} is powered off`, (t) =>
         once(t, { begin: awayAndBack }));
 
-      test(`of two ${title} is lost for good: the other goes on when it is told so by name`, async (t) => {
+      test(`with two servers, the survivor can be promoted once the operator names ${title} as lost`, async (t) => {
         const lost = await whom();
         const begin = async (server: Machine): Promise<void> => {
-          assert.match((await store().promote(1 - lost, lost)).stderr, /may have more: nothing was changed/);
+          assert.match(
+            (await store().promote(1 - lost, lost)).stderr,
+            /may have more recent data\. Nothing was changed/,
+          );
           server.powerOff();
-          assert.match((await store().promote(1 - lost)).stderr, /may only be stopped or cut off/);
+          assert.match((await store().promote(1 - lost)).stderr, /may only be stopped or partitioned/);
           assert.match(assertDone(await store().promote(1 - lost, lost)).stdout, /^this server is the .*\n$/);
           await store().make(lost, "store-second");
-          assert.match((await store().promote(lost, 1 - lost)).stderr, /never had the data/);
+          assert.match((await store().promote(lost, 1 - lost)).stderr, /never had the store's data/);
           assertDone(await store().push(lost));
         };
         await once(t, { begin });
@@ -143,14 +146,13 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     },
 
     /**
-     * After all tests that cut the power.
-     *
-     * @param grow where the client's small writes need no more room
-     * @param words by which its journal says that writes have met the full disk
+     * Declare these tests after all power loss tests, because they move the data to a tmpfs.
+     * @param grow writes more data, for stores where the client's small writes allocate no new disk space
+     * @param diskFullMessage the log text which shows that a write failed on the full disk
      */
     survivesFullDisk: (grow?: () => Promise<unknown>, words = "No space left"): void => {
       const data = (): string => `/var/lib/${store().name}`;
-      test("all move to small disks", async () => {
+      test("setup: move every server's data to a small disk", async () => {
         for (const at of ALL) {
           await store().servers[at]!.output(ontoSmallDisk("store", data()));
           assertDone(await store().push(at));
@@ -165,7 +167,7 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
             await grow?.();
             return server.output(`${fill}; ${said}`);
           };
-          await until("it to need room", full, Boolean, { seconds: 150, every: 1000 });
+          await until("the store to log that its disk is full", full, Boolean, { seconds: 150, every: 1000 });
         },
         heal: (server) => server.output(`rm ${data()}/filler`),
       });

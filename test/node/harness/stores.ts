@@ -33,17 +33,20 @@ const passwords = (version: number): StorePasswords => ({
   storePassword: (name, whose) => DERIVED.storePassword(name, whose, version),
 });
 
-/** Three servers of a store as the program renders them, by their order in a rollout, behind one haproxy on which clients run too. */
+/**
+ * Three store servers with the real rendered configuration, behind one HAProxy machine that also runs the clients.
+ * Servers are indexed in rollout order.
+ */
 export class StoreServers {
   readonly servers: Machine[] = [];
   balancer!: Machine;
   backup?: BackupSecrets;
-  /** Of the passwords. */
+  /** The current password version. */
   version = 1;
-  /** Of the stack file, beside the store's own. */
+  /** Stack file keys outside the store's section. */
   otherKeys: Record<string, unknown> = {};
 
-  /** @param keys of the stack file */
+  /** @param keys the store's section of the stack file */
   constructor(
     readonly site: Site,
     readonly name: string,
@@ -67,7 +70,7 @@ export class StoreServers {
     return this.planned.stores[at]!.internal;
   }
 
-  /** A fresh machine in this place, with its secrets. */
+  /** Boots a new machine for this server index, and pushes its secrets. */
   async make(at: number, name: string): Promise<Machine> {
     const machine = (this.servers[at] = await this.site.boot(name, ["internal"]));
     machine.hasScripts(this.name);
@@ -98,7 +101,7 @@ export class StoreServers {
     );
   }
 
-  /** Has each server accept the passwords of these versions beside its own. */
+  /** Makes each server accept these password versions in addition to its current one. */
   async accept(...versions: number[]): Promise<void> {
     for (const each of this.servers)
       assertDone(
@@ -106,7 +109,7 @@ export class StoreServers {
       );
   }
 
-  /** A shell's command with an application's variables. */
+  /** Runs a shell command with the application's store variables. */
   readonly client = (script: string, version = this.version): Promise<string> => {
     const told = Object.entries({
       [storeVariableName(this.name, "HOST")]: this.planned.internal.vip,
@@ -116,7 +119,10 @@ export class StoreServers {
     return this.balancer.output(`export ${told.map((each) => each.join("=")).join(" ")}\n${script}`);
   };
 
-  /** Waits until these serve, and haproxy has as many of them up as it is to. @returns the place of the one that has the clients */
+  /**
+   * Waits until these servers are healthy, and HAProxy reports the expected number of them UP.
+   * @returns the index of the server that receives client connections
+   */
   async writer(serving = this.servers): Promise<number> {
     const names = this.planned.stores.map(({ hostname }) => hostname);
     const many = storeOf(this.name).passes === "writer" ? 1 : serving.length;
@@ -127,18 +133,21 @@ export class StoreServers {
     };
     const well = (said: string[]): boolean =>
       said.length >= many && (many > 1 || said.length === 1) && said.every((each) => names.includes(each));
-    const [first] = await until("all to serve, and haproxy to know it", look, well, { seconds: 180, every: 500 });
+    const [first] = await until("all servers to be healthy, and HAProxy to report it", look, well, {
+      seconds: 180,
+      every: 500,
+    });
     return names.indexOf(first!);
   }
 
-  /** Has one go on alone, by an operator who names these as lost. */
+  /** Promotes one server to run without quorum, declaring the servers in `lost` as permanently lost. */
   promote(at: number, ...lost: number[]): Promise<Result> {
     return this.servers[at]!.run(
       `/opt/ha-cluster/store-promote.sh ${lost.map((each) => this.address(each)).join(" ")}`,
     );
   }
 
-  /** The first server's datacenter leaves, and the risk of two is signed. */
+  /** Removes the first server's datacenter, and accepts the quorum risk of two datacenters. */
   async becomeTwo(): Promise<void> {
     await this.servers[0]!.output("/opt/ha-cluster/farewell.sh store");
     this.servers.shift()!.powerOff();
@@ -146,7 +155,10 @@ export class StoreServers {
     for (const at of [0, 1]) assertDone(await this.push(at));
   }
 
-  /** Each of these befalls the applications' account on the writer: `verify` sees it, and a push mends it without a restart. */
+  /**
+   * Applies each drift to the application's account on the writer. Asserts that `verify` detects it, and that a push
+   * repairs it without a restart.
+   */
   async assertAccountMended(drifts: ((server: Machine) => Promise<unknown>)[]): Promise<void> {
     const at = await this.writer();
     const server = this.servers[at]!;
@@ -155,7 +167,12 @@ export class StoreServers {
     const running = await pid();
     for (const drift of drifts) {
       await drift(server);
-      await until("it to be seen", seen, ({ stdout }) => stdout.startsWith("@store\nit refuses"), { seconds: 30 });
+      await until(
+        "the inspection to report the rejected login",
+        seen,
+        ({ stdout }) => stdout.startsWith("@store\nthe server rejects"),
+        { seconds: 30 },
+      );
       assertDone(await this.push(at));
       assert.match((await seen()).stdout, /^@store\n@/);
     }

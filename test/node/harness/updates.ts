@@ -10,11 +10,11 @@ interface Update {
   kind: string;
   role: "database" | "store";
   packages: string[];
-  /** How often an update starts the units whose names begin so. */
+  /** The expected number of starts during an update, by unit name prefix. */
   starts: Record<string, number>;
 }
 
-/** The test of a rolling upgrade by Debian's packages, whose maintainer scripts would restart the daemons. */
+/** Declares the test of a rolling update of Debian packages, whose maintainer scripts try to restart the daemons. */
 export function survivesUpdates(
   cluster: () => { servers: Machine[]; client: (script: string) => Promise<string>; writer: () => Promise<number> },
   { kind, role, packages, starts }: Update,
@@ -23,7 +23,7 @@ export function survivesUpdates(
     for (const machine of cluster().servers) {
       await machine.output(localRepositoryScript(packages.map((name) => ({ package: name, suffix }))));
       const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
-      assert.match(assertDone(await machine.patch(role, "run", "never")).stdout, /updated[^]*serves again/);
+      assert.match(assertDone(await machine.patch(role, "run", "never")).stdout, /updated[^]*back in service/);
       assert.equal(
         await machine.output(`dpkg-query -W ${packages.join(" ")} | grep -c ${suffix}`),
         `${packages.length}`,
@@ -34,7 +34,7 @@ export function survivesUpdates(
     }
   }
 
-  test("all are updated in turn, and no package starts anything, three times", async (t) => {
+  test("a rolling package update loses no write, and maintainer scripts start no daemon (3 rounds)", async (t) => {
     for (let round = 0; round < 3; round++) {
       await cluster().writer();
       assert.equal(await lostWrites(t, kind, cluster().client, () => inTurn(`+next${round}`)), 0);

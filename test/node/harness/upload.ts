@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import type { Client } from "./load-balancers";
 
-/** An upload that is under way until it is told to end; see uploader.ts. */
+/** An upload that continues until `finish` is called; see uploader.ts. */
 export class Upload {
   private output = "";
   private readonly ended: Promise<unknown>;
@@ -15,11 +15,11 @@ export class Upload {
   static start(client: Client, url: string, megabytes: number): Upload {
     const script = ["--import", "tsx", join(__dirname, "uploader.ts"), url, `${megabytes}`];
     const [file, args] = client.inside(process.execPath, ...script);
-    // Its input ends with ours: it never outlives the tests.
+    // The child exits when its standard input closes, so it never outlives the tests.
     return new Upload(spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] }));
   }
 
-  /** Lets it come to its end; what was sent, and what the server got. */
+  /** Completes the upload. Returns the size and checksum of the body as sent, and as the server received it. */
   async finish(): Promise<{ sent: string; received: string }> {
     this.child.stdin!.end();
     await this.ended;

@@ -2,8 +2,9 @@ import { createHash, randomBytes } from "node:crypto";
 import { request } from "node:http";
 
 /**
- * Sends a body at a steady pace until its standard input ends, but at least MEGABYTES of it; prints "BYTES SHA256" of what it
- * sent, and on a second line the answer. Usage: uploader.ts URL MEGABYTES
+ * Usage: uploader.ts URL MEGABYTES
+ * Uploads at a steady rate until standard input closes and at least MEGABYTES are sent. Prints "BYTES SHA256" of the
+ * uploaded body, and the server's response on a second line.
  */
 const PIECE = 64 * 1024;
 const EVERY = 10; // ms: 6 MB/s at most

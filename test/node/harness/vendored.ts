@@ -11,7 +11,7 @@ import { ALL, DERIVED, StoreServers } from "./stores";
 
 const MIRROR = "198.51.100.250";
 
-/** Builds a store of a vendor's before the tests of a file, and has the tests that are the same for all of them. */
+/** Deploys a store from a vendor repository before a file's tests, and returns the tests that such stores share. */
 export function vendored(name: Vendored, keys: object = {}) {
   let site: Site, repository: Repository, store: StoreServers;
   const { unit } = storeOf(name).daemons[0]!;
@@ -44,14 +44,14 @@ export function vendored(name: Vendored, keys: object = {}) {
     store: () => store,
 
     survivesUpgrades: (): void => {
-      test("all are updated in turn, three times", async (t) => {
+      test("three consecutive rolling upgrades lose no write", async (t) => {
         for (const version of VERSIONS[name].slice(1)) await upgrade(t, version);
       });
     },
 
-    /** @param reads whether an application with that version's password is let in */
+    /** @param reads checks whether an application can log in with that password version */
     isKept: (reads: (version: number) => Promise<boolean>): void => {
-      test("no password lies open, and a second push has nothing to do", async () => {
+      test("no password appears in logs, process lists or world-readable files, and a second push changes nothing", async () => {
         const open = await store.servers[1]!.output(
           `journalctl -q; ps axww; runuser -u nobody -- grep -rsI . /var/lib/${name} /var/log /run/${name} /etc/*ha-cluster /var/lib/ha-cluster || :`,
         );
@@ -61,12 +61,12 @@ export function vendored(name: Vendored, keys: object = {}) {
         assert.match(assertDone(await store.push(1)).stdout, /nothing to change/);
       });
 
-      test("a key that is not the repository's, a repository that is not there and a version that it lacks touch nothing", async () => {
+      test("a wrong repository key, an unreachable repository and a missing version are refused without changes", async () => {
         const [good, pid] = [store.keys, () => store.servers[0]!.output(`systemctl show -p MainPID ${unit}`)];
         const running = await pid();
         for (const [bad, words] of [
           [{ repositoryKey: PUBLIC_KEY }, /NO_PUBKEY[^]*repositoryKey/],
-          [{ repository: `http://${MIRROR}:1` }, /can't read the repository/],
+          [{ repository: `http://${MIRROR}:1` }, /cannot read the repository/],
           [{ version: `${VERSIONS[name][1]}0` }, /was not found/],
         ] as const) {
           store.keys = { ...good, ...bad };
@@ -77,7 +77,7 @@ export function vendored(name: Vendored, keys: object = {}) {
         assert.equal(await pid(), running);
       });
 
-      test("passwords are turned over while it is written to, and a server comes back with the new ones", async (t) => {
+      test("password rotation loses no write, and a restarted server rejoins with the new passwords", async (t) => {
         await losesNothing(t, () => store.accept(1, 2));
         store.version = 2;
         await losesNothing(t, async () => {
@@ -90,19 +90,19 @@ export function vendored(name: Vendored, keys: object = {}) {
         await store.writer();
       });
 
-      test("nobody stops while another one is away, and a push brings that back", async () => {
+      test("decommissioning is refused while a peer is down, and a push restarts that peer", async () => {
         await store.servers[1]!.output(`systemctl stop ${unit}`);
         const { stderr } = await store.servers[0]!.run("/opt/ha-cluster/farewell.sh store");
-        assert.match(stderr, /can't do without it:\n.* does not answer/);
-        assert.match(assertDone(await store.push(1)).stdout, /in force again/);
+        assert.match(stderr, /while a peer is unhealthy:\n.* does not answer/);
+        assert.match(assertDone(await store.push(1)).stdout, /configuration reapplied/);
       });
 
-      test("another version comes to one after the other, and loses no write", async (t) => {
+      test("a rolling upgrade to a new version loses no write", async (t) => {
         await upgrade(t, VERSIONS[name][1]);
         assert.match(assertDone(await store.push(0)).stdout, /nothing to change/);
       });
 
-      test("an empty machine in the founder's place takes the others' data, even with leave to found", async (t) => {
+      test("a recreated bootstrap server copies its peers' data, even if it is allowed to bootstrap", async (t) => {
         await losesNothing(t, async () => {
           store.servers[0]!.powerOff();
           await (await store.make(0, "store-new")).output("/opt/ha-cluster/store-founding.sh");
@@ -112,7 +112,7 @@ export function vendored(name: Vendored, keys: object = {}) {
         assert.ok(await reads(store.version));
       });
 
-      test("a datacenter leaves, and each of the two that stay is made anew: the data are there", async () => {
+      test("the data survives removing a datacenter and recreating both remaining servers", async () => {
         await store.becomeTwo();
         for (const at of [0, 1]) {
           await store.servers[at]!.output("/opt/ha-cluster/farewell.sh store");

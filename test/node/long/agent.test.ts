@@ -14,7 +14,7 @@ import type { Machine } from "../harness/machine";
 import { renderedSpec } from "../harness/rendered";
 import { Site } from "../harness/site";
 
-/* That no request meets a server whose release is switched, test/load shows. */
+/* test/load checks that no request reaches a server while it switches releases. */
 
 const planned = createPlan(renderedSpec({}));
 const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
@@ -25,7 +25,7 @@ const leaves = (does: boolean) =>
   app.output(`mkdir -p /run/ha-cluster; ${does ? "touch" : "rm"} /run/ha-cluster/leaving`);
 const ask = (command: string) => balancer.output(`/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock '${command}'`);
 
-/** To verify, and to `npm run server`. */
+/** Waits until the data behind both `ha-cluster verify` and `ha-cluster server` shows this status. */
 async function becomes(status: string): Promise<void> {
   const seen = async () =>
     [
@@ -52,7 +52,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a server that is to stop is drained, also by a haproxy that was reloaded, and is taken back after a boot", async () => {
+test("the agent drains a stopping server, even after an HAProxy reload, and restores it after a reboot", async () => {
   await becomes("UP");
   await reload();
   await leaves(true);
@@ -62,12 +62,12 @@ test("a server that is to stop is drained, also by a haproxy that was reloaded, 
   await becomes("UP");
 });
 
-test("an operator's drain outlasts it", async () => {
+test("the agent does not undo an operator's drain", async () => {
   await ask(`set server web/${node.hostname} state drain`);
   for (const weight of [0, 1]) {
     await leaves(weight === 0);
     await until(
-      "that weight",
+      `HAProxy to report weight ${weight}`,
       () => ask(`get weight web/${node.hostname}`),
       (said) => parseInt(said) === weight,
     );
@@ -77,17 +77,17 @@ test("an operator's drain outlasts it", async () => {
   await becomes("UP");
 });
 
-test("an agent that ended after it said so drains no longer than until a reload, and a push starts it", async () => {
+test("an HAProxy reload clears the drain of a stopped agent, and a push restarts the agent", async () => {
   await leaves(true);
   await becomes("DRAIN 0%");
   await app.output(`systemctl stop ${AGENT_DAEMON.unit}`);
   await leaves(false);
   await reload();
   await becomes("UP");
-  assert.match((await pushApp(app, node, bundleFiles(files))).stdout, /app-agent[^]*in force again/);
+  assert.match((await pushApp(app, node, bundleFiles(files))).stdout, /app-agent[^]*configuration reapplied/);
 });
 
-test("it goes, and leaves nobody drained; it comes where its port is free; both without a restart of the application", async () => {
+test("removing the agent ends its drain, installing it needs a free port, and neither restarts the application", async () => {
   const pid = (unit: string) => app.output(`systemctl show -p MainPID --value ${unit}`);
   const running = await pid("app");
   await leaves(true);
@@ -99,7 +99,10 @@ test("it goes, and leaves nobody drained; it comes where its port is free; both 
   );
   await becomes("UP");
   await app.output(`systemd-run -q -u theirs --socket-property ListenStream=${AGENT_PORT} tail -f /dev/null`);
-  assert.match((await pushApp(app, node, bundleFiles(files))).stderr, /cannot listen on port 920[^]*files are back/);
+  assert.match(
+    (await pushApp(app, node, bundleFiles(files))).stderr,
+    /cannot listen on port 920[^]*files were restored/,
+  );
   await app.output("systemctl stop 'theirs.*'");
   assertDone(await pushApp(app, node, bundleFiles(files)));
   assert.notEqual(await pid(AGENT_DAEMON.unit), "0");

@@ -16,7 +16,7 @@ import { must, type Result, run } from "../harness/shell";
 import { Site } from "../harness/site";
 
 const SECRET = "a secret of the application";
-/** Of a machine that is no neighbour. */
+/** The address of a machine outside the group. */
 const STRANGER = "198.51.100.240";
 
 const OTHERS = { blog: "php", crm: "rails", api: "java" };
@@ -63,7 +63,7 @@ const files = (node: PlannedAppServer) => appServerFiles(planned, node, readNode
 const adopt = (node: PlannedAppServer, facts = renderAppTakeoverSettings(node, files(node))) =>
   hosts.get(node)!.run("/opt/ha-cluster/adopt.sh", facts);
 
-/** As components/push.ts does it. */
+/** Adopts the host and pushes both bundles, like components/push.ts. */
 async function push(node: PlannedAppServer): Promise<string> {
   const machine = hosts.get(node)!;
   const adopted = await adopt(node);
@@ -99,7 +99,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a host that does not suit is left alone, and the reason says what to do", async () => {
+test("an unsuitable host is refused, and the error explains the fix", async () => {
   const machine = hosts.get(FIRST)!;
   const refused = async (why: RegExp, facts?: string): Promise<void> => {
     const { code, stderr } = await adopt(FIRST, facts);
@@ -107,20 +107,20 @@ test("a host that does not suit is left alone, and the reason says what to do", 
     assert.match(stderr, why);
   };
   const facts = renderAppTakeoverSettings(FIRST, files(FIRST));
-  await refused(new RegExp(`write \`release: ${RELEASE}\``), facts.replace(RELEASE, "debian-11"));
+  await refused(new RegExp(`Set \`release: ${RELEASE}\``), facts.replace(RELEASE, "debian-11"));
   await refused(/does not have the address 198\.51\.100\.99/, facts.replace(/^ADDRESS=.*/m, "ADDRESS=198.51.100.99"));
   await machine.output("mkdir /srv/app");
-  await refused(/this host has \/srv\/app/);
+  await refused(/this host already has \/srv\/app/);
   await machine.output("rmdir /srv/app; systemd-run -q --unit=theirs python3 -m http.server 8080");
   await machine.output("for _ in $(seq 100); do ss -Hltn 'sport = :8080' | grep -q . && exit; sleep 0.1; done; exit 1");
-  await refused(/somebody else listens[^]*:8080[^]*choose another `port`/);
+  await refused(/another process listens[^]*:8080[^]*choose another `port`/);
   await machine.output("systemctl stop theirs; rm -rf /var/lib/ha-cluster");
 });
 
-test("packages come, the application answers, and neighbours give each other its release", async () => {
+test("a push installs the packages and starts the application, and peers share the release", async () => {
   const first = hosts.get(FIRST)!;
   assert.match(await found(FIRST), /installed gunicorn/);
-  assert.match(await push(SECOND), /release: the sample, as on 198\.51\.100\.222/);
+  assert.match(await push(SECOND), /release: using the sample application, which 198\.51\.100\.222/);
   for (const node of [FIRST, SECOND]) assert.match((await ask(stranger, node, 8080)).stdout, /^HTTP\/1\.1 200/);
   assert.match(
     await first.output("tr '\\0' '\\n' </proc/$(systemctl show -p MainPID --value app)/environ"),
@@ -138,12 +138,12 @@ async function found(node: PlannedAppServer): Promise<string> {
   return said;
 }
 
-test("a folder of theirs where Tomcat would write is refused, and a user of theirs with its name stays", async () => {
+test("an existing Tomcat cache folder is refused, and an existing tomcat user survives releasing the host", async () => {
   const node = planned.appServers.find(({ runtime }) => runtime === "java")!;
   const machine = hosts.get(node)!;
   const leave = "set -e; cp -a /opt/ha-cluster /tmp; /opt/ha-cluster/leave.sh; mv /tmp/ha-cluster /opt";
   await machine.output("mkdir /var/cache/app; useradd --system tomcat");
-  assert.match((await adopt(node)).stderr, /this host has \/var\/cache\/app/);
+  assert.match((await adopt(node)).stderr, /this host already has \/var\/cache\/app/);
   await machine.output(`${leave}; rmdir /var/cache/app`);
   await found(node);
   await machine.output(`${leave}; userdel tomcat`);
@@ -157,30 +157,30 @@ for (const node of planned.appServers.filter(({ group }) => group in OTHERS)) {
     await machine.powerOn();
     await machine.output(`ip link set eth0 up; ip addr add ${node.internal}/26 dev eth0`);
     await until(
-      "it serves",
+      "the application to respond",
       () => ask(stranger, node, 8080),
       ({ stdout }) => stdout.includes(`"${node.hostname}"`),
       { seconds: 90 },
     );
     const logged = (): Promise<string> => machine.output("journalctl -q -b _UID=$(id -u www-data)");
-    await until("its words are in the journal", logged, Boolean);
+    await until("the application's output to appear in the journal", logged, Boolean);
     assert.equal(await machine.output("systemctl list-units --no-legend 'tomcat*' 'php*-fpm*' 'apache*'"), "");
   });
 }
 
-/** What their site answers, and who does. */
+/** Asserts that the host's existing site responds, and returns its services' PIDs and unit file states. */
 async function theirs(): Promise<string> {
   assert.match((await ask(stranger, SHOP, 80)).stdout, /theirs$/);
   return hosts.get(SHOP)!.output("systemctl show -p MainPID -p UnitFileState apache2 'php*-fpm.service'");
 }
 
-test("beside a site of theirs on the same packages, which does not even restart", async () => {
+test("deploying next to an existing site that uses the same packages does not restart that site", async () => {
   const before = await theirs();
   await found(SHOP);
   assert.equal(await theirs(), before);
 });
 
-test("given back file by file, with the packages that it had and no other", async (t) => {
+test("releasing a host restores exactly its original files and packages", async (t) => {
   const before = await theirs();
   for (const machine of hosts.values()) {
     const left = await machine.run("/opt/ha-cluster/leave.sh");

@@ -17,7 +17,10 @@ import type { Machine } from "../harness/machine";
 import { must } from "../harness/shell";
 import { Site } from "../harness/site";
 
-/* Servers behind load balancers that exist go over to hosts of ours and back, by pulumi itself; it runs in the clients' network. */
+/*
+ * Moves a group behind existing load balancers from unmanaged addresses to managed hosts, and back. Uses the real
+ * Pulumi CLI, which runs in the client's network namespace.
+ */
 
 const [VIP, INTERNAL_VIP] = ["203.0.113.48", "198.51.100.200"];
 const NUMBERS = [1, 2, 3];
@@ -40,13 +43,13 @@ let hosts: Machine[];
 let traffic: Traffic;
 let stack: Stack;
 
-/** Has a machine let the operator in; its host key. */
+/** Authorizes the operator's SSH key on a machine, and returns its host key. */
 async function open(machine: Machine): Promise<string> {
   const key = await machine.output(
     `mkdir -p -m 0700 /root/.ssh; cat >/root/.ssh/authorized_keys <<'END'\n${must("cat", `${keyFile}.pub`)}END\n` +
       "ssh-keygen -A >/dev/null; cat /etc/ssh/ssh_host_ed25519_key.pub",
   );
-  // A restart in the moment in which the boot starts it may end with none.
+  // Restarting sshd while the boot is starting it may leave it stopped.
   await until(
     `sshd on ${machine.name}`,
     () => machine.run("ss -Hltn 'sport = :22' | grep -q . || { systemctl start ssh; exit 1; }"),
@@ -164,7 +167,7 @@ async function pulumi(command: string, file: string, ...more: string[]): Promise
   for (const moment of movesIn(await Promise.all(balancers.map((each) => each.output(MASTERS))))) moves.add(moment);
 }
 
-/** A command of cli/, in that network as well. */
+/** Runs an ha-cluster command in the client's network namespace. */
 async function cli(command: "preflight" | "verify", file: string): Promise<string> {
   const place = ["--stack", "hosts", "--config-file", join(folder.path, `${file}.yaml`), "--json"];
   const [program, args] = client.inside(process.execPath, "--import", "tsx", "cli/main.ts", command, ...place);
@@ -198,12 +201,12 @@ test("preflight and up refuse to drop the hosts' rules, and print the line that 
   StackFile.read(file).set("machines.acceptLostRules", digests).write(file);
 });
 
-test("load balancers are taken over, and go on with the servers that they had", async () => {
+test("adopted load balancers keep using their existing backends", async () => {
   await pulumi("up", "theirs");
   await answer("theirs");
 });
 
-test("a group goes over to hosts of ours in one run", async () => {
+test("a group moves from unmanaged addresses to managed hosts in one run", async () => {
   const findings = JSON.parse(await cli("preflight", "ours")) as { host: string }[];
   assert.deepEqual(
     findings.filter(({ host }) => host in WEB),
@@ -215,7 +218,7 @@ test("a group goes over to hosts of ours in one run", async () => {
   assert.deepEqual((JSON.parse(await cli("verify", "ours")) as { findings: unknown[] }).findings, []);
 });
 
-test("and back, and the hosts are as they were", async () => {
+test("moving the group back to unmanaged addresses cleans up the hosts", async () => {
   await pulumi("up", "theirs");
   await answer("theirs");
   for (const host of hosts)
@@ -225,7 +228,7 @@ test("and back, and the hosts are as they were", async () => {
     );
 });
 
-test("no request was lost but with a VIP that moved", async (t) => {
+test("requests failed only while a VIP was moving", async (t) => {
   const attempts = await traffic.stop();
   t.diagnostic(`${attempts.length} requests; reset while the VIP moved: ${assertOnlyCut(attempts, moves)}`);
 });

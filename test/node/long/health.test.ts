@@ -76,7 +76,10 @@ test("a release that turns 200 into 404 is rolled back, but an operator can retu
   await install("healthy", "/healthz", 200);
   await install("broken", "/healthz", 404);
   assertDone(await push("healthy", {}));
-  assert.match((await push("broken", {})).stderr, /404 on .* returned 2xx before(.*\n)+.*previous files are back and/);
+  assert.match(
+    (await push("broken", {})).stderr,
+    /404 on .* returned 2xx before(.*\n)+.*previous files were restored and/,
+  );
   assert.equal(await served(), "healthy");
   assert.match((await machine.run("/opt/ha-cluster/switch-release.sh broken")).stderr, /returned 2xx before/);
   assert.equal(await served(), "healthy");

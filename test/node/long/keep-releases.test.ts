@@ -26,7 +26,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("as many releases stay as `keepReleases` says, and the one that runs; nothing restarts for it", async () => {
+test("pruning keeps `keepReleases` releases and the running one, without a restart", async () => {
   const kept = async (told: { keepReleases?: number }): Promise<string> => {
     assertDone(await pushApp(app, { ...NODE, ...told, release: "releases/a" }));
     return app.output("cd /srv/app/releases && echo *");
@@ -40,8 +40,8 @@ test("as many releases stay as `keepReleases` says, and the one that runs; nothi
   assert.deepEqual([await ask(app, NODE), await main()], ["a", before]);
 });
 
-test("of an application that prints three times what the journal may hold, the oldest lines go", async () => {
-  // The lab's machines give it 32 MiB.
+test("the journal drops its oldest lines when an application logs three times the size limit", async () => {
+  // The lab image limits the journal to 32 MiB.
   const loud = `import os
 def application(environ, start):
     if environ["PATH_INFO"] != "/healthz":
@@ -56,7 +56,7 @@ def application(environ, start):
   const said = (): Promise<string> => app.output("journalctl -u app -o cat | grep ^said || :");
   for (const round of "0123456789") {
     assert.equal(await ask(app, NODE, `/${round}`), "loud");
-    await until("the journal has it", said, (lines) => lines.endsWith(`said /${round}`));
+    await until("the request's log line to appear in the journal", said, (lines) => lines.endsWith(`said /${round}`));
   }
   assert.doesNotMatch(await said(), /said \/0/);
   assert.ok(parseInt(await app.output("du -sm /var/log")) < 64);

@@ -4,7 +4,7 @@ import { readHostAddress, readNetwork, readRange } from "../../../../core/config
 import { formatIp, formatNetwork, type Ip, type Network } from "../../../../core/config/ip";
 import type { Problem } from "../../../../core/config/problems";
 
-/** Runs a reader to its end: what it returned, and what it yielded. */
+/** Runs a reader to completion, and returns its result and the problems that it yielded. */
 function run<T>(reader: Generator<Problem, T>): { value: T; problems: Problem[] } {
   const problems: Problem[] = [];
   let step = reader.next();
@@ -23,44 +23,46 @@ function refused(reader: Generator<Problem, Ip | Network | undefined>, cause: st
   assert.ok(problems[0]!.mend.includes(mend), `mend: ${problems[0]!.mend}`);
 }
 
-describe("one address", () => {
-  test("in canonical form or not is accepted", () => {
+describe("readHostAddress", () => {
+  test("accepts an address in non-canonical form", () => {
     const { value, problems } = run(readHostAddress("x", "2001:0DB8::0:1", "ipv6"));
     assert.deepEqual(problems, []);
     assert.equal(formatIp(value!), "2001:db8::1");
   });
-  test("that is missing is left to schema validation", () => {
+  test("leaves a missing address to schema validation", () => {
     assert.deepEqual(run(readHostAddress("x", undefined, "ipv4")), { value: undefined, problems: [] });
   });
-  test("with a length", () =>
+  test("rejects an address with a prefix length", () =>
     refused(
       readHostAddress("x", "203.0.113.100/24", "ipv4"),
       "has a prefix length",
       "remove the prefix length: 203.0.113.100",
     ));
-  test("with spaces", () =>
+  test("rejects an address with surrounding spaces", () =>
     refused(readHostAddress("x", " 203.0.113.1", "ipv4"), "has spaces around it", "remove the spaces: 203.0.113.1"));
-  test("with brackets", () =>
+  test("rejects an address in brackets", () =>
     refused(readHostAddress("x", "[2001:db8::1]", "ipv6"), "has brackets or a port", "2001:db8::1"));
-  test("with brackets and a port", () =>
+  test("rejects an address with brackets and a port", () =>
     refused(readHostAddress("x", "[2001:db8::1]:80", "ipv6"), "has brackets or a port", "2001:db8::1"));
-  test("with a port", () =>
+  test("rejects an address with a port", () =>
     refused(readHostAddress("x", "203.0.113.1:80", "ipv4"), "has brackets or a port", "203.0.113.1"));
-  test("with leading zeros", () =>
+  test("rejects an address with leading zeros", () =>
     refused(
       readHostAddress("x", "203.0.113.010", "ipv4"),
       "has leading zeros",
       "remove the leading zeros: 203.0.113.10",
     ));
-  test("with a zone id", () => refused(readHostAddress("x", "fe80::1%eth0", "ipv6"), 'zone ID ("%eth0")', "without %"));
-  test("mapped", () => refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
-  test("mapped, in hexadecimal", () =>
+  test("rejects an address with a zone ID", () =>
+    refused(readHostAddress("x", "fe80::1%eth0", "ipv6"), 'zone ID ("%eth0")', "without %"));
+  test("rejects an IPv4-mapped address", () =>
+    refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
+  test("rejects an IPv4-mapped address in hexadecimal", () =>
     refused(readHostAddress("x", "::ffff:cb00:7109", "ipv6"), "IPv4-mapped", "203.0.113.9"));
-  test("IPv4-mapped, where IPv4 is expected", () =>
+  test("rejects an IPv4-mapped address where IPv4 is expected", () =>
     refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv4"), "IPv4-mapped", "203.0.113.9"));
-  test("of the other family", () =>
+  test("rejects an address of the wrong IP family", () =>
     refused(readHostAddress("x", "2001:db8::1", "ipv4"), "is IPv6; expected an IPv4 address", "203.0.113.100"));
-  test("that is a name", () =>
+  test("rejects a host name", () =>
     refused(readHostAddress("x", "gw.example", "ipv4"), "is not a valid IPv4 address", "203.0.113.100"));
   for (const text of ["0.0.0.0", "127.8.8.8", "169.254.0.1", "239.1.1.1", "255.255.255.255"]) {
     test(`${text} cannot be assigned to a host`, () =>
@@ -72,35 +74,37 @@ describe("one address", () => {
   }
 });
 
-describe("a network", () => {
-  test("is accepted and normalised", () => {
+describe("readNetwork", () => {
+  test("accepts and normalizes a valid network", () => {
     assert.equal(formatNetwork(run(readNetwork("x", "2001:DB8:0045::/48", "ipv6")).value!), "2001:db8:45::/48");
   });
-  test("without length", () =>
+  test("rejects a network without a prefix length", () =>
     refused(readNetwork("x", "203.0.113.0", "ipv4"), "is a single address; expected a network", "add a prefix length"));
-  test("with host bits", () =>
+  test("rejects a network with host bits set", () =>
     refused(readNetwork("x", "203.0.113.9/24", "ipv4"), "an address inside 203.0.113.0/24", "use 203.0.113.0/24"));
-  test("that is too long", () =>
+  test("rejects a prefix length that is too large", () =>
     refused(readNetwork("x", "203.0.113.0/33", "ipv4"), "invalid prefix length", "0 to 32"));
-  test("with two lengths", () =>
+  test("rejects a network with two prefix lengths", () =>
     refused(readNetwork("x", "2001:db8::/32/48", "ipv6"), "invalid prefix length", "0 to 128"));
-  test("of the other family", () =>
+  test("rejects a network of the wrong IP family", () =>
     refused(readNetwork("x", "203.0.113.0/24", "ipv6"), "is IPv4; expected an IPv6 network", "2001:db8:45::/48"));
-  test("with a zone id", () => refused(readNetwork("x", "fe80::%eth0/64", "ipv6"), "zone ID", "without %"));
+  test("rejects a network with a zone ID", () =>
+    refused(readNetwork("x", "fe80::%eth0/64", "ipv6"), "zone ID", "without %"));
 });
 
-describe("a range", () => {
+describe("readRange", () => {
   for (const [written, read] of [
     ["0.0.0.0/0", "0.0.0.0/0"],
     ["::/0", "::/0"],
     ["203.0.113.7", "203.0.113.7/32"],
     ["2001:db8::7", "2001:db8::7/128"],
   ] as const) {
-    test(`${written} is ${read}`, () => {
+    test(`parses ${written} as ${read}`, () => {
       const { value, problems } = run(readRange("x", written));
       assert.deepEqual(problems, []);
       assert.equal(formatNetwork(value!), read);
     });
   }
-  test("mapped", () => refused(readRange("x", "::ffff:203.0.113.0/120"), "IPv4-mapped", "203.0.113.0"));
+  test("rejects an IPv4-mapped range", () =>
+    refused(readRange("x", "::ffff:203.0.113.0/120"), "IPv4-mapped", "203.0.113.0"));
 });

@@ -6,7 +6,7 @@ import { operatorKeyFiles } from "../../../../core/render/logins";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
-/** As RFC 4253 has them: each field after its length. */
+/** Encodes a public key in the RFC 4253 format, where each field is prefixed with its length. */
 function blob(...fields: (string | Uint8Array)[]): string {
   return Buffer.concat(
     fields.flatMap((field) => {

@@ -20,7 +20,7 @@ describe("each invalid stack file reports the problems in its `# expect` lines, 
         const texts = found.flatMap(({ cause, mend }) => [cause, mend]);
         assert.ok(
           texts.some((text) => text.includes(fragment)),
-          `nothing says ${JSON.stringify(fragment)} at ${path}; problems are ${JSON.stringify(problems, null, 2)}`,
+          `no problem at ${path} contains ${JSON.stringify(fragment)}; problems are ${JSON.stringify(problems, null, 2)}`,
         );
       }
       const unexpected = problems.filter((problem) => !expected.some(({ path }) => path === problem.path));

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { goodStack } from "./fixtures/bad-stacks";
 import { pathsOf, shortest, specOf } from "./fixtures/stacks";
 
-// What the files in test/bad-stacks leave open: what is not refused, and problems that must not bring others with them.
+// Covers what test/bad-stacks does not: valid input, and errors that must not cause follow-up errors.
 
 describe("VRRP's advert interval", () => {
   const paths = (advertInterval: unknown) => pathsOf({ ...shortest(), vrrp: { advertInterval } });

@@ -31,11 +31,11 @@ const network: fc.Arbitrary<Network> = ip.chain(({ family, value }) =>
 );
 const last = (net: Network): Ip => nthIp(net, networkSize(net) - 1n);
 
-test("an address survives being written and read", () => {
+test("formatting and parsing an address returns the same address", () => {
   fc.assert(fc.property(ip, (ip) => assert.deepEqual(parseIp(formatIp(ip)), ip)));
 });
 
-test("a network survives being written and read", () => {
+test("formatting and parsing a network returns the same network", () => {
   fc.assert(fc.property(network, (net) => assert.deepEqual(parseNetwork(formatNetwork(net)), net)));
 });
 
@@ -52,7 +52,7 @@ test("every spelling of an IPv6 address is read as the same one", () => {
   );
 });
 
-test("a network contains its first and last address, and not the ones beside", () => {
+test("a network contains its first and last address, but not the adjacent addresses", () => {
   fc.assert(
     fc.property(network, (net) => {
       assert.ok(contains(net, nthIp(net, 0n)) && contains(net, last(net)));
@@ -65,7 +65,7 @@ test("a network of one family contains nothing of the other", () => {
   fc.assert(fc.property(network, ip, (net, ip) => assert.ok(net.family === ip.family || !contains(net, ip))));
 });
 
-test("two networks overlap just when one lies in the other", () => {
+test("two networks overlap if and only if one contains the other", () => {
   fc.assert(
     fc.property(network, network, (a, b) => {
       assert.equal(overlaps(a, b), containsNetwork(a, b) || containsNetwork(b, a));
@@ -74,7 +74,7 @@ test("two networks overlap just when one lies in the other", () => {
   );
 });
 
-test("a subnetwork lies in its network, and apart from the next one", () => {
+test("a subnet is inside its network, and does not overlap the next subnet", () => {
   fc.assert(
     fc.property(network, fc.nat({ max: 16 }), fc.nat({ max: 1000 }), (net, longer, index) => {
       const length = Math.min(net.prefixLength + longer, WIDTH[net.family]);
@@ -86,7 +86,7 @@ test("a subnetwork lies in its network, and apart from the next one", () => {
   );
 });
 
-test("a network and what it grows by make each larger network that contains it, whole and without overlaps", () => {
+test("a network's expansion subnets cover each enclosing network completely, without overlaps", () => {
   fc.assert(
     fc.property(network, fc.nat({ max: 12 }), (net, shorter) => {
       const length = Math.max(0, net.prefixLength - shorter);
@@ -103,7 +103,10 @@ test("a network and what it grows by make each larger network that contains it, 
       );
       for (const [index, each] of parts.entries()) {
         assert.ok(parts.slice(0, index).every((other) => !overlaps(other, each)));
-        assert.ok(parseNetwork(formatNetwork(each))!.first === each.first, "it begins at a first address");
+        assert.ok(
+          parseNetwork(formatNetwork(each))!.first === each.first,
+          "the subnet must start at its network address",
+        );
       }
     }),
   );
@@ -113,7 +116,7 @@ function width({ family }: Network, length: number): bigint {
   return BigInt(WIDTH[family] - length);
 }
 
-test("host bits are kept out, and a bare address is a network of one", () => {
+test("parseNetwork clears host bits, and treats a bare address as a single-address network", () => {
   assert.deepEqual(parseNetwork("203.0.113.77/24"), parseNetwork("203.0.113.0/24"));
   assert.equal(formatNetwork(parseNetwork("203.0.113.77")!), "203.0.113.77/32");
 });
@@ -132,9 +135,9 @@ for (const text of [
   "::g",
   "²",
 ]) {
-  test(`${JSON.stringify(text)} is no address`, () => assert.equal(parseIp(text), undefined));
+  test(`${JSON.stringify(text)} is not a valid address`, () => assert.equal(parseIp(text), undefined));
 }
 
 for (const text of ["203.0.113.0/33", "203.0.113.0/", "203.0.113.0/-1", "203.0.113.0/24/24", "/24", "::/129", "::/x"]) {
-  test(`${JSON.stringify(text)} is no network`, () => assert.equal(parseNetwork(text), undefined));
+  test(`${JSON.stringify(text)} is not a valid network`, () => assert.equal(parseNetwork(text), undefined));
 }

@@ -12,11 +12,11 @@ const CHAIN = CERTIFICATE + OTHER_CERTIFICATE;
 
 describe("line breaks in PEM certificates are normalized", () => {
   for (const [what, text] of [
-    ["as it should be", CHAIN],
-    ["of files without a last line break, glued together", CERTIFICATE.trim() + OTHER_CERTIFICATE.trim()],
-    ["folded by YAML", CHAIN.replaceAll("\n", " ")],
-    ["indented", CHAIN.replaceAll("\n", "\n    ")],
-    ["of another system's line breaks", CHAIN.replaceAll("\n", "\r\n")],
+    ["a well-formed chain is unchanged", CHAIN],
+    ["files concatenated without a final line break are separated", CERTIFICATE.trim() + OTHER_CERTIFICATE.trim()],
+    ["lines folded by YAML are restored", CHAIN.replaceAll("\n", " ")],
+    ["indentation is removed", CHAIN.replaceAll("\n", "\n    ")],
+    ["CRLF is converted to LF", CHAIN.replaceAll("\n", "\r\n")],
   ] as const) {
     test(what, () => assert.equal(normalizePem(text), CHAIN));
   }

@@ -11,7 +11,7 @@ type Container = Record<string | number, unknown>;
 const good = goodStack();
 const json = fc.jsonValue({ maxDepth: 4 });
 
-/** Every place of a value, the root's children first. */
+/** Lists the path of every nested value, parents before their children. */
 function places(value: unknown, path: (string | number)[] = []): (string | number)[][] {
   if (typeof value !== "object" || value === null || value instanceof Encrypted) return [path];
   const keys = Array.isArray(value) ? value.map((_, index) => index) : Object.keys(value);
@@ -27,7 +27,7 @@ function replaced(value: unknown, path: (string | number)[], by: unknown): unkno
   return { ...(value as Container), [key]: replaced((value as Container)[key], rest, by) };
 }
 
-/** The good stack with arbitrary values at some of its places. */
+/** Generates the valid stack with arbitrary values at up to three paths. */
 const damaged = fc
   .array(
     fc.tuple(
@@ -38,7 +38,7 @@ const damaged = fc
   )
   .map((changes) =>
     changes.reduce<Record<string, unknown>>((stack, [path, by]) => {
-      // A place may be gone with an earlier change.
+      // An earlier change may have removed this path.
       const holder = path.slice(0, -1).reduce<unknown>((at, key) => (at as Container | null | undefined)?.[key], stack);
       return typeof holder === "object" && holder !== null
         ? (replaced(stack, path, by) as Record<string, unknown>)

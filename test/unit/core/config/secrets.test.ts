@@ -39,7 +39,7 @@ describe("the root secret", () => {
   for (const [what, weak] of [
     ["one character", "x".repeat(40)],
     ["a repeated word", "changeme-changeme-changeme-changeme"],
-    ["two halves alike", "qwertzuiop123456qwertzuiop123456"],
+    ["two identical halves", "qwertzuiop123456qwertzuiop123456"],
     ["few characters", "abacabadabacabaeabacabadabacabaf"],
     ["the alphabet", "abcdefghijklmnopqrstuvwxyz0123456789"],
   ] as const) {
@@ -118,10 +118,10 @@ describe("the private key for existing hosts", () => {
     }) as string;
 
   for (const [what, key] of [
-    ["in OpenSSH's form", seeded],
-    ["in OpenSSH's form, without its last line break", seeded.trim()],
-    ["in PEM", pem("pkcs8")],
-    ["in the PEM of RSA", pem("pkcs1")],
+    ["in OpenSSH format", seeded],
+    ["in OpenSSH format without a final line break", seeded.trim()],
+    ["in PKCS#8 PEM format", pem("pkcs8")],
+    ["in PKCS#1 PEM format", pem("pkcs1")],
   ] as const) {
     test(`${what} is accepted`, () => assert.deepEqual(withKey(key), []));
   }

@@ -114,7 +114,7 @@ config:
 describe("the configuration from Pulumi", () => {
   const before = pulumi.runtime.allConfig() as Record<string, string>;
 
-  // The values are what engine 3.259.0 hands over for the YAML in the comments.
+  // These are the values that Pulumi 3.259.0 passes for the YAML in the trailing comments.
   beforeEach(() => {
     pulumi.runtime.setAllConfig({
       "openstack:cloud": "acme",

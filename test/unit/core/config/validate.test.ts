@@ -6,7 +6,7 @@ import { goodStack } from "./fixtures/bad-stacks";
 import { existing } from "../../../support/specs";
 import { pathsOf, shortest, specOf } from "./fixtures/stacks";
 
-test("everything left out has a default", () => {
+test("omitted optional keys get their defaults", () => {
   const small = { dc1: "m1.small", dc2: "m1.small", dc3: "m1.small" };
   assert.deepEqual(specOf(shortest()), {
     customer: "dev",
@@ -189,7 +189,7 @@ describe("the customer's name", () => {
   test("does not fall back to the stack name if it is invalid", () => {
     assert.deepEqual(pathsOf({ ...shortest(), customer: ["acme"] }, "My_Stack"), ["customer"]);
   });
-  test("makes host names too long", () => {
+  test("is rejected if it makes host names too long", () => {
     const raw = {
       ...shortest(),
       datacenters: { "datacenter-east": {}, b: {}, c: {} },
