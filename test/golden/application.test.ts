@@ -7,7 +7,7 @@ import { dualStack, specOf } from "../support/specs";
 import { gunicorn } from "./releases/gunicorn";
 import { Passage, VIP } from "./releases/passage";
 
-/** Leads whoever came by HTTP to HTTPS, as many frameworks do; says how the others came, and how many health checks it has answered. */
+/** Redirects HTTP to HTTPS, as many frameworks do. Other responses contain the scheme and the health check count. */
 const WSGI = `import os
 
 def application(environ, start_response):
@@ -24,14 +24,14 @@ def application(environ, start_response):
     return [answer.encode()]
 `;
 
-/** More uploads than there are threads. Each sends the first part of its body, then a letter a second. */
+/** More uploads than there are threads. Each sends the first part of its body, then one byte per second. */
 const SLOW = 90;
 const TRICKLE = `for fd in $(seq 11 ${10 + SLOW}); do
     eval "exec $fd<>/dev/tcp/${VIP}/80"
     printf "POST / HTTP/1.1\\r\\nHost: www\\r\\nContent-Length: 100000\\r\\n\\r\\n" >&$fd
     head -c 40000 /dev/zero >&$fd
 done
-trap "" PIPE # of those that are refused
+trap "" PIPE # writing to a rejected upload raises SIGPIPE
 while sleep 1; do for fd in $(seq 11 ${10 + SLOW}); do printf x >&$fd; done; done >/dev/null 2>&1 &
 echo $!`;
 
@@ -47,34 +47,35 @@ describe("an application behind haproxy", () => {
   });
   after(() => passage.close());
 
-  test("knows who came by HTTPS, and leads the others there once", () => {
+  test("sees the client's scheme, so its redirect to HTTPS does not loop", () => {
     assert.match(passage.curl(`http://${VIP}/page`), new RegExp(`^location: https://${VIP}/page$`, "im"));
     assert.match(passage.curl(`https://${VIP}/page`), /^HTTP\/\S+ 200 (.*\n)*\nhttps \d+$/);
   });
 
-  test("has the settings that its release brings", () => {
+  test("uses the gunicorn settings of its release", () => {
     assert.match(passage.curl(`https://${VIP}/${"x".repeat(50)}`), /^HTTP\/\S+ 200 /);
     assert.match(passage.curl(`https://${VIP}/${"x".repeat(150)}`), /^HTTP\/\S+ 400 /);
   });
 
-  test("with maxUploadsPerClient, answers health checks and other clients while one sends uploads slowly, and everybody when they are over", async () => {
+  test("with maxUploadsPerClient, keeps serving health checks and other clients during one client's slow uploads", async () => {
     passage.inside(`ip address add ${OTHER} dev lo`);
     const uploads = passage.inside(`bash -c '${TRICKLE}'`);
     const checks = (): number => Number(/\nhttp (\d+)$/.exec(passage.curl("http://198.51.100.31:8080/healthz"))?.[1]);
     const before = checks();
     await until(
-      "more checks of every server",
+      "20 more health checks",
       () => Promise.resolve(checks()),
       (count) => count >= before + 20,
     );
     assert.deepEqual(await passage.verdicts(), ["L7OK/200", "L7OK/200", "L7OK/200"]);
     for (const scheme of ["http", "https"])
       assert.match(passage.curl(`${scheme}://${VIP}/healthz`, `--interface ${OTHER}`), /^HTTP\/\S+ 200 /);
-    assert.match(passage.curl(`https://${VIP}/`), /^HTTP\/\S+ 200 /, "it may ask for what needs no upload");
-    // The head alone: a body that haproxy leaves unread resets the connection, at times before curl has read the answer (RFC 9112, 9.6).
+    assert.match(passage.curl(`https://${VIP}/`), /^HTTP\/\S+ 200 /, "requests without a body must not be limited");
+    // Send only the headers. An unread body makes HAProxy reset the connection, sometimes before curl has read the
+    // response (RFC 9112, section 9.6).
     assert.match(passage.curl(`http://${VIP}/healthz`, "-X POST -H Content-Length:100000"), /^HTTP\/\S+ 429 /);
     const upload = "-H Expect: --data-binary @/usr/bin/perl";
-    // The same race with a stream of HTTP/2, which curl mostly loses.
+    // HTTP/2 streams have the same race, and curl usually sees the reset first.
     for (const length of ["", "-H Content-Length:", "-X GET", "-X GET -H Content-Length:"])
       assert.match(passage.curl(`https://${VIP}/`, `${upload} ${length}`), /^$|^HTTP\/2 429 /);
     assert.match(passage.curl(`https://${VIP}/`, `--interface ${OTHER} ${upload}`), /^HTTP\/\S+ 200 /);

@@ -21,7 +21,7 @@ export interface GoldenCase {
   /** Name of the golden file. */
   name: string;
   role: "load-balancer" | "database" | "app-server";
-  /** Whose daemons have to accept the files. */
+  /** The OS release whose daemons must accept the files. */
   release: OsRelease;
   files: ConfigFile[];
 }

@@ -5,7 +5,7 @@ import { dualStack, existing, type Raw, specOf } from "../support/specs";
 import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 
-/** What a client says of itself, in every way that an application may take for a proxy's word. */
+/** Every spelling of the headers that an application might trust as coming from a proxy. */
 const FORGED = [
   ...["Client-IP", "Forwarded", "Proxy", "X-Client-IP", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Port"],
   ...["X-Forwarded-Proto", "X-Forwarded-Protocol", "X-Forwarded-Scheme", "X-Forwarded-Ssl", "X-Real-IP"],
@@ -19,7 +19,7 @@ function web(more: Raw): Raw {
   return { services: { web: { http: 80, https: 443, certificate: "www", servers: "app", ...more } } };
 }
 
-/** Speaks another protocol, with a pause before its first word. */
+/** Upgrades a connection to the echo protocol, and stays idle for two seconds before sending data. */
 const UPGRADED = `bash -c 'exec 3<>/dev/tcp/${VIP}/80
 printf "GET / HTTP/1.1\\r\\nHost: www\\r\\nConnection: Upgrade\\r\\nUpgrade: echo\\r\\n\\r\\n" >&3
 sleep 2; echo still here >&3; timeout 2 cat <&3 || :'`;
@@ -30,7 +30,7 @@ before(async () => {
 });
 
 for (const release of READERS) {
-  /** Opened for the tests of one stack file. */
+  /** Declares a suite whose tests share one HAProxy with the given service settings. */
   const passing = (title: string, more: Raw, tests: (open: () => Passage) => void): void => {
     describe(`${release}: ${title}`, () => {
       let passage: Passage;
@@ -42,12 +42,12 @@ for (const release of READERS) {
     });
   };
 
-  passing("who the client is", {}, (passage) => {
+  passing("client identity headers", {}, (passage) => {
     for (const [url, client, scheme] of [
       [`http://${VIP}/`, VIP, "http"],
       [`https://${VIP6}/`, VIP6.slice(1, -1), "https"],
     ] as const)
-      test(`an application hears it of haproxy alone: ${scheme}`, () => {
+      test(`forged headers are removed or replaced by HAProxy: ${scheme}`, () => {
         const { headers } = passage().heard(url, `${forging} -H 'X-Api-Key: 1'`);
         assert.deepEqual(headers.filter(([name, value]) => name.startsWith("x-") || value === "forged").sort(), [
           ["x-api-key", "1"],
@@ -58,8 +58,8 @@ for (const release of READERS) {
       });
   });
 
-  passing("keys", {}, (passage) => {
-    test("are exchanged by a curve that costs little, whichever the client likes best", () => {
+  passing("TLS key exchange", {}, (passage) => {
+    test("uses a fast curve even if the client prefers a slow one", () => {
       const shake = (groups: string): string =>
         passage().inside(`openssl s_client -groups ${groups} -connect ${VIP}:443 </dev/null 2>/dev/null || :`);
       assert.match(shake("P-384:X25519"), /Temp Key: X25519/);
@@ -67,37 +67,41 @@ for (const release of READERS) {
     });
   });
 
-  passing("underscores, and a proxy in front", { underscoresInHeaders: true, trustedProxies: [VIP] }, (passage) => {
-    test("other names pass with them, those that say who the client is don't", () => {
-      const { headers } = passage().heard(`http://${VIP6}/`, `${forging} -H 'X_Api_Key: 1'`);
-      assert.deepEqual(
-        headers.filter(([, value]) => ["forged", "1"].includes(value)),
-        [["x_api_key", "1"]],
-      );
-    });
-    test("the proxy is believed", () => {
-      const told =
-        "-H 'X-Forwarded-For: 192.0.2.1, 192.0.2.2' -H 'X-Forwarded-Proto: https' -H 'X-Real-IP: 192.0.2.66'";
-      const { headers } = passage().heard(`http://${VIP}/`, told);
-      assert.deepEqual(headers.filter(([name]) => name.startsWith("x-")).sort(), [
-        ["x-forwarded-for", "192.0.2.1, 192.0.2.2"],
-        ["x-forwarded-for", VIP],
-        ["x-forwarded-proto", "https"],
-        ["x-real-ip", "192.0.2.2"],
-      ]);
-    });
-    test("others are not", () => {
-      const { headers } = passage().heard(
-        `http://${VIP6}/`,
-        "-H 'X-Forwarded-For: 192.0.2.1' -H 'X-Forwarded-Proto: https'",
-      );
-      assert.deepEqual(headers.filter(([name]) => name.startsWith("x-")).sort(), [
-        ["x-forwarded-for", VIP6.slice(1, -1)],
-        ["x-forwarded-proto", "http"],
-        ["x-real-ip", VIP6.slice(1, -1)],
-      ]);
-    });
-  });
+  passing(
+    "underscoresInHeaders with a trusted proxy",
+    { underscoresInHeaders: true, trustedProxies: [VIP] },
+    (passage) => {
+      test("headers with underscores are forwarded, except client identity headers", () => {
+        const { headers } = passage().heard(`http://${VIP6}/`, `${forging} -H 'X_Api_Key: 1'`);
+        assert.deepEqual(
+          headers.filter(([, value]) => ["forged", "1"].includes(value)),
+          [["x_api_key", "1"]],
+        );
+      });
+      test("forwarding headers from the trusted proxy are kept", () => {
+        const told =
+          "-H 'X-Forwarded-For: 192.0.2.1, 192.0.2.2' -H 'X-Forwarded-Proto: https' -H 'X-Real-IP: 192.0.2.66'";
+        const { headers } = passage().heard(`http://${VIP}/`, told);
+        assert.deepEqual(headers.filter(([name]) => name.startsWith("x-")).sort(), [
+          ["x-forwarded-for", "192.0.2.1, 192.0.2.2"],
+          ["x-forwarded-for", VIP],
+          ["x-forwarded-proto", "https"],
+          ["x-real-ip", "192.0.2.2"],
+        ]);
+      });
+      test("forwarding headers from other clients are replaced", () => {
+        const { headers } = passage().heard(
+          `http://${VIP6}/`,
+          "-H 'X-Forwarded-For: 192.0.2.1' -H 'X-Forwarded-Proto: https'",
+        );
+        assert.deepEqual(headers.filter(([name]) => name.startsWith("x-")).sort(), [
+          ["x-forwarded-for", VIP6.slice(1, -1)],
+          ["x-forwarded-proto", "http"],
+          ["x-real-ip", VIP6.slice(1, -1)],
+        ]);
+      });
+    },
+  );
 
   for (const [http, https] of [
     [80, 8443],
@@ -127,7 +131,7 @@ for (const release of READERS) {
     [{ path: "/?status=401", host: "[::1]:8080", status: 401 }, "L7OK/401", "GET /?status=401 HTTP/1.1", "[::1]:8080"],
   ] as const)
     passing(`health check ${JSON.stringify(healthCheck)}`, { healthCheck }, (passage) => {
-      test(`asks for ${host}, and finds ${verdict}`, async () => {
+      test(`sends Host ${host} and results in ${verdict}`, async () => {
         assert.deepEqual(await passage().verdicts(), [verdict, verdict]);
         const asked = passage().heard("http://198.51.100.31:8080/checked");
         assert.deepEqual([asked.line, asked.headers.find(([name]) => name === "host")], [line, ["host", host]]);
@@ -135,26 +139,26 @@ for (const release of READERS) {
     });
 
   passing("timeouts", { timeouts: { server: 1, tunnel: 4 } }, (passage) => {
-    test("an answer has the time that the file gives it", () => {
+    test("a response that exceeds the server timeout becomes a 504", () => {
       assert.match(passage().curl(`http://${VIP}/?after=2`), /^HTTP\/1\.1 504 /);
     });
-    test("a connection in another protocol may be silent for longer", () => {
+    test("an upgraded connection may stay idle for longer than the server timeout", () => {
       assert.match(passage().inside(UPGRADED), /^HTTP\/1\.1 101 [^]*\nstill here\n$/);
     });
   });
 }
 
-describe("behind load balancers that know how much servers take", () => {
+describe("request buffering when servers have connection limits", () => {
   let passage: Passage;
   before(async () => {
     passage = await Passage.open(createPlan(specOf(dualStack())), roots["debian-12"]);
   });
   after(() => passage.close());
 
-  test("another protocol is no body that is still to come", () => {
+  test("a protocol upgrade is not treated as a pending request body", () => {
     assert.match(passage.inside(UPGRADED), /^HTTP\/1\.1 101 [^]*\nstill here\n$/);
   });
-  test("nor are WebSockets as browsers open them in HTTP/2, however many", () => {
+  test("30 WebSockets over HTTP/2 are not treated as pending request bodies", () => {
     const script = `const client = require("node:http2").connect("https://${VIP}", { rejectUnauthorized: false });
       const wanted = { ":method": "CONNECT", ":protocol": "websocket", ":path": "/", ":scheme": "https", ":authority": "www" };
       client.on("remoteSettings", () => {
@@ -168,7 +172,7 @@ describe("behind load balancers that know how much servers take", () => {
     const said = passage.inside(`timeout 10 ${process.execPath} -e '${script}' || :`).trim().split("\n");
     assert.deepEqual(said.sort(), [...Array<string>(30).fill("200"), ...Array<string>(30).fill("heard")]);
   });
-  test("a small body that does not come reaches nobody", () => {
+  test("a small request whose body never completes gets a 408 from HAProxy", () => {
     const slow = `exec 3<>/dev/tcp/${VIP}/80; printf "POST / HTTP/1.1\\r\\nHost: www\\r\\nContent-Length: 10\\r\\n\\r\\n12345" >&3; timeout 15 head -n 1 <&3`;
     assert.match(passage.inside(`bash -c '${slow}'`), /^HTTP\/1\.1 408 /);
   });

@@ -5,12 +5,12 @@ import { plant } from "./installFiles";
 import { isReader, type Reader, readerRoots } from "./releases/roots";
 import type { Tree } from "./releases/tree";
 
-/** The daemons' own checks, with what makes each of them refuse a file. */
+/** Each daemon's validation command, with an edit that the command must reject. */
 const JUDGES: {
   role: GoldenCase["role"];
   path: string;
   command: string;
-  /** Only silence is consent: the exit code lies, and is 0 whatever is read on Debian 11. */
+  /** Whether any output means failure. The exit code is unreliable, and is always 0 on Debian 11. */
   silent?: true;
   spoil: (text: string) => string;
 }[] = [
@@ -83,13 +83,13 @@ const JUDGES: {
   },
 ];
 
-describe("golden files, judged by the daemons of their release", () => {
+describe("golden files validated by the daemons of their OS release", () => {
   let roots: Record<Reader, string>;
   before(async () => {
     roots = await readerRoots();
   });
 
-  // Ubuntu's are compared as texts alone.
+  // Ubuntu's daemons are not available, so its golden files are only compared as text.
   for (const golden of goldenCases()) {
     const { name, role, release, files } = golden;
     if (!isReader(release)) continue;
@@ -109,7 +109,7 @@ describe("golden files, judged by the daemons of their release", () => {
           assert.doesNotMatch(said, /unknown|invalid|deprecated/i);
         });
 
-        test(`${judge.path} is refused when it is spoilt`, () => {
+        test(`${judge.path} is rejected when it is corrupted`, () => {
           const spoilt = judge.spoil(text);
           assert.notEqual(spoilt, text);
           tree.write(judge.path, spoilt);

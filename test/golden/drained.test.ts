@@ -10,7 +10,7 @@ import { Tree } from "./releases/tree";
 
 const BALANCER = join(ROOT, "core", "scripts", "balancer");
 
-/** Whoever is drained has failed one check when it is looked at, and goes down with the third. */
+/** With a check interval of an hour, each server fails at most one of the three checks that would mark it as down. */
 const HAPROXY = `global
     stats socket /run/haproxy/admin.sock mode 600 level admin
     server-state-file /var/lib/ha-cluster/haproxy-servers
@@ -32,7 +32,7 @@ backend database
     server db2 198.51.100.22:3306 check port 9200 on-marked-down shutdown-sessions backup
 `;
 
-describe("haproxy starts with the servers drained that an operator has drained, and with no other", () => {
+describe("HAProxy starts with exactly those servers drained that an operator has drained", () => {
   let roots: Record<Reader, string>;
   before(async () => {
     roots = await readerRoots();
@@ -68,7 +68,7 @@ describe("haproxy starts with the servers drained that an operator has drained, 
         assert.deepEqual(statistics.match(/^.*(?= DRAIN$)/gm), ["web app2", "database db1"]);
         assert.doesNotMatch(daemon.said, /server.state/);
       } catch (error) {
-        throw new Error(`haproxy said:\n${daemon.said}`, { cause: error });
+        throw new Error(`haproxy output:\n${daemon.said}`, { cause: error });
       } finally {
         await daemon.end();
       }

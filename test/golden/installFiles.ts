@@ -5,7 +5,7 @@ import type { ConfigFile } from "../../core/base/file";
 import { readScripts } from "../node/harness/bundles";
 import { Tree } from "./releases/tree";
 
-/** A copy of a release's root with rendered files and what they refer to. */
+/** Creates an overlay of a root file system, with the rendered files and the scripts and secrets they refer to. */
 export function plant(files: readonly ConfigFile[], lower: string): Tree {
   const tree = new Tree(lower);
   for (const [name, text] of Object.entries(readScripts("load-balancer")))

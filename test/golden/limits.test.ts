@@ -11,7 +11,7 @@ import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 
 const MOST = 20;
-/** Of the load balancer itself. */
+/** The load balancer's own addresses. */
 const [OWN, OWN6] = ["203.0.113.11", "2001:db8:45:67a1::1"];
 
 const [SILENT, OTHER, OFFICE] = ["192.0.2.66", "192.0.2.67", "192.0.2.7"];
@@ -23,7 +23,7 @@ before(async () => {
 });
 
 for (const release of READERS) {
-  /** Opened for the tests of one plan, with the clients' addresses. */
+  /** Declares a suite whose tests share one HAProxy, with the client addresses added to its network. */
   const passing = (title: string, change: (planned: Plan) => void, tests: (open: () => Passage) => void): void => {
     describe(`${release}: ${title}`, () => {
       let passage: Passage;
@@ -51,25 +51,25 @@ for (const release of READERS) {
     );
 
   passing(
-    "one client holds all the connections that it may have",
+    "one client reaches its connection limit",
     () => undefined,
     (passage) => {
-      test("it gets no more, and others are served", async () => {
+      test("that client is refused, and other clients are served", async () => {
         await passage().hold(MOST, SILENT, VIP, 443);
         await refused(passage(), `https://${VIP}/`, SILENT);
         assert.ok(served(passage(), `https://${VIP}/`, OTHER));
-        assert.ok(served(passage(), `http://${VIP}/`, SILENT), "each port by itself");
+        assert.ok(served(passage(), `http://${VIP}/`, SILENT), "the limit must apply per port");
       });
-      test("in IPv6 its whole /64 is one client", async () => {
+      test("an IPv6 /64 counts as one client", async () => {
         await passage().hold(MOST, SILENT6, VIP6.slice(1, -1), 443);
         await refused(passage(), `https://${VIP6}/`, SAME_64);
         assert.ok(served(passage(), `https://${VIP6}/`, OTHER6));
       });
-      test("the metrics count who was refused", () => {
+      test("the metrics count refused connections", () => {
         const told = passage().curl(`http://198.51.100.11:${METRICS_PORT}/metrics`);
         assert.match(told, /^haproxy_frontend_denied_connections_total\{proxy="https-in"\} [1-9]/m);
       });
-      test("docs/monitor.md names metrics that are there", () => {
+      test("every metric named in docs/monitor.md exists", () => {
         const told = passage().curl(`http://198.51.100.11:${METRICS_PORT}/metrics`);
         const named = readFileSync(join(ROOT, "docs", "monitor.md"), "utf8").match(/\bhaproxy_\w+/g)!;
         assert.deepEqual(
@@ -77,7 +77,7 @@ for (const release of READERS) {
           [],
         );
       });
-      test("outside, those alone read them who may", () => {
+      test("on external addresses, only sources in monitoring.from can read the metrics", () => {
         for (const [own, friend, stranger] of [
           [OWN, OTHER, OFFICE],
           [`[${OWN6}]`, OTHER6, SAME_64],
@@ -87,7 +87,7 @@ for (const release of READERS) {
           assert.ok(!served(passage(), url, stranger), stranger);
         }
       });
-      test("a network where many share an address has no such limit", async () => {
+      test("addresses in clients.unlimited are exempt from the limit", async () => {
         await passage().hold(2 * MOST, OFFICE, VIP, 443);
         assert.ok(served(passage(), `https://${VIP}/`, OFFICE));
       });
@@ -98,8 +98,8 @@ for (const release of READERS) {
     for (const { haproxy } of planned.loadBalancers)
       for (const { limits } of haproxy.frontends) if (limits) limits.total = MOST;
   };
-  passing("all clients together hold one port", narrow, (passage) => {
-    test("the others still answer", async () => {
+  passing("one port reaches its total connection limit", narrow, (passage) => {
+    test("the other ports still respond", async () => {
       await passage().hold(MOST, OFFICE, VIP, 443);
       await refused(passage(), `https://${VIP}/`, OTHER);
       assert.ok(served(passage(), `http://${VIP}/`, OTHER));

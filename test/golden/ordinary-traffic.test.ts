@@ -19,7 +19,10 @@ before(async () => {
 
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
 
-/** Runs a bash script next to haproxy. `connect N TEXT` opens N connections and sends TEXT; `statuses` prints one line for each. */
+/**
+ * Runs a bash script in HAProxy's network. In the script, `connect N TEXT` opens N connections and sends TEXT, and
+ * `statuses` prints the response status of each.
+ */
 function runClients(passage: Passage, script: string): string[] {
   const library = `trap "" PIPE; fds=
     connect() { for _ in $(seq $1); do exec {fd}<>/dev/tcp/${VIP}/80; fds="$fds $fd"; printf "$2" >&$fd; done; }
@@ -31,7 +34,7 @@ function runClients(passage: Passage, script: string): string[] {
 const WEBSOCKET =
   "GET /live HTTP/1.1\\r\\nHost: www\\r\\nConnection: Upgrade\\r\\nUpgrade: websocket\\r\\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\\r\\n\\r\\n";
 
-/** No upload ends before all have begun. */
+/** Starts all uploads before completing any, and returns their response statuses. */
 function upload(passage: Passage, count: number): string[] {
   return runClients(
     passage,

@@ -6,21 +6,21 @@ import { dualStack, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 
-/** More than two servers take at a time. */
+/** More requests than two servers handle concurrently. */
 const REQUESTS = 30;
 
-/** The statuses that clients get when a server has just stopped listening, as for a release, and the others are busy. */
+/** Returns the response statuses when one server has just closed its port, as in a deploy, and the others are busy. */
 async function answers(release: Reader, observed: boolean): Promise<string[]> {
   const planned = createPlan(specOf(dualStack()));
   for (const { haproxy } of planned.loadBalancers) {
     haproxy.release = FEATURES_BY_RELEASE[release].haproxy;
-    // No health check comes to help.
+    // Prevent health checks from detecting the closed port.
     haproxy.timers = { ...haproxy.timers, inter: 3600 };
     // Databases only run behind Debian 12's haproxy or a later one.
     for (const frontend of haproxy.frontends) delete frontend.clientKeepalive;
     for (const backend of haproxy.backends) {
       if (backend.check.kind === "http") backend.check.interval = 3600;
-      // Not all releases can read these.
+      // Older HAProxy versions do not support these settings.
       delete backend.uploads;
       delete backend.headers;
       if (!observed) delete backend.errorLimit;
@@ -45,6 +45,6 @@ for (const release of READERS)
     assert.deepEqual(await answers(release, true), Array<string>(REQUESTS).fill("200"));
   });
 
-test("retries alone don't do that", async () => {
+test("without the error limit, retries alone leave some requests with a 503", async () => {
   assert.ok((await answers("debian-12", false)).includes("503"));
 });

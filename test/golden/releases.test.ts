@@ -4,10 +4,10 @@ import { type HaproxyFeatures, type KeepalivedFeatures, FEATURES_BY_RELEASE } fr
 import { type Answer, Tree } from "./releases/tree";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 
-/** What shows whether a release has a capability: its daemon takes the text without a word. */
+/** One probe per feature. Most check that the daemon accepts a configuration without warnings. */
 type Probes<Row> = { [Name in Exclude<keyof Row, "version">]: (tree: Tree) => boolean };
 
-/** `reloadReport` is for reloads.test.ts to see; no release here needs to be told to accept, or takes over late. */
+/** reloads.test.ts covers `reloadReport`. The other two omitted features are present in every testable release. */
 const KEEPALIVED: Probes<Omit<KeepalivedFeatures, "reloadReport" | "acceptsByDefault" | "takesOverAtOnce">> = {
   configTest: (tree) => keepalived(tree, ""),
   scriptSecurity: (tree) => keepalived(tree, globals("script_user root", "enable_script_security")),
@@ -26,7 +26,7 @@ const KEEPALIVED: Probes<Omit<KeepalivedFeatures, "reloadReport" | "acceptsByDef
 };
 
 const HAPROXY: Probes<HaproxyFeatures> = {
-  // A frontend without timeouts is worth a warning to every release.
+  // Every version warns about a frontend without timeouts.
   strictCheck: (tree) => haproxy(tree, frontend(), "").status === 0 && haproxy(tree, frontend()).status !== 0,
   masterSocket: (tree) => tree.read("/usr/lib/systemd/system/haproxy.service").includes("-S /run/haproxy-master.sock"),
   chroot: (tree) =>
@@ -42,11 +42,11 @@ const HAPROXY: Probes<HaproxyFeatures> = {
   checkSend: (tree) => takes(tree, `${frontend()}backend app\n    option httpchk\n    http-check send hdr Host www\n`),
   masksIpv6: (tree) => takes(tree, frontend("http-request set-var(txn.client) src,ipmask(32,64)")),
   waitsForBody: (tree) => takes(tree, frontend("http-request wait-for-body time 10s")),
-  // Debian 11's has it since a security update, which a host may lack.
+  // Debian 11 gained this in a security update that a host may lack, so it counts as unsupported there.
   deleteByExpression: (tree) => takes(tree, frontend("http-request del-header ^x -m reg")) && HAPROXY.idleClose(tree),
 };
 
-/** Words by whose reading each release's daemons are told from the others': nobody else's stand in for them. */
+/** Keywords that only some versions accept. They confirm that each root really contains that release's daemons. */
 const SINCE: { what: string; releases: Reader[]; taken: (tree: Tree) => boolean }[] = [
   {
     what: "keepalived's data_use_instance",
@@ -66,7 +66,7 @@ const SINCE: { what: string; releases: Reader[]; taken: (tree: Tree) => boolean 
   { what: "haproxy's traces (from 3.1)", releases: [], taken: (tree) => takes(tree, `traces\n${frontend()}`) },
 ];
 
-describe("the table of releases, as their daemons have it", () => {
+describe("FEATURES_BY_RELEASE matches the real daemons", () => {
   let roots: Record<Reader, string>;
   before(async () => {
     roots = await readerRoots();
@@ -79,7 +79,7 @@ describe("the table of releases, as their daemons have it", () => {
       after(() => tree.remove());
       const row = FEATURES_BY_RELEASE[release];
 
-      test("versions", () => {
+      test("the daemon versions match", () => {
         assert.ok(tree.ask("keepalived --version").said.startsWith(`Keepalived v${row.keepalived.version} `));
         assert.ok(tree.ask("haproxy -v").said.includes(`roxy version ${row.haproxy.version}-`));
       });
@@ -124,7 +124,7 @@ function globals(...lines: string[]): string {
   return `global_defs {\n${lines.join("\n")}\n}\n`;
 }
 
-/** An IPv6 instance as ours are. */
+/** Renders an IPv6 VRRP instance like the ones that ha-cluster generates. */
 function instance(address: string): string {
   return `vrrp_instance A {
     interface eth0

@@ -14,7 +14,7 @@ import { Tree } from "./releases/tree";
 
 const NODE = join(ROOT, "core", "scripts");
 
-/** Keeps every connection waiting for a request, so that a worker that has one does not end. */
+/** Keeps every connection waiting for a request, so that an old worker with a connection does not exit. */
 const HAPROXY = `global
     stats socket /run/haproxy/admin.sock mode 600 level admin expose-fd listeners
 defaults
@@ -28,7 +28,7 @@ frontend web
     tcp-request content accept if { req.len gt 1000 }
 `;
 
-describe("a reload is seen by the functions of core/scripts/balancer, in each release's daemon", () => {
+describe("the load balancer scripts detect a reload in each OS release's daemons", () => {
   let roots: Record<Reader, string>;
   before(async () => {
     roots = await readerRoots();
@@ -51,7 +51,7 @@ describe("a reload is seen by the functions of core/scripts/balancer, in each re
         try {
           await haproxyReloads(tree, daemon, context);
         } catch (error) {
-          throw new Error(`haproxy said:\n${daemon.said}`, { cause: error });
+          throw new Error(`haproxy output:\n${daemon.said}`, { cause: error });
         } finally {
           await daemon.end();
         }
@@ -69,7 +69,7 @@ describe("a reload is seen by the functions of core/scripts/balancer, in each re
         try {
           await keepalivedReloads(tree, daemon, FEATURES_BY_RELEASE[release].keepalived.reloadReport);
         } catch (error) {
-          throw new Error(`keepalived said:\n${daemon.said}`, { cause: error });
+          throw new Error(`keepalived output:\n${daemon.said}`, { cause: error });
         } finally {
           await daemon.end();
         }
@@ -85,9 +85,9 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
     () => Promise.resolve(ask("haproxy_worker").said),
     (pid) => pid !== "",
   );
-  // From 3.0 on its worker may answer before the master does.
+  // Since HAProxy 3.0, the worker may respond before the master does.
   await until(
-    "the master to name it",
+    "the master to list the first worker",
     () => Promise.resolve(ask("haproxy_master | newest_worker").said),
     (pid) => pid === first,
   );
@@ -104,13 +104,13 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
     assert.equal(ask("haproxy_master | master_reloads").said, String(reloads + 1));
     const newest = ask("haproxy_master | newest_worker").said;
     assert.notEqual(newest, last);
-    // The one before accepts on the socket that it handed over until the master ends it.
+    // The previous worker keeps accepting on the shared socket until the master stops it.
     await until(
-      "the newest worker alone to answer",
+      "the newest worker to respond on the stats socket",
       () => Promise.resolve(ask("haproxy_worker").said),
       (pid) => pid === newest,
     );
-    // The first one goes on with the connection that it has.
+    // The first worker keeps running, because it still has a connection.
     assert.match(ask("haproxy_master").said, new RegExp(`# old workers\\n(.*\\n)*${first} `));
     last = newest;
   }
@@ -118,7 +118,7 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
   tree.write("/etc/haproxy/haproxy.cfg", `${HAPROXY}    nonsense\n`);
   daemon.signal("SIGUSR2");
   await until(
-    "the failed reload to count",
+    "the master to count the failed reload",
     () => Promise.resolve(ask("haproxy_master | master_reloads").said),
     (count) => count === "3",
   );
@@ -130,7 +130,7 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
   assert.equal(ask("wait_for 20 haproxy_reloaded 3").status, 0);
 }
 
-/** Once the new address is there, the new file has been read. */
+/** Reloads keepalived with a new VIP, whose appearance shows that the reload is done, and checks the detection. */
 async function keepalivedReloads(tree: Tree, daemon: Daemon, reported: boolean): Promise<void> {
   const has = (address: string): Promise<unknown> =>
     until(
@@ -146,7 +146,7 @@ async function keepalivedReloads(tree: Tree, daemon: Daemon, reported: boolean):
   const told = (): number => keepalivedAsk(daemon.said.slice(before));
   if (reported)
     await until(
-      "keepalived to say so",
+      "keepalived to log the completed reload",
       () => Promise.resolve(told()),
       (status) => status === 0,
     );
@@ -158,7 +158,7 @@ interface Answer {
   said: string;
 }
 
-/** Calls functions of core/scripts/ as push.sh does, but for where the copy is. */
+/** Calls functions of haproxy.sh as push.sh does, with their paths redirected into the overlay. */
 function haproxyAsk(tree: Tree, call: string): Answer {
   const places = {
     HAPROXY_MASTER: tree.locate("/run/haproxy-master.sock"),
@@ -170,7 +170,7 @@ function haproxyAsk(tree: Tree, call: string): Answer {
   return shell([sourced("push/common.sh"), sourced("balancer/haproxy.sh"), ...set, call]);
 }
 
-/** Whether core/scripts/ takes these words of the journal for the end of a reload: 0 or 1. */
+/** Returns 0 if keepalived.sh recognizes a completed reload in the given log output, and 1 otherwise. */
 function keepalivedAsk(words: string): number {
   const { status } = shell(
     ["RUN=/run/ha-cluster", sourced("balancer/keepalived.sh"), "journal_after() { cat; }", "keepalived_reloaded any"],

@@ -8,7 +8,7 @@ import { type Reader, READERS, readerRoots } from "./releases/roots";
 
 const ADDRESSES: Record<string, string> = { shop: "198.51.100.31", api: "198.51.100.32", www: "198.51.100.33" };
 
-/** Who has what is asked over HTTPS; nobody gives 404. */
+/** HTTPS requests, each with the service that must receive it. */
 const ASKED: [host: string, path: string, service: string][] = [
   ["shop.example.com", "/", "shop"],
   ["SHOP.example.com:443", "/cart?next=/api/", "shop"],
@@ -32,7 +32,7 @@ const ASKED: [host: string, path: string, service: string][] = [
   ["shop.example.comx", "/", "www"],
 ];
 
-/** Each service with servers of its own. */
+/** Creates a plan in which each service has its own server. */
 function told(release: string, change: (services: Record<string, Raw>) => void = () => undefined): Plan {
   const raw = routed(release);
   const services = raw["services"] as Record<string, Raw>;
@@ -62,7 +62,7 @@ for (const release of READERS) {
     };
 
     for (const [host, path, service] of ASKED)
-      test(`${host}${path} is ${service}'s`, () => {
+      test(`${host}${path} is routed to ${service}`, () => {
         for (const options of ["--http1.1", "--http2"])
           assert.equal(served(passage.curl(`https://${VIP}${path}`, `${options} -H 'Host: ${host}'`)), service);
         const frontend = planned.loadBalancers[0]!.haproxy.frontends.find(({ name }) => name === "https-in")!;
@@ -71,14 +71,14 @@ for (const release of READERS) {
         assert.equal(rule?.service, service);
       });
 
-    test("only the one that says so redirects", () => {
+    test("only the service with `redirect` redirects to HTTPS", () => {
       const ask = (host: string, path: string): string => passage.curl(`http://${VIP}${path}`, `-H 'Host: ${host}'`);
       assert.match(ask("shop.example.com", "/a"), /^HTTP\/1\.1 301 [^]*^location: https:\/\/shop\.example\.com\/a$/im);
       assert.equal(served(ask("shop.example.com", "/api")), "api");
       assert.equal(served(ask("www.example.com", "/")), "www");
     });
 
-    test("each has its certificate, and who asks for another name gets that of the service without hosts", () => {
+    test("SNI selects the service's certificate, and unknown names get the default service's", () => {
       const shown = (name: string): string =>
         passage.inside(`openssl s_client -servername ${name} -connect ${VIP}:443 </dev/null 2>/dev/null || :`);
       assert.match(shown("shop.example.com"), /subject=CN ?= ?shop\.example\.com/);
@@ -86,7 +86,7 @@ for (const release of READERS) {
     });
   });
 
-  test(`${release}: without a service for all others they get an error of the load balancer's`, async () => {
+  test(`${release}: without a default service, unmatched requests get a 404 from the load balancer`, async () => {
     const planned = told(release, (services) => delete services["www"]);
     const passage = await Passage.open(planned, roots[release]);
     try {

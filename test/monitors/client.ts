@@ -1,7 +1,7 @@
 import { type Asked, download, type Hold, kept, pause, socket } from "./openConnections";
 import { Reporter } from "./reporter";
 
-/** What is held open: `download`, `socket` or `kept` of openConnections.ts. */
+/** A connection to monitor. `witness` is the monitor's name, and `kind` selects a function of openConnections.ts. */
 export interface Order extends Asked {
   witness: string;
   kind: keyof typeof HOLDS;
@@ -9,7 +9,7 @@ export interface Order extends Asked {
 
 const HOLDS = { download, socket, kept } satisfies Record<string, Hold>;
 
-/** Holds each connection open, and opens it again when it has ended, until `stop` fires. */
+/** Holds one connection open, and reconnects whenever it ends, until `stop` fires. */
 async function watch({ witness, kind, ...asked }: Order, stop: AbortSignal): Promise<void> {
   const report = new Reporter(witness, (line) => process.stdout.write(`${JSON.stringify(line)}\n`));
   while (!stop.aborted) {
@@ -21,11 +21,11 @@ async function watch({ witness, kind, ...asked }: Order, stop: AbortSignal): Pro
   report.close();
 }
 
-/** Usage: client.ts ORDERS, as JSON; prints lines.ts until its standard input ends. */
+/** Usage: client.ts SPECS, a JSON array of MonitorSpec. Prints MonitorEvent lines until standard input closes. */
 if (require.main === module) {
   const stop = new AbortController();
   process.stdin.resume().on("end", () => stop.abort());
-  // Whoever started this is gone.
+  // A write error means that the parent process has exited.
   process.stdout.on("error", () => process.exit(1));
   const orders = JSON.parse(process.argv[2]!) as Order[];
   void Promise.all(orders.map((order) => watch(order, stop.signal))).then(() => process.exit(0));

@@ -1,11 +1,12 @@
 /**
- * What a witness prints, one JSON object a line, times in milliseconds since the epoch:
+ * An event that a connection monitor prints as one line of JSON. `witness` is the monitor's name, and `at` is in
+ * milliseconds since the epoch.
  *
- * - `opened`: its connection stands;
- * - `beats`: so many answers since the line before, and the longest silence before one of them, in milliseconds;
- * - `renewed`: the other side ended it between two requests and not in the middle of one, as HTTP allows; the next one is opened;
- * - `broke`: it ended otherwise, and why; the next one is opened;
- * - `refused`: it could not be opened, and why; it is tried again.
+ * - `opened`: the connection was established.
+ * - `beats`: the number of responses since the previous event, and the longest gap before one, in milliseconds.
+ * - `renewed`: the server closed the connection between two requests, as HTTP allows. The monitor reconnects.
+ * - `broke`: the connection ended in any other way. The monitor reconnects.
+ * - `refused`: the connection could not be established. The monitor retries.
  */
 export type Line = { witness: string; at: number } & (
   | { what: "opened" | "renewed" }
@@ -17,20 +18,20 @@ export interface Break {
   /** Milliseconds since the epoch. */
   at: number;
   error: string;
-  /** How long it had been open, in milliseconds. */
+  /** How long the connection had been open, in milliseconds. */
   age: number;
-  /** Milliseconds until another one stood; undefined when none ever did. */
+  /** Milliseconds until the monitor reconnected, or undefined if it never did. */
   away?: number;
 }
 
-/** What one witness saw in its life. */
+/** The summary of all events of one connection monitor. */
 export interface Seen {
   witness: string;
   beats: number;
   renewed: number;
   breaks: Break[];
   refused: { at: number; error: string }[];
-  /** The longest time without an answer while it was open, in milliseconds. */
+  /** The longest gap between responses on an open connection, in milliseconds. */
   silence: number;
 }
 
@@ -71,7 +72,7 @@ export class Tally {
     }
   }
 
-  /** The process that was to watch has ended, and was not told to: whatever came after, it saw nothing of it. */
+  /** Records an unexpected exit of the monitor process as a break, because later failures would go unnoticed. */
   lost(at: number, error: string): void {
     this.breaks(at, error);
   }

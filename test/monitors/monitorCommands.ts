@@ -4,10 +4,10 @@ import type { LabCluster, IpFamily } from "../../harness/cluster";
 import type { Order } from "./client";
 import type { Witnesses } from "./monitors";
 
-/** How a command is run elsewhere. */
+/** Wraps a command so that it runs elsewhere, such as in the client's network namespace. */
 type Via = (...command: string[]) => [file: string, args: string[]];
 
-/** A download, a WebSocket and a kept connection by each family; HTTP and HTTPS take turns. */
+/** Monitors a download, a WebSocket and a keep-alive connection per IP family, alternating between HTTP and HTTPS. */
 export function holders(
   witnesses: Witnesses,
   cluster: LabCluster,
@@ -40,7 +40,11 @@ export function holders(
   );
 }
 
-/** A session from an application server, which `on` runs a shell's command on as root, with the application's own settings. */
+/**
+ * Monitors a database session from an application server, using the application's own settings.
+ *
+ * @param on builds the command that runs a shell script as root on the application server
+ */
 export function databaseSession(
   witnesses: Witnesses,
   on: (script: string) => [file: string, args: string[]],

@@ -4,19 +4,19 @@ import type { Readable, Writable } from "node:stream";
 import { until } from "../../clients/poll";
 import { type Line, type Seen, Tally } from "./lines";
 
-/** A process that watches: it prints lines.ts until its input ends. */
+/** A child process that prints MonitorEvent lines until its standard input closes. */
 interface Watcher {
   child: ChildProcessByStdio<Writable, Readable, null>;
   closed: Promise<void>;
 }
 
-/** Who holds connections open while something is changed, and what they saw. */
+/** Runs processes that hold connections open during a change, and collects their results. */
 export class Witnesses {
   private readonly tallies = new Map<string, Tally>();
   private readonly watchers: Watcher[] = [];
   private stopped = false;
 
-  /** @param names of those that this process watches for, as its lines have them */
+  /** @param names the monitors that the process runs, as named in its events */
   add(names: readonly string[], [file, args]: [file: string, args: string[]]): this {
     for (const name of names) this.tallies.set(name, new Tally(name));
     const child = spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] });
@@ -32,7 +32,7 @@ export class Witnesses {
     const closed = new Promise<void>((resolve) => {
       const ended = (how: string): void => {
         if (!this.stopped)
-          for (const name of names) this.tallies.get(name)!.lost(Date.now(), `its watcher ended: ${how}`);
+          for (const name of names) this.tallies.get(name)!.lost(Date.now(), `the monitor process exited: ${how}`);
         resolve();
       };
       child.on("error", (error) => ended(error.message));
@@ -42,22 +42,22 @@ export class Witnesses {
     return this;
   }
 
-  /** Waits until each has had answers; nothing may be changed before. */
+  /** Waits until every monitor has received responses. Call this before starting the change. */
   async begun(): Promise<void> {
     await until(
-      "every witness to have a connection",
+      "every connection monitor to receive responses",
       () => Promise.resolve(this.seen.filter(({ beats }) => beats < 3)),
       (left) => left.length === 0,
       { seconds: 60 },
     );
   }
 
-  /** So far. */
+  /** The results so far. */
   get seen(): Seen[] {
     return [...this.tallies.values()].map(({ seen }) => seen);
   }
 
-  /** Ends them, and gives what they saw. */
+  /** Stops all monitors and returns their results. */
   async stop(): Promise<Seen[]> {
     this.stopped = true;
     for (const { child } of this.watchers) child.stdin.end();

@@ -4,29 +4,29 @@ import * as https from "node:https";
 import type { Duplex } from "node:stream";
 import type { Reporter } from "./reporter";
 
-/** What is asked, and of whom. */
+/** The URL that a monitor requests, and how it verifies the response. */
 export interface Asked {
   url: string;
-  /** PEM text of what must have signed the certificate. */
+  /** The CA certificate to trust, in PEM format. */
   ca?: string;
   servername?: string;
-  /** What every answer of a kept connection must contain. */
+  /** Text that every response on a keep-alive connection must contain. */
   contains?: string;
 }
 
-/** Holds one connection until it ends or `stop` fires, and gives why it ended by itself. */
+/** Holds one connection until it ends or `stop` fires, and returns the reason it ended. */
 export type Hold = (asked: Asked, report: Reporter, stop: AbortSignal) => Promise<string>;
 
-/** Milliseconds without an answer after which a connection counts as broken; haproxy waits longer for either side. */
+/** Milliseconds without data after which a connection counts as broken. HAProxy's own timeouts are longer. */
 const SILENT = 10_000;
 
-/** A body that never ends, in lines that are numbered from 1: none may be missing. */
+/** Reads an endless response whose lines are numbered from 1, and fails if a line is missing. */
 export const download: Hold = (asked, report, stop) =>
   new Promise((resolve) => {
     let [rest, next] = ["", 1];
     const request = requestOf(asked, { agent: false, signal: stop });
     const silence = new Silence(() => {
-      resolve(`nothing for ${SILENT} ms`);
+      resolve(`no data for ${SILENT} ms`);
       request.destroy();
     });
     const ends = (why: string): void => {
@@ -59,7 +59,7 @@ export const download: Hold = (asked, report, stop) =>
     request.end();
   });
 
-/** A WebSocket: a text every 200 ms, which must come back. */
+/** Sends a WebSocket text frame every 200 ms, and expects each one to be echoed. */
 export const socket: Hold = (asked, report, stop) =>
   new Promise((resolve) => {
     const key = randomBytes(16).toString("base64");
@@ -70,7 +70,7 @@ export const socket: Hold = (asked, report, stop) =>
       "Sec-WebSocket-Key": key,
     };
     const request = requestOf(asked, { agent: false, headers, signal: stop });
-    const silence = new Silence(() => ends(`nothing for ${SILENT} ms`));
+    const silence = new Silence(() => ends(`no data for ${SILENT} ms`));
     let [connection, asking]: [Duplex?, NodeJS.Timeout?] = [];
     const ends = (why: string): void => {
       silence.over();
@@ -84,7 +84,7 @@ export const socket: Hold = (asked, report, stop) =>
     request.on("upgrade", (response, stream: Duplex, head: Buffer) => {
       connection = stream;
       if (response.headers["sec-websocket-accept"] !== accepted(key)) {
-        ends("another answer than a WebSocket's");
+        ends("invalid Sec-WebSocket-Accept header");
         return;
       }
       report.opened();
@@ -113,21 +113,21 @@ export const socket: Hold = (asked, report, stop) =>
   });
 
 /**
- * One request every 100 ms over one connection. The other side may close it with an answer, or between two; a request that gets no
- * answer, or another one than it should, is a break.
+ * Sends a request every 100 ms over one keep-alive connection. The server may close it with a response or between
+ * requests. A missing or unexpected response counts as a break.
  */
 export const kept: Hold = async (asked, report, stop) => {
   const agent = (asked.url.startsWith("https:") ? https : http).Agent;
   const keeping = new agent({ keepAlive: true, maxSockets: 1 });
   try {
-    // Not `reusedSocket`: what waited for the one connection is not told that it got it a second time.
+    // Compare sockets, because `reusedSocket` is not set on a request that was queued for the only connection.
     let connection: unknown;
     while (!stop.aborted) {
       const due = performance.now() + 100;
       const why = await new Promise<string | undefined>((resolve) => {
         const request = requestOf(asked, { agent: keeping });
         const silence = new Silence(() => {
-          resolve(`nothing for ${SILENT} ms`);
+          resolve(`no data for ${SILENT} ms`);
           request.destroy();
         });
         const ends = (error?: string): void => {
@@ -159,7 +159,7 @@ export const kept: Hold = async (asked, report, stop) => {
           response.on("error", (error) => ends(words(error)));
         });
         request.on("error", (error) =>
-          ends(`${words(error)}, ${again ? "on the kept connection" : "on a new connection"}`),
+          ends(`${words(error)}, ${again ? "on the reused connection" : "on a new connection"}`),
         );
         request.end();
       });
@@ -198,7 +198,7 @@ function requestOf({ url, ca, servername }: Asked, options: http.RequestOptions)
     : http.request(url, options);
 }
 
-/** Fires when nothing has come for too long. */
+/** Calls a function when no data has arrived for IDLE_TIMEOUT_MS. */
 class Silence {
   private timer: NodeJS.Timeout;
 
@@ -218,14 +218,14 @@ class Silence {
 
 const TEXT = 0x81;
 
-/** A client's: masked, and shorter than 126 bytes. */
+/** Encodes a masked client frame. The text must be shorter than 126 bytes. */
 function frame(text: string): Buffer {
   const mask = randomBytes(4);
   const masked = Buffer.from(text, "latin1").map((byte, index) => byte ^ mask[index % 4]!);
   return Buffer.concat([Buffer.from([TEXT, 0x80 | masked.length]), mask, masked]);
 }
 
-/** RFC 6455, section 4.2.2. */
+/** Computes the Sec-WebSocket-Accept value (RFC 6455, section 4.2.2). */
 export function accepted(key: string): string {
   return createHash("sha1").update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest("base64");
 }

@@ -5,13 +5,13 @@ import { execOrThrow } from "../../clients/exec";
 import { ROOT } from "../../clients/lab/paths";
 import { temporaryFolder } from "../support/folder";
 
-/** The tests' own release, which the witnesses ask; see release/wsgi.py. */
+/** The name of the test release that serves the connection monitors' endpoints; see release/wsgi.py. */
 export const RELEASE = "witnessed";
 
 const LINK = (path: string): string =>
   `ln -sfn ${path} /srv/app/next && mv -T /srv/app/next /srv/app/current && systemctl reload app`;
 
-/** Deploys it on one application server after the other, as docs/deploy.md says. */
+/** Deploys the test release to one application server at a time, as docs/deploy.md describes. */
 export async function deploy({ lab, appServers, facts }: LabCluster): Promise<void> {
   const folder = temporaryFolder();
   try {
@@ -30,7 +30,7 @@ export async function deploy({ lab, appServers, facts }: LabCluster): Promise<vo
   }
 }
 
-/** Back to the sample, which the other tests ask. */
+/** Switches back to the sample release, which the other tests expect. */
 export async function withdraw({ lab, appServers, facts }: LabCluster): Promise<void> {
   for (const name of appServers) {
     await lab.sshOrThrow(name, LINK("releases/sample"));

@@ -1,6 +1,6 @@
 import type { Line } from "./lines";
 
-/** One witness's own word, in lines for whoever started it. */
+/** Prints the events of one connection monitor for the parent process. */
 export class Reporter {
   private count = 0;
   private silence = 0;
@@ -25,7 +25,7 @@ export class Reporter {
     this.tell({ what: "opened" });
   }
 
-  /** An answer, or a part of one, has come. */
+  /** Records that a response, or part of one, has arrived. */
   beat(): void {
     const now = performance.now();
     this.count++;
@@ -37,7 +37,7 @@ export class Reporter {
     this.end({ what: "renewed" });
   }
 
-  /** Its connection has ended as it should not have, or was not to be had. */
+  /** Records that the connection broke or could not be established. */
   failed(error: string): void {
     this.end({ what: this.open ? "broke" : "refused", error });
   }
@@ -65,5 +65,5 @@ export class Reporter {
 
 type Untold = Line extends infer Each ? (Each extends Line ? Omit<Each, "witness" | "at"> : never) : never;
 
-/** Milliseconds. */
+/** How often the response count is printed. */
 const TELL = 500;

@@ -4,16 +4,16 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { until } from "../../clients/poll";
 
-/** Writes that are under way at a time: one for each connection of writer.py. */
+/** The most writes that can be in flight at once: one for each connection of writer.py. */
 export const UNDER_WAY = 4;
 
 /**
- * Has a store or the database written to before, during and after something happens.
+ * Writes continuously to a store or database before, during and after a disruption.
  *
- * @param kind one that writer.py knows
- * @param on runs a shell's command where an application would be, with its variables
- * @param happens is given what waits until writes are acknowledged again
- * @returns how many acknowledged writes are lost
+ * @param kind an engine name that writer.py supports
+ * @param on runs a shell script on a client host, with the application's environment variables
+ * @param disrupt causes the disruption; its argument waits until writes are acknowledged again
+ * @returns the number of acknowledged writes that were lost
  */
 export async function lostWrites(
   t: TestContext,
@@ -37,17 +37,17 @@ export async function lostWrites(
     await on(`touch ${stop}`);
   }
   const said = await until(
-    "the writer's count",
+    "writer.py to print its result",
     () => on(`cat ${stop}.said`),
     (text) => text.trimEnd().endsWith("}"),
     { seconds: 40 },
   );
-  // A driver may have complained before.
+  // The database driver may have printed warnings before the JSON.
   const { acknowledged, lost, gap, searches } = JSON.parse(said.slice(said.lastIndexOf("{"))) as Record<
     "acknowledged" | "lost" | "gap",
     number
   > & { searches: number | null };
-  const searching = searches === null ? "" : `, of searches alone ${searches} ms`;
+  const searching = searches === null ? "" : `, longest gap between searches ${searches} ms`;
   t.diagnostic(`${lost} of ${acknowledged} acknowledged writes lost, longest gap ${gap} ms${searching}`);
   return lost;
 }

@@ -38,7 +38,7 @@ before(async () => {
     Machine,
     Machine,
   ];
-  // As a cloud's own tunnels leave it: the relay takes packets through it that are larger.
+  // Use the MTU of a cloud's overlay network, so that relayed packets exceed it.
   for (const machine of [lb1, lb2, lb3]) await machine.output("ip link set eth1 mtu 1450");
   const secrets = secretsWith(await certificate(lb1, "www"));
   const bundles = rendered();
@@ -46,7 +46,7 @@ before(async () => {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
     assertDone(await machine.push("load-balancer", "files", files));
   };
-  // Whoever is there first has the VIPs, and keeps them.
+  // The first load balancer to start takes the VIPs and keeps them.
   await push(lb1, bundles[0]);
   await untilMaster(lb1);
   await Promise.all([push(lb2, bundles[1]), push(lb3, bundles[2])]);
@@ -61,7 +61,7 @@ function untilMaster(machine: Machine): Promise<void> {
   return untilMasterOf(machine, RENDERED_VIPS);
 }
 
-/** One load balancer has everything, no other has anything, and both families are answered. */
+/** Waits until both IP families are served, and asserts that each VIP has exactly one holder. */
 async function untilServed(): Promise<void> {
   for (const url of URLS) {
     await until(
@@ -75,7 +75,7 @@ async function untilServed(): Promise<void> {
   assert.deepEqual(held.flat().sort(), [...RENDERED_VIPS].sort());
 }
 
-/** Packets that it got from a client and passed on to one that drains. */
+/** Returns how many packets the load balancer has sent through the relay. */
 async function relayed(machine: Machine): Promise<number> {
   return Number(await machine.output("cat /sys/class/net/ha-relay/statistics/tx_packets"));
 }
@@ -86,7 +86,7 @@ async function holder(): Promise<Machine | undefined> {
   return machines.find((_, index) => held[index]!.length === RENDERED_VIPS.length);
 }
 
-/** The one that has all VIPs afterwards: it may be either of the others, whichever passes its checks at that moment. */
+/** Hands over the VIPs and returns their new holder, which may be either of the other load balancers. */
 async function handOver(from: Machine): Promise<Machine> {
   await from.output("touch /run/ha-cluster/maintenance");
   const to = await until(
@@ -108,13 +108,13 @@ async function untilRelays(machine: Machine, packets: number): Promise<void> {
   );
 }
 
-/** Ends a drain, and the operator's mark with it. */
+/** Waits for the drain to finish, then removes the maintenance marker. */
 async function end(machine: Machine): Promise<void> {
   await untilDrained(machine);
   await machine.output("rm /run/ha-cluster/maintenance");
 }
 
-/** The text of a download that went on without a gap until it was released. */
+/** Asserts that a held download has all its numbered lines and its end marker. */
 function assertWhole(text: string): void {
   const lines = text.trimEnd().split("\n");
   assert.equal(lines.pop(), "end");
@@ -124,7 +124,7 @@ function assertWhole(text: string): void {
   );
 }
 
-/** Downloads over both families, which `machine` serves. */
+/** Starts a download per IP family through `machine`. The returned function asserts that both complete intact. */
 async function heldDownloads(machine: Machine): Promise<() => Promise<void>> {
   const bodies = URLS.map((url) => client.get(`${url}/held`, 300));
   await until(
@@ -135,15 +135,15 @@ async function heldDownloads(machine: Machine): Promise<() => Promise<void>> {
   return async () => (await Promise.all(bodies)).forEach(assertWhole);
 }
 
-test("a client's kept connection doesn't depend on one that the application gives up between two requests", async () => {
+test("a client's keep-alive connection survives when the application closes its own between requests", async () => {
   assert.deepEqual(await kept(client, URLS, "/once", () => Promise.resolve()), [0, 0]);
 });
 
-test("it ends with an answer and goes on at the next one, whether an operator has one hand over or a push", async () => {
+test("a keep-alive connection closes cleanly and reconnects once, after a manual handover or a push", async () => {
   const operators = await kept(client, URLS, "/", async () => {
     const drains = (await holder())!;
     await handOver(drains);
-    // Of nothing that is left here, for minutes, it would not end.
+    // If the connections stayed on this load balancer, the drain would last for minutes.
     await untilDrained(drains);
     await end(drains);
   });
@@ -160,7 +160,7 @@ test("it ends with an answer and goes on at the next one, whether an operator ha
   await untilServed();
 });
 
-test("what was answered and closed is not waited for, whoever keeps the other end open", async () => {
+test("the drain does not wait for a finished connection that the client leaves half-open", async () => {
   const drains = (await holder())!;
   const script = `
     const socket = require("node:net").connect({ host: "203.0.113.48", port: 80, allowHalfOpen: true });
@@ -174,7 +174,7 @@ test("what was answered and closed is not waited for, whoever keeps the other en
     await until("haproxy has closed its end", halves, (shown) => shown !== "");
     await handOver(drains);
     await untilDrained(drains);
-    assert.notEqual(await halves(), "", "it is still there");
+    assert.notEqual(await halves(), "", "the half-open connection must outlast the drain");
   } finally {
     child.stdin.end();
   }
@@ -182,7 +182,7 @@ test("what was answered and closed is not waited for, whoever keeps the other en
   await untilServed();
 });
 
-test("an upload that is under way comes through a handover whole", async () => {
+test("an upload in progress survives a handover intact", async () => {
   const drains = (await holder())!;
   const uploads = URLS.map((url) => Upload.start(client, `${url}/upload`, MEGABYTES));
   await until(
@@ -200,20 +200,20 @@ test("an upload that is under way comes through a handover whole", async () => {
   await untilServed();
 });
 
-test("a haproxy that is restarted while it drains waits until its connections are over", async () => {
+test("restarting HAProxy during a drain waits for its connections to close", async () => {
   const drains = (await holder())!;
   const whole = await heldDownloads(drains);
   const relays = await handOver(drains);
-  // systemd stops a unit that is just reloading without its ExecStop.
+  // systemd skips ExecStop if it stops a unit that is still reloading.
   await until(
-    "haproxy has reloaded, and finishes the downloads",
+    "HAProxy to reload while its old worker serves the downloads",
     () => drains.output("systemctl is-active haproxy; pgrep -c -P $(systemctl show -p MainPID --value haproxy)"),
     (shown) => shown === "active\n2",
   );
   const pid = await drains.output("systemctl show -p MainPID --value haproxy");
   const restarted = drains.run("systemctl restart haproxy");
   await until(
-    "the restart waits",
+    "the restart to block in ExecStop",
     () => drains.output("systemctl show -p SubState,ControlPID haproxy"),
     (shown) => /SubState=stop\b/.test(shown) && !shown.includes("ControlPID=0"),
   );
@@ -226,7 +226,7 @@ test("a haproxy that is restarted while it drains waits until its connections ar
   await untilServed();
 });
 
-test("two load balancers drain at once, and each finishes what it has", async () => {
+test("two load balancers can drain at once, and each completes its own downloads", async () => {
   const one = (await holder())!;
   const first = await heldDownloads(one);
   const other = await handOver(one);
@@ -247,7 +247,7 @@ test("two load balancers drain at once, and each finishes what it has", async ()
   await untilServed();
 });
 
-test("who says farewell hands over, and the next push has it serve again; the last one refuses to go", async () => {
+test("decommissioning hands over the VIPs, is undone by the next push, and is refused on the last load balancer", async () => {
   const goes = (await holder())!;
   const others = [lb1, lb2, lb3].filter((machine) => machine !== goes);
   const farewell = (machine: Machine): Promise<Result> => machine.run("/opt/ha-cluster/farewell.sh load-balancer");
@@ -257,8 +257,8 @@ test("who says farewell hands over, and the next push has it serve again; the la
   });
   assert.deepEqual(renewed, [1, 1]);
   assert.equal(said!.code, 0, said!.text);
-  assert.doesNotMatch(said!.stdout, /connections that are left/);
-  assert.match(said!.stdout, /another load balancer took the VIPs.*serves no more, and may be stopped/s);
+  assert.doesNotMatch(said!.stdout, /connections still open/);
+  assert.match(said!.stdout, /another load balancer took the VIPs.*out of service and safe to stop/s);
   assert.equal(await goes.output("systemctl is-active keepalived || :"), "inactive");
   await untilServed();
 
@@ -275,7 +275,7 @@ test("who says farewell hands over, and the next push has it serve again; the la
   const bundles = rendered();
   const back = await goes.push("load-balancer", "files", bundles[[lb1, lb2, lb3].indexOf(goes)]!);
   assertDone(back);
-  assert.match(back.stdout, /in force again/);
+  assert.match(back.stdout, /configuration reapplied/);
   assert.equal(
     await goes.output("systemctl is-active keepalived; ls /run/ha-cluster/maintenance 2>&1 || :"),
     "active\nls: cannot access '/run/ha-cluster/maintenance': No such file or directory",

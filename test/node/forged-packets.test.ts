@@ -31,7 +31,7 @@ let app: App;
 let metadata: ChildProcess;
 const [files1, files2] = rendered();
 
-/** As the release before had them, which believed whoever spoke. */
+/** Removes the protections against forged packets, to reproduce the configuration of an earlier release. */
 function former(files: string): string {
   return files
     .replaceAll(/^ +unicast_ttl 255\n/gm, "")
@@ -45,7 +45,7 @@ before(async () => {
   site = Site.open();
   client = Client.on(site);
   must("ip", "-n", `${site.name}-client`, "address", "add", `${GATEWAY}/48`, "dev", "eth0", "nodad");
-  // All three: one alone is sent 11 requests at a time, some 60 a second, and the rest would queue.
+  // Use all three servers. One handles 11 concurrent requests, about 60 per second, so the rest would queue.
   app = await App.on(site, RENDERED_APP, "198.51.100.224", "198.51.100.225");
   must("ip", "-n", `${site.name}-app`, "route", "add", "default", "via", VIPS[2]!);
   metadata = await serveMetadata();
@@ -69,7 +69,7 @@ after(() => {
   site.close();
 });
 
-/** The cloud's, by way of the load balancers' gateway. It ends with its input, which is ours. */
+/** Starts a mock metadata service behind the load balancers' gateway. It exits when its standard input closes. */
 async function serveMetadata(): Promise<ChildProcess> {
   for (const address of ["203.0.113.62/27", "169.254.169.254/32"])
     must("ip", "-n", `${site.name}-client`, "address", "add", address, "dev", "eth0");
@@ -80,7 +80,7 @@ async function serveMetadata(): Promise<ChildProcess> {
   return child;
 }
 
-/** To each load balancer, as if by the other one, that it has the VIPs. */
+/** Builds VRRP adverts for each load balancer that claim that the other one is master. */
 async function adverts(hops: number): Promise<Buffer[]> {
   const macs = await Promise.all([lb1, lb2].map((machine) => machine.output("cat /sys/class/net/eth0/address")));
   const source = (files: string, name: string): string =>
@@ -97,7 +97,7 @@ async function adverts(hops: number): Promise<Buffer[]> {
 
 const ROUTER = { to: "33:33:00:00:00:01", hops: 255, source: "fe80::bad", destination: "ff02::1" };
 
-/** Gateways, then its own addresses. */
+/** Returns the machine's IPv6 default gateways, followed by its own IPv6 addresses. */
 function ways(machine: Machine): Promise<string> {
   return machine.output(
     "ip -6 route show default | awk '{ print $3 }'; ip -6 -o address show dev eth0 scope global | awk '!/\\/128/ { print $4 }'",
@@ -108,8 +108,8 @@ const mastersIn = (machine: Machine): Promise<string> =>
   machine.output("journalctl -q -b -o cat -u keepalived | grep -c 'Entering MASTER STATE' || :");
 
 /**
- * Failed requests while something is done; both families, a new connection for each. Not those before: without the firewall's table,
- * which the last attack is made without, the kernel forgets some connections a moment later.
+ * Returns the requests that fail while `during` runs, over both IP families with a new connection each. Earlier
+ * failures are ignored, because the kernel drops some connections shortly after a test deletes the firewall table.
  */
 async function failed(during: () => Promise<void>): Promise<string[]> {
   const running = Traffic.start(
@@ -130,7 +130,7 @@ async function failed(during: () => Promise<void>): Promise<string[]> {
   return running.attempts.slice(before).flatMap(({ url, ok, error }) => (ok ? [] : [`${url}: ${error ?? ""}`]));
 }
 
-test("what strangers send was believed: no VIP was held while forged adverts came, and one router got all replies", async () => {
+test("without hardening, forged VRRP adverts remove all VIPs and a forged router becomes a default gateway", async () => {
   const sent = send(client, await adverts(254), 10);
   await until(
     "no load balancer to have a VIP",
@@ -144,11 +144,11 @@ test("what strangers send was believed: no VIP was held while forged adverts cam
   for (const machine of [lb1, lb2]) assert.match(await ways(machine), /^fe80::bad$/m);
 });
 
-test("whoever has a server on the internal network got the user data of a load balancer, with its keys", async () => {
+test("without hardening, any internal server can read a load balancer's user data, which contains its keys", async () => {
   assert.deepEqual(await userData(), { root: "user data", daemon: "user data", behind: "user data" });
 });
 
-test("a push ends where replies go by such a router and the gateway of the stack file is silent", async () => {
+test("a push is rolled back if traffic depends on an advertised router and the configured gateway is unreachable", async () => {
   const silent = "2001:db8:40::95";
   const wrong = files2.replaceAll(GATEWAY, silent);
   assert.notEqual(wrong, files2);
@@ -156,24 +156,24 @@ test("a push ends where replies go by such a router and the gateway of the stack
     lb2.output(
       `sed -i 's/ ${old}$/ ${now}/' /etc/ha-cluster/addresses && ip route replace default via ${now} dev eth0`,
     );
-  // As it was from the first day on: another one is asked for anyway.
+  // Make the wrong gateway look unchanged, because a changed gateway is always probed.
   await gateway(GATEWAY, silent);
   assertRefused(
     await lb2.push("load-balancer", "files", wrong),
-    /gateway 2001:db8:40::95 does not answer on eth0.*\n.*fe80::bad(.*\n)+The previous files are back/,
+    /gateway 2001:db8:40::95 does not answer on eth0.*\n.*fe80::bad(.*\n)+The previous files were restored/,
   );
   await gateway(silent, GATEWAY);
   assert.equal(await lb2.output("cat /proc/sys/net/ipv6/conf/eth0/accept_ra"), "1");
 });
 
-test("the load balancers learn better one after the other, and no request fails", async () => {
+test("hardening one load balancer at a time loses no request", async () => {
   const before = await mastersIn(lb2);
   const lost = await failed(async () => {
     assertDone(await lb2.push("load-balancer", "files", files2));
     const pushed = Date.now();
-    // It hears lb1 by IPv4 alone now, whose IPv6 adverts have 64 hops left.
+    // lb2 now accepts only lb1's IPv4 adverts, because its IPv6 adverts still have a hop limit of 64.
     await until(
-      "more adverts than a backup may miss",
+      "the VRRP master-down interval to pass",
       () => Promise.resolve(Date.now() - pushed),
       (since) => since > 4000,
     );
@@ -186,12 +186,12 @@ test("the load balancers learn better one after the other, and no request fails"
   assert.deepEqual(lost, []);
 });
 
-test("the cloud's metadata service answers root alone, and nobody by way of a load balancer", async () => {
+test("with hardening, only root can reach the metadata service, and load balancers do not forward to it", async () => {
   assert.deepEqual(await userData(), { root: "user data", daemon: "", behind: "" });
 });
 
-test("forged adverts and routers change nothing any more, nor after a boot", async () => {
-  // What a router has given them stays until its lifetime ends.
+test("with hardening, forged VRRP and router adverts have no effect, even after a reboot", async () => {
+  // Addresses from the earlier router advertisement would otherwise stay until they expire.
   for (const machine of [lb1, lb2]) await machine.output("ip -6 address flush dev eth0 dynamic");
   const own = await Promise.all([lb1, lb2].map(ways));
   for (const text of own) assert.match(text, new RegExp(`^${GATEWAY}\n2001:db8:40:.::1/48$`));
@@ -206,7 +206,7 @@ test("forged adverts and routers change nothing any more, nor after a boot", asy
   for (const machine of [lb1, lb2])
     assert.match(await machine.output("nft list chain inet ha_cluster input"), /hoplimit != 255 counter packets [1-9]/);
 
-  // As a kernel has them that has just started.
+  // Restore the kernel's defaults, as a real reboot would.
   await lb1.output("for each in /proc/sys/net/ipv6/conf/*/accept_ra; do echo 1 >$each; done");
   lb1.powerOff();
   await lb1.powerOn();
@@ -217,20 +217,20 @@ test("forged adverts and routers change nothing any more, nor after a boot", asy
     { seconds: 30 },
   );
   await until(
-    "lb1 to be a backup that serves",
+    "lb1 to finish booting as a backup",
     () => lb1.run("cat /run/ha-cluster/group-VG_1; systemctl is-active multi-user.target"),
     ({ stdout }) => stdout === "BACKUP\nactive\n",
     { seconds: 30 },
   );
-  // As on hosts that somebody else built: keepalived and kernel defend themselves.
+  // Existing hosts have no ha-cluster firewall, so the keepalived and kernel settings must be enough.
   for (const machine of [lb1, lb2]) await machine.output("nft delete table inet ha_cluster");
   assert.deepEqual(await failed(attack), []);
   assert.equal(await ways(lb1), own[0]);
 });
 
-test("connections that a forged source has begun are soon forgotten, and adverts take no room beside them", async () => {
+test("conntrack entries of spoofed SYNs expire quickly, and VRRP adverts are not tracked", async () => {
   const master = (await vips(lb1, VIPS)).length > 0 ? lb1 : lb2;
-  // The firewall of the file, which the test before has taken away.
+  // Restore the firewall, which the previous test deleted.
   await master.output("nft -f /etc/nftables.conf");
   const to = await master.output("cat /sys/class/net/eth0/address");
   const begun = [
@@ -251,21 +251,21 @@ test("connections that a forged source has begun are soon forgotten, and adverts
     tracked.join("\n"),
   );
   for (const line of left) assert.ok(Number(line[4]) <= 10, line.join(" "));
-  // So are those that are over.
+  // Entries of closed connections expire quickly too.
   const port = "40999";
   must(...client.inside("curl", "-gs", "-o", "/dev/null", "--local-port", port, `http://${VIPS[0]!}/`).flat());
   const over = await master.output(`grep 'TIME_WAIT .*dport=80 .*dport=${port} ' /proc/net/nf_conntrack`);
   assert.ok(Number(over.split(/ +/)[4]) <= 10, over);
-  // Each advert that is tracked makes its connection last for 600 s again.
+  // A tracked advert would reset the timeout of its entry to 600 s.
   await until(
-    "adverts to count for no connection",
+    "VRRP adverts to stop refreshing conntrack entries",
     () => master.output("cat /proc/net/nf_conntrack"),
     (text) => !/unknown +112 (600|599) /.test(text),
     { seconds: 5 },
   );
 });
 
-/** What each gets who asks for it; the master passes on what comes from behind. */
+/** Requests the user data as root and as www-data on the master, and from an internal server routed through it. */
 async function userData(): Promise<Record<"root" | "daemon" | "behind", string>> {
   const master = (await vips(lb1, VIPS)).length > 0 ? lb1 : lb2;
   const ask = "curl -gs --max-time 3 http://169.254.169.254/openstack/latest/user_data";

@@ -7,7 +7,7 @@ import { EXTERNAL, rendered, RENDERED_VIPS } from "./harness/rendered";
 import { must } from "./harness/shell";
 import { Site } from "./harness/site";
 
-/* A provider whose gateway has no IPv6 address but the one that every link has. */
+/* Simulates a provider whose IPv6 gateway has only a link-local address. */
 
 let site: Site;
 let lb1: Machine;
@@ -19,13 +19,13 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a gateway on the link is the way out, and proves that IPv6 works", async () => {
+test("a link-local IPv6 gateway is used for the default route and for the network check", async () => {
   assertDone(await lb1.push("load-balancer", "secrets", secretsWith(await certificate(lb1, "www"))));
   assertDone(await lb1.push("load-balancer", "files", files));
   await untilMaster(lb1, RENDERED_VIPS);
   assert.match(await lb1.output("ip -6 route show default"), /^default via fe80::1 dev eth0 /);
 
-  // The others answer by IPv4 alone, so that it hangs on the gateway whether IPv6 counts as broken.
+  // The peers respond only over IPv4, so the gateway alone determines whether IPv6 counts as broken.
   const lines = (await lb1.output("cat /etc/ha-cluster/networks")).split("\n").map((line) => line.split(" "));
   const peer = (network: string): string => lines.find(([name]) => name === network)![3]!;
   const around = site.addNamespace("around", ["external", "internal"]);
@@ -39,8 +39,8 @@ test("a gateway on the link is the way out, and proves that IPv6 works", async (
       (result) => result.code === code,
       { seconds: 60 },
     );
-  await untilCode(1, "nobody answers by IPv6");
+  await untilCode(1, "the network check to fail while nothing responds over IPv6");
   set("add", "fe80::1/64", "dev", "eth0", "nodad");
   must("ip", "-n", around, "route", "add", EXTERNAL.ipv6.prefix, "dev", "eth0");
-  await untilCode(0, "the gateway answers by IPv6");
+  await untilCode(0, "the network check to pass once the IPv6 gateway responds");
 });

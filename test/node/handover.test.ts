@@ -35,10 +35,10 @@ after(() => {
 
 const HOSTS = ["203.0.113.48", "[2001:db8:40::80]"];
 
-/** An answer takes 50 to 300 ms, so that some twenty are under way at any moment. */
+/** A response takes 50 to 300 ms, so about twenty requests are in flight at any time. */
 const PER_SECOND = 100;
 
-/** Plain requests for each encrypted one, which costs client and haproxy 14 ms of a processor: at one for one a busy host falls behind. */
+/** HTTP requests per HTTPS request. Each HTTPS request costs 14 ms of CPU, so a busy host cannot keep up with 1:1. */
 const PLAIN = 4;
 
 async function withTraffic(during: (running: Traffic) => Promise<void>): Promise<RequestAttempt[]> {
@@ -71,7 +71,7 @@ function failures(attempts: readonly RequestAttempt[]): string[] {
   return failed.map(({ url, at, error }) => `${url} ${Math.round(at - attempts[0]!.at)} ms: ${error ?? ""}`);
 }
 
-/** Both families, HTTP and HTTPS, new connections all the time, downloads, and answers that last from before the handover until after it. */
+/** Asserts that new connections, downloads and long responses survive a handover, over IPv4, IPv6, HTTP and HTTPS. */
 async function losesNothing(handOver: () => Promise<void>, from: Machine, to: Machine): Promise<void> {
   assert.deepEqual(await vips(from), VIPS);
   const downloads = ["http://203.0.113.48/download", "http://[2001:db8:40::80]/download"];
@@ -81,13 +81,17 @@ async function losesNothing(handOver: () => Promise<void>, from: Machine, to: Ma
       ["http", "https"].map((scheme) => client.get(`${scheme}://${host}/held`, 240)),
     );
     await until(
-      "all of them held",
+      "the application to hold all long-running requests",
       () => client.get("http://203.0.113.48/holding"),
       (count) => count === `${held.length}`,
     );
     await handOver();
     await untilMaster(to);
-    await until("the release", () => client.get("http://203.0.113.48/release"), Boolean);
+    await until(
+      "the application to complete the held responses",
+      () => client.get("http://203.0.113.48/release"),
+      Boolean,
+    );
     for (const body of await Promise.all(held)) assert.match(body, /^1\n[^]*\nend\n$/);
     for (const body of await Promise.all(bodies)) assert.equal(body.length, 80_000);
   });
@@ -112,7 +116,7 @@ test("a planned handover by a push loses no connection", async () => {
   );
 });
 
-test("one by an operator's mark loses none either", async () => {
+test("a handover by the maintenance marker loses no connection", async () => {
   await losesNothing(
     async () => {
       await lb2.output("touch /run/ha-cluster/maintenance");
@@ -124,7 +128,7 @@ test("one by an operator's mark loses none either", async () => {
   await lb2.output("rm /run/ha-cluster/maintenance");
 });
 
-test("a connection that is kept alive ends with an answer, and the next one is the new master's", async () => {
+test("a keep-alive connection closes after a response, and the client reconnects to the new master", async () => {
   const { port, kept } = keptAlive(client);
   const held = client.get("http://203.0.113.48/held", 120);
   await connected(lb1, port);
@@ -137,22 +141,22 @@ test("a connection that is kept alive ends with an answer, and the next one is t
   await untilDrained(lb1);
 });
 
-test("a new master whose rules are from before it was sent answers loses nothing either", async () => {
+test("a connection survives a handover to a master whose older relay rules do not handle replies", async () => {
   const older =
     "sed -i -e '/set 255$/d' -e '/0x68610003/d' /etc/ha-cluster/relay.nft && nft -f /etc/ha-cluster/relay.nft";
   await lb1.output(`${older} && rm /run/ha-cluster/maintenance`);
   const { outcome, goesOn, end } = talk("203.0.113.48", (...command) => client.inside(...command));
-  await until("the connection", () => lb2.output("ss -Htn state established src 203.0.113.48"), Boolean);
+  await until("the client to connect to lb2", () => lb2.output("ss -Htn state established src 203.0.113.48"), Boolean);
   const relayed = async () => Number(await lb1.output("cat /sys/class/net/ha-relay/statistics/tx_packets"));
   const before = await relayed();
   await lb2.output("touch /run/ha-cluster/maintenance");
-  await until("three seconds of it relayed", relayed, (packets) => packets > before + 30);
+  await until("three seconds of traffic to be relayed", relayed, (packets) => packets > before + 30);
   await goesOn();
   end();
   assert.ok(Number(await outcome) < 2000, await outcome);
 });
 
-/** Connections that the new master accepted, while the client's neighbour table leads to the old one, which still drains. */
+/** Asserts that the new master's connections survive while the client's neighbor table points to the draining one. */
 async function arriveAtTheOldMaster(old: Machine, master: Machine): Promise<void> {
   const bodies = ["http://203.0.113.48/download", "http://[2001:db8:40::80]/download"].map((url) =>
     client.get(url, 120),

@@ -48,7 +48,7 @@ async function untilServed(): Promise<void> {
   );
 }
 
-test("a cluster without a word of IPv6 serves after its first push", async () => {
+test("an IPv4-only cluster serves after its first push", async () => {
   const secrets = secretsWith(await certificate(lb1, "www"));
   for (const [machine, files] of [
     [lb1, files1],
@@ -66,7 +66,7 @@ test("a cluster without a word of IPv6 serves after its first push", async () =>
   assert.doesNotMatch(await lb1.output("nft list tables"), /ip6/);
 });
 
-test("its master hands over by a push, and a download under way comes through", async () => {
+test("a push hands over the VIPs of an IPv4-only cluster without breaking a download", async () => {
   const body = client.get(`${URL}/held`, 300);
   await until(
     "lb1 serves the download",
@@ -86,7 +86,7 @@ test("its master hands over by a push, and a download under way comes through", 
   await untilServed();
 });
 
-test("adverts travel another way, and nobody is master beside another", async () => {
+test("switching VRRP from unicast to multicast never produces two masters", async () => {
   const multicast = { ...IPV4_ONLY, vrrp: { transport: "multicast" } };
   const becameMaster = (machine: Machine): Promise<string> =>
     machine.output("journalctl -q -b -o cat -u keepalived | grep -c '(EXTERN) Entering MASTER STATE' || :");
@@ -97,11 +97,11 @@ test("adverts travel another way, and nobody is master beside another", async ()
     assertDone(await backup.push("load-balancer", "files", own(backup)));
     const pushed = Date.now();
     await until(
-      `${backup.name} to have missed more adverts than a backup may`,
+      `the master-down interval of ${backup.name} to pass`,
       () => Promise.resolve(Date.now() - pushed),
       (since) => since > 3000,
     );
-    assert.equal(await becameMaster(backup), counted, `${backup.name} hears ${active.name}`);
+    assert.equal(await becameMaster(backup), counted, `${backup.name} must still accept the adverts of ${active.name}`);
     assertDone(await active.push("load-balancer", "files", own(active)));
     [active, backup] = [backup, active];
     await untilMaster(active, VIPS);
@@ -110,7 +110,7 @@ test("adverts travel another way, and nobody is master beside another", async ()
   await untilServed();
 });
 
-test("adverts get another password, and nobody is master beside another", async () => {
+test("rotating the VRRP password never produces two masters", async () => {
   const version2 = rendered({ ...IPV4_ONLY, vrrp: { advertInterval: 1 } });
   const becameMaster = (machine: Machine): Promise<string> =>
     machine.output("journalctl -q -b -o cat -u keepalived | grep -c '(EXTERN) Entering MASTER STATE' || :");
@@ -127,11 +127,11 @@ test("adverts get another password, and nobody is master beside another", async 
   assertDone(await active.push("load-balancer", "secrets", secrets));
   const pushed = Date.now();
   await until(
-    `${active.name} to have missed more adverts than a backup may`,
+    `the master-down interval of ${active.name} to pass`,
     () => Promise.resolve(Date.now() - pushed),
     (since) => since > 5000,
   );
-  assert.equal(await becameMaster(active), counted, `${active.name} hears ${backup.name}`);
+  assert.equal(await becameMaster(active), counted, `${active.name} must still accept the adverts of ${backup.name}`);
   assertDone(await backup.push("load-balancer", "secrets", secrets));
   await untilMaster(active, VIPS);
   assert.deepEqual(await vips(backup, VIPS), []);

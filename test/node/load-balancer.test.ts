@@ -27,7 +27,7 @@ let secrets: string;
 before(async () => {
   site = Site.open();
   client = Client.on(site);
-  // On the first one haproxy already runs with Debian's own file, as after an installation by hand.
+  // On lb1, HAProxy already runs with Debian's stock configuration, as after a manual installation.
   [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"], ["haproxy"]),
     site.boot("lb2", ["external", "internal"]),
@@ -36,7 +36,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("secrets come first to a fresh machine and reload nothing", async () => {
+test("pushing secrets to a new server installs them without starting any daemon", async () => {
   const results = await Promise.all([lb1, lb2].map((each) => each.push("load-balancer", "secrets", secrets)));
   results.forEach(assertDone);
   assert.equal(
@@ -46,16 +46,21 @@ test("secrets come first to a fresh machine and reload nothing", async () => {
   assert.equal(await lb2.output("systemctl is-active haproxy keepalived || :"), "inactive\ninactive");
 });
 
-test("a first push that fails leaves the machine as it was found, and reachable", async () => {
-  // What cloud-init would have set.
+test("a failed first push leaves the server unchanged and reachable", async () => {
+  // Configure the network as cloud-init would.
   await lb2.output("ip addr add 203.0.113.34/27 dev eth0; ip route add default via 203.0.113.62");
   await lb2.output("systemd-run -q --unit=squatter python3 -m http.server -b 0.0.0.0 443");
-  await until("the squatter listens", async () => (await lb2.output("ss -Hltn")).includes(":443"), Boolean, {
-    seconds: 10,
-  });
+  await until(
+    "another process to occupy port 443",
+    async () => (await lb2.output("ss -Hltn")).includes(":443"),
+    Boolean,
+    {
+      seconds: 10,
+    },
+  );
   const result = await lb2.push("load-balancer", "files", files.lb2);
   await lb2.output("systemctl stop squatter");
-  assertRefused(result, /Address already in use(.*\n)*The previous files are back/);
+  assertRefused(result, /Address already in use(.*\n)*The previous files were restored/);
   assert.match(await lb2.output("ip -o addr show eth0"), /203\.0\.113\.34\/27/);
   assert.doesNotMatch(await lb2.output("ip -o addr show"), /2001:db8|198\.51/);
   assert.match(await lb2.output("ip route"), /^default via 203\.0\.113\.62 dev eth0/);
@@ -75,7 +80,7 @@ test("a fresh machine serves after its first push", async () => {
   assert.equal(await client.get("http://203.0.113.48/"), "lb1: first");
   assert.equal(await client.get("http://[2001:db8:40::80]/"), "lb1: first");
   assert.equal(await client.get("https://203.0.113.48/"), "lb1: first, encrypted");
-  // Bound also where the VIP is not, without ip_nonlocal_bind.
+  // The standby binds the VIP too, without ip_nonlocal_bind.
   assert.match(await lb2.output("ss -Hltn"), /203\.0\.113\.48:80 /);
   assert.equal(await lb2.output("cat /proc/sys/net/ipv4/ip_nonlocal_bind"), "0");
   assert.equal(
@@ -103,7 +108,7 @@ test("the same push again changes nothing", async () => {
   assert.equal(await footprint(lb1), before);
 });
 
-test("new scripts take their place under a keepalived that notices nothing, and those that fail here are refused", async () => {
+test("new scripts are installed without disturbing keepalived, and failing scripts are rejected", async () => {
   const scripts = readScripts("load-balancer");
   const bring = (what: Scripts): Promise<Result> =>
     lb1.run(
@@ -115,28 +120,28 @@ test("new scripts take their place under a keepalived that notices nothing, and 
   assertDone(next);
   assert.match(
     next.stdout,
-    /tried here: check-haproxy\.sh check-maintenance\.sh check-master\.sh check-network\.sh notify\.sh drop-vips\.sh patch\.sh$/m,
+    /checks passed: check-haproxy\.sh check-maintenance\.sh check-master\.sh check-network\.sh notify\.sh drop-vips\.sh patch\.sh$/m,
   );
   const { code, stderr } = await bring({ ...scripts, "drop-vips.sh": "#!/bin/sh\nexit 1\n" });
   assert.equal(code, 1);
-  assert.match(stderr, /refused, nothing was touched: on this machine drop-vips\.sh fails/);
+  assert.match(stderr, /refused, nothing was touched: the new drop-vips\.sh fails on this server/);
   assertDone(await bring(scripts));
   assert.deepEqual(await vips(lb1), VIPS);
   assert.equal(await footprint(lb1), before);
 });
 
-test("a client that a new master has not met is answered before the kernel has a route for the VIP", async () => {
+test("a new master responds to an unknown IPv6 neighbor before the kernel has a local route for the VIP", async () => {
   const route = "local 2001:db8:40::80 dev eth0 table local proto kernel metric 0";
   await lb1.output(`ip -6 route del ${route}; ip -6 neigh flush to 2001:db8:40::90 dev eth0`);
   try {
-    // Shorter than the second after which a neighbour is asked for again.
+    // The timeout is shorter than the one second after which a neighbor solicitation is repeated.
     assert.equal(await client.get("http://[2001:db8:40::80]/", 0.8), "lb1: first");
   } finally {
     await lb1.output(`ip -6 route add ${route}`);
   }
 });
 
-test("the relay outlives a restart of nftables, and a push finds out that somebody flushed it", async () => {
+test("the relay survives a restart of nftables, and a push restores its deleted rules", async () => {
   const loaded = "nft list table inet ha_cluster_relay";
   await lb1.output("systemctl restart nftables");
   await until(
@@ -147,7 +152,7 @@ test("the relay outlives a restart of nftables, and a push finds out that somebo
   await lb1.output("nft delete table inet ha_cluster_relay");
   const result = await lb1.push("load-balancer", "files", files.lb1);
   assertDone(result);
-  assert.match(result.stdout, /not in force.*\n.*\/etc\/ha-cluster\/relay\n(.*\n)*.*in force again/);
+  assert.match(result.stdout, /not in effect.*\n.*\/etc\/ha-cluster\/relay\n(.*\n)*.*configuration reapplied/);
   await lb1.output(loaded);
 });
 
@@ -172,7 +177,7 @@ test("the master hands over before it changes, and every request is answered", a
   assert.ok(answers.includes("lb1: first") && answers.includes("lb2: first"), answers.join());
 });
 
-test("it stays where it is: the one with the higher priority does not take it back", async () => {
+test("the VIPs do not fail back to the load balancer with the higher priority", async () => {
   assert.equal(
     await lb2.output("cat /run/ha-cluster/group-VG_1; ls /run/ha-cluster/master"),
     "MASTER\n/run/ha-cluster/master",
@@ -183,11 +188,16 @@ test("it stays where it is: the one with the higher priority does not take it ba
   assert.deepEqual(await vips(lb2), VIPS);
 });
 
-test("a port that is taken: everything goes back and serves as before", async () => {
+test("a push is rolled back if HAProxy cannot bind a port", async () => {
   await lb1.output("systemd-run -q --unit=squatter python3 -m http.server -b 203.0.113.33 8080");
-  await until("the squatter listens", async () => (await lb1.output("ss -Hltn")).includes(":8080"), Boolean, {
-    seconds: 10,
-  });
+  await until(
+    "another process to occupy port 8080",
+    async () => (await lb1.output("ss -Hltn")).includes(":8080"),
+    Boolean,
+    {
+      seconds: 10,
+    },
+  );
   const bad = edit(
     files.lb1,
     "    bind 203.0.113.48:80 transparent\n",
@@ -195,13 +205,13 @@ test("a port that is taken: everything goes back and serves as before", async ()
   ).replaceAll("first", "never");
   const result = await lb1.push("load-balancer", "files", bad);
   assertRefused(result, /cannot bind socket \(Address already in use\) for \[203\.0\.113\.33:8080\]/);
-  assert.match(result.stderr, /previous files are back and applied/);
+  assert.match(result.stderr, /previous files were restored and applied/);
   assert.equal(await lb1.output("grep -c never /etc/haproxy/haproxy.cfg || :"), "0");
   assert.match((await lb1.push("load-balancer", "files", files.lb1)).stdout, /nothing to change/);
   await lb1.output("systemctl stop squatter");
 });
 
-test("a haproxy that is stopped in its tracks is found out, and the VIPs move", async () => {
+test("a frozen HAProxy fails its check, and the VIPs move", async () => {
   assert.deepEqual(await vips(lb2), VIPS);
   const haproxy = await lb2.output("pgrep -x haproxy | tr '\\n' ' '");
   await lb2.output(`/opt/ha-cluster/check-haproxy.sh && kill -STOP ${haproxy}`);
@@ -215,7 +225,7 @@ test("a haproxy that is stopped in its tracks is found out, and the VIPs move", 
 
 test("a killed keepalived leaves no VIP behind", async () => {
   assert.deepEqual(await vips(lb1), VIPS);
-  // All at once: its parent would otherwise clean up after a child.
+  // Kill all processes at once, because the parent would otherwise clean up after its child.
   await lb1.output("systemctl kill -s KILL keepalived");
   await until("lb1 has let go of the VIPs", async () => (await vips(lb1)).length === 0, Boolean, { seconds: 1 });
   await untilMaster(lb2);
@@ -228,7 +238,7 @@ test("a killed keepalived leaves no VIP behind", async () => {
   assert.deepEqual(await vips(lb2), VIPS);
 });
 
-test("an address that comes and goes is live at once, both ways", async () => {
+test("adding or removing an IP address takes effect immediately", async () => {
   const more = edit(files.lb1, "eth1 198", "eth0 203.0.113.35/27 -\neth0 2001:db8:40::67/64 -\neth1 198");
   assertDone(await lb1.push("load-balancer", "files", more));
   assert.match(await lb1.output("ip -o addr show dev eth0"), /203\.0\.113\.35\/27(.*\n)*.*2001:db8:40::67\/64/);
@@ -240,7 +250,7 @@ test("an address that comes and goes is live at once, both ways", async () => {
   );
 });
 
-test("of two pushes at once each is whole, one after the other", async () => {
+test("two concurrent pushes run one after the other", async () => {
   const [one, other] = await Promise.all(
     ["one", "other"].map((text) => lb1.push("load-balancer", "files", files.lb1.replaceAll("first", text))),
   );
@@ -252,9 +262,9 @@ test("of two pushes at once each is whole, one after the other", async () => {
   );
 });
 
-test("a push whose connection breaks comes to its end", async () => {
+test("a push completes even if its SSH connection drops", async () => {
   const text = files.lb1.replaceAll("first", "alone");
-  // Nobody reads what it says: its writes fail from the first line on.
+  // The pipe has no reader, so every write of the push fails.
   await lb1.run("/opt/ha-cluster/push.sh load-balancer files 2>&1 | :", text);
   await until(
     "the push has ended",
@@ -265,7 +275,7 @@ test("a push whose connection breaks comes to its end", async () => {
   assert.match((await lb1.push("load-balancer", "files", text)).stdout, /nothing to change/);
 });
 
-/** A push of `text` to lb1, and `signal` to it as soon as haproxy.cfg is changed. */
+/** Pushes `text` to lb1, and sends `signal` to the push as soon as haproxy.cfg has changed. */
 async function interruptedPush(text: string, signal: string): Promise<Result> {
   const mark = /"lb1: (\w+)"/.exec(text)![1]!;
   const killer = `while ! grep -qs ${mark} /etc/haproxy/haproxy.cfg; do :; done; kill -${signal} $(pgrep -o -f 'bin/[s]h /opt/ha-cluster/push.sh')`;
@@ -274,14 +284,17 @@ async function interruptedPush(text: string, signal: string): Promise<Result> {
   return result;
 }
 
-test("a push that is told to stop takes everything back itself", async () => {
+test("a push rolls back on SIGTERM", async () => {
   const before = await lb1.output("cat /etc/haproxy/haproxy.cfg");
   const result = await interruptedPush(files.lb1.replaceAll("first", "stopped"), "TERM");
-  assert.match(result.stderr, /stopped from outside(.*\n)*The previous files are back and applied/);
+  assert.match(
+    result.stderr,
+    /interrupted by its time limit or a signal(.*\n)*The previous files were restored and applied/,
+  );
   assert.equal(await lb1.output("cat /etc/haproxy/haproxy.cfg"), before);
 });
 
-test("a push that was killed in mid-change is taken back by the next one, which converges", async () => {
+test("a killed push is rolled back by the next push, which then succeeds", async () => {
   await interruptedPush(
     edit(files.lb1.replaceAll("first", "killed"), "eth1 198", "eth0 203.0.113.35/27 -\neth1 198"),
     "KILL",
@@ -290,10 +303,10 @@ test("a push that was killed in mid-change is taken back by the next one, which 
 
   assertDone(await lb1.push("load-balancer", "secrets", secrets));
   assert.equal(await lb1.output("ls -d /var/lib/ha-cluster/journal 2>/dev/null || :"), "");
-  // The next one brings something else, and no trace of the killed one may stay: not its text, not its address.
+  // The next push has different content. Neither the text nor the address of the killed push may remain.
   const result = await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "fourth"));
   assertDone(result);
-  assert.match(result.stdout, /earlier push did not come to its end/);
+  assert.match(result.stdout, /earlier push was interrupted/);
   assert.doesNotMatch(await lb1.output("ip -o addr show; cat /etc/haproxy/haproxy.cfg"), /203\.0\.113\.35|killed/);
   assert.equal(
     await lb1.output("ls -d /var/lib/ha-cluster/journal /var/lib/ha-cluster/interrupted 2>/dev/null || :"),

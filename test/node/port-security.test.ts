@@ -45,7 +45,7 @@ after(() => {
   site.close();
 });
 
-/** The same service at the internal VIP, in the place of a database. */
+/** Also serves HTTP on the internal VIP, as a stand-in for a database. */
 function alsoInside(text: string): string {
   return [
     ["/etc/ha-cluster/listeners 0644 root:root\n", `$&${INTERNAL} 80\n`],
@@ -66,7 +66,7 @@ const mark = (machine: Machine) => machine.output("touch /run/ha-cluster/mainten
 const unmark = (machine: Machine) => machine.output("rm /run/ha-cluster/maintenance");
 const goOn = (held: Talk[]) => Promise.all(held.map(({ goesOn }) => goesOn()));
 
-test("connections outlive handovers although the cloud drops what continues none that it has seen", async () => {
+test("connections survive handovers although port security drops packets of unknown connections", async () => {
   const held = talks();
   const { port, kept } = keptAlive(client);
   await connected(lb1, port);
@@ -80,7 +80,7 @@ test("connections outlive handovers although the cloud drops what continues none
   await unmark(lb1);
   await goOn(held);
   await mark(lb2);
-  // Not to the first one, which drains.
+  // The VIPs must not return to lb1, which is still draining.
   await untilMaster(lb3, RENDERED_VIPS);
   await goOn(held);
   for (const { end } of held) end();
@@ -94,7 +94,7 @@ test("connections outlive handovers although the cloud drops what continues none
   for (const machine of [lb1, lb2]) await untilDrained(machine);
 });
 
-test("those that come back to their load balancer are reset, and don't hang", async () => {
+test("relayed connections are reset instead of hanging when the VIPs return to their load balancer", async () => {
   const held = talks();
   await goOn(held);
   await mark(lb3);
@@ -105,7 +105,7 @@ test("those that come back to their load balancer are reset, and don't hang", as
   await mark(lb1);
   await untilMaster(lb3, RENDERED_VIPS);
   const back = Date.now();
-  // One that hangs says for how long.
+  // End any connection that hangs, so that it reports how long it was stalled.
   setTimeout(() => held.forEach(({ end }) => end()), 20_000).unref();
   const outcomes = await Promise.all(held.map(({ outcome }) => outcome));
   assert.deepEqual(outcomes, ["ECONNRESET", "ECONNRESET", "ECONNRESET"]);

@@ -63,7 +63,7 @@ function wish(server: string): DrainRecord {
   return { server, since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "-" };
 }
 
-/** Of all three, for each load balancer. */
+/** Returns the status of the three application servers on each load balancer. */
 async function statuses(): Promise<string[]> {
   const seen = await queryRotationStates(hands);
   return [...seen.values()].flatMap((rotation) =>
@@ -73,20 +73,23 @@ async function statuses(): Promise<string[]> {
   );
 }
 
-/** Requests that a haproxy has sent to a server since it started. */
+/** Returns how many requests HAProxy has sent to a server since it started. */
 async function sent(machine: Machine, server: string): Promise<number> {
   const ask = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat'";
   return Number(await machine.output(`${ask} | awk -F, '$2 == "${server}" { print $8 }'`));
 }
 
-/** One request after the other until ONE has one: round robin promises no order, and on a busy machine the VIPs may have moved. */
+/**
+ * Starts long-running requests until one reaches the first application server. Round robin guarantees no order, and
+ * on a busy host the VIPs may have moved.
+ */
 async function holdAtOne(context: TestContext): Promise<{ by: string; bodies: Promise<string>[] }> {
   context.after(() => client.get(`${URL}/release`));
   const bodies: Promise<string>[] = [];
   while (bodies.length < 6) {
     bodies.push(client.get(`${URL}/held`, 300));
     const seen = await until(
-      `${bodies.length} are held`,
+      `${bodies.length} requests to be open`,
       async () => listReachableBalancers(await queryRotationStates(hands)),
       (all) => all.flatMap(([, { places }]) => places).reduce((sum, { open }) => sum + open, 0) === bodies.length,
     );
@@ -98,13 +101,13 @@ async function holdAtOne(context: TestContext): Promise<{ by: string; bodies: Pr
   );
 }
 
-test("what is under way is waited for, and told of when the time is up", async (context) => {
+test("a drain waits for open requests, and reports them if it times out", async (context) => {
   const { by, bodies } = await holdAtOne(context);
   assert.match(formatRotationTable(await queryRotationStates(hands), [ONE]), /^dev-app-dc1-1 .*up, 1 open/m);
   assert.equal(await drainServers([wish(ONE)], ONCE, hands), false);
   assert.match(said.join("\n"), new RegExp(`^dev-app-dc1-1: open connections: 1 through ${by}$`, "m"));
   await (by === "lb1" ? lb1 : lb2).output("systemctl reload haproxy");
-  assert.equal(await drainServers([wish(ONE)], ONCE, hands), false, "the process from before the reload still has it");
+  assert.equal(await drainServers([wish(ONE)], ONCE, hands), false, "the old worker's open request must be counted");
   const waits = drainServers([wish(ONE)], { ...ONCE, seconds: 30 }, hands);
   assert.equal(await client.get(`${URL}/release`), "released");
   assert.equal(await waits, true, said.join("\n"));
@@ -116,7 +119,7 @@ for (const [what, change] of [
   ["a restart", () => lb1.output("systemctl restart haproxy")],
   ["a crash", () => lb1.output("systemctl kill -s KILL haproxy")],
   [
-    "a push that changes haproxy's file",
+    "a push that changes haproxy.cfg",
     async () => {
       const result = await lb1.push("load-balancer", "files", edit(rendered()[0], "retries ", "retries 1"));
       assertDone(result);
@@ -124,37 +127,41 @@ for (const [what, change] of [
     },
   ],
   [
-    "a push that is taken back",
+    "a push that is rolled back",
     async () => {
       const bad = edit(rendered()[0], "frontend http-in\n", "frontend http-in\n    tcp-request connection reject\n");
       const result = await lb1.push("load-balancer", "files", bad);
-      assert.match(result.stderr, /previous files are back and applied/);
+      assert.match(result.stderr, /previous files were restored and applied/);
     },
   ],
   [
-    "a boot",
+    "a reboot",
     async () => {
       lb1.powerOff();
       await lb1.powerOn();
     },
   ],
 ] as [string, () => Promise<unknown>][])
-  test(`who is drained gets no request after ${what}`, async () => {
+  test(`a drained server gets no requests after ${what}`, async () => {
     const before = await lb1.output("/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid");
     const elsewhere = await sent(lb2, ONE);
     await change();
     await until(
-      "another haproxy answers",
+      "a new HAProxy worker to respond",
       () => lb1.run("/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid"),
       ({ stdout }) => stdout !== "" && stdout.trim() !== before,
     );
     for (let count = 0; count < 6; count++) assert.equal(await client.get(`${URL}/`), "served");
-    await until("the other one is up", statuses, (seen) => seen.join() === "DRAIN,UP,UP,DRAIN,UP,UP");
+    await until(
+      "all servers except the drained one to be up",
+      statuses,
+      (seen) => seen.join() === "DRAIN,UP,UP,DRAIN,UP,UP",
+    );
     assert.equal(await sent(lb1, ONE), 0);
     assert.equal(await sent(lb2, ONE), elsewhere);
   });
 
-test("the last ones stay, and who is ready is so after a restart, too", async () => {
+test("the last healthy server cannot be drained, and `ready` survives a restart", async () => {
   assert.equal(await drainServers([wish(OTHER), wish(THIRD)], ONCE, hands), false);
   assert.match(said.at(-2)!, /^lb1: no other server is up for web$/m);
   assert.equal(await drainServers([wish(THIRD)], ONCE, hands), true, said.join("\n"));
@@ -167,7 +174,7 @@ test("the last ones stay, and who is ready is so after a restart, too", async ()
   await until("all are up after a restart", statuses, (seen) => seen.join() === up);
 });
 
-test("a push that takes a server away for good ends when that has answered what it was asked", async (context) => {
+test("a push that removes a server waits for that server's open requests", async (context) => {
   const { by, bodies } = await holdAtOne(context);
   const [machine, text] = by === "lb1" ? [lb1, rendered()[0]] : [lb2, rendered()[1]];
   const without = text.replaceAll(new RegExp(`^ +server ${ONE} .*\n`, "gm"), "");
@@ -179,18 +186,18 @@ test("a push that takes a server away for good ends when that has answered what 
     ({ code }) => code === 0,
     { seconds: 60 },
   );
-  // Longer than it leaves to clients who may ask again.
+  // Wait longer than the 10 s that the push allows for idle keep-alive connections.
   await setTimeout(13_000);
   assert.equal(over, false);
   assert.equal(await client.get(`${URL}/release`), "released");
   const result = await push;
   assertDone(result);
-  assert.doesNotMatch(result.stdout, /cut when those go/);
+  assert.doesNotMatch(result.stdout, /will break when the removed servers/);
   for (const body of await Promise.all(bodies)) assert.match(body, /\nend\n$/);
   assertDone(await machine.push("load-balancer", "files", text));
 });
 
-test("sessions of a database end, so that nobody writes beside those on the next one", async () => {
+test("draining a database node closes its sessions, so that two nodes never receive writes at once", async () => {
   const script = `
     const { createServer } = require("node:http");
     createServer((_, response) => response.end()).listen(9200, "0.0.0.0");
@@ -211,7 +218,7 @@ test("sessions of a database end, so that nobody writes beside those on the next
     for (const server of [FIRST, NEXT]) await until(`${server} is up`, places(server), Boolean);
     const session = master.run(connect);
     await until(
-      "a session",
+      "a session on the first database node",
       () => queryRotationStates(hands),
       (seen) => /up, 1 open/.test(formatRotationTable(seen, [FIRST])),
     );
@@ -219,7 +226,7 @@ test("sessions of a database end, so that nobody writes beside those on the next
     assert.deepEqual((await session).stdout, DATABASES[0]);
     const next = master.run(connect);
     await until(
-      "a session at the next one",
+      "a session on the second database node",
       () => queryRotationStates(hands),
       (seen) => /up, 1 open/.test(formatRotationTable(seen, [NEXT])),
     );

@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
-/** A program that runs in a network and a mount namespace of its own. */
+/** A program that runs in its own network and mount namespaces. */
 export class Daemon {
-  /** All it has printed so far. */
+  /** The combined stdout and stderr so far. */
   said = "";
   private readonly child: ChildProcess;
 
-  /** @param script its last line replaces the shell by the program, so that this one has the child's pid */
+  /** @param script shell lines; the last must `exec` the program, so that it keeps the child's PID */
   constructor(script: readonly string[]) {
     this.child = spawn("unshare", ["--net", "--mount", "sh", "-ec", script.join("\n")], {
       stdio: ["ignore", "pipe", "pipe"],
@@ -24,7 +24,7 @@ export class Daemon {
     this.child.kill(name);
   }
 
-  /** What a command prints in the daemon's network. */
+  /** Runs a command in the daemon's network namespace and returns its stdout. */
   ask(command: string): string {
     const { stdout } = spawnSync("nsenter", [`--net=/proc/${this.pid}/ns/net`, "sh", "-ec", command], {
       encoding: "utf8",
@@ -32,7 +32,7 @@ export class Daemon {
     return stdout;
   }
 
-  /** Its children die with it, or by its hand. */
+  /** Sends SIGTERM and waits for the exit. The daemon is responsible for stopping its own children. */
   async end(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
     const ended = once(this.child, "exit");

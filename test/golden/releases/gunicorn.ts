@@ -5,9 +5,9 @@ import type { Serve } from "./passage";
 import { SAMPLES } from "../../support/samples";
 
 /**
- * The application servers of a plan, each by the command of its own unit.
+ * Runs each application server of the plan with the ExecStart command of its rendered systemd unit.
  *
- * @param release files of the release that runs, by their names
+ * @param release the contents of the application's files, by file name
  */
 export function gunicorn(planned: Plan, release: Record<string, string>): Serve {
   return (tree, enter) =>

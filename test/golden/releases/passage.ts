@@ -13,18 +13,18 @@ import type { Tree } from "./tree";
 export const VIP = "203.0.113.100";
 export const VIP6 = "[2001:db8:45:67bb::1]";
 
-/** As a server behind haproxy hears it. */
+/** A request as a backend server receives it. */
 export interface Asked {
   /** Method, path and HTTP version, as in the first line of a request. */
   line: string;
-  /** Names, in lower case, and values; one for each line of them. */
+  /** One entry per header line, with the name in lowercase. */
   headers: [name: string, value: string][];
 }
 
-/** Starts what stands behind haproxy; `enter` makes a command of a shell script, run in haproxy's network. */
+/** Starts the backend servers. `enter` wraps a shell script in a command that runs it in HAProxy's namespaces. */
 export type Serve = (tree: Tree, enter: (script: string) => string[]) => ChildProcess[];
 
-/** Servers that answer with what they were asked; see server.ts. */
+/** Backend servers that respond with the request they received; see server.ts. */
 export function echoes(planned: Plan): Serve {
   const servers = serversOf(planned).map(({ address, port }) => `${address}=${port}`);
   const script = `cd ${ROOT} && exec ${process.execPath} --import tsx ${join(__dirname, "server.ts")} ${servers.join(" ")}`;
@@ -34,7 +34,7 @@ export function echoes(planned: Plan): Serve {
   };
 }
 
-/** haproxy on the rendered file of lb-dc1, alone in a network with its clients and servers. */
+/** Runs HAProxy with the rendered configuration of lb-dc1, in an isolated network with its clients and backends. */
 export class Passage {
   private constructor(
     private readonly tree: Tree,
@@ -42,7 +42,7 @@ export class Passage {
     private readonly others: ChildProcess[],
   ) {}
 
-  /** @param root file system of a release, with its haproxy */
+  /** @param root the root file system of the OS release whose HAProxy is run */
   static async open(planned: Plan, root: string, serve = echoes(planned)): Promise<Passage> {
     const node = balancerOf(planned);
     const tree = plant(loadBalancerFiles(planned, node), root);
@@ -51,12 +51,12 @@ export class Passage {
     const haproxy = tree.start(
       "haproxy -db -f /etc/haproxy/haproxy.cfg",
       ...[VIP, VIP6.slice(1, -1), node.internal, ...new Set(servers)].map((address) => `ip addr add ${address} dev lo`),
-      // So that the first of its checks finds them.
+      // Wait for the backends to listen, so that the first health checks pass.
       `while [ $(ss -Hltn | wc -l) -lt ${servers.length} ]; do sleep 0.1; done`,
     );
-    // Before, the program is still in our own network.
+    // Until unshare has run, the process is still in the test's own network namespace.
     await until(
-      "a network of its own",
+      "HAProxy's network namespace to be set up",
       () => Promise.resolve(haproxy.ask("ip -o addr show dev lo")),
       (shown) => servers.every((address) => shown.includes(` ${address}/`)),
     );
@@ -72,22 +72,22 @@ export class Passage {
       (answer) => answer !== "",
     ).catch(async (error: unknown) => {
       await passage.close();
-      throw new Error(`haproxy said:\n${haproxy.said}`, { cause: error });
+      throw new Error(`haproxy output:\n${haproxy.said}`, { cause: error });
     });
     return passage;
   }
 
-  /** The answer with its head; `options` as on a command line. */
+  /** Returns the response, including its headers. `options` are curl command-line options. */
   curl(url: string, options = ""): string {
     return this.haproxy.ask(`curl -gksi --max-time 5 ${options} '${url}' || :`).replaceAll("\r", "");
   }
 
-  /** What a command prints where the clients are. */
+  /** Runs a command in the sandbox's network and returns its stdout. */
   inside(command: string): string {
     return this.haproxy.ask(command);
   }
 
-  /** Opens connections to a port on which the client never says a word, until the end; each that is closed is opened again. */
+  /** Keeps idle connections open until the sandbox closes, and reopens any that HAProxy drops. */
   async hold(count: number, from: string, to: string, port: number): Promise<void> {
     const script = `const [count, localAddress, host, port] = process.argv.slice(1);
       let opened = 0;
@@ -103,16 +103,16 @@ export class Passage {
     await once(client.stdout, "data");
   }
 
-  /** What a server was asked, when a client asked this. */
+  /** Sends a request, and returns it as the backend server received it. */
   heard(url: string, options = ""): Asked {
     return JSON.parse(this.curl(url, options).split("\n\n")[1]!) as Asked;
   }
 
-  /** What haproxy last found of each server of the service web, for example `L7OK/200`; its management guide, `check_status`. */
+  /** Returns the last check result of each `web` server, such as `L7OK/200` (`check_status` in HAProxy's manual). */
   verdicts(): Promise<string[]> {
     const shown = (): string[] => this.statistics("web", "check_status", "check_code");
     return until(
-      "haproxy's checks",
+      "HAProxy to finish a health check of every server",
       () => Promise.resolve(shown()),
       (all) => all.length > 0 && all.every((each) => /^L[0-9A-Z]+\//.test(each)),
     );
@@ -136,7 +136,7 @@ export class Passage {
     for (const other of this.others) {
       if (other.exitCode !== null || other.signalCode !== null) continue;
       const ended = once(other, "exit");
-      other.kill("SIGINT"); // gunicorn waits for nobody then
+      other.kill("SIGINT"); // on SIGINT, gunicorn exits without waiting for requests
       await ended;
     }
     this.tree.remove();
@@ -147,7 +147,7 @@ function balancerOf(planned: Plan): Plan["loadBalancers"][number] {
   return planned.loadBalancers.find(({ id }) => id === "lb-dc1")!;
 }
 
-/** Of the services in HTTP. */
+/** Lists the servers of all HTTP backends. */
 function serversOf(planned: Plan): { address: string; port: number }[] {
   const all = balancerOf(planned).haproxy.backends.flatMap(({ mode, servers }) => (mode === "http" ? servers : []));
   // Backends may share servers.

@@ -7,7 +7,7 @@ let checked: Asked | undefined;
 let healthQuery = "";
 const held = { arrived: 0, open: 0 };
 
-/** RFC 6455 section 4.2.2; haproxy looks at it where the client speaks HTTP/2. */
+/** Renders the accept header of RFC 6455, section 4.2.2. HAProxy verifies it for HTTP/2 clients. */
 function accepted(key: string | undefined): string {
   if (key === undefined) return "";
   const hash = createHash("sha1").update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest("base64");
@@ -15,18 +15,18 @@ function accepted(key: string | undefined): string {
 }
 
 /**
- * What stands behind haproxy, until it is told to end; usage: server.ts ADDRESS=PORT… It answers with what it was asked:
+ * Backend servers for HAProxy tests. Usage: server.ts ADDRESS=PORT… By default, the response is the request as JSON.
  *
- *   /checked       with what haproxy itself asked last; to be asked without it
- *   /close         and listens no more
- *   /?status=204   with that status
- *   /?after=2      after so many seconds
- *   /upload        when the body has arrived
- *   /hold          never
- *   /held          with the numbers of /hold requests that have arrived and that are still open
- *   /set-health?status=404&after=2.5   makes /healthz of every server respond like that
+ *   /checked       returns HAProxy's last health check request; call it directly, not through HAProxy
+ *   /close         responds, and then stops listening
+ *   /?status=204   responds with that status
+ *   /?after=2      responds after that many seconds
+ *   /upload        responds once the request body has arrived
+ *   /hold          never responds
+ *   /held          returns how many /hold requests have arrived, and how many are still open
+ *   /set-health?status=404&after=2.5   applies those parameters to /healthz on every server
  *
- * A header `X-Served-By` has its own address. One that wants another protocol gets one that says what it hears.
+ * The `X-Served-By` header contains the server's address. An upgraded connection echoes all data that it receives.
  */
 for (const place of process.argv.slice(2)) {
   const [address, port] = place.split("=");

@@ -9,7 +9,7 @@ export interface Answer {
   said: string;
 }
 
-/** A copy of a root file system, to write into and to ask its daemons in. */
+/** A writable overlay of a root file system, in which its daemons can be run with chroot. */
 export class Tree {
   private readonly folder = temporaryFolder();
   private readonly root = join(this.folder.path, "root");
@@ -30,14 +30,14 @@ export class Tree {
     return readFileSync(join(this.root, path), "utf8");
   }
 
-  /** Where the host sees a file of the copy. */
+  /** Returns the host path of a file in the overlay. */
   locate(path: string): string {
     return join(this.root, path);
   }
 
-  /** Starts a program that stays in the foreground, in a network of its own that `setUp` makes. */
+  /** Starts a foreground program in a new network namespace, after running the `setUp` commands there. */
   start(command: string, ...setUp: string[]): Daemon {
-    const proc = join(this.root, "proc"); // keepalived reads a copy of its file by /proc/self/fd
+    const proc = join(this.root, "proc"); // keepalived reads a copy of its configuration through /proc/self/fd
     mkdirSync(proc, { recursive: true });
     return new Daemon([
       "ip link set lo up",
@@ -47,7 +47,7 @@ export class Tree {
     ]);
   }
 
-  /** Runs a command in the copy, in a network of its own that has the interfaces the files name. */
+  /** Runs a command in the overlay, in a new network namespace with the interfaces that the rendered files use. */
   ask(command: string): Answer {
     const links = [
       ["eth0", "eth1"],

@@ -35,13 +35,13 @@ async function answers(url: string): Promise<void> {
   );
 }
 
-/** The last host in turn counts as one whose keepalived does not say when it has reloaded, as before 2.2. */
+/** Treats the last host as having keepalived before 2.2, which does not log completed reloads. */
 function adoption(planned: Plan, node: PlannedLoadBalancer): string {
   const facts = renderTakeoverSettings(planned, node);
   return node === planned.loadBalancers.at(-1) ? facts.replace("KEEPALIVED_RELOAD=yes", "KEEPALIVED_RELOAD=no") : facts;
 }
 
-/** Each host in turn, in the plan's order. */
+/** Pushes to each host in the plan's order, and returns the combined output. */
 async function roll(planned: Plan): Promise<string> {
   let text = "";
   for (const node of planned.loadBalancers) {
@@ -55,7 +55,7 @@ async function roll(planned: Plan): Promise<string> {
 before(async () => {
   site = Site.open();
   client = Client.on(site);
-  // VIPs are in another /64 of the prefix than the client.
+  // The VIPs are in a different /64 than the client.
   must("ip", "-n", `${site.name}-client`, "-6", "route", "add", "2001:db8:40::/48", "dev", "eth0");
   hosts = await Hosts.boot(site);
   await Promise.all(
@@ -68,7 +68,7 @@ before(async () => {
         "cat >/etc/haproxy/haproxy.cfg && chown haproxy /etc/haproxy/haproxy.cfg",
         theirHaproxy(HAND_MADE),
       );
-      // A kernel setting of theirs that no file has, and that no load balancer of our own is left with.
+      // The host's own sysctl, set in no file. A push would reset it on a load balancer that ha-cluster created.
       await machine.output("sysctl -q -w net.ipv4.ip_nonlocal_bind=1; systemctl -q enable --now haproxy keepalived");
     }),
   );
@@ -78,13 +78,13 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a host that is not what the stack file says is left alone", async () => {
+test("adoption is refused if the host does not match the stack file", async () => {
   const [node] = hostsPlan(true).loadBalancers;
   const machine = hosts.get(node!);
   const facts = renderTakeoverSettings(hostsPlan(true), node!);
   const other = await machine.run("/opt/ha-cluster/adopt.sh", facts.replace(/debian-\d+/, "ubuntu-16.04"));
   assert.notEqual(other.code, 0);
-  assert.match(other.stderr, /write `release: debian-1[23]`/);
+  assert.match(other.stderr, /Set `release: debian-1[23]`/);
   const shorter = await machine.run(
     "/opt/ha-cluster/adopt.sh",
     facts.replace("TIMEOUT_server=60", "TIMEOUT_server=30"),
@@ -92,7 +92,7 @@ test("a host that is not what the stack file says is left alone", async () => {
   assert.notEqual(shorter.code, 0);
   assert.match(
     shorter.stderr,
-    /waits up to 60 s \(timeout server\), ours would wait 30 s:\nwrite `timeouts: { server: 60 }`/,
+    /waits up to 60 s \(timeout server\), but the new configuration would wait only 30 s\.\nSet `timeouts: { server: 60 }`/,
   );
   await machine.output("sed -i.kept '/^source/d' /etc/network/interfaces");
   const unread = await machine.run("/opt/ha-cluster/adopt.sh", facts);
@@ -101,19 +101,19 @@ test("a host that is not what the stack file says is left alone", async () => {
   assert.match(unread.stderr, /Add the line `source \/etc\/network\/interfaces\.d\/\*`/);
 });
 
-test("taken over, given IPv6 and given back, while a client asks all the time", async (t) => {
+test("existing hosts are adopted, given IPv6 and released under continuous traffic", async (t) => {
   const traffic = Traffic.start([{ url: `http://${VIP.ipv4}/`, contains: "app" }], {
     perSecond: 20,
     timeout: 2000,
     via: (...command) => client.inside(...command),
   });
-  /** The hosts' journals are small. */
+  /** The times of VIP moves. They are collected after each step, because the hosts' journals are small. */
   const moves = new Set<number>();
   const noteMoves = async (): Promise<void> => {
     for (const moment of movesIn(await Promise.all(hosts.all.map((host) => host.output(MASTERS))))) moves.add(moment);
   };
   try {
-    await t.test("taken over", async () => {
+    await t.test("the first push takes over every host", async () => {
       const said = await roll(hostsPlan(false));
       assert.match(said, /^-\s+state EQUAL$/m);
       assert.match(said, /^-\s+auth_pass \*\*\*$/m);
@@ -125,7 +125,7 @@ test("taken over, given IPv6 and given back, while a client asks all the time", 
       assert.equal((await roll(hostsPlan(false))).match(/nothing to change/g)!.length, 2 * NUMBERS.length);
     });
     await noteMoves();
-    await t.test("given IPv6", async () => {
+    await t.test("a push adds the IPv6 VIP", async () => {
       const said = await roll(hostsPlan(true));
       assert.deepEqual(said.match(/^keepalived: (reloaded|started)$/gm), [
         "keepalived: reloaded",
@@ -136,7 +136,7 @@ test("taken over, given IPv6 and given back, while a client asks all the time", 
       await answers(`http://[${VIP.ipv6}]/`);
     });
     await noteMoves();
-    await t.test("given back", async () => {
+    await t.test("releasing the hosts restores their original state", async () => {
       for (const node of hostsPlan(true).loadBalancers.toReversed()) {
         const left = await hosts.get(node).run("/opt/ha-cluster/leave.sh");
         assert.equal(left.code, 0, left.text);

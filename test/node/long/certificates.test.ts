@@ -6,7 +6,7 @@ import { Client, assertDone, bootPair, certificate, files, secretsWith } from ".
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
-/* Certificates that come, go and get other names, while a client asks all the time. */
+/* Adds, removes and renames certificates under continuous traffic. */
 
 let site: Site;
 let lb1: Machine;
@@ -26,7 +26,7 @@ new Asking(() => client);
 
 const CERTS = "ls /etc/haproxy/certs";
 
-/** lb1 has a further certificate, for those who ask by that name. */
+/** Makes lb1 serve an additional certificate for the given SNI name. */
 async function servesFurther(name: string): Promise<void> {
   const further = `==> /etc/haproxy/certs/${name}.pem 0600 root:root\n${await certificate(lb1, name)}\n==> end`;
   assertDone(await lb1.push("load-balancer", "secrets", edit(secrets, "==> end", further)));
@@ -36,7 +36,7 @@ async function servesFurther(name: string): Promise<void> {
 const filesWith = (name: string): string =>
   files.lb1.replaceAll("certs/www.pem alpn", `certs/www.pem crt /etc/haproxy/certs/${name}.pem alpn`);
 
-test("a certificate that goes with its service stays until the service is gone, and no longer", async () => {
+test("a removed certificate stays on disk until the configuration no longer refers to it", async () => {
   await servesFurther("old");
   const result = await lb1.push("load-balancer", "secrets", secrets);
   assertDone(result);
@@ -44,12 +44,12 @@ test("a certificate that goes with its service stays until the service is gone, 
   assert.equal(await lb1.output(CERTS), "old.pem\nwww.pem");
   assert.equal(await lb1.output("grep -c old.pem /var/lib/ha-cluster/owned/secrets || :"), "0");
 
-  // Meanwhile a push that fails returns to files that name it.
+  // A failed push rolls back to a configuration that still needs the certificate.
   const mute = edit(files.lb1, "frontend http-in\n", "frontend http-in\n    tcp-request connection reject\n");
-  await failsWith(lb1, "files", mute, /no HTTP answer/, /previous files are back and applied/);
+  await failsWith(lb1, "files", mute, /no HTTP answer/, /previous files were restored and applied/);
   assert.equal(await lb1.output(CERTS), "old.pem\nwww.pem");
 
-  // Nor is it lost when one is killed that has removed it.
+  // The certificate is also restored if a push is killed after deleting it.
   const killer = `while [ -e /etc/haproxy/certs/old.pem ]; do sleep 0.05; done
     kill -KILL $(pgrep -o -f 'bin/[s]h /opt/ha-cluster/push.sh')`;
   const [killed] = await Promise.all([lb1.push("load-balancer", "files", files.lb1), lb1.output(killer)]);
@@ -69,7 +69,7 @@ test("a certificate that goes with its service stays until the service is gone, 
   }
 });
 
-test("a certificate gets another name, and its first one back", async () => {
+test("a certificate can be renamed, and renamed back", async () => {
   const renamed = (text: string): string => text.replaceAll("certs/www.pem", "certs/renamed.pem");
   for (const [bundles, names] of [
     [[renamed(secrets), renamed(files.lb1)], "renamed.pem"],
@@ -82,7 +82,7 @@ test("a certificate gets another name, and its first one back", async () => {
   }
 });
 
-test("a certificate that comes back before its service went is kept, one that nobody names goes at once", async () => {
+test("a certificate that is re-added while in use is kept, and an unused one is deleted immediately", async () => {
   await servesFurther("further");
   assertDone(await lb1.push("load-balancer", "secrets", secrets));
   await servesFurther("further");

@@ -16,16 +16,16 @@ const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
 const OWN = ["203.0.113.43", "2001:db8:40:b::1"];
 const OPERATOR = ["203.0.113.58", "2001:db8:40::90"];
 const BEHIND = "198.51.100.240";
-/** Also the load balancers' gateway, by whose silence one finds itself cut off. */
+/** A source without SSH access. It is also the gateway that check-network.sh pings to detect a partition. */
 const STRANGER = "203.0.113.62";
 
-/** The first words of an sshd; nothing where none come. */
+/** Returns the start of the SSH banner, or an empty string if none arrives. */
 async function greeting(namespace: string, address: string, from = ""): Promise<string> {
   const script = `import socket; print(socket.create_connection(("${address}", 22), 5, ${from && `("${from}", 0)`}).recv(7).decode())`;
   return (await run(["ip", "netns", "exec", namespace, "python3", "-c", script])).stdout.trim();
 }
 
-describe("an active load balancer whose table of connections is full", () => {
+describe("an active load balancer with a full conntrack table", () => {
   let site: Site;
   let lb1: Machine, lb2: Machine;
   let client: Client;
@@ -65,18 +65,23 @@ describe("an active load balancer whose table of connections is full", () => {
     site.close();
   });
 
-  /** Bytes that lb1 has got by each of the connections that are held. */
+  /** Returns the bytes that lb1 has received on each open connection. */
   async function received(): Promise<number[]> {
     const shown = await lb1.output("ss -Htni state established sport = :80");
     return [...shown.matchAll(/bytes_received:(\d+)/g)].map(([, bytes]) => Number(bytes));
   }
 
   const untilReceived = (bytes: number) =>
-    until("both connections to carry more", received, (each) => each.length === 2 && Math.min(...each) >= bytes, {
-      seconds: 30,
-    });
+    until(
+      "both connections to transfer more data",
+      received,
+      (each) => each.length === 2 && Math.min(...each) >= bytes,
+      {
+        seconds: 30,
+      },
+    );
 
-  test("takes no new client", async () => {
+  test("accepts no new clients", async () => {
     await until(
       "clients to get no answer",
       () => Promise.all(HOSTS.map((host) => client.get(`http://${host}/`))),
@@ -85,7 +90,7 @@ describe("an active load balancer whose table of connections is full", () => {
     );
   });
 
-  test("lets operators in and on to the servers behind it, and nobody else", async () => {
+  test("still allows SSH from operators only, and onward to internal servers", async () => {
     const outside = `${site.name}-client`;
     for (const [index, address] of OWN.entries())
       assert.equal(await greeting(outside, address, OPERATOR[index]), "SSH-2.0", address);
@@ -98,7 +103,7 @@ describe("an active load balancer whose table of connections is full", () => {
     assert.deepEqual([await vips(lb1, RENDERED_VIPS), await vips(lb2, RENDERED_VIPS)], [RENDERED_VIPS, []]);
   });
 
-  test("hands over when it is told to: new clients are served, and those that it has go on", async () => {
+  test("can hand over, after which new clients are served and open connections continue", async () => {
     await lb1.output("touch /run/ha-cluster/maintenance");
     await untilMaster(lb2, RENDERED_VIPS);
     for (const host of HOSTS) assert.match(await client.get(`http://${host}/`, 10), /served/);

@@ -13,7 +13,7 @@ let site: Site;
 let client: Client;
 let hosts: Hosts;
 
-/** The third datacenter, which is away, has a keepalived from before 2.0. */
+/** Pushes as if the third load balancer, which is not booted, had keepalived before 2.0. */
 function push(planned: Plan, hostname: string): Promise<string> {
   const { syncGroup } = planned.loadBalancers[0]!;
   syncGroup.release = { ...syncGroup.release, takesOverAtOnce: false };
@@ -35,12 +35,12 @@ before(async () => {
 });
 after(() => site.close());
 
-test("who hands over in a push serves until its successor tells the network, and keeps nothing of that", async () => {
+test("the old master serves until its successor announces the VIPs, then removes its temporary routes", async () => {
   const name = await hosts.oneHolder(...EXTERNAL);
   const active = hosts.all.find((each) => each.name === name)!;
   const successor = hosts.all.find((each) => each !== active)!;
   await until("the VIPs to answer", answers, (said) => said.join() === "app,app");
-  // To its neighbours it is as keepalived 1.2 between its two steps.
+  // Hide the successor's VIPs, to simulate keepalived 1.2 after it wins the election but before it adds them.
   const atSwitch = (rules: string): string => must("ip", "netns", "exec", site.switch, "nft", rules);
   const from = `iifname "${successor.name}-0"`;
   atSwitch(`table bridge late { chain ports { type filter hook prerouting priority 0

@@ -15,7 +15,7 @@ import { RENDERED_VIPS, renderedSpec } from "../harness/rendered";
 import type { Raw } from "../../support/specs";
 import { Site } from "../harness/site";
 
-/** Of application servers in two datacenters; what a push brings to each machine at each stage. */
+/** Creates a plan with application servers on the given port in two datacenters. */
 function planned(port: number, more: Raw = {}): Plan {
   const { perDatacenter = 1, ...others } = more;
   const appServers = { app: { port, perDatacenter } };
@@ -47,7 +47,10 @@ const TRIED_AGAIN = 1000;
 /** Milliseconds: haproxy's `timeout connect`, for a server that does not answer. */
 const GIVEN_UP = 3000;
 
-/** Asks app1 from the same source port each time, whichever side was the last to close; haproxy takes none below 32768. */
+/**
+ * Returns a command that requests app1 from a fixed source port, regardless of which side closed the last connection.
+ * HAProxy never uses source ports below 32768.
+ */
 function fromOnePort(port: number): string {
   return `python3 -c '
 import socket
@@ -60,7 +63,7 @@ s.sendall(b"GET /healthz HTTP/1.0\\r\\n\\r\\n")
 print(s.makefile().read())'`;
 }
 
-/** Clients go on asking, each answer comes, and none is so late that haproxy had given one server up. */
+/** Asserts that during a change no request fails or takes as long as HAProxy's connect timeout. */
 async function unnoticed(t: TestContext, change: (steady: () => Promise<boolean>) => Promise<void>): Promise<void> {
   const traffic = Traffic.start([{ url: `http://${RENDERED_VIPS[0]!}/healthz`, contains: '"server":"dev-app-' }], {
     perSecond: 20,
@@ -68,7 +71,7 @@ async function unnoticed(t: TestContext, change: (steady: () => Promise<boolean>
     via: (...command) => client.inside(...command),
   });
   const steady = (): Promise<boolean> =>
-    until("a steady second", () => Promise.resolve(traffic.isSteady(20)), Boolean, { seconds: 30 });
+    until("one second of steady traffic", () => Promise.resolve(traffic.isSteady(20)), Boolean, { seconds: 30 });
   try {
     await steady();
     await change(steady);
@@ -110,10 +113,10 @@ before(async () => {
 });
 after(() => site.close());
 
-test("haproxy is locked in, and a request's line still arrives in the journal, also after a reload", async () => {
+test("HAProxy runs in a chroot and still logs requests to the journal, also after a reload", async () => {
   const journal = (path: string): Promise<string> =>
     until(
-      `the line of ${path}`,
+      `the log line for /${path}`,
       () => lb.output(`journalctl -q -o cat -t haproxy | grep -F 'GET /${path} ' || :`),
       (line) => line !== "",
     );
@@ -126,7 +129,7 @@ test("haproxy is locked in, and a request's line still arrives in the journal, a
   }
 });
 
-test("applications move to another port while clients go on asking, and nobody notices", async (t) => {
+test("changing the application port under traffic loses no request", async (t) => {
   await unnoticed(t, async () => {
     const moved = async (former: number[]): Promise<void> => {
       for (const [index, app] of apps.entries()) {
@@ -149,7 +152,7 @@ test("applications move to another port while clients go on asking, and nobody n
   });
 });
 
-test("a text that did not come with the scripts is asked for by name, and nothing is touched", async () => {
+test("a push that refers to a file missing from the uploaded scripts names it and changes nothing", async () => {
   const [app] = apps as [Machine, ...Machine[]];
   const { code, stderr } = await app.push(
     "app-server",
@@ -159,14 +162,14 @@ test("a text that did not come with the scripts is asked for by name, and nothin
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /gone\.py, which \/srv\/app\/releases\/sample\/wsgi\.py is to have, did not come with the scripts/,
+    /Cannot create \/srv\/app\/releases\/sample\/wsgi\.py: gone\.py was not uploaded with the scripts/,
   );
   const again = await app.push("app-server", "files", application(0, 9000));
   assertDone(again);
   assert.match(again.stdout, /nothing to change/);
 });
 
-test("a server that is listed before it is there costs nobody's time, nor one that is down when haproxy reloads", async (t) => {
+test("a server that does not exist yet, or is down during a reload, delays no request", async (t) => {
   const states = (): Promise<string> =>
     lb.output(
       `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show servers state' | awk '$2 == "web" { print $4, $6 }'`,
@@ -186,12 +189,12 @@ test("a server that is listed before it is there costs nobody's time, nor one th
   });
 });
 
-test("an application that lets nobody in costs nobody's time, and what it has begun is answered before it restarts", async () => {
+test("a draining application delays no new request, and completes open ones before it restarts", async () => {
   const [app] = apps as [Machine, ...Machine[]];
   const slow = "exec 3<>/dev/tcp/198.51.100.223/9000; sleep 6; printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
   const begun = lb.run(`bash -c "${slow.replaceAll('"', '\\"')}"`);
   await until(
-    "a connection that says nothing yet",
+    "an idle connection to the application",
     () => app.output("ss -Htn state established 'sport = :9000' not dst 127.0.0.0/8 | wc -l"),
     (count) => Number(count) > 0,
   );
@@ -208,7 +211,7 @@ test("an application that lets nobody in costs nobody's time, and what it has be
       return Date.now() - began;
     }),
   );
-  // haproxy takes what is refused to the other one; one answer may be late because this machine is busy.
+  // HAProxy redispatches refused connections to the other server. Allow one slow response on a busy test host.
   assert.ok(milliseconds.filter((each) => each >= TRIED_AGAIN).length <= 1, milliseconds.join(" "));
   assert.match((await begun).stdout, /200 OK.*app-dc1-1/s);
   const { code, text } = await push;

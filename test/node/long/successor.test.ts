@@ -17,29 +17,29 @@ after(() => site.close());
 const push = (seconds: number) =>
   lb1.push("load-balancer", "files", edit(files.lb1, "hard-stop-after 10s", `hard-stop-after ${seconds}s`));
 
-/** What lb2 drops of all that comes over the network; its own probes don't. */
+/** Makes lb2 drop matching packets from the network. Its local probes are not affected. */
 const drop = (what: string) =>
   lb2.output(
     `nft 'table inet mute; flush table inet mute; table inet mute { chain input { type filter hook input priority -5; iifname eth0 ${what} drop; }; }'`,
   );
 
-test("a push that has handed over to somebody whose VIP is dead from outside ends, and says whom to look at", async () => {
-  // As keepalived 1.2 does without `accept`.
+test("a push is rolled back and names the VIP if the successor does not respond on it after the handover", async () => {
+  // keepalived 1.2 drops these packets unless `accept` is set.
   await drop("icmpv6 type nd-neighbor-solicit accept; iifname eth0 ip6 daddr 2001:db8:40::80");
   assertRefused(
     await push(11),
-    /the active load balancer has 2001:db8:40::80, and answers nothing[^]*The previous files are back and applied/,
+    /the active load balancer has 2001:db8:40::80, but does not respond[^]*The previous files were restored and applied/,
   );
   await untilMaster(lb2);
 });
 
-test("the next one says so and goes through, as it may be on its way with the mend", async () => {
+test("a repeated push only warns about the unresponsive VIP, because the rollout may contain the fix", async () => {
   const result = await push(11);
   assertDone(result);
-  assert.match(result.stdout, /probe: the active load balancer has 2001:db8:40::80, and answers nothing/);
+  assert.match(result.stdout, /probe: the active load balancer has 2001:db8:40::80, but does not respond/);
 });
 
-test("a port that the active one does not have yet is no failure", async () => {
+test("a port that the active load balancer does not serve yet does not fail the push", async () => {
   await drop("ip daddr 203.0.113.48 tcp dport 80");
   assert.match((await push(12)).stdout, /probe: over the network, 1 of 2 VIPs serve/);
   await lb2.output("nft delete table inet mute");

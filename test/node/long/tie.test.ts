@@ -10,7 +10,10 @@ import { Site } from "../harness/site";
 
 const HAND_MADE = { vip: VIP.ipv4, internalVip: INTERNAL_VIP, password: PASSWORD, backends: ["198.51.100.193:8080"] };
 
-/** Both become master, and neighbours hear the first gratuitous ARPs of lb1 alone, which yields. By chance that is one handover in some twelve. */
+/**
+ * Makes both backups become master, while neighbors receive only the gratuitous ARPs of lb1, which then yields.
+ * Without these rules, that happens in about one of twelve handovers.
+ */
 const TIE = `table bridge tie {
   chain adverts { type filter hook forward priority 0
     iifname "lb1-*" oifname "lb2-*" ip protocol vrrp drop
@@ -25,7 +28,7 @@ let client: Client;
 let hosts: Hosts;
 
 async function start(machine: Machine): Promise<void> {
-  // Without the second set of gratuitous ARPs, which ends the gap after 5 s.
+  // Disable the second set of gratuitous ARPs, which would end the outage after 5 s.
   const keepalived = `global_defs {\n vrrp_garp_master_delay 0\n}\n${theirKeepalived(HAND_MADE)}`;
   await machine.run("cat >/etc/keepalived/keepalived.conf", keepalived);
   await machine.run("cat >/etc/haproxy/haproxy.cfg", theirHaproxy(HAND_MADE));
@@ -43,7 +46,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("two hand-made load balancers take over at once: clients are led to the one that stays", async () => {
+test("when two manually configured load balancers take over at once, clients are directed to the winner", async () => {
   await until(
     "the VIP to answer",
     () => client.get(`http://${VIP.ipv4}/`),

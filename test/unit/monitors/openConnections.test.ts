@@ -12,12 +12,12 @@ import { Witnesses } from "../../monitors/monitors";
 
 const CLIENT = join(__dirname, "..", "..", "monitors", "client.ts");
 
-describe("connections that are held open", () => {
+describe("HTTP connection monitors", () => {
   let server: Server;
   let witnesses: Witnesses;
-  /** Of the connection that is open, what breaks it in which way. */
+  /** The server side of the open connection, which the tests use to break it. */
   let now: { response?: ServerResponse; stream?: Duplex };
-  /** What a request to `/` is answered. */
+  /** Handles requests to `/`. */
   let answers: (request: IncomingMessage, response: ServerResponse) => void;
 
   beforeEach(async () => {
@@ -63,7 +63,7 @@ describe("connections that are held open", () => {
     await witnesses.begun();
   }
 
-  /** Waits until it has seen this. */
+  /** Waits until the monitor's summary satisfies the condition. */
   async function sees(what: string, fits: (seen: Seen) => boolean): Promise<Seen> {
     const [seen] = await until(
       what,
@@ -73,21 +73,21 @@ describe("connections that are held open", () => {
     return seen!;
   }
 
-  /** Breaks it, and gives how the witness says so, once it is open again. */
+  /** Breaks the connection, waits for the monitor to reconnect, and returns the reported error. */
   async function broken(how: () => void): Promise<string> {
     const began = Date.now();
     how();
     const { breaks, beats } = await sees(
-      "a break, and another connection",
+      "a break followed by a reconnect",
       (seen) => seen.breaks[0]?.away !== undefined,
     );
     assert.equal(breaks.length, 1);
     assert.ok(breaks[0]!.at >= began && breaks[0]!.at <= Date.now());
-    await sees("answers afterwards", (seen) => seen.beats > beats);
+    await sees("responses after the reconnect", (seen) => seen.beats > beats);
     return breaks[0]!.error;
   }
 
-  test("nothing is said of what nobody breaks", async () => {
+  test("an undisturbed connection reports no failures", async () => {
     await watch("download", "/download");
     await sees("fifty lines", ({ beats }) => beats >= 50);
     const [seen] = await witnesses.stop();
@@ -95,11 +95,11 @@ describe("connections that are held open", () => {
   });
 
   for (const [what, how, words] of [
-    ["cut", (response: ServerResponse) => response.destroy(), /^aborted|ECONNRESET$/],
+    ["reset", (response: ServerResponse) => response.destroy(), /^aborted|ECONNRESET$/],
     ["ended", (response: ServerResponse) => response.end(), /^ended after line \d+$/],
-    ["short of a line", (response: ServerResponse) => response.write("7000\n"), /^line 7000 after line \d+$/],
+    ["missing a line", (response: ServerResponse) => response.write("7000\n"), /^line 7000 after line \d+$/],
   ] as const) {
-    test(`a download that is ${what} has broken`, async () => {
+    test(`a download that is ${what} counts as broken`, async () => {
       await watch("download", "/download");
       assert.match(await broken(() => how(now.response!)), words);
     });
@@ -108,22 +108,26 @@ describe("connections that are held open", () => {
   for (const [what, how, words] of [
     ["ended", (stream: Duplex) => stream.end(), /^closed after \d+ texts$/],
     ["closed by a frame", (stream: Duplex) => stream.write(Buffer.from([0x88, 0])), /^frame 136 "" after \d+$/],
-    ["told another text", (stream: Duplex) => stream.write(Buffer.from([0x81, 1, 0x78])), /^frame 129 "x" after \d+$/],
+    [
+      "sent the wrong text",
+      (stream: Duplex) => stream.write(Buffer.from([0x81, 1, 0x78])),
+      /^frame 129 "x" after \d+$/,
+    ],
   ] as const) {
-    test(`a WebSocket that is ${what} has broken`, async () => {
+    test(`a WebSocket that is ${what} counts as broken`, async () => {
       await watch("socket", "/socket");
       assert.match(await broken(() => how(now.stream!)), words);
     });
   }
 
-  test("a kept connection that an answer closes is renewed, and has not broken", async () => {
+  test("a keep-alive connection that is closed with a response counts as renewed, not broken", async () => {
     await watch("kept", "/");
     answers = (_, response) => response.setHeader("Connection", "close").end("release=1 row=a");
-    const { breaks } = await sees("three of them", ({ renewed }) => renewed >= 3);
+    const { breaks } = await sees("three renewals", ({ renewed }) => renewed >= 3);
     assert.deepEqual(breaks, []);
   });
 
-  test("a kept connection whose answers are late is still the same one", async () => {
+  test("slow responses on a keep-alive connection do not count as renewals", async () => {
     await watch("kept", "/");
     answers = (_, response) => setTimeout(() => response.end("release=1 row=a"), 150);
     const { beats } = witnesses.seen[0]!;
@@ -133,9 +137,9 @@ describe("connections that are held open", () => {
 
   for (const [what, how, words] of [
     [
-      "cut in the middle of a request",
+      "reset during a request",
       (response: ServerResponse) => response.destroy(),
-      /^socket hang up, on the kept connection|ECONNRESET, on/,
+      /^socket hang up, on the reused connection|ECONNRESET, on/,
     ],
     [
       "answered 503",
@@ -144,7 +148,7 @@ describe("connections that are held open", () => {
     ],
     ["answered by another release", (response: ServerResponse) => response.end("row=b"), /^answer without "row=a"$/],
   ] as const) {
-    test(`a kept connection that is ${what} has broken`, async () => {
+    test(`a keep-alive connection that is ${what} counts as broken`, async () => {
       await watch("kept", "/");
       const well = answers;
       const error = await broken(() => {
@@ -157,7 +161,7 @@ describe("connections that are held open", () => {
     });
   }
 
-  test("who can't come back is refused, time and again", async () => {
+  test("every failed reconnect is recorded as refused", async () => {
     await watch("download", "/download");
     server.close();
     now.response!.destroy();
@@ -166,7 +170,7 @@ describe("connections that are held open", () => {
     assert.match(refused[0]!.error, /connect ECONNREFUSED/);
   });
 
-  test("a watcher that ends by itself has seen nothing any more: that is a break of all that it watched", async () => {
+  test("an unexpected exit of a monitor process counts as a break of all its connections", async () => {
     const line = { witness: "a", at: 1, what: "opened" };
     const beats = { witness: "a", at: 2, what: "beats", count: 9, silence: 3 };
     witnesses = new Witnesses().add(
@@ -174,14 +178,14 @@ describe("connections that are held open", () => {
       ["sh", ["-c", `echo '${JSON.stringify(line)}'; echo '${JSON.stringify(beats)}'; exit 3`]],
     );
     await until(
-      "its end",
+      "the monitor process to exit",
       () => Promise.resolve(witnesses.seen),
       (seen) => seen.every(({ breaks }) => breaks.length === 1),
     );
     const [a, b] = witnesses.seen;
     assert.deepEqual(
       [a!.beats, a!.silence, a!.breaks[0]!.error, b!.breaks[0]!.error],
-      [9, 3, "its watcher ended: 3", "its watcher ended: 3"],
+      [9, 3, "the monitor process exited: 3", "the monitor process exited: 3"],
     );
   });
 });

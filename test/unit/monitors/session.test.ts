@@ -9,7 +9,7 @@ import { Witnesses } from "../../monitors/monitors";
 
 const SCRIPT = join(__dirname, "..", "..", "monitors", "session.py");
 
-/** A driver whose first connection is lost with its fifth statement, and whose second is not to be had. */
+/** A fake pymysql. Its first connection is lost on the fifth statement, and its second connection is refused. */
 const DRIVER = `
 from . import err
 
@@ -41,7 +41,7 @@ class Connection:
         pass
 `;
 
-describe("a session of the database", () => {
+describe("the database session monitor", () => {
   const folder = temporaryFolder();
 
   before(() => {
@@ -51,19 +51,19 @@ describe("a session of the database", () => {
   });
   after(() => folder.remove());
 
-  test("that is lost has broken, says why, and comes back", async () => {
+  test("reports a lost connection with its error, and reconnects", async () => {
     const environment = ["HOST", "USER", "PASSWORD", "NAME"].map((key) => `DATABASE_${key}=x`);
     const command = ["DATABASE_PORT=3306", `PYTHONPATH=${folder.path}`, ...environment, "python3", SCRIPT, "session"];
     const witnesses = new Witnesses().add(["session"], ["env", command]);
     try {
       const see = (): Promise<Seen> => Promise.resolve(witnesses.seen[0]!);
       const back = (seen: Seen): boolean => seen.breaks[0]?.away !== undefined && seen.beats > 6;
-      const { breaks, refused } = await until("it to be back", see, back);
+      const { breaks, refused } = await until("the monitor to reconnect", see, back);
       assert.deepEqual(
         [breaks.map(({ error }) => error), refused.map(({ error }) => error)],
         [["(2013, 'Lost connection to server during query')"], ["(2003, 'nobody listens')"]],
       );
-      assert.ok(breaks[0]!.age >= 800, "four statements, 200 ms each");
+      assert.ok(breaks[0]!.age >= 800, "the session must have lasted for four statements, 200 ms apart");
     } finally {
       await witnesses.stop();
     }

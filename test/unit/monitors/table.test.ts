@@ -25,7 +25,7 @@ const result: Result = {
   seen: [saw("download ipv4"), saw("socket ipv6"), saw("kept ipv4"), saw("session")],
 };
 
-test("a tally says when a connection broke, how old it was, and how long there was none", () => {
+test("a tally records when a connection broke, its age, and the time to reconnect", () => {
   const tally = new Tally("w");
   tally.take({ witness: "w", at: 1000, what: "opened" });
   tally.take({ witness: "w", at: 1500, what: "beats", count: 4, silence: 110 });
@@ -40,7 +40,7 @@ test("a tally says when a connection broke, how old it was, and how long there w
   });
 });
 
-test("results are kept as data and as a table, one for each change, the last one", () => {
+test("the latest result of each change is saved as JSON and as a Markdown table", () => {
   const folder = temporaryFolder();
   try {
     record({ ...result, failed: 7 }, folder.path);
