@@ -21,11 +21,11 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
   after(() => folder.remove());
 
-  test("up, without a warning", async () => {
+  test("`up` succeeds without a warning", async () => {
     assert.doesNotMatch(await stack.up(), /warning:/);
   });
 
-  test("the provider's addresses were taken before all else but their security group, and the state has no dependency for that", async () => {
+  test("the external ports and their security group are created first, without a dependency in the state", async () => {
     const made = [...(await resources(stack))]
       .filter(([name]) => name.startsWith("openstack:"))
       .sort(([, a], [, b]) => Date.parse(a.created!) - Date.parse(b.created!));
@@ -63,11 +63,11 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   for (const { url, family } of cluster.urls(["ipv4"])) {
-    test(`${url} is answered by all application servers, with the client's address`, () =>
+    test(`${url} reaches every application server and passes on the client's address`, () =>
       cluster.assertAllServersRespond(url, family, caFile));
   }
 
-  test("HTTPS speaks HTTP/2 and TLS 1.2 or newer", async () => {
+  test("HTTPS supports HTTP/2 and requires TLS 1.2 or newer", async () => {
     const url = `https://${VIPS.www.ipv4}/healthz`;
     const host = [
       "--silent",
@@ -91,7 +91,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     assert.equal((await requestFromClient(lab, url, tlsOptionsForUrl(url, caFile))).status, 200);
   });
 
-  test("the host reaches the VIPs as the internet does", async () => {
+  test("the lab host reaches a VIP from outside the cluster", async () => {
     assert.equal((await requestFromHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
   });
 
@@ -99,7 +99,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     await cluster.writeAndReadAcrossDatacenters("e2e");
   });
 
-  test("a client can't pretend to be another", async () => {
+  test("a client cannot spoof X-Real-IP or X-Forwarded-Proto", async () => {
     const spoofed = await requestFromClient(lab, `http://${VIPS.www.ipv4}/`, {
       headers: ["X-Real-IP: 192.0.2.1", "X-Forwarded-Proto: https"],
     });
@@ -108,11 +108,11 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     assert.equal(client.forwardedProto, "http");
   });
 
-  test("all VIPs are on one load balancer, the internal one too", async () => {
+  test("one load balancer holds all VIPs, including the internal VIP", async () => {
     await cluster.waitForMaster(cluster.addresses(["ipv4"]));
   });
 
-  test("Neutron holds each VIP, and gives it to nobody", async () => {
+  test("a Neutron port reserves each VIP, so no other port can use it", async () => {
     for (const { ipv4 } of Object.values(VIPS)) {
       const { device_id: device, status } = await lab.openstack<{ device_id: string; status: string }>(
         ...["port", "show", `test-vip-${ipv4}`],
@@ -127,7 +127,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     await cluster.assertListeningOnAllVips(["ipv4"]);
   });
 
-  test("the outputs say what haproxy listens on", async () => {
+  test("the stack outputs list HAProxy's listeners", async () => {
     const { listeners } = await stack.outputs<{ listeners: Record<string, string[]> }>();
     for (const name of cluster.loadBalancers) {
       for (const endpoint of [`${VIPS.www.ipv4}:80`, `${VIPS.api.ipv4}:443`, `${INTERNAL_VIP}:3306`]) {
@@ -146,7 +146,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     }
   });
 
-  test("no service may do much more than it has to, and each has started so", async () => {
+  test("every service runs sandboxed, with a systemd exposure score of at most 5", async () => {
     const services = {
       lb: ["haproxy", "keepalived", "ha-cluster-drain"],
       db: ["mariadb", "galera-boot", "galera-status@all"],
@@ -166,7 +166,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     }
   });
 
-  test("the three databases are one cluster", async () => {
+  test("the three database nodes form one Galera cluster", async () => {
     for (const name of cluster.databases) {
       const status = await lab.sshOrThrow(
         name,
@@ -176,19 +176,19 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     }
   });
 
-  test("servers behind the load balancers reach the outside by the internal VIP", async () => {
+  test("internal servers use the internal VIP as their default gateway", async () => {
     for (const name of ["test-app-dc1-1", "test-db-dc2"]) {
       assert.match(await lab.sshOrThrow(name, "ip route show default"), new RegExp(`via ${INTERNAL_VIP} `));
       await lab.sshOrThrow(name, `ping -c 3 -W 2 ${CLIENT.ipv4}`);
     }
   });
 
-  test("nothing reaches the servers behind but by the load balancers", async () => {
+  test("an external client cannot connect directly to an application server", async () => {
     const direct = await lab.client("curl", "--silent", "--max-time", "2", "http://198.51.100.159:8080/healthz");
     assert.notEqual(direct.code, 0);
   });
 
-  test("the exporter answers inside and not outside", async () => {
+  test("the metrics exporter is reachable only from the internal network", async () => {
     const inside = await lab.sshOrThrow(
       "test-app-dc1-1",
       "curl --silent --max-time 5 http://198.51.100.139:8404/metrics | grep -c ^haproxy_",
@@ -198,7 +198,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     assert.notEqual(outside.code, 0);
   });
 
-  test("a second up has nothing to do", async () => {
+  test("a second `up` changes nothing", async () => {
     await stack.up(["--expect-no-changes"]);
   });
 });

@@ -20,7 +20,7 @@ describe("the IPv6 rollout", () => {
   });
   after(() => folder.remove());
 
-  test("`preview --diff` shows the very lines, dials no machine and changes nothing", async () => {
+  test("`preview --diff` shows the added lines without logging in to a server or changing it", async () => {
     const logins = async (): Promise<string> =>
       lab.sshOrThrow("test-lb-dc1", "journalctl --quiet --unit ssh --grep 'Accepted publickey for debian' | wc -l");
     const files = async (): Promise<string> =>
@@ -44,26 +44,26 @@ describe("the IPv6 rollout", () => {
     ]) {
       assert.ok(
         stdout.split("\n").some((each) => /^\s*\+/.test(each) && each.includes(line)),
-        `a line added: ${line}`,
+        `the diff must add: ${line}`,
       );
     }
     for (const { ipv6 } of Object.values(VIPS))
-      assert.match(stdout, new RegExp(`\\+ ipAddress *: "${ipv6}"`), "the pairs");
+      assert.match(stdout, new RegExp(`\\+ ipAddress *: "${ipv6}"`), "the diff must add an allowed address pair");
 
     assert.equal(await logins(), loginsBefore);
     assert.equal(await files(), filesBefore);
   });
 
-  test("up", async () => {
+  test("`up` deploys IPv6", async () => {
     await stack.up();
   });
 
   for (const { url, family } of cluster.urls(BOTH)) {
-    test(`${url} is answered by all application servers, with the client's address`, () =>
+    test(`${url} reaches every application server and passes on the client's address`, () =>
       cluster.assertAllServersRespond(url, family, caFile));
   }
 
-  test("both families and the gateway are on one load balancer", async () => {
+  test("one load balancer holds the IPv4, IPv6 and internal VIPs", async () => {
     await cluster.waitForMaster(cluster.addresses(BOTH));
   });
 
@@ -71,7 +71,7 @@ describe("the IPv6 rollout", () => {
     await cluster.assertListeningOnAllVips(BOTH);
   });
 
-  test("the operating system has its own address and no VIP", async () => {
+  test("/etc/network/interfaces has the server's own IPv6 address and no VIP", async () => {
     for (const [index, name] of cluster.loadBalancers.entries()) {
       const interfaces = await lab.sshOrThrow(name, "cat /etc/network/interfaces");
       assert.ok(interfaces.includes(`2001:db8:46:${(11 + index).toString(16)}::1/48`));
@@ -79,7 +79,7 @@ describe("the IPv6 rollout", () => {
     }
   });
 
-  test("a second up has nothing to do, and the cloud has not drifted", async () => {
+  test("a second `up` changes nothing, and a refresh finds no drift", async () => {
     await stack.up(["--expect-no-changes"]);
     const { code, stdout } = await stack.preview(["--refresh", "--expect-no-changes"]);
     assert.equal(code, 0, stdout);

@@ -17,7 +17,7 @@ async function status(url: string): Promise<number> {
   );
 }
 
-describe("the hypervisor's ACL", () => {
+describe("Neutron port security", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
@@ -26,7 +26,7 @@ describe("the hypervisor's ACL", () => {
   });
   after(() => folder.remove());
 
-  test("a VIP whose pair is removed can't be reached, and `up --refresh` brings it back", async () => {
+  test("a VIP is unreachable without its allowed address pair, and `up --refresh` restores the pair", async () => {
     assert.deepEqual([await status(HEALTH4), await status(HEALTH6)], [200, 200]);
     const kept = PAIRS.filter((pair) => pair !== VIPS.www.ipv6);
     for (const name of cluster.loadBalancers) {
@@ -34,23 +34,23 @@ describe("the hypervisor's ACL", () => {
       await lab.openstackDo("port", "set", "--no-allowed-address", ...pairs, `${name}-external`);
     }
     await until(
-      "the IPv6 VIP to be cut off",
+      "the IPv6 VIP to become unreachable",
       () => status(HEALTH6),
       (code) => code === 0,
       { seconds: 20 },
     );
-    assert.equal(await status(HEALTH4), 200, "the other family is not concerned");
+    assert.equal(await status(HEALTH4), 200, "IPv4 must be unaffected");
 
     await stack.up(["--refresh"]);
     await until(
-      "the IPv6 VIP to be back",
+      "the IPv6 VIP to be reachable again",
       () => status(HEALTH6),
       (code) => code === 200,
       { seconds: 20 },
     );
   });
 
-  test("an address without a pair is of no use to a machine", async () => {
+  test("a server cannot use an address that has no allowed address pair", async () => {
     const stolen = "203.0.113.250";
     try {
       await lab.sshOrThrow("test-lb-dc1", `ip address add ${stolen}/32 dev eth0`);

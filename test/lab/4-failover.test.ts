@@ -17,18 +17,18 @@ import { temporaryFolder } from "../support/folder";
 import { stolen, withReadings } from "../support/cpuSteal";
 
 /**
- * New connections a second to each address; there are eight. Client, load balancers and applications share the tests' two cores: twice as many left
- * a sixth of them idle, and on a slower machine answers came too late.
+ * New connections per second to each of the eight URLs. The client, load balancers and applications share two cores.
+ * Twice this rate left the cores only one sixth idle, and caused timeouts on a slower machine.
  */
 const RATE = 5;
 
-/** Each goes another way through keepalived: a handover by priority, silence, and a master that goes on in isolation. */
+/** Each fault tests a different path in keepalived: a priority handover, missing adverts and a partitioned master. */
 const FAULTS = ["planned", "power-off", "datacenter-cut-off"];
 
 /**
- * An answer has failed after 800 ms, so that a lost packet shows. Where this machine is itself a guest, and a quarter of its processors' time goes to
- * others, that can't be told from waiting for one: a trial is made again, twice at most, if all that is wrong with it is
- * requests that were left without an answer at such moments.
+ * Requests time out after 800 ms, so that a lost packet counts as a failure. On a virtual machine with 25% CPU steal,
+ * waiting for a CPU looks the same. A drill is therefore repeated, at most twice, if its only failures are timeouts
+ * during such periods.
  */
 const STARVED = { share: 0.25, trials: 3 };
 
@@ -62,12 +62,12 @@ describe("failover", () => {
         broken.map(({ text }) => text).join() === NO_REQUEST_FAILS &&
         trial.record.attempts.every((each) => each.ok || starved(each));
       if (!excused || number === STARVED.trials) return { trial, broken };
-      t.diagnostic(`trial ${number} is made again: requests failed while others had this machine's processors`);
+      t.diagnostic(`repeating trial ${number}: requests timed out during high CPU steal`);
     }
   }
 
   for (const name of FAULTS) {
-    test(`${name}: what was promised held, and all is as before`, async (t) => {
+    test(`${name}: all failover guarantees are met, and the cluster recovers`, async (t) => {
       const { trial, broken } = await tried(t, name);
       const { bySchemes: ipv4, ...figures4 } = computeDrillMetrics(trial.record).ipv4!;
       const { bySchemes: ipv6, ...figures6 } = computeDrillMetrics(trial.record).ipv6!;
@@ -83,12 +83,12 @@ describe("failover", () => {
       const seen = groupFailures(trial.record.attempts).map((each) => JSON.stringify(each));
       const said = [...broken.map(({ text }) => `broken: ${text}`), ...trial.after.problems, ...seen];
       assert.equal(broken.length, 0, [...said, `fault at ${trial.record.began}`].join("\n"));
-      if (name !== "planned") assert.ok(figures4.failed > 0 && figures6.failed > 0, "the fault was real");
-      if (name === "power-off") assert.notEqual(trial.after.active, trial.record.active, "nothing moves back");
+      if (name !== "planned") assert.ok(figures4.failed > 0 && figures6.failed > 0, "the fault must cause failures");
+      if (name === "power-off") assert.notEqual(trial.after.active, trial.record.active, "VIPs must not fail back");
     });
   }
 
-  test("databases that were all stopped, in order, return by themselves", async () => {
+  test("Galera restarts automatically after a clean shutdown of all nodes", async () => {
     const all = cluster.databases;
     for (const name of all) await lab.openstackDo("server", "stop", name);
     const states = async (): Promise<string[]> =>
@@ -104,7 +104,7 @@ describe("failover", () => {
     );
   });
 
-  test("afterwards there is nothing to change", async () => {
+  test("the failovers cause no drift", async () => {
     await stack.up(["--refresh", "--expect-no-changes"]);
   });
 });

@@ -6,10 +6,10 @@ import { DerivedSecrets } from "../../core/secrets/derive";
 import { cluster, lab, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
 
-describe("what must not be known", () => {
+describe("confidentiality of secrets", () => {
   const folder = temporaryFolder();
   let stack: Stack;
-  /** Values that only secret places may hold; of keys, a line from their middle. */
+  /** The secret values to search for. A private key is represented by a line from its middle. */
   let words: string[];
 
   before(async () => {
@@ -43,31 +43,31 @@ describe("what must not be known", () => {
     words.forEach((word, index) => assert.ok(!text.includes(word), `secret number ${index} in ${where}`));
   }
 
-  /** Its words stand on standard error, beside the differences. */
+  /** Returns the diff together with the preview summary, which is printed on standard error. */
   async function previewOf(other: Stack): Promise<string> {
     const { stdout, stderr } = await other.preview(["--diff", "--show-secrets=false"]);
     return stdout + stderr;
   }
 
-  test("the words searched for are those in use", async () => {
+  test("the secrets that these tests search for are the deployed ones", async () => {
     const file = await lab.sshOrThrow("test-lb-dc1", "cat /etc/keepalived/password.conf");
     assert.ok(file.includes(words[1]!));
     const key = await lab.sshOrThrow("test-lb-dc1", "cat /etc/haproxy/certs/www.pem");
     assert.ok(key.includes(words[5]!));
   });
 
-  test("not in `pulumi stack export`", async () => {
+  test("`pulumi stack export` contains no secret", async () => {
     noneIn(await stack.runOrThrow(["stack", "export", "--stack", "test"]), "the state");
   });
 
-  test("not in outputs, previews and updates", async () => {
+  test("stack outputs and previews contain no secret", async () => {
     noneIn(JSON.stringify(await stack.outputs()), "the outputs");
-    // Another root makes all secrets new: the preview has every secret of both in hand, and must show none.
+    // The preview of a changed stack handles both the deployed and the planned secrets, and must show none.
     const other = await open(stackFile().set("customer", "other").set("clusterName", "test"), folder.path);
     noneIn(await previewOf(other), "the preview");
   });
 
-  test("a preview says which variable is new, and not what it is", async () => {
+  test("a preview shows the name of a new secret variable, but not its value", async () => {
     const other = await open(stackFile(), folder.path);
     const [file, path] = [other.options.configFile!, "appServers.app.secrets.PROBE"];
     await other.runOrThrow([
@@ -87,7 +87,7 @@ describe("what must not be known", () => {
     assert.ok(!shown.includes("not-to-be-shown"));
   });
 
-  test("not in files that others can read, in logs, nor in the process list of any machine", async () => {
+  test("no server has a secret in a group- or world-readable file, the journal or the process list", async () => {
     const patterns = `${words.join("\n")}\n`;
     for (const machine of [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers]) {
       // The patterns come on stdin, or grep's own command line would be found.
@@ -103,7 +103,7 @@ describe("what must not be known", () => {
     }
   });
 
-  test("not in files that others can read on the host", async () => {
+  test("the operator's machine has no secret in a group- or world-readable file", async () => {
     const list = "find /var/lib/ha-cluster /var/cache/ha-cluster /tmp -xdev -type f -perm /044 -size -1024k -print0";
     // The patterns come on stdin, or grep's own command line would be found.
     const search = `patterns=$(mktemp); trap 'rm -f "$patterns"' EXIT; cat >"$patterns"; ${list} | xargs -0 -r grep --files-with-matches --fixed-strings --file="$patterns" --`;
@@ -111,7 +111,7 @@ describe("what must not be known", () => {
     assert.equal(stdout, "");
   });
 
-  test("no server shows the host key of its user data any more", async () => {
+  test("servers no longer use the temporary host key from their user data", async () => {
     for (const machine of [cluster.loadBalancers[0]!, cluster.databases[0]!, cluster.appServers[0]!]) {
       const userData = await lab.sshOrThrow(machine, "cat /var/lib/cloud/instance/user-data.txt");
       const shown = (await lab.sshOrThrow(machine, "ssh-keyscan 127.0.0.1 2>/dev/null")).trim().split("\n");
@@ -125,7 +125,7 @@ describe("what must not be known", () => {
     }
   });
 
-  test("files with secrets are root's alone", async () => {
+  test("only root can read the secret files", async () => {
     for (const [machine, paths] of [
       ["test-lb-dc1", ["/etc/keepalived/password.conf", "/etc/haproxy/certs/www.pem"]],
       ["test-db-dc1", ["/etc/ha-cluster/secrets/database"]],

@@ -14,7 +14,7 @@ import { temporaryFolder } from "../support/folder";
 import { digestsIn } from "../support/handwrittenConfigs";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
 
-/** A stack that calls the load balancers of this cluster hosts of somebody else. */
+/** Builds a configuration that treats this cluster's load balancers as existing hosts. */
 function existingStack({ servers, sshPrivateKey, sshKnownHosts }: ClusterOutputs): object {
   const hosts = cluster.loadBalancers.map((hostname) => {
     const { datacenter, external, internal } = servers[hostname]!;
@@ -33,7 +33,7 @@ function existingStack({ servers, sshPrivateKey, sshKnownHosts }: ClusterOutputs
     },
     internal: { cidr: "198.51.100.128/25", vip: INTERNAL_VIP },
     vips: { www: { ...VIPS.www, primary: true } },
-    // Their haproxy.cfg has 600 s for the databases.
+    // Matches the 600 s database timeout in the deployed haproxy.cfg.
     services: { web: { http: 80, healthCheck: "/healthz", timeouts: { server: 600 } } },
     appServers: { app: { port: 8080, addresses: apps } },
     rootSecret: randomBytes(33).toString("base64"),
@@ -71,14 +71,14 @@ describe("preflight", () => {
     assert.deepEqual(await preflight(), { code: 0, findings: [] });
   });
 
-  test("finds a VIP that the hypervisor forbids, VRRP that is filtered, and a backend that is away", async () => {
+  test("reports a VIP blocked by port security, filtered VRRP and an unreachable backend", async () => {
     const [victim, other] = cluster.loadBalancers as [string, string];
     const [app] = cluster.appServers as [string];
     const kept = Object.values(VIPS).flatMap((vip) => [vip.ipv4, vip.ipv6]);
     const pairs = kept
       .filter((address) => address !== VIPS.www.ipv6)
       .flatMap((address) => ["--allowed-address", `ip-address=${address}`]);
-    // Its own rules stay; these come before them.
+    // A separate table, which is evaluated before the server's own rules.
     const filter = `table inet ha_cluster_test {
       chain input { type filter hook input priority -10; ip6 nexthdr 112 drop; }
     }`;

@@ -9,7 +9,7 @@ import { unnoticed } from "./withoutFailedRequests";
 
 const GROUPS = { api: { perDatacenter: 1 }, app: { runtime: "python", perDatacenter: 1 } };
 
-describe("a second group, which sorts first, comes by a run that is cut, and goes", () => {
+describe("adding and removing an application group whose name sorts first", () => {
   const folder = temporaryFolder();
   const cuts = new DrawnCuts(2017);
   let standing: Map<string, string>;
@@ -19,7 +19,7 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
   });
   after(() => folder.remove());
 
-  test("it comes: what the cloud has is known again, nobody else moves, and no client notices", async (t) => {
+  test("`recover run` imports the servers of an interrupted `up`; no other server changes and no request fails", async (t) => {
     const stack = await open(stackFile().set("appServers", GROUPS), folder.path);
     const { stdout } = await stack.preview();
     assert.match(stdout, /what this changes, by datacenter:\n\s+dc1 +api-dc1-1: created\n/);
@@ -50,7 +50,7 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
     for (const [name, is] of standing) assert.equal(during.get(name), is);
   });
 
-  test("it goes, by a run that comes to its end: all others are who they were", async (t) => {
+  test("removing the group leaves the other servers unchanged", async (t) => {
     const stack = await open(stackFile(), folder.path);
     await unnoticed(t, () => stack.up());
     assert.deepEqual(await servers(), standing);

@@ -8,10 +8,10 @@ import { temporaryFolder } from "../support/folder";
 import { resources, servers } from "./deployedResources";
 import { lab, open, stackFile } from "./support";
 
-/** Says that it is of another release; nothing is ever made of it. */
+/** A dummy image whose metadata declares Debian 14. No server boots from it. */
 const FORKY = "ha-cluster-test-debian-14";
 
-describe("what is refused on a cluster that runs", () => {
+describe("unsafe changes to a running cluster", () => {
   const folder = temporaryFolder();
   const stackOf = (file: StackFile): Promise<Stack> => open(file, folder.path);
 
@@ -29,17 +29,17 @@ describe("what is refused on a cluster that runs", () => {
 
   for (const [what, change, words] of [
     [
-      "another customer's name",
+      "changing the customer name",
       (file: StackFile) => file.set("customer", "acme"),
       [/ha-cluster:customer\n\s+the cluster was created as test\. Renaming it to acme would replace all server groups/],
     ],
     [
-      "a datacenter under another name",
+      "renaming a datacenter",
       (file: StackFile) => file.set("datacenters", { dc1: {}, dc2: {}, ams: { availabilityZone: "dc3" } }),
       [/ha-cluster:datacenters\.ams\n\s+is new, while `dc3` would be deleted in the same run/],
     ],
     [
-      "zones exchanged, a smaller disk, another Debian release and an image that isn't there",
+      "swapped zones, a smaller disk, a different Debian release and a missing image",
       (file: StackFile) =>
         file
           .set("datacenters", { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} })
@@ -55,11 +55,10 @@ describe("what is refused on a cluster that runs", () => {
       ],
     ],
   ] as const) {
-    test(`${what}: refused with the way to do it, and nothing is touched`, () =>
-      refused(() => stackOf(change(stackFile())), words));
+    test(`${what}: \`up\` refuses and changes nothing`, () => refused(() => stackOf(change(stackFile())), words));
   }
 
-  test("another root secret: refused with the way to do it, and nothing is touched", async () => {
+  test("changing the root secret: `up` refuses and changes nothing", async () => {
     const changed = async (): Promise<Stack> => {
       const stack = await stackOf(stackFile());
       const set = ["config", "set", "--secret", "ha-cluster:rootSecret", ...args(stack)];
@@ -69,7 +68,7 @@ describe("what is refused on a cluster that runs", () => {
     await refused(changed, [/ha-cluster:rootSecret\n\s+is not the root secret of this cluster/]);
   });
 
-  test("a VIP that somebody's port has: refused with the port, and nothing is touched", async () => {
+  test("a VIP that another port uses: `up` names the port and changes nothing", async () => {
     const address = "203.0.113.246";
     await lab.openstackDo("port", "create", "--network", "external", "--fixed-ip", `ip-address=${address}`, "somebody");
     try {
@@ -82,18 +81,18 @@ describe("what is refused on a cluster that runs", () => {
     }
   });
 
-  /** All stacks of this file share one configuration file: the changed one is written last. */
+  /** Asserts that `up` refuses a change. All stacks here share one stack file, so `changed` must be called last. */
   async function refused(changed: () => Promise<Stack>, words: readonly RegExp[]): Promise<void> {
     const before = await resources(await stackOf(stackFile()));
     const stack = await changed();
-    // A preview runs the same program.
+    // A preview runs the same checks, so it is not tested separately.
     const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...args(stack)]);
     assert.notEqual(code, 0);
     for (const each of words) assert.match(`${stdout}${stderr}`, each);
     assert.deepEqual([...(await resources(stack)).keys()], [...before.keys()]);
   }
 
-  test("destroy deletes nothing, unless the file says so", async () => {
+  test("`destroy` deletes nothing without `mayDestroy`", async () => {
     const stack = await stackOf(stackFile());
     const [state, cloud] = [await resources(stack), await servers()];
     const { code, stdout } = await stack.pulumi(["destroy", "--yes", "--skip-preview", ...args(stack)]);

@@ -6,7 +6,7 @@ import { onlyReplaced, servers } from "./deployedResources";
 import { cluster, open, stackFile, verb } from "./support";
 import { unnoticed } from "./withoutFailedRequests";
 
-describe("`npm run replace`", () => {
+describe("`ha-cluster replace`", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
@@ -15,7 +15,7 @@ describe("`npm run replace`", () => {
   });
   after(() => folder.remove());
 
-  test("the active load balancer hands over first, and no client notices", async (t) => {
+  test("the active load balancer hands over before it is recreated, and no request fails", async (t) => {
     const before = await servers();
     const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
     const { output } = await unnoticed(t, async () => {

@@ -11,7 +11,7 @@ import { DrawnCuts } from "./randomInterruptions";
 import { cluster, lab, open, stackFile, verb } from "./support";
 import { unnoticed } from "./withoutFailedRequests";
 
-describe("a rollout that clients don't notice", () => {
+describe("rollouts without failed requests", () => {
   const folder = temporaryFolder();
 
   after(() => folder.remove());
@@ -25,7 +25,11 @@ describe("a rollout that clients don't notice", () => {
 
   for (const [what, change, cuts] of [
     ["new VRRP timers, and a release together with a health check path that only it serves", changed],
-    ["back to what was before, by a run that is cut and the next one", (file: StackFile) => file, new DrawnCuts(2019)],
+    [
+      "reverting the stack file, with an interrupted run that the next run completes",
+      (file: StackFile) => file,
+      new DrawnCuts(2019),
+    ],
   ] as const) {
     test(what, async (t) => {
       const stack = await open(change(stackFile()), folder.path);
@@ -33,12 +37,12 @@ describe("a rollout that clients don't notice", () => {
         if (cuts) assert.ok(await cuts.cut(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 2 }));
         return stack.up();
       });
-      assert.ok(mastership.handovers > 0, "the active load balancer was changed too");
+      assert.ok(mastership.handovers > 0, "the active load balancer must hand over");
       assert.deepEqual(await released(), new Set(["of the tests"]));
     });
   }
 
-  test("the release from before, by one command", async (t) => {
+  test("`release --to previous` rolls the release back", async (t) => {
     const stack = await open(stackFile(), folder.path);
     await unnoticed(t, async () => {
       const { code, stdout, stderr } = await verb("release", stack, "--to", "previous");

@@ -11,7 +11,7 @@ import { Verifier } from "./verifier";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
 
-describe("`npm run verify`", () => {
+describe("`ha-cluster verify`, `status` and `ssh`", () => {
   const folder = temporaryFolder();
   let stack: Stack;
   let verifier: Verifier;
@@ -22,7 +22,7 @@ describe("`npm run verify`", () => {
   });
   after(() => folder.remove());
 
-  test("a cluster as it was built has no finding", () => verifier.clean());
+  test("`verify` reports nothing on an unmodified cluster", () => verifier.clean());
 
   test("`status` shows the VIP holder, the backends, the database roles and the certificate", async () => {
     const master = await cluster.waitForMaster(ADDRESSES);
@@ -46,7 +46,7 @@ describe("`npm run verify`", () => {
     assert.deepEqual([code, stdout], [7, "test-db-dc2\n"], stderr);
   });
 
-  test("eighteen kinds of drift made by hand are found, each by its check, and mended by --repair", async (t) => {
+  test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async (t) => {
     const master = await cluster.waitForMaster(ADDRESSES);
     const [first, second] = cluster.loadBalancers.filter((name) => name !== master) as [string, string];
     const drifts = driftsOn(master, first, second, folder.path);

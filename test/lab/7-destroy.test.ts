@@ -14,7 +14,7 @@ describe("`pulumi destroy`", () => {
   });
   after(() => folder.remove());
 
-  test("leaves nothing in the cloud but what the provider gave, once the file says so, also where it is cut", async (t) => {
+  test("with `mayDestroy`, deletes all of the stack's cloud resources, even after an interruption", async (t) => {
     await stack.up();
     assert.ok(await new DrawnCuts(2018).cut(t, stack, "destroy", { at: /Instance \S+ deleting/ }));
     await stack.destroy();

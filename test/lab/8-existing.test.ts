@@ -17,22 +17,22 @@ import { acceptLostRules, cli, type ExistingStack, NAME, openExisting } from "./
 import { INTERNAL_VIP, lab } from "./support";
 
 const { HOSTS, VIP } = theirs;
-/** The plan's order: the last datacenter is changed first, and given back last. */
+/** In rollout order: the last datacenter is changed first, and released last. */
 const [LAST, , FIRST] = HOSTS as [theirs.Host, theirs.Host, theirs.Host];
 const NAMES = HOSTS.map(({ name }) => name);
 const PER_SECOND = 10;
 
-describe("hosts that somebody else built", () => {
+describe("taking over existing hosts", () => {
   const folder = temporaryFolder();
   const caFile = join(folder.path, "ca.pem");
   const keyFile = join(folder.path, "key");
   let stack: ExistingStack;
   let traffic: Traffic;
-  /** When the VIPs moved. */
+  /** The times at which the VIPs moved. */
   const moves = new Set<number>();
   let found: string[];
   let cloud: string;
-  /** All that people saw of Pulumi. */
+  /** All output of Pulumi and preflight, which the last test searches for secrets. */
   let printed = "";
 
   before(async () => {
@@ -45,11 +45,11 @@ describe("hosts that somebody else built", () => {
       ["http", "https"].map((scheme) => ({
         ...{ url: `${scheme}://${VIP.ipv4}/`, contains: "lb", caFile, servername: theirs.SERVER_NAME },
       })),
-      // Longer than TCP waits for a SYN that was lost twice: such a request is slow, and not failed.
+      // Long enough that a request whose SYN was lost twice counts as slow rather than failed.
       { perSecond: PER_SECOND, timeout: 5000, via: buildLabClientCommand },
     );
   });
-  // The hosts' journals are small.
+  // Collect the VIP moves after each test, because the hosts keep only a short journal.
   afterEach(async () => {
     for (const moment of await theirs.moves()) moves.add(moment);
   });
@@ -74,18 +74,18 @@ describe("hosts that somebody else built", () => {
   const up = ["up", "--yes", "--skip-preview"];
   const destroy = ["destroy", "--yes", "--skip-preview"];
 
-  /** Runs a command of pulumi; in the moment that `when` is true on a host, kills the engine and `what` it runs there. */
+  /** Runs Pulumi until the shell condition `when` is true on the host, then kills Pulumi and the script `what`. */
   async function cut(on: Stack, command: string[], host: theirs.Host, when: string, what: string): Promise<void> {
     const signal = (name: string): string => `pkill -${name} -f /opt/ha-cluster/${what}`;
     const ended = pulumi(on, ...command);
-    // Stopped first: what ends while the engine is alive is written to its state, where a kill is another matter.
+    // Suspend the script first. If it died before the engine, the kill could hit the resulting state write.
     const watch = `until ${when}; do sleep 0.05; done; ${signal("STOP")}`;
     const { code, stderr } = await lab.sshWithInput(host.name, "timeout 180 sh", watch);
-    assert.equal(code, 0, `nothing to cut: ${stderr}`);
+    assert.equal(code, 0, `the script to interrupt never ran: ${stderr}`);
     await killEngine(folder.path, NAME);
     assert.notEqual((await ended).code, 0);
     await lab.sshWithInput(host.name, "sh", signal("KILL"));
-    // `pulumi cancel` is not enough where the kill has hit a write of the state.
+    // `pulumi cancel` is not enough if the kill interrupted a state write.
     const recovered = await cli("recover", on, "run");
     assert.equal(recovered.code, 0, recovered.stdout + recovered.stderr);
   }
@@ -131,21 +131,21 @@ describe("hosts that somebody else built", () => {
     assert.deepEqual([code, stdout.trim()], [0, "[]"], stderr);
   });
 
-  test("its --diff shows what the first push changes in the files of each, and leaves the hosts alone", async () => {
+  test("`preflight --diff` shows the file changes of the first push, and changes no host", async () => {
     const { code, stdout, stderr } = await cli("preflight", stack.ipv4, "--diff");
     printed += stdout + stderr;
     assert.equal(code, 0, stderr);
     assert.deepEqual(stdout.match(/(?<=^### ).*/gm), [theirs.WEB.name, ...NAMES.toReversed()]);
     for (const each of stdout.split(/^(?=### )/m).slice(1)) {
       for (const line of [
-        "--- /etc/keepalived/keepalived.conf (found)",
+        "--- /etc/keepalived/keepalived.conf (existing)",
         "-     state EQUAL",
         "-        auth_pass ***",
         "+    state BACKUP",
-        "--- /etc/haproxy/haproxy.cfg (found)",
+        "--- /etc/haproxy/haproxy.cfg (existing)",
         "--- /dev/null\n+++ /etc/ha-cluster/vips",
-        "/etc/haproxy/haproxy.cfg (found): 644 haproxy:root, becomes 644 root:root",
-        "/etc/haproxy/certs/www.pem (secret): takes the place of the one found",
+        "/etc/haproxy/haproxy.cfg (existing): 644 haproxy:root, becomes 644 root:root",
+        "/etc/haproxy/certs/www.pem (secret): replaces the existing file",
         "/etc/keepalived/password.conf (secret): new",
       ]) {
         assert.ok(`\n${each}`.includes(`\n${line}\n`), `${line} is missing in:\n${each}`);
@@ -154,9 +154,9 @@ describe("hosts that somebody else built", () => {
     assert.deepEqual(await theirs.footprints(), found);
   });
 
-  test("a preview shows the files that adoption brings to each, and leaves the hosts alone", async () => {
+  test("a preview shows the files that each host will get, and changes no host", async () => {
     const shown = await must(stack.ipv4, "preview", "--diff", "--show-full-output");
-    // What is created is one word to the engine, with its line ends escaped.
+    // Pulumi prints the input of a new resource as one string with escaped line ends.
     const lines = shown.replaceAll("\\n", "\n").split("\n");
     for (const line of [
       "==> /etc/keepalived/keepalived.conf",
@@ -172,12 +172,12 @@ describe("hosts that somebody else built", () => {
     assert.deepEqual(await theirs.footprints(), found);
   });
 
-  test("an adoption that is cut in the middle: the next up takes them over, and the second has nothing to do", async () => {
+  test("the next `up` completes an interrupted takeover, and a further `up` changes nothing", async () => {
     await cut(stack.ipv4, up, FIRST, '[ "$(head -n 1 /var/lib/ha-cluster/journal 2>&1)" = files ]', "push.sh");
-    // As a cut leaves it that comes while the list of what is ours is being written.
+    // Simulate an interruption while the list of managed files was being written.
     await lab.sshOrThrow(FIRST.name, "echo /etc/keepalived/keepalived.conf >>/var/lib/ha-cluster/owned/files.new");
     const said = await must(stack.ipv4, ...up);
-    assert.match(said, /an earlier push did not come to its end/);
+    assert.match(said, /An earlier push was interrupted/);
     assert.match(said, /-\s+state EQUAL$/m);
     assert.match(said, /-\s+auth_pass \*\*\*$/m);
     assert.equal(said.match(/taken over: VG_1: (MASTER|BACKUP)/g)?.length, HOSTS.length);
@@ -185,7 +185,7 @@ describe("hosts that somebody else built", () => {
     await theirs.oneHolder(VIP.ipv4, INTERNAL_VIP);
   });
 
-  test("a preview of the IPv6 rollout names the lines of each", async () => {
+  test("a preview of the IPv6 rollout shows the added lines for each host", async () => {
     const shown = await must(stack.ipv6, "preview", "--diff");
     const lines = shown.split("\n").filter((line) => /^\s*\+/.test(line));
     for (const [line, count] of [
@@ -200,7 +200,7 @@ describe("hosts that somebody else built", () => {
     }
   });
 
-  test("up: the VIP answers on IPv6, and one host holds both families", async () => {
+  test("after the IPv6 rollout, the IPv6 VIP serves requests and one host holds all VIPs", async () => {
     await must(stack.ipv6, ...up);
     await theirs.oneHolder(VIP.ipv4, VIP.ipv6, INTERNAL_VIP);
     const url = `https://${theirs.SERVER_NAME}/`;
@@ -214,18 +214,18 @@ describe("hosts that somebody else built", () => {
     }
   });
 
-  test("the application answers load balancers on the host behind them", async () => {
+  test("a load balancer reaches the application on the existing application host", async () => {
     const { name, internal } = theirs.WEB;
     const said = await lab.sshOrThrow(HOSTS[0]!.name, `curl --silent --max-time 5 http://${internal}:8080/healthz`);
     assert.deepEqual(JSON.parse(said), { server: name, datacenter: "dc1" });
   });
 
-  test("verify finds everything as deployed", async () => {
+  test("`verify` reports nothing", async () => {
     const { stdout, stderr } = await cli("verify", stack.ipv6, "--json");
     assert.deepEqual((JSON.parse(stdout) as { findings: unknown[] }).findings, [], stderr);
   });
 
-  test("a farewell that is cut in the middle: the next destroy leaves every host as it was found, and no trace", async () => {
+  test("after an interrupted `destroy`, the next one restores every host to its original state", async () => {
     await cut(stack.ipv6, destroy, LAST, "grep -q EQUAL /etc/keepalived/keepalived.conf", "leave.sh");
     await must(stack.ipv6, ...destroy);
     await theirs.oneHolder(VIP.ipv4, INTERNAL_VIP);
@@ -233,10 +233,10 @@ describe("hosts that somebody else built", () => {
     assert.equal(await theirs.cloudPrint(), cloud);
   });
 
-  test("a client that asked all the time over IPv4 has seen nothing of it but VIPs that moved", async (t) => {
+  test("throughout these tests, IPv4 requests failed only by a reset while the VIP moved", async (t) => {
     const seen = traffic.attempts.length;
     await until(
-      "two seconds more",
+      "two more seconds of traffic",
       () => Promise.resolve(traffic.attempts.length),
       (sent) => sent > seen + 4 * PER_SECOND,
     );
@@ -248,7 +248,7 @@ describe("hosts that somebody else built", () => {
     t.diagnostic(`reset while the VIP moved: ${assertOnlyCut(attempts, moves)}`);
   });
 
-  test("no secret in what was printed", () => {
+  test("no command printed a secret", () => {
     assert.match(printed, /EXTERN6/);
     stack.secrets.forEach((word, index) => assert.ok(!printed.includes(word), `secret number ${index}`));
   });

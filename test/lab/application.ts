@@ -11,13 +11,17 @@ import { cluster, lab, verb } from "./support";
 
 const TOLD = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
 
-/** Runs a shell's command with what the application there is told of its database and stores. */
+/** Returns a function that runs shell commands on an application server, with its database and store variables. */
 export function applicationIn(datacenter: string): (script: string) => Promise<string> {
   const told = `grep -zE '^(${TOLD})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
   return async (script) => (await lab.sshOrThrow(`test-app-${datacenter}-1`, `export $(${told})\n${script}`)).trim();
 }
 
-/** @param meanwhile is given what cuts the power of all servers there; afterwards they have to be well again without a hand */
+/**
+ * Runs a datacenter outage, restores the power, and waits until the cluster has recovered by itself.
+ *
+ * @param duringOutage receives a function that powers off all servers of the datacenter
+ */
 export async function withoutDatacenter(
   stack: Stack,
   datacenter: string,
@@ -27,14 +31,14 @@ export async function withoutDatacenter(
   const power = (how: "on" | "off") => Promise.all(there.map((name) => lab.power(name, how)));
   await meanwhile(() => power("off")).finally(() => power("on"));
   const verified = () => verb("verify", stack);
-  await until("verify", verified, ({ code }) => code === 0, { seconds: 300 });
+  await until("`verify` to pass", verified, ({ code }) => code === 0, { seconds: 300 });
 }
 
 /**
- * Three times the datacenter loses its power that has both the writer and the VIPs.
+ * Moves the VIPs to the writer's datacenter and powers that datacenter off, three times.
  *
- * @param kind an engine or a store
- * @param underWay acknowledged writes that may be lost
+ * @param kind the name of a database engine or store
+ * @param maxLostWrites how many acknowledged writes may be lost each time
  */
 export async function loseWritersDatacenter(t: TestContext, stack: Stack, kind: string, underWay = 0): Promise<void> {
   const its = kind in STORES ? storeBackendOf(kind) : databaseBackendOf({ engine: kind });
@@ -47,7 +51,7 @@ export async function loseWritersDatacenter(t: TestContext, stack: Stack, kind: 
     const master = () => cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
     for (const what of ["stop", "start"]) {
       for (const each of left) await lab.sshOrThrow(`test-lb-${each}`, `systemctl ${what} keepalived`);
-      await until("the VIPs to be with the writer", master, (name) => name.endsWith(lost));
+      await until("the VIPs to move to the writer's datacenter", master, (name) => name.endsWith(lost));
     }
     await withoutDatacenter(stack, lost, async (lose) => {
       assert.ok((await lostWrites(t, kind, applicationIn(left[0]!), lose)) <= underWay);

@@ -1,10 +1,14 @@
 import { until } from "../../clients/poll";
 import { lab } from "./support";
 
-const name = "keeper";
+const name = "backup-host";
 const address = "203.0.113.220";
 
-/** A host of somebody else, on the provider's network, that takes backups by SFTP. @returns what `backup` says of it, and the secret among that */
+/**
+ * Creates an SFTP backup host on the external network, outside the cluster.
+ *
+ * @returns the plain `backup` keys for the stack file, and the value of `backup.privateKey`
+ */
 export async function startKeeper(): Promise<{ keys: Record<string, string>; privateKey: string }> {
   await lab.openstackAll([
     `security group create ${name}`,
@@ -13,8 +17,8 @@ export async function startKeeper(): Promise<{ keys: Record<string, string>; pri
     `server create --image debian-12 --flavor m1.tiny --availability-zone dc1 --port ${name} ${name}`,
   ]);
   const booted = () => lab.ssh(name, "cloud-init status");
-  await until("its boot", booted, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
-  // As docs/backups.md has it.
+  await until("the backup host to boot", booted, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
+  // The setup from docs/backups.md.
   const privateKey = await lab.sshOrThrow(
     name,
     `useradd -m -p '*' acme && install -d -o acme -m 0700 /home/acme/.ssh /srv/backups/acme && ssh-keygen -q -t ed25519 -N '' -f /root/key &&

@@ -12,10 +12,10 @@ export interface Row {
   pendingReplacement?: boolean;
 }
 
-/** What the state has, by type and name. */
+/** Reads the resources in the Pulumi state, keyed by `TYPE::NAME`. */
 export async function resources(stack: Stack): Promise<Map<string, Row>> {
   const text = await stack.runOrThrow(["stack", "export", "--stack", stack.options.name]);
-  const { deployment } = JSON.parse(text) as { deployment: { resources?: Row[] } };
+  const { deployment } = JSON.parse(text) as { deployment: Partial<Record<"resources", Row[]>> };
   return new Map((deployment.resources ?? []).map((each) => [each.urn.split("$").at(-1)!, each]));
 }
 
@@ -26,13 +26,13 @@ interface Server {
   addresses: Record<string, { addr: string }[]>;
 }
 
-/** What Nova has in the tests' project; asked directly, as the client of the command line takes seconds to start. */
+/** Lists the test project's servers through the Nova API, because the openstack client takes seconds to start. */
 export async function listed(): Promise<Server[]> {
   const session = await CloudSession.open(resolveCloudAccess({}, await lab.environment()));
-  return (await session.read<{ servers: Server[] }>("compute", "servers/detail")).servers;
+  return (await session.read<Record<"servers", Server[]>>("compute", "servers/detail")).servers;
 }
 
-/** Nova's ids and Neutron's addresses: who is who, and where. */
+/** Maps each server name to `ID NETWORK=ADDRESS,ADDRESS …`, to detect recreated servers and changed addresses. */
 export async function servers(): Promise<Map<string, string>> {
   return new Map((await listed()).map(({ id, name, addresses }) => [name, `${id} ${whereabouts(addresses)}`]));
 }
@@ -48,7 +48,12 @@ function whereabouts(addresses: Server["addresses"]): string {
   return networks.sort().join(" ");
 }
 
-/** One is another server by now, and all others are the very servers that they were. */
+/** Returns the IP addresses in a value of {@link snapshotServers}. */
+export function parseServerAddresses(entry: string): string[] {
+  return entry.match(/(?<=[=,])[^ ,]+/g) ?? [];
+}
+
+/** Asserts that the named server was recreated, and that all other servers are unchanged. */
 export async function onlyReplaced(name: string, before: Map<string, string>): Promise<void> {
   const now = await servers();
   assert.notEqual(now.get(name), before.get(name));

@@ -5,7 +5,7 @@ import { execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import { lab, VIPS } from "./support";
 
-/** What somebody has done by hand, and where verify has to find it. */
+/** A manual change to the cluster, and the finding that `verify` must report for it. */
 export interface Drift {
   kind: string;
   where: string;
@@ -15,8 +15,10 @@ export interface Drift {
 }
 
 /**
- * @param master the load balancer that has the VIPs; the two others
- * @param folder gets the key of a certificate that is made, key.pem
+ * Lists the manual changes to test. `first` and `second` are the standby load balancers.
+ *
+ * @param master the load balancer that holds the VIPs
+ * @param folder receives key.pem, the private key of the replacement certificate
  */
 export function driftsOn(master: string, first: string, second: string, folder: string): Drift[] {
   return [
@@ -28,7 +30,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
       what: /haproxy\.cfg/,
     },
     {
-      kind: "another mode of keepalived.conf",
+      kind: "the file mode of keepalived.conf changed",
       where: first,
       make: () => lab.sshOrThrow(first, "chmod 0666 /etc/keepalived/keepalived.conf"),
       check: "files",
@@ -124,7 +126,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
       what: /ip_nonlocal_bind/,
     },
     {
-      kind: "a VIP added by hand on a backup",
+      kind: "a VIP added to a standby load balancer",
       where: first,
       make: () => lab.sshOrThrow(first, `ip addr add ${VIPS.www.ipv4}/32 dev eth0`),
       check: "vrrp",
@@ -147,7 +149,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
       what: /www\.pem/,
     },
     {
-      kind: "a maintenance mark forgotten",
+      kind: "a leftover maintenance flag",
       where: second,
       make: () => lab.sshOrThrow(second, "touch /run/ha-cluster/maintenance"),
       check: "vrrp",
@@ -175,7 +177,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
       what: /validate\.sh/,
     },
     {
-      kind: "haproxy runs on another file than is on the disk",
+      kind: "HAProxy runs a configuration that differs from the file on disk",
       where: master,
       make: async () => {
         const edit = (from: number, to: number): string =>
@@ -184,7 +186,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
           lab.sshOrThrow(master, "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid:");
         const old = await worker();
         await lab.sshOrThrow(master, `${edit(3, 5)} && systemctl reload haproxy`);
-        await until("a worker with the edited file", worker, (pid) => pid !== old);
+        await until("HAProxy to load the edited file", worker, (pid) => pid !== old);
         await lab.sshOrThrow(master, edit(5, 3));
       },
       check: "daemons",

@@ -1,8 +1,11 @@
 import { lab } from "./support";
 
-/** As m1.small, with other memory in MiB: Nova makes no disk smaller, so that the way back needs one of the same size. */
+/**
+ * Creates a flavor like m1.small, with `memory` MiB. The disk size is the same, because Nova cannot shrink a disk when
+ * the test resizes back.
+ */
 export async function makeFlavor(name: string, memory: number): Promise<void> {
-  // A run that was killed left it.
+  // A killed test run may have left the flavor behind.
   await removeFlavor(name).catch(() => undefined);
   await lab.runAsAdmin("flavor", "create", "--ram", `${memory}`, "--disk", "10", "--vcpus", "1", name);
 }

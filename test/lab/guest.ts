@@ -9,7 +9,7 @@ import { lab, stackFile } from "./support";
 
 export const GUEST_VIP = { ipv4: "203.0.113.233", ipv6: "2001:db8:46:1ff::1" };
 
-/** What the provider gives a guest of the test customer's network; the docs' example. */
+/** The stack file of a second tenant on the test project's external network, as in the docs' example. */
 export function guestFile(): StackFile {
   return stackFile()
     .delete("openstack:cloud")
@@ -20,11 +20,11 @@ export function guestFile(): StackFile {
     .set("services.web.vips", ["www"]);
 }
 
-/** Another customer, in a project of its own on the test customer's external network, who sees nothing else of that one. */
+/** A second OpenStack project and user. It shares only the external network with the test project. */
 export class Guest {
   private readonly password = randomBytes(24).toString("hex");
 
-  /** @param name of project, user and stack */
+  /** @param name the name of the project, the user and the stack */
   constructor(readonly name: string) {}
 
   async come(): Promise<void> {
@@ -38,7 +38,7 @@ export class Guest {
     await lab.runAsAdmin("network", "rbac", "create", ...shared, id);
   }
 
-  /** With all that a run left that was killed. */
+  /** Deletes the tenant with its resources and state, including leftovers of a killed test run. */
   async leave(): Promise<void> {
     await new Lab("admin").deleteResources(`${this.name}-`);
     await lab.runAsAdmin("user", "delete", this.name).catch(() => undefined);
@@ -46,7 +46,7 @@ export class Guest {
     rmSync(getLabStackStateFolder(this.name), { recursive: true, force: true });
   }
 
-  /** @param file a changed {@link guestFile} */
+  /** Opens the tenant's stack, with a stack file that is based on {@link tenantStackFile}. */
   open(file: StackFile, folder: string): Promise<Stack> {
     const { name } = this;
     const state = getLabStackStateFolder(name);
@@ -60,7 +60,7 @@ export class Guest {
     });
   }
 
-  /** The OpenStack credentials of this guest. */
+  /** The tenant's OpenStack credentials. */
   get environment(): Record<string, string> {
     const { name } = this;
     return {

@@ -14,24 +14,25 @@ import { alive, childrenOf, engineOf } from "./engine";
 import { verb, watchedVerb } from "./support";
 
 export interface Cut {
-  /** The line of what a run prints at which it is cut. */
+  /** Matches the output line at which the run is interrupted. */
   at: RegExp;
-  /** The how manyeth such line; the first unless given. */
+  /** Which matching line triggers the interruption. Default: 1. */
   nth?: number;
-  /** What has to be true by then; the line alone comes before the engine has noted what it begins. */
+  /** A further condition to wait for. Pulumi prints the line before it records the pending operation. */
   once?: () => Promise<boolean>;
   signal: NodeJS.Signals;
-  /** Whom it hits: the engine, as from a terminal, a plugin of it, the program, or the verb that runs it. */
-  whom: "engine" | "openstack" | "command" | "program" | "verb";
+  /** The process that gets the signal: the Pulumi engine, a provider plugin, the program, or `ha-cluster`. */
+  whom: "engine" | "openstack" | "command" | "program" | "cli";
 }
 
-/** A command of pulumi, or of a verb of ours that runs one with `up`: the machine that it makes anew. */
+/** A Pulumi command, or `ha-cluster replace` with the ID of a server. */
 export type Command = "up" | "destroy" | { replace: string };
 
 /**
- * Runs it, and has a signal hit it in the middle. Comes back when nothing of it is at work any more.
+ * Runs a command and interrupts it with a signal. Returns when the engine and its providers have exited.
  *
- * @returns its exit code, which is 0 also where INT or TERM stop Pulumi among deletes; undefined where that line never came
+ * @returns the exit code, or undefined if the trigger line never appeared. Pulumi also exits with 0 if SIGINT or
+ * SIGTERM stops it while it deletes resources.
  */
 export async function cutShort(stack: Stack, command: Command, cut: Cut): Promise<number | undefined> {
   const { name, state, configFile } = stack.options;
@@ -41,7 +42,7 @@ export async function cutShort(stack: Stack, command: Command, cut: Cut): Promis
     lines += text.split("\n").filter((line) => cut.at.test(line)).length;
     if (hit !== undefined || lines < (cut.nth ?? 1)) return;
     hit = strike(state!, name, cut);
-    // What goes wrong with it is told when the run has ended, which nothing else would wait for.
+    // Avoid an unhandled rejection. The error is thrown below, after the run has ended.
     hit.catch(() => undefined);
   };
   const file = configFile === undefined ? [] : ["--config-file", configFile];
@@ -55,7 +56,7 @@ export async function cutShort(stack: Stack, command: Command, cut: Cut): Promis
   }
   const processes = await hit;
   await until(
-    "engine and plugins to end",
+    "the Pulumi engine and its plugins to exit",
     () => alive(processes),
     (left) => left.length === 0,
     { seconds: 300 },
@@ -63,13 +64,16 @@ export async function cutShort(stack: Stack, command: Command, cut: Cut): Promis
   return code;
 }
 
-/** Pulumi's hosts of the program's language, of all runs that were cut. They hold nothing; the vendor's ask for their engine every five minutes. */
+/**
+ * The Pulumi language hosts of all interrupted runs. They hold no lock, but the official build checks only every five
+ * minutes whether its engine is still running.
+ */
 const hosts: number[] = [];
 
 export async function hostsEnd(): Promise<void> {
   await until(
-    "the language's hosts to end",
-    // By now other processes may have their numbers.
+    "the Pulumi language hosts to exit",
+    // Check the command line too, because the process IDs may have been reused.
     async () =>
       (await exec("ps", ["-o", "pid=,args=", "-p", hosts.join(",")])).stdout.match(/.*pulumi-language-nodejs/g) ?? [],
     (left) => left.length === 0,
@@ -77,7 +81,7 @@ export async function hostsEnd(): Promise<void> {
   );
 }
 
-/** @returns the processes that have to be gone at once */
+/** Sends the signal, and returns the IDs of the processes that must exit before the next run. */
 async function strike(state: string, stack: string, { once, signal, whom }: Cut): Promise<number[]> {
   const engine = engineOf(state, stack);
   if (engine === undefined) throw new Error("no engine holds the lock");
@@ -85,27 +89,27 @@ async function strike(state: string, stack: string, { once, signal, whom }: Cut)
     childrenOf([engine], "pulumi-resource-openstack"),
     childrenOf([engine], "pulumi-resource-command"),
     childrenOf([engine], "pulumi-language-nodejs"),
-    childrenOf([process.pid], "replace.ts"),
+    childrenOf([process.pid], "cli/main.ts replace"),
   ]);
   hosts.push(...language);
   const program = language.length > 0 ? await childrenOf(language) : [];
-  const hit = { engine: [engine], openstack, command, program, verb: verbs }[whom];
-  if (hit.length === 0) throw new Error(`there is no ${whom}`);
-  if (once) await until("the moment to cut it", once, Boolean, { every: 100 });
+  const hit = { engine: [engine], openstack, command, program, cli: verbs }[whom];
+  if (hit.length === 0) throw new Error(`cannot interrupt the run: no ${whom} process is running`);
+  if (once) await until("the condition for the interruption", once, Boolean, { every: 100 });
   for (const each of hit) process.kill(each, signal);
   return [engine, ...openstack, ...command];
 }
 
-/** What docs/recover.md says comes next; what it printed. */
+/** Runs `ha-cluster recover run`, which must succeed, and returns its output. */
 export async function recovered(stack: Stack): Promise<string> {
   const { code, stdout, stderr } = await verb("recover", stack, "run");
   assert.equal(code, 0, stdout + stderr);
   return stdout;
 }
 
-/** An `up` is cut, and the state knows again what the cloud has; what preview and recovery said. */
+/** Interrupts `up` and recovers the state. Returns the output of a preview in between, and of the recovery. */
 export async function cutAndRecovered(stack: Stack, cut: Cut): Promise<string> {
-  assert.notEqual((await cutShort(stack, "up", cut)) ?? 0, 0, `nothing was cut at ${cut.at}`);
+  assert.notEqual((await cutShort(stack, "up", cut)) ?? 0, 0, `the run was not interrupted at ${cut.at}`);
   const { stdout } = await stack.preview();
   const said = await recovered(stack);
   await everythingIsKnown(stack);
@@ -116,25 +120,25 @@ function openedFor({ options }: Stack): Promise<CloudSession> {
   return CloudSession.open(resolveCloudAccess({}, { ...process.env, ...options.environment }));
 }
 
-/** Whether Nova has begun to make a server. */
+/** Whether Nova lists the server, which may still be building. */
 export async function isBegun(stack: Stack, name: string): Promise<boolean> {
   return (await taskOf(stack, name)) !== undefined;
 }
 
-/** Whether Nova was told to delete a server, and is at it or done. */
+/** Whether Nova is deleting the server or has deleted it. */
 export async function isLeaving(stack: Stack, name: string): Promise<boolean> {
   const task = await taskOf(stack, name);
   return task === undefined || task === "deleting";
 }
 
-/** What Nova does with a server just now: null for nothing; undefined for one that is not there. */
+/** Returns a server's Nova task state: null if it is idle, and undefined if it does not exist. */
 async function taskOf(stack: Stack, name: string): Promise<string | null | undefined> {
   const session = await openedFor(stack);
   const { servers } = await session.read<{ servers: InventoryServer[] }>("compute", `servers/detail?name=^${name}$`);
   return servers.map((each) => each["OS-EXT-STS:task_state"] ?? null)[0];
 }
 
-/** The moment at which the engine writes the state, which it does after each step. */
+/** Resolves to true when the engine next writes the state, which it does after each step. */
 export async function isWriting({ options }: Stack): Promise<boolean> {
   const watcher = watch(join(options.state!, ".pulumi", "stacks", "ha-cluster"));
   try {
@@ -145,7 +149,7 @@ export async function isWriting({ options }: Stack): Promise<boolean> {
   }
 }
 
-/** Everything in the cloud is known to the state, and the other way round. */
+/** Asserts that the state and the cloud contain the same resources. */
 export async function everythingIsKnown(stack: Stack): Promise<void> {
   const cloud = await readInventory(await openedFor(stack));
   const groups = cloud.groups.filter(({ name }) => name !== "default").map(({ id }) => id);
@@ -154,13 +158,13 @@ export async function everythingIsKnown(stack: Stack): Promise<void> {
     networks: cloud.networks.filter(({ name }) => name !== "external"),
     subnets: cloud.subnets.filter(({ name }) => !name.startsWith("external-")),
     groups: cloud.groups.filter(({ id }) => groups.includes(id)),
-    // A group of Neutron's has two rules from the start.
+    // Neutron adds two egress rules to every new security group.
     rules: cloud.rules.filter((each) => groups.includes(each.security_group_id) && each.direction === "ingress"),
   };
-  // Of key pairs nobody sees all.
+  // Key pairs are not compared, because each user sees only their own.
   const ids = Object.values(RESOURCE_MATCHERS).flatMap((kind) => kind.ids(has) ?? []);
   const known = [...(await resources(stack)).values()]
-    // What is between its delete and its create has the id of the old one.
+    // A resource that is pending replacement still has the ID of the deleted one.
     .filter(
       (each) => RESOURCE_MATCHERS[getUrnType(each.urn)]?.ids(has) !== undefined && each.pendingReplacement !== true,
     )

@@ -10,10 +10,10 @@ import { lab } from "./support";
 const PASSWORD = "only-ever-in-the-lab";
 
 /**
- * Another operator of the tests' project: a user of the cloud with an application credential of the least rights, in a clouds.yaml
- * that calls the cloud as the stack file does.
+ * Creates a second cloud user for the test project, with an application credential that has only the given role.
+ * Writes a clouds.yaml that uses the cloud name from the stack file.
  *
- * @returns what their environment has
+ * @returns the operator's environment variables
  */
 export async function anotherOperator(
   name: string,
@@ -49,12 +49,12 @@ export async function anotherOperator(
   return { OS_CLIENT_CONFIG_FILE: file, SUDO_USER: name };
 }
 
-/** The application credential goes with its user. */
+/** Deletes the cloud user, which also deletes its application credential. */
 export function operatorLeaves(name: string): Promise<void> {
   return lab.runAsAdmin("user", "delete", `test-${name}`);
 }
 
-/** An `up` is refused, as it would take back what was pushed last; then it is run as the refusal says. */
+/** Asserts that `up` refuses to overwrite the last deployment, then repeats it with HA_CLUSTER_OVERWRITE_RUN. */
 export async function upWhenTold(stack: Stack, older: "state" | "checkout", args: string[]): Promise<void> {
   const file = ["--stack", stack.options.name, "--config-file", stack.options.configFile!];
   const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);

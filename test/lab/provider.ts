@@ -1,13 +1,13 @@
 import { exec } from "../../clients/exec";
 import { lab } from "./support";
 
-/** A network that the provider of the tests' project gives beside the one that it has. */
+/** An additional subnet on the test project's external network. */
 export interface Given {
-  /** What Neutron's subnet is called. */
+  /** The name of the Neutron subnet. */
   name: string;
   cidr: string;
   gateway: string;
-  /** Its router's own address in the network that there was before, with the length. */
+  /** The router's address in the original subnet, with the prefix length. */
   before: string;
 }
 
@@ -15,7 +15,7 @@ export const ROUTER = "ha-test-router";
 export const ROUTER_LEG = "leg";
 const FAR = "halab-given-b";
 
-/** A router of the provider's, with a leg in the tests' external network: gateway of what is given, and the way from there to what was before. */
+/** Simulates a provider's router. It is the gateway of the additional subnets, and routes to the original ones. */
 export class Provider {
   constructor(private readonly given: readonly Given[]) {}
 
@@ -42,7 +42,7 @@ export class Provider {
       const [version, length] = [gateway.includes(":") ? "6" : "4", cidr.replace(/.*\//, "")];
       for (const each of [`${gateway}/${length}`, before])
         await ip("-n", ROUTER, "addr", "add", each, "dev", ROUTER_LEG, ...(version === "6" ? ["nodad"] : []));
-      // Both are on the same wire, and keep the addresses that they have.
+      // The lab host and the client are on the same link, so they need a route but no new address.
       await ip("route", "add", cidr, "dev", "halab-test");
       await lab.client("ip", "route", "add", cidr, "dev", "eth1");
       const subnet = ["--network", "external", "--ip-version", version, "--subnet-range", cidr, "--gateway", gateway];
@@ -50,7 +50,7 @@ export class Provider {
     }
   }
 
-  /** Also what a killed run has left. */
+  /** Removes the router and its subnets, including leftovers of a killed test run. */
   async takeBack(): Promise<void> {
     await exec("ip", ["netns", "del", ROUTER]);
     await exec("ip", ["-n", "ha-lab-hv", "link", "del", FAR]);
@@ -69,6 +69,6 @@ function ip(...args: string[]): Promise<string> {
 
 async function must(file: string, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await exec(file, args);
-  if (code !== 0) throw new Error(`${file} ${args.join(" ")} ended with ${code}: ${stderr.trim()}`);
+  if (code !== 0) throw new Error(`${file} ${args.join(" ")} exited with code ${code}: ${stderr.trim()}`);
   return stdout;
 }

@@ -7,7 +7,7 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { watchedVerb } from "./support";
 
-/** `npm run drill` with few requests from outside. @param echo told everything as it is printed */
+/** Runs `ha-cluster drill` at a low request rate. `echo` receives the output as it is printed. */
 export async function drill(
   stack: Stack,
   words: string[],
@@ -21,7 +21,10 @@ export async function drill(
   }
 }
 
-/** Each fault of a tier's writer is felt, and another one takes over while it lasts. How soon is told, and not judged. */
+/**
+ * Injects each writer fault, and asserts that writes pause and then resume while the fault lasts. The failover time is
+ * reported, but the drill's time limits are not enforced.
+ */
 export async function drillWriter(t: TestContext, stack: Stack, tier: string): Promise<void> {
   for (const { name } of writerFaults) {
     const { stdout, stderr } = await drill(stack, ["--fault", name, "--of", tier]);
@@ -29,7 +32,7 @@ export async function drillWriter(t: TestContext, stack: Stack, tier: string): P
       /^Gap writes +([\d.]+) (m?s) .*\nLost writes +(\d+ of [1-9]\d*)/m.exec(stdout) ?? assert.fail(stdout + stderr);
     const gap = Number(time) / (unit === "ms" ? 1000 : 1);
     t.diagnostic(`${tier}, ${name}: gap ${gap} s, ${lost!} lost`);
-    // Where any server takes writes, one whose connections are closed is hardly missed.
+    // If every server accepts writes, killing one of them causes almost no gap.
     if (name !== "writer-killed" || STORES[tier]?.passes !== "all") assert.ok(gap > 0.8, stdout);
     assert.ok(gap < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
     assert.doesNotMatch(stdout, /^FAILED(?!.* within \d)/m);

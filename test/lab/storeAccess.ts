@@ -4,7 +4,11 @@ import { storeOf } from "../../core/tiers/store/stores";
 import { applicationIn } from "./application";
 import { lab, NAME } from "./support";
 
-/** @param passwords asked after the run @returns what `up` said, in which none of them is, nor in its preview or the state */
+/**
+ * Runs `up` and returns its output. Asserts that no password appears in the preview, the output or the state.
+ *
+ * @param passwords reads the passwords after the run
+ */
 export async function upInSecret(stack: Stack, passwords: () => Promise<string[]>): Promise<string> {
   const before = await stack.runOrThrow([
     "preview",
@@ -20,7 +24,7 @@ export async function upInSecret(stack: Stack, passwords: () => Promise<string[]
   return said;
 }
 
-/** That of its clients, and that of its servers. */
+/** Reads a store's client password and peer password from one of its servers. */
 export async function passwordsOfStore(name: string): Promise<string[]> {
   const found = (await lab.sshOrThrow(`test-${name}-dc1`, "cat /etc/ha-cluster/secrets/store")).match(
     /(?<=_PASSWORD=)\w+/g,
@@ -29,7 +33,7 @@ export async function passwordsOfStore(name: string): Promise<string[]> {
   return found;
 }
 
-/** Applications reach no port of a store's server. */
+/** Asserts that a store's peer ports are open to its other servers, but not to application servers. */
 export async function assertClosed(name: string): Promise<void> {
   const address = (await lab.sshOrThrow(`test-${name}-dc1`, ". /etc/ha-cluster/store; echo $NODE")).trim();
   for (const { port } of storeOf(name).peerPorts) {

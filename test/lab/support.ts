@@ -26,7 +26,7 @@ export const cluster = new LabCluster({
 });
 export const { lab } = cluster;
 
-/** The stack file of dev, as a checkout has it, moved to the test project's addresses and with a second VIP. */
+/** Returns a checkout's Pulumi.dev.yaml, with the test project's addresses and a second VIP. */
 export function stackFile(checkout = ROOT): StackFile {
   return StackFile.read(join(checkout, "Pulumi.dev.yaml"))
     .set("openstack:cloud", "lab-test")
@@ -38,17 +38,17 @@ export function stackFile(checkout = ROOT): StackFile {
     .set("services.web.vips", ["api", "www"]);
 }
 
-/** Timers for machines that keep each other waiting on one host; none with HA_CLUSTER_TIMERS=default, to measure those. */
+/** Returns these longer timers, which suit a busy lab host. HA_CLUSTER_TIMERS=default tests the defaults instead. */
 export function patient(timers: Record<string, number>): Record<string, number> {
   return process.env.HA_CLUSTER_TIMERS === "default" ? {} : timers;
 }
 
-/** One of `npm run`'s verbs on the stack, as an operator calls it. */
+/** Runs a `ha-cluster` subcommand on the stack. */
 export function verb(name: string, stack: Stack, ...args: string[]): Promise<ExecResult> {
   return watchedVerb(name, stack, args, () => undefined);
 }
 
-/** A {@link verb} that has to succeed. @returns what it printed */
+/** Like {@link runCli}, but asserts success and returns stdout. */
 export async function done(name: string, stack: Stack, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await verb(name, stack, ...args);
   assert.equal(code, 0, stdout + stderr);
@@ -56,8 +56,10 @@ export async function done(name: string, stack: Stack, ...args: string[]): Promi
 }
 
 /**
- * @param echo told everything as it is printed
- * @param within a program, and its arguments, that runs another
+ * Like {@link runCli}, with live output.
+ *
+ * @param echo receives the output as it is printed
+ * @param wrapper a program and its arguments, to put before the command
  */
 export function watchedVerb(
   name: string,
@@ -86,9 +88,9 @@ export function watchedVerb(
 }
 
 /**
- * The stack with this configuration; its state outlives an interrupted run, so that the next one can clean up.
+ * Opens the test stack with this stack file. The state survives an interrupted test run, so the next can clean up.
  *
- * @param checkout of another version of the program
+ * @param checkout the folder of the ha-cluster version to run
  */
 export async function open(file: StackFile, folder: string, checkout = ROOT): Promise<Stack> {
   const state = getLabStackStateFolder(NAME);

@@ -16,31 +16,34 @@ import { RELEASE } from "../monitors/release";
 import { Witnesses } from "../monitors/monitors";
 import { CLIENT, cluster, lab } from "./support";
 
-/** New connections a second and family; less where a machine doesn't carry it, which the result then says. */
+/** New connections per second and IP family. Lower it on a slow machine; the results record the rate. */
 export const RATE = Number(process.env.HA_CLUSTER_RATE ?? 200);
 
-/** Of them those that ask for content, half by HTTPS: a handshake costs the client alone as much as four plain requests. */
+/**
+ * How many of those connections request content, half of them over HTTPS. A TLS handshake costs the client as much as
+ * four plain requests.
+ */
 const COSTLY = Number(process.env.HA_CLUSTER_COSTLY ?? RATE);
 
 export const LOAD = { perSecond: COSTLY / 2, inAll: RATE };
 
-/** A row of {@link throughout}'s table. */
+/** Describes a change for {@link changeUnderLoad}. */
 export interface Row {
-  /** As the table has it. */
+  /** The label in the results table. */
   name: string;
-  /** The cluster as it is before; as all tests have it unless given. */
+  /** The cluster before the change. Default: the shared test cluster. */
   of?: LabCluster;
-  /** The application server that holds the database session; one that stays. */
+  /** The application server that holds the database session. The change must not remove it. */
   session?: string;
-  /** A certificate that clients trust beside the one that all tests have. */
+  /** A certificate that clients trust in addition to the shared test certificate. */
   trusted?: string;
-  /** How many servers of each kind stop for good or for a while: what is open there for longer than a minute is cut (docs/rollouts.md). */
+  /** How many servers of each role stop. Each stop closes connections after a minute of draining (docs/rollouts.md). */
   stops?: { loadBalancers?: number; databases?: number; appServers?: number; session?: number };
 }
 
 /**
- * Makes a change while clients never stop asking, by content, and while downloads, WebSockets, kept connections and a session
- * of the database are open. No request may fail, and none of those may break more often than a server stops that it leads through.
+ * Runs a change under continuous requests, with open downloads, WebSockets, keep-alive connections and a database
+ * session. No request may fail. A long-lived connection may break only once for each stopped server on its path.
  */
 export async function throughout(t: TestContext, row: Row, change: () => Promise<string>): Promise<MeasuredRollout> {
   const { name, of = cluster, session = "test-app-dc2-1", stops = {} } = row;
@@ -63,7 +66,7 @@ export async function throughout(t: TestContext, row: Row, change: () => Promise
     const failures = groupFailures(rollout.attempts);
     const { sent, failed, slowest, retransmitted } = summarizeAttempts(rollout.attempts);
     const result = {
-      row: COSTLY < RATE ? `${name} (${COSTLY} a second for content)` : name,
+      row: COSTLY < RATE ? `${name} (${COSTLY} content requests per second)` : name,
       rate: RATE,
       seconds: rollout.seconds,
       ...{ sent, failed, slowest, retransmitted },
@@ -93,8 +96,8 @@ function assertHeld(
     assert.ok(beats > 0, `${witness} was never open`);
     assert.ok(
       breaks.length <= most,
-      `${witness} broke ${breaks.length} times, at most ${most} are meant: ${told.join("; ")}`,
+      `${witness} broke ${breaks.length} times, expected at most ${most}: ${told.join("; ")}`,
     );
-    assert.deepEqual(refused, [], `${witness} comes back at once`);
+    assert.deepEqual(refused, [], `${witness} must reconnect on the first attempt`);
   }
 }

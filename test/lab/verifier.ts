@@ -7,9 +7,9 @@ import { watchedVerb } from "./support";
 
 export type Shown = Omit<Finding, "repair"> & { repairable: boolean };
 
-/** `npm run verify` of one stack. */
+/** Runs `ha-cluster verify` on one stack. */
 export class Verifier {
-  /** @param within as of {@link watchedVerb} */
+  /** @param wrapper see {@link runCliStreaming} */
   constructor(
     private readonly stack: Stack,
     private readonly within: readonly string[] = [],
@@ -25,10 +25,10 @@ export class Verifier {
     return { code, found: (JSON.parse(stdout) as { findings: Shown[] }).findings };
   }
 
-  /** Waits until there is none. */
+  /** Waits until `verify` reports no finding. */
   async clean(): Promise<void> {
     await until(
-      "a clean verify",
+      "`verify` to report no finding",
       () => this.findings(),
       ({ code, found }) => code === 0 && found.length === 0,
       { seconds: 90 },

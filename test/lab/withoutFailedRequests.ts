@@ -9,14 +9,14 @@ import { CERTIFICATE } from "../support/specs";
 import type { LabCluster } from "../../harness/cluster";
 import { cluster } from "./support";
 
-/** Modest, so that a busy machine is no reason for a request to fail; `npm run bench:rollouts` measures with more. */
+/** Low enough that a busy machine causes no failures. `npm run bench:rollouts` uses a higher rate. */
 const PER_SECOND = 10;
 
 /**
- * Makes a change while clients never stop asking over HTTP and HTTPS, IPv4 and IPv6: not one of their requests may fail.
+ * Runs a change under continuous HTTP and HTTPS requests over IPv4 and IPv6, and asserts that none fails.
  *
- * @param options.path `/` has each of them write a row and read it back; the application's cheapest unless given
- * @param options.of the cluster as it is before; as all tests have it unless given
+ * @param options.path the request path. With `/`, each request writes a row and reads it back. Default: `/healthz`.
+ * @param options.of the cluster before the change. Default: the shared test cluster.
  */
 export async function unnoticed(
   t: TestContext,

@@ -14,10 +14,10 @@ import { temporaryFolder } from "../support/folder";
 import { deploy, withdraw } from "../monitors/release";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
-/** Clients behind the gateway, whose answers the attacker wants. */
+/** Client addresses beyond the gateway, which the forged redirects name. */
 const FAR = { ipv4: "203.0.113.7", ipv6: "2001:db8:7::7" };
 const SECONDS = 15;
-/** Of one flood, eight times a second. */
+/** The number of source addresses in the SYN flood. Each sends eight packets per second. */
 const SOURCES = 500;
 
 describe("an attacker with a server on the provider's network, and one behind a router", () => {
@@ -58,7 +58,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
   const behindRouter = (all: readonly Buffer[]): Promise<ExecResult> =>
     exec("ip", ["netns", "exec", ROUTER, ...sending(all, SECONDS, ROUTER_LEG)], { timeout: 120_000 });
 
-  /** That each load balancer has the VIPs, as if the other ones said so, and that there is a better router. */
+  /** Builds VRRP adverts that appear to come from peer load balancers, ICMP redirects and a router advertisement. */
   async function forged(): Promise<Buffer[]> {
     const balancers = await Promise.all(
       cluster.loadBalancers.map(async (name) => {
@@ -102,17 +102,17 @@ describe("an attacker with a server on the provider's network, and one behind a 
     assert.equal(mastership.handovers, 0);
   }
 
-  test("forged adverts, routers and redirects move no VIP and no route, neither from that server nor from behind the router", async (t) => {
+  test("forged VRRP adverts, router advertisements and redirects change no VIP or route", async (t) => {
     const command = sending(frames, SECONDS, "eth0").map((word) => `'${word}'`);
     await unmoved(t, "forged adverts, routers and redirects, from a server", () => onServer(command.join(" ")));
-    await unmoved(t, "the same, from behind a router", () => behindRouter(frames));
+    await unmoved(t, "forged adverts, routers and redirects, from behind a router", () => behindRouter(frames));
     for (const name of cluster.loadBalancers) {
       const routes = await lab.sshOrThrow(name, `ip route get ${FAR.ipv4} && ip route get ${FAR.ipv6}`);
       assert.deepEqual(routes.match(/via \S+/g), ["via 203.0.113.193", "via 2001:db8:46::1"]);
     }
   });
 
-  test("a flood from forged addresses fails nobody", async (t) => {
+  test("a SYN flood from forged addresses causes no failed request", async (t) => {
     const master = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
     const to = (await lab.sshOrThrow(master, "cat /sys/class/net/eth0/address")).trim();
     const begun = Array.from({ length: SOURCES }, (_, index) => {
@@ -134,7 +134,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
     await unmoved(t, "200 slow uploads", () => run(`upload ${VIPS.www.ipv6} 80 200 ${SECONDS}`));
   });
 
-  test("a port scan finds the services and SSH", async () => {
+  test("only the service ports and SSH are open", async () => {
     const own = await Promise.all(
       cluster.loadBalancers.map((name) => lab.sshOrThrow(name, "ip -o addr show dev eth0 scope global")),
     );

@@ -15,7 +15,7 @@ import { formatUtc } from "../../operations/backup/list";
 
 const REDIS = { downAfter: 3000 };
 
-describe("backups of a cluster that runs", () => {
+describe("backups of a running cluster", () => {
   const folder = temporaryFolder();
   const password = randomBytes(24).toString("base64");
   const ofAuthor = randomBytes(16).toString("hex");
@@ -51,7 +51,7 @@ describe("backups of a cluster that runs", () => {
     folder.remove();
   });
 
-  test("come unnoticed, and no secret of them is in a preview, an up or the state", async (t) => {
+  test("enabling backups fails no request, and leaks no secret into the output or the state", async (t) => {
     let said = await stack.runOrThrow([
       "preview",
       "--diff",
@@ -67,10 +67,10 @@ describe("backups of a cluster that runs", () => {
     for (const secret of [password, ofAuthor, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
   });
 
-  test("the timer takes one by itself, and verify finds all well", async (t) => {
+  test("the timer takes scheduled backups, and `verify` reports nothing", async (t) => {
     const listed = () => does("backup", "list");
     t.diagnostic(
-      await until("the timer", listed, (said) => /blog +scheduled/.test(said) && said.includes("(redis,"), {
+      await until("the scheduled backups", listed, (said) => /blog +scheduled/.test(said) && said.includes("(redis,"), {
         seconds: 700,
         every: 20_000,
       }),
@@ -78,7 +78,7 @@ describe("backups of a cluster that runs", () => {
     await new Verifier(stack).clean();
   });
 
-  test("one is taken and checked, unnoticed", async (t) => {
+  test("`backup now` and `backup check` succeed without a failed request", async (t) => {
     assert.equal(await row("before-the-backup", "PUT"), 201);
     await unnoticed(t, async () => {
       const taken = await does("backup", "now");
@@ -91,13 +91,13 @@ describe("backups of a cluster that runs", () => {
     });
   });
 
-  test("a restore asks first; then applications have the rows of the backup, and none from after it", async (t) => {
+  test("`restore` requires confirmation, restores the backed-up rows and discards later ones", async (t) => {
     assert.equal(await row("after-the-backup", "PUT"), 201);
     const unasked = await verb("restore", stack, "--from", id);
     assert.deepEqual([unasked.code, await row("after-the-backup")], [1, 200]);
     t.diagnostic(await does("restore", "--from", id, "--yes"));
     await until(
-      "the application",
+      "the application to read the restored row",
       () => row("before-the-backup"),
       (status) => status === 200,
     );
@@ -105,7 +105,7 @@ describe("backups of a cluster that runs", () => {
     t.diagnostic(await does("backup", "list"));
   });
 
-  test("another database goes back to the second before a mistake, and the application notices nothing", async (t) => {
+  test("point-in-time recovery of an additional database undoes DROP TABLE without a failed request", async (t) => {
     const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${ofAuthor}", database="blog", autocommit=True)`;
     const asAuthor = (statement: string): Promise<string> =>
       lab.sshOrThrow(
@@ -124,7 +124,7 @@ describe("backups of a cluster that runs", () => {
     assert.equal((await asAuthor("SELECT * FROM posts")).trim(), "2");
   });
 
-  test("Redis is restored, and a server of it that stays shut is found and opened", async (t) => {
+  test("Redis is restored; `verify` reports a server that still locks clients out, and --reopen fixes it", async (t) => {
     const login = ". /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store; export REDISCLI_AUTH=$CLIENT_PASSWORD";
     const onAll = (words: string) =>
       lab.sshOrThrow("test-redis-dc1", `${login}; for each in $PLACES; do redis-cli -h $each ${words}; done`);
@@ -143,7 +143,7 @@ describe("backups of a cluster that runs", () => {
     await new Verifier(stack).clean();
   });
 
-  test("verify tells of a restore that was cut, and of a timer that was stopped", async () => {
+  test("`verify` reports an interrupted restore and a stopped backup timer", async () => {
     await lab.sshOrThrow("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
     assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore/);
     await does("restore", "--reopen", "--yes");
@@ -151,13 +151,13 @@ describe("backups of a cluster that runs", () => {
     assert.match(await does("verify", "--repair"), /test-db-dc2[^]*timer/);
   });
 
-  test("another password is told of, and opens the backups from before", async () => {
+  test("`up` reports a changed backup password, and older backups stay readable", async () => {
     await setSecret("backup.password", `${password}, but another`);
     assert.match(await stack.up(), /backup\.password: changed/);
     await does("backup", "check", id);
   });
 
-  test("they are read after the root secret was turned over", async () => {
+  test("backups stay readable after the root secret is rotated", async () => {
     const [former, next] = [String((await stack.config()).rootSecret), `v2.${randomBytes(33).toString("base64")}`];
     for (const [from, to, hostKeys] of [
       [former, next, "2"],
@@ -171,7 +171,7 @@ describe("backups of a cluster that runs", () => {
     }
   });
 
-  test("they go unnoticed", async (t) => {
+  test("disabling backups removes their files and timer without a failed request", async (t) => {
     stack = await open(stackFile().set("stores", { redis: REDIS }), folder.path);
     await unnoticed(t, () => stack.up());
     assert.doesNotMatch(

@@ -11,7 +11,7 @@ import { unnoticed } from "../lab/withoutFailedRequests";
 
 const WIDE = "ha-cluster-test-wide";
 
-/** Of the lab: a newer build, and a zone that no datacenter of the stack file is in. */
+/** A newer image build and an unused availability zone, both provided by the lab. */
 const NEWER = "debian-12-next";
 const SPARE = "dc4";
 const MOVED = ["lb-dc1", "db-dc1", "app-dc1-1"];
@@ -51,7 +51,7 @@ describe("several changes in one run", () => {
     return (await lab.openstack<Record<string, unknown>>("server", "show", name))["OS-EXT-AZ:availability_zone"];
   }
 
-  test("another flavor, image and zone: one server at a time hands over, goes and comes back", async (t) => {
+  test("changing flavor, image and zone resizes or recreates one server at a time, without a failed request", async (t) => {
     const before = await servers();
     const token = "written-before-the-servers-went";
     await cluster.writeAndReadAcrossDatacenters(token);
@@ -83,7 +83,7 @@ describe("several changes in one run", () => {
       assert.equal(
         id !== idBefore,
         MOVED.some((each) => name === `test-${each}`),
-        `${name}: who is made anew is another server, who was resized is not`,
+        `${name}: only recreated servers may get a new ID`,
       );
     }
     for (const id of MOVED) {
@@ -123,7 +123,7 @@ describe("several changes in one run", () => {
     }
   });
 
-  test("all of it comes back, and there is nothing left to do", async (t) => {
+  test("reverting all changes fails no request, and a second `up` changes nothing", async (t) => {
     await becomes(t, stackFile().set("mayReplace", MOVED));
     for (const id of MOVED) assert.equal(await zoneOf(`test-${id}`), "dc1");
     await threeDatabases();

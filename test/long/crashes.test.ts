@@ -9,11 +9,12 @@ import type { Machine } from "../node/harness/machine";
 import { Site } from "../node/harness/site";
 
 /*
- * Connections of a load balancer that dies, on two machines without a cloud. Not in npm test: now and then, on a machine that
- * runs all of it, no reset comes for more than a minute; why is not known, and what a failure shows is there to find it.
+ * Tests the connections of a crashed load balancer, on two machines without the cloud. It is not part of `npm test`,
+ * because under that load the TCP reset sometimes takes over a minute. The cause is unknown, so failures print the
+ * network state.
  */
 
-/** curl's: the connection was reset. */
+/** curl's exit code for a connection reset. */
 const RECEIVING_FAILED = 56;
 
 let site: Site;
@@ -32,13 +33,13 @@ after(() => {
   site.close();
 });
 
-/** What decides where a client's packets go, and who answers them: for the words of a failure. */
+/** Collects the neighbor table, relay rules, addresses, VRRP state and journal for a failure message. */
 async function scene(master: Machine): Promise<string> {
   const [file, args] = client.inside("ip", "-s", "neigh");
   return `${await execOrThrow(file, args)}${await master.output("nft list table inet ha_cluster_relay; ip -4 -o addr; ip -4 rule; cat /run/ha-cluster/group-*; journalctl -n 40 --no-pager -o short-precise")}`;
 }
 
-test("when the machine that drains dies, what it had is reset", async () => {
+test("connections to a draining load balancer are reset when it loses power", async () => {
   await lb1.output("touch /run/ha-cluster/maintenance");
   await untilMaster(lb2);
   await untilDrained(lb1);
@@ -46,7 +47,7 @@ test("when the machine that drains dies, what it had is reset", async () => {
   const [file, args] = client.inside("curl", "-gs", "--max-time", "90", "http://203.0.113.48/held");
   const held = exec(file, args);
   await until(
-    "lb2 serves the download",
+    "lb2 to serve the download",
     () => lb2.output("ss -Htn state established src 203.0.113.48"),
     (shown) => shown !== "",
   );
@@ -59,9 +60,9 @@ test("when the machine that drains dies, what it had is reset", async () => {
   assert.equal(code, RECEIVING_FAILED, seen);
 });
 
-test("after a crash, what nobody knows is reset at once", async () => {
+test("after a crash, the new master resets the old master's connections", async () => {
   await until(
-    "lb2 stands by",
+    "lb2 to enter the BACKUP state",
     () => lb2.run("cat /run/ha-cluster/group-VG_1"),
     ({ stdout }) => stdout === "BACKUP\n",
   );

@@ -7,7 +7,7 @@ import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 
-describe("TLS for the databases of a cluster that runs", () => {
+describe("database TLS on a running cluster", () => {
   const folder = temporaryFolder();
   const file = stackFile();
   const at = (tls: string) => open(file.set("database.tls", tls), folder.path);
@@ -19,18 +19,18 @@ describe("TLS for the databases of a cluster that runs", () => {
     );
   after(() => folder.remove());
 
-  test("can't skip a step", async () =>
+  test("`up` refuses to skip a TLS step", async () =>
     assert.rejects((await at("required")).up(), /first run `pulumi up` with `tls: offered`/));
 
   for (const step of ["offered", "used", "required"])
-    test(`is ${step} while every request writes`, async (t) => {
+    test(`changing to \`tls: ${step}\` fails no write request`, async (t) => {
       const stack = await at(step);
       const { output } = await unnoticed(t, () => stack.up(), WRITING);
       assert.match(output, new RegExp(`database.tls: ${step}: `));
       assert.match(await ask("--skip-ssl"), step === "required" ? /^ERROR/ : /^1/);
     });
 
-  test("is turned over with the password, by a run that is killed and the next one", async (t) => {
+  test("certificates rotate with the database password, even if the first run is killed", async (t) => {
     await lab.sshOrThrow("test-app-dc1-1", "cp /etc/app-database-ca.pem /run/old.pem");
     file.set("secretVersions", { databasePassword: 2 });
     const stack = await at("required");
@@ -55,7 +55,7 @@ describe("TLS for the databases of a cluster that runs", () => {
     t.diagnostic(/^Gap writes.*/m.exec(stdout)![0]);
   });
 
-  test("goes again", async (t) => {
+  test("disabling TLS step by step fails no write request", async (t) => {
     for (const step of ["used", "offered", "none"]) await unnoticed(t, async () => (await at(step)).up(), WRITING);
     await (await open(stackFile(), folder.path)).up();
   });

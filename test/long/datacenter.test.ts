@@ -9,10 +9,10 @@ const folder = temporaryFolder();
 const opened = () => open(stackFile(), folder.path);
 after(() => folder.remove());
 
-test("the datacenter of Galera's writer loses its power, and no write is lost", async (t) =>
+test("no write is lost when the Galera writer's datacenter loses power", async (t) =>
   loseWritersDatacenter(t, await opened(), "galera"));
 
-test("a client without a timeout, which waits for an answer, learns that its load balancer has died", async () => {
+test("a waiting database client without a timeout gets an error after its load balancer dies", async () => {
   const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   const lost = active.slice(-3);
   const client = applicationIn(lost === "dc1" ? "dc2" : "dc1");
@@ -20,16 +20,16 @@ test("a client without a timeout, which waits for an answer, learns that its loa
     `MYSQL_PWD=$DATABASE_PASSWORD timeout 300 mariadb -N -h $DATABASE_HOST -u $DATABASE_USER -e '${statement}'`;
   await client(`${sql("DO SLEEP(300)")} </dev/null >/run/waiting 2>&1 &`);
   await until(
-    "it to wait",
+    "the query to start",
     () => client(sql("SHOW PROCESSLIST")),
     (said) => said.includes("SLEEP"),
   );
   await withoutDatacenter(await opened(), lost, async (lose) => {
-    // First, or it would tell the client that the database is gone.
+    // Power off the load balancer first. Otherwise it would close the connection when the database dies.
     await lab.power(active, "off");
     await lose();
     assert.match(
-      await until("an error", () => client("cat /run/waiting"), Boolean, { seconds: 150 }),
+      await until("the client to report an error", () => client("cat /run/waiting"), Boolean, { seconds: 150 }),
       /Lost connection/,
     );
   });

@@ -7,7 +7,7 @@ import { temporaryFolder } from "../support/folder";
 import { onlyReplaced, servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 
-describe("`npm run replace` of a database whose machine is dead", () => {
+describe("dead database servers", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
@@ -15,9 +15,13 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     stack = await open(stackFile(), folder.path);
     await stack.up();
   });
-  after(() => folder.remove());
+  after(async () => {
+    // The last test removes dc3, but later test files need all three datacenters.
+    await (await open(stackFile(), folder.path)).up();
+    folder.remove();
+  });
 
-  test("it is made anew from the others, but not while one of them is not synced", async () => {
+  test("`replace` recreates a dead node, but refuses while another node is not synced", async () => {
     const before = await servers();
     const [broken, other] = ["test-db-dc2", "test-db-dc1"];
     const token = "written-before-it-died";
@@ -33,7 +37,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     }
     await lab.power(broken, "off");
     await until(
-      `the others to do without ${broken}`,
+      `Galera to evict ${broken}`,
       () => lab.sshOrThrow(other, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_%'"`),
       (shown) => /wsrep_cluster_size\t2\n/.test(shown) && /wsrep_cluster_status\tPrimary\n/.test(shown),
     );
@@ -49,7 +53,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     assert.match(await lab.sshOrThrow(broken, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`), /3/);
   });
 
-  test("two are silent: `recover database` goes on when the cloud says that they are off, and they join when they are back", async (t) => {
+  test("`recover database` continues without two powered-off nodes, which rejoin when they start", async (t) => {
     const lost = ["test-db-dc1", "test-db-dc2"];
     const token = "written-before-two-died";
     await cluster.writeAndReadAcrossDatacenters(token);
@@ -57,30 +61,35 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     const recover = (...more: string[]) => verb("recover", stack, "database", "--yes", ...more);
     assert.match((await recover()).stdout, /accepts writes, so no recovery is needed/);
     await Promise.all(lost.map((name) => lab.power(name, "off")));
-    await until("the last one to be outvoted", row, (status) => status === 503);
+    await until("the remaining node to lose quorum", row, (status) => status === 503);
     await lab.openstackDo("server", "stop", ...lost).catch(String);
     const statuses = () => Promise.all(lost.map((name) => lab.openstack<{ status: string }>("server", "show", name)));
-    await until("Nova to say so", statuses, (all) => all.every(({ status }) => status === "SHUTOFF"), { seconds: 120 });
+    await until(
+      "Nova to report both servers as SHUTOFF",
+      statuses,
+      (all) => all.every(({ status }) => status === "SHUTOFF"),
+      { seconds: 120 },
+    );
     assert.match((await recover()).stderr, /are off, but together they could form a quorum/);
     const { code, stdout, stderr } = await recover("--lost", "db-dc1");
     assert.equal(code, 0, stdout + stderr);
     assert.match(stdout, /continue from the data on test-db-dc3, without test-db-dc1 and test-db-dc2/);
     t.diagnostic(stdout);
-    await until("the row", row, (status) => status === 200);
+    await until("the row to be readable", row, (status) => status === 200);
     const size = () => lab.sshOrThrow("test-db-dc3", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`);
     for (const [at, name] of lost.entries()) {
       await lab.openstackDo("server", "start", name);
       await until(`${name} to join`, size, (said) => said.includes(`${at + 2}`), { seconds: 180 });
     }
     await until(
-      "verify",
+      "`verify` to pass",
       () => verb("verify", stack),
       (result) => result.code === 0,
       { seconds: 180 },
     );
   });
 
-  test("a datacenter that is dead for good leaves when somebody says that it is, and nobody else is lost", async () => {
+  test("removing a dead datacenter requires HA_CLUSTER_LOST_SERVERS, and keeps the other servers and the data", async () => {
     const gone = ["test-lb-dc3", "test-db-dc3", "test-app-dc3-1"];
     const token = "written-before-the-datacenter-died";
     await cluster.writeAndReadAcrossDatacenters(token);

@@ -11,10 +11,10 @@ import { deploy, withdraw } from "../monitors/release";
 const RELEASE = "debian-13";
 const MOVED = ["lb-dc1", "lb-dc2", "lb-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
 
-/** The session is held on one of them. */
+/** The database session breaks once more, because its client runs on a recreated application server. */
 const STOPS = { loadBalancers: 3, appServers: 3, session: 1 };
 
-describe("the next Debian release under load balancers and applications", () => {
+describe("Debian 13 on load balancers and application servers", () => {
   const folder = temporaryFolder();
   before(async () => {
     await buildImage(RELEASE);
@@ -28,7 +28,7 @@ describe("the next Debian release under load balancers and applications", () => 
   const next = (): StackFile =>
     stackFile().set("loadBalancers", { image: RELEASE }).set("appServers.app.image", RELEASE);
 
-  /** Debian's version on every server, by its role. */
+  /** Reads the major Debian version of every server, grouped by role. */
   async function releases(): Promise<Record<string, string[]>> {
     const ask = (names: string[]): Promise<string[]> =>
       Promise.all(names.map(async (name) => (await lab.sshOrThrow(name, "cat /etc/debian_version")).split(".")[0]!));
@@ -37,13 +37,13 @@ describe("the next Debian release under load balancers and applications", () => 
   }
 
   for (const [what, file, version] of [
-    ["one server after the other is made anew with it", next().set("mayReplace", MOVED), "13"],
-    ["and back", stackFile().set("mayReplace", MOVED), "12"],
+    ["upgrading to Debian 13", next().set("mayReplace", MOVED), "13"],
+    ["downgrading to Debian 12", stackFile().set("mayReplace", MOVED), "12"],
   ] as const) {
-    test(`${what}, unnoticed`, async (t) => {
+    test(`${what} recreates the servers without a failed request`, async (t) => {
       const before = await servers();
       const stack = await open(file, folder.path);
-      const row = { name: `Debian ${version} under load balancers and applications`, stops: STOPS };
+      const row = { name: `Debian ${version} on load balancers and application servers`, stops: STOPS };
       await throughout(t, row, () => stack.up());
       const [lb, app] = [version, version].map((each) => [each, each, each]);
       assert.deepEqual(await releases(), { lb, db: ["12", "12", "12"], app });

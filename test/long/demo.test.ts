@@ -10,13 +10,16 @@ import { engineOf } from "../lab/engine";
 
 const CTRL_C = "\x03";
 
-/** What the terminal is set to before and after, and what still runs in it. The shell outlives the Ctrl-C, as the user's does. */
+/**
+ * Prints the terminal settings before and after the demo, and then the remaining processes. Like an interactive shell,
+ * this one survives Ctrl-C.
+ */
 const SESSION = `trap : INT
 stty -a; echo ==; npm run demo; echo "== $?"; stty -a; echo ==; ps -o args= -t "$(tty)"`;
 
 const lab = new Lab("dev");
 
-/** As somebody sees it who runs it in a terminal of its own, and presses Ctrl-C when `moment` has come. */
+/** Runs the demo in a pseudo-terminal, and presses Ctrl-C when `moment` resolves. Returns the output sections. */
 async function inTerminal(moment?: () => Promise<unknown>): Promise<string[]> {
   const terminal = spawn("script", ["--quiet", "--flush", "--command", SESSION, "/dev/null"], {
     cwd: ROOT,
@@ -42,10 +45,10 @@ describe("npm run demo in a terminal", () => {
     rmSync(getLabStackStateFolder("dev"), { recursive: true, force: true });
   });
 
-  test("Ctrl-C while servers are made: it ends in order, and the next one goes on", async () => {
+  test("Ctrl-C during server creation exits cleanly, and the next demo succeeds", async () => {
     const begun = (): Promise<unknown> =>
       until(
-        "servers that are being made",
+        "a server to enter the BUILD state",
         () => lab.openstack<{ Status: string }[]>("server", "list"),
         (servers) => servers.some(({ Status }) => Status === "BUILD"),
         { seconds: 300 },

@@ -12,9 +12,9 @@ describe("a drill of the database's writer", () => {
   afterEach(async () => assert.doesNotMatch(await sql("SET wsrep_sync_wait = 15; SHOW TABLES"), /drill/));
   after(() => folder.remove());
 
-  test("loses no write by any fault", async (t) => drillWriter(t, await opened(), "database"));
+  test("no writer fault loses an acknowledged write", async (t) => drillWriter(t, await opened(), "database"));
 
-  test("fails when a write is gone", async () => {
+  test("the drill fails if an acknowledged write is missing", async () => {
     let deleted: Promise<string> | undefined;
     const { code, stdout } = await drill(await opened(), ["--fault", "writer-killed"], (text) => {
       if (text.includes("writer-killed: ")) deleted = sql("DELETE FROM ha_cluster_drill ORDER BY number LIMIT 1");

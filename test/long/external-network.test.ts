@@ -3,7 +3,7 @@ import { after, before, describe, test, type TestContext } from "node:test";
 import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import { Provider } from "../lab/provider";
-import { servers } from "../lab/deployedResources";
+import { parseServerAddresses, servers } from "../lab/deployedResources";
 import { cluster, lab, open, stackFile, verb, VIPS } from "../lab/support";
 import { unnoticed } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
@@ -14,7 +14,7 @@ interface Network {
   range: string;
   /** VIPs of www and api. */
   vips: [string, string];
-  /** The load balancers' own, by datacenter. */
+  /** The load balancers' own addresses, in datacenter order. */
   own: [string, string, string];
 }
 
@@ -23,13 +23,13 @@ interface Way {
   family: "ipv4" | "ipv6";
   old: Network;
   given: Network;
-  /** What the provider's router has in the old network. */
+  /** The address of the provider's router in the old network. */
   router: string;
 }
 
 const WAYS: Way[] = [
   {
-    what: "another IPv6 prefix",
+    what: "moving to a new IPv6 prefix",
     family: "ipv6",
     old: {
       cidr: "2001:db8:46::/48",
@@ -48,7 +48,7 @@ const WAYS: Way[] = [
     router: "2001:db8:46::fe/48",
   },
   {
-    what: "another IPv4 network",
+    what: "moving to a new IPv4 network",
     family: "ipv4",
     old: {
       cidr: "203.0.113.192/26",
@@ -68,7 +68,7 @@ const WAYS: Way[] = [
   },
 ];
 
-describe("another external network", () => {
+describe("changing the external network", () => {
   const folder = temporaryFolder();
   const provider = new Provider(
     WAYS.map(({ family, given: { cidr, gateway }, router }) => ({
@@ -88,14 +88,14 @@ describe("another external network", () => {
   for (const { what, family, old, given } of WAYS) {
     for (const [title, from, to] of [
       [what, old, given],
-      [`${what}, and back`, given, old],
+      [`${what}, reverted`, given, old],
     ] as const) {
-      test(`${title}: VIPs in both, on the same servers, and unnoticed`, async (t) => {
+      test(`${title}: adding the new VIPs recreates no server and fails no request`, async (t) => {
         const change = { [family]: { from: from.own, to: to.own } };
         await moves(t, both(family, from, to), change, seenBy(family, from));
       });
 
-      test(`${title}: then VIPs there alone, unnoticed`, async (t) => {
+      test(`${title}: removing the old VIPs fails no request`, async (t) => {
         const stack = await open(alone(family, to), folder.path);
         await unnoticed(t, () => stack.up(), { path: "/", of: seenBy(family, to) });
         await stack.up(["--expect-no-changes"]);
@@ -104,7 +104,7 @@ describe("another external network", () => {
   }
 });
 
-describe("other places for load balancers in the same networks", () => {
+describe("changing the load balancers' addresses within the external network", () => {
   const folder = temporaryFolder();
   after(() => folder.remove());
 
@@ -120,17 +120,17 @@ describe("other places for load balancers in the same networks", () => {
     ipv6: { from: from.ipv6, to: to.ipv6 },
   });
 
-  test("that the provider gave, on the same servers, and unnoticed", async (t) => {
+  test("switching to assigned addresses recreates no server and fails no request", async (t) => {
     const file = stackFile()
       .set("external.ipv4.loadBalancers", ["203.0.113.213-203.0.113.215"])
       .set("external.ipv6.firstSubnet", "2001:db8:46:1b::/64");
     await moves(t, file, between(defaults, given));
   });
 
-  test("and back", (t) => moves(t, stackFile(), between(given, defaults)));
+  test("switching back to the default addresses does the same", (t) => moves(t, stackFile(), between(given, defaults)));
 });
 
-/** The cluster as clients know it by the VIPs of a network. */
+/** Returns the test cluster with the VIPs of the given network. */
 function seenBy(family: Way["family"], { vips }: Network): LabCluster {
   return new LabCluster({
     ...cluster.facts,
@@ -164,7 +164,7 @@ function vipsOf(family: Way["family"], { vips: [www, api] }: Network): object {
   return { www: { ...VIPS.www, [family]: www, primary: true }, api: { ...VIPS.api, [family]: api } };
 }
 
-/** Addresses by family, each by datacenter. */
+/** The load balancers' addresses for each IP family, in datacenter order. */
 type Own = Record<Way["family"], readonly string[]>;
 type Moving = Partial<Record<Way["family"], { from: readonly string[]; to: readonly string[] }>>;
 
@@ -182,8 +182,8 @@ async function moves(t: TestContext, file: StackFile, moving: Moving, of = clust
       const said = await lab.sshOrThrow(name, "systemctl stop watch; cat /run/watched");
       for (const { from, to } of Object.values(moving)) {
         assertMoved(name, said, from[index]!, to[index]!);
-        assert.match(now.get(name)!, new RegExp(`"${to[index]!}"`));
-        assert.doesNotMatch(now.get(name)!, new RegExp(`"${from[index]!}"`));
+        const addresses = parseServerAddresses(now.get(name)!);
+        assert.ok(addresses.includes(to[index]!) && !addresses.includes(from[index]!), now.get(name));
       }
     }
     await stack.up(["--expect-no-changes"]);
@@ -194,7 +194,7 @@ async function moves(t: TestContext, file: StackFile, moving: Moving, of = clust
   }
 }
 
-/** With what happens to addresses in the meantime written down, on each load balancer. */
+/** Runs a change while each load balancer logs its address changes to /run/watched. */
 async function watched(change: () => Promise<void>): Promise<void> {
   const watch =
     "systemctl stop watch 2>/dev/null; systemd-run -q --unit=watch sh -c 'exec ip -o monitor address >/run/watched'";
@@ -202,7 +202,7 @@ async function watched(change: () => Promise<void>): Promise<void> {
   await change();
 }
 
-/** It had its new address before it lost the old one. */
+/** Asserts that the server got its new address before it lost the old one. */
 function assertMoved(name: string, said: string, from: string, to: string): void {
   const lines = said.split("\n");
   const came = lines.findIndex((line) => line.includes(` ${to}/`) && !line.startsWith("Deleted"));

@@ -18,7 +18,7 @@ describe("host keys", () => {
     return (await stack.runOrThrow(["config", "get", "--path", "rootSecret", ...file])).trim();
   }
 
-  /** What an error must not show; of the key, a line from its middle. */
+  /** The secrets that no error may contain. The private key is represented by a line from its middle. */
   function secretsOf(root: string): { vrrpPassword: string; privateKey: string } {
     const secrets = new DerivedSecrets(root);
     return {
@@ -27,7 +27,7 @@ describe("host keys", () => {
     };
   }
 
-  test("a machine whose host key has changed gets nothing", async () => {
+  test("`up` pushes nothing to a server with an unexpected host key", async () => {
     const key = "/etc/ssh/ssh_host_ed25519_key";
     await lab.sshOrThrow(
       "test-lb-dc3",
@@ -60,7 +60,7 @@ describe("host keys", () => {
     await healed.up(["--expect-no-changes"]);
   });
 
-  test("a run that waits for a new server can be cut; the next one brings that its own key, though it is another by then", async () => {
+  test("`up` can be interrupted while it waits for a new server, and the next run installs a rotated host key", async () => {
     const name = "test-app-dc1-2";
     const grown = () => stackFile().set("appServers.app.perDatacenter", { dc1: 2, dc2: 1, dc3: 1 });
     const standing = await Promise.all(
@@ -78,7 +78,7 @@ describe("host keys", () => {
         let printed = "";
         const ended = stack.pulumi(up, { echo: (text) => (printed += text) });
         await until(
-          "the new server to be tried",
+          "`up` to wait for the new server's SSH",
           () => Promise.resolve(printed),
           (text) => text.includes("waiting for app-dc1-2 to answer SSH: "),
           { seconds: 240 },
@@ -87,7 +87,7 @@ describe("host keys", () => {
         const all = [engine, ...(await childrenOf(await childrenOf([engine])))];
         process.kill(engine, signal);
         await until(
-          `engine and program to end after ${signal}`,
+          `the engine and the program to exit after ${signal}`,
           () => alive(all),
           (left) => left.length === 0,
         );

@@ -11,7 +11,7 @@ const NAME = "interrupted";
 
 const cuts = new DrawnCuts(Date.now() % 1_000_000);
 
-/** Two datacenters, as each cut costs the time of a part of a run. */
+/** Uses only two datacenters to save time, because each interruption repeats part of a run. */
 const small = (): StackFile =>
   guestFile()
     .set("datacenters", { dc1: {}, dc2: {} })
@@ -21,7 +21,7 @@ const small = (): StackFile =>
 const SMALL = small();
 const GROWN = small().set("appServers.app.perDatacenter", 2).set("services.web.healthCheck", "/healthz?grown");
 
-/** What is run until it is through, and where it is cut on the way. */
+/** The commands to run to completion, and the points at which each is interrupted first. */
 const PHASES: { what: string; file: StackFile; command: Command; points: Point[] }[] = [
   {
     ...{ what: "build", file: SMALL, command: "up" },
@@ -64,11 +64,11 @@ const PHASES: { what: string; file: StackFile; command: Command; points: Point[]
   },
 ];
 
-/** How often each point has to be hit. Its line may not come: then there is another round, for those points alone. */
+/** How often to interrupt at each point. A run may not print a point's line; extra rounds retry only those points. */
 const TIMES = 2;
 const MOST_ROUNDS = 4;
 
-describe("runs that are cut anywhere", () => {
+describe("randomly interrupted runs", () => {
   const folder = temporaryFolder();
   const guest = new Guest(NAME);
 
@@ -80,7 +80,7 @@ describe("runs that are cut anywhere", () => {
 
   const due = new Map(PHASES.flatMap(({ points }) => points).map((point) => [point, TIMES]));
 
-  test(`${TIMES * due.size} of them, seed ${cuts.seed}: one command, and the next run goes on; nothing is left behind`, async (t) => {
+  test(`\`recover run\` recovers from ${TIMES * due.size} interruptions and leaks no resource (seed ${cuts.seed})`, async (t) => {
     const missed = (): Point[] => [...due].flatMap(([point, times]) => (times > 0 ? point : []));
     for (let round = 0; round < MOST_ROUNDS && missed().length > 0; round++)
       for (const { what, file, command, points } of PHASES) {
@@ -96,7 +96,7 @@ describe("runs that are cut anywhere", () => {
       }
     const stack = await guest.open(SMALL, folder.path);
     assert.deepEqual([...(await resources(stack)).keys()], []);
-    assert.deepEqual(missed(), [], "never cut there");
+    assert.deepEqual(missed(), [], "these interruption points were not reached often enough");
     await hostsEnd();
   });
 });

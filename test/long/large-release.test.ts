@@ -21,7 +21,7 @@ after(async () => {
   folder.remove();
 });
 
-test(`an archive of ${MEGABYTES} MB is served, and is neither in the state nor in the memory of who brings it`, async (t) => {
+test(`a ${MEGABYTES} MB release is deployed without being stored in the state or loaded into memory`, async (t) => {
   const built = join(folder.path, "large");
   writeRelease(built, RELEASES["python"]!.says({ word: "large" }));
   for (let count = 0; count < MEGABYTES; count++) appendFileSync(join(built, "ballast"), randomBytes(1e6));
@@ -42,12 +42,12 @@ test(`an archive of ${MEGABYTES} MB is served, and is neither in the state nor i
     for (const [, name, kib] of status.matchAll(/^Name:\s+(\S+)[^]*?^VmHWM:\s+(\d+)/gm))
       peaks[name!] = Math.max(peaks[name!] ?? 0, Math.round((Number(kib) * 1024) / 1e6));
   };
-  // Processes come and go meanwhile.
+  // Ignore errors, because a process may exit while it is being sampled.
   const looking = setInterval(() => void look().catch(() => undefined), 1000);
   await stack.up().finally(() => clearInterval(looking));
 
   const grown = (await stateBytes()) - before;
-  t.diagnostic(`the state grew by ${grown} bytes; most MB: ${JSON.stringify(peaks)}`);
+  t.diagnostic(`the state grew by ${grown} bytes; peak memory in MB: ${JSON.stringify(peaks)}`);
   for (let count = 0; count < 6; count++)
     assert.equal((await requestFromClient(lab, cluster.url("ipv4", "/"))).body.trim(), "large");
   assert.ok(grown < 200_000);

@@ -3,7 +3,7 @@ import { after, describe, test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/deployedResources";
+import { parseServerAddresses, servers } from "../lab/deployedResources";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, verb, VIPS } from "../lab/support";
 import { unnoticed } from "../lab/withoutFailedRequests";
 
@@ -12,7 +12,7 @@ const LARGER = "198.51.100.0/24";
 const ADDED = "198.51.100.0/25";
 const PORT = 8082;
 
-/** One of three servers that have its place in what is new of the network. */
+/** One of the three servers whose addresses are in the added half of the network. */
 const NEW = { name: "test-more-dc1-1", address: "198.51.100.25" };
 
 const grown = (): StackFile => stackFile().set("internal", { cidr: LARGER, vip: INTERNAL_VIP });
@@ -25,7 +25,7 @@ describe("a larger internal network", () => {
 
   after(() => folder.remove());
 
-  test("and servers in it: in one run, on the same servers, and unnoticed", async (t) => {
+  test("one run enlarges the network and adds servers, with no server recreated and no failed request", async (t) => {
     const before = await servers();
     const galera = await connections();
     await Promise.all(everybody.map((name) => lab.sshOrThrow(name, WATCH)));
@@ -33,14 +33,14 @@ describe("a larger internal network", () => {
     await unnoticed(t, () => stack.up());
     const now = await servers();
     assert.deepEqual([...now].filter(([name]) => before.has(name)).sort(), [...before].sort());
-    assert.match(now.get(NEW.name)!, new RegExp(`"${NEW.address.replaceAll(".", "\\.")}"`));
+    assert.deepEqual(parseServerAddresses(now.get(NEW.name)!), [NEW.address]);
     for (const name of everybody) await assertNeverLost(name, "25", "24");
     assert.deepEqual(await connections(), galera);
     assert.deepEqual(await subnets(), [ADDED, OLD]);
     await stack.up(["--expect-no-changes"]);
   });
 
-  test("who is new there serves, and reaches the database", async (t) => {
+  test("servers in the added range serve requests and reach the database", async (t) => {
     const stack = await open(
       used(grown()).set("services.more", { http: PORT, servers: "more", vips: ["www"] }),
       folder.path,
@@ -55,7 +55,7 @@ describe("a larger internal network", () => {
     assert.equal(code, 0, stdout);
   });
 
-  test("smaller again while somebody is there is refused; then it is, unnoticed", async (t) => {
+  test("shrinking is refused while servers use the added range, and fails no request once they are removed", async (t) => {
     const { code, stdout, stderr } = await (await open(stackFile(), folder.path)).preview();
     assert.notEqual(code, 0);
     assert.match(stdout + stderr, new RegExp(`more-dc1-1 has ${NEW.address}, which is outside`));
@@ -72,7 +72,7 @@ describe("a larger internal network", () => {
 const WATCH =
   "systemctl stop watch 2>/dev/null; systemd-run -q --unit=watch sh -c 'exec ip -o -4 monitor address >/run/watched'";
 
-/** Its own address came with the new length before it went with the old one; setting it again is said again. */
+/** Asserts that the address got its new prefix length before it lost the old one. Later events may only repeat it. */
 async function assertNeverLost(name: string, before: string, now: string): Promise<void> {
   const said = await lab.sshOrThrow(name, "systemctl stop watch; cat /run/watched");
   const own = [...said.matchAll(/^(Deleted )?.* inet (198\.51\.100\.\d+\/2\d) .*$/gm)].map(
@@ -82,7 +82,7 @@ async function assertNeverLost(name: string, before: string, now: string): Promi
   assert.deepEqual(own, [`/${now}`, `Deleted /${before}`, ...again], `${name}: ${said}`);
 }
 
-/** Of the databases among each other, by both ends: one that breaks comes back from another port. */
+/** Lists both endpoints of each Galera connection. A reconnect shows up as a different source port. */
 async function connections(): Promise<string[]> {
   const all = await Promise.all(
     cluster.databases.map((name) =>

@@ -13,7 +13,7 @@ import { cluster, lab, NAME, open, stackFile } from "../lab/support";
 
 const UNDER_WAY = "until [ -e /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done";
 
-/** Ends the login that a push came by, as soon as the machine has all of it. Itself it is not called so. */
+/** Kills a push's SSH session once the bundle has arrived. `[f]` keeps pgrep from matching this script itself. */
 const CUT_OFF = `set -e
 until p=$(pgrep -fo 'push.sh load-balancer [f]iles') && [ -s /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done
 until [ "$(cat /proc/$p/comm)" = sshd ]; do p=$(awk '{ print $4 }' /proc/$p/stat); done
@@ -29,9 +29,9 @@ describe("two `pulumi up`s on the same stack", () => {
   after(() => folder.remove());
 
   /**
-   * Begins an `up`, and returns once the push to the first load balancer is under way.
+   * Starts `up`, and returns once the push to the first load balancer is in progress.
    *
-   * @param waits a script for that machine, which is there before the push: that may take a second
+   * @param waits a script for that server. It starts before `up`, because the push may take only a second.
    */
   async function begin(changed: Stack, waits = "true"): Promise<{ ended: Promise<ExecResult> }> {
     let printed = "";
@@ -51,7 +51,7 @@ describe("two `pulumi up`s on the same stack", () => {
     return ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", options.configFile!];
   }
 
-  test("the second is refused and says why, the first comes to its end, and nothing is lost", async (t) => {
+  test("a concurrent `up` fails on the stack lock, and the first one completes", async (t) => {
     const changed = await open(stackFile().set("services.web.healthCheck", "/"), folder.path);
     const { ended } = await begin(changed);
     const second = await changed.pulumi(up(changed));
@@ -65,8 +65,8 @@ describe("two `pulumi up`s on the same stack", () => {
 
   test("an engine killed in mid-push leaves its lock; after `pulumi cancel` the next up converges", async () => {
     stack = await open(stackFile(), folder.path);
-    // The engine has noted what it does by the time that the machine does it: a kill while it writes its state is another
-    // matter, see below.
+    // Once the push runs on the server, the engine has finished recording it. The last test covers a kill during a
+    // state write.
     const { ended } = await begin(stack, UNDER_WAY);
     await killEngine(getLabStackStateFolder(NAME), NAME);
     assert.notEqual((await ended).code, 0);
@@ -80,14 +80,14 @@ describe("two `pulumi up`s on the same stack", () => {
     await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 
-  test("a machine that goes on when the connection breaks has the old files again after `up` with the old stack file", async () => {
+  test("a push continues after its SSH connection drops, and `up` with the old stack file reverts it", async () => {
     const path = "/?broken";
     const changed = await open(stackFile().set("services.web.healthCheck", path), folder.path);
     const { ended } = await begin(changed, CUT_OFF);
     assert.notEqual((await ended).code, 0);
     const asked = (): Promise<string> =>
       lab.sshOrThrow("test-lb-dc3", "grep 'http-check send' /etc/haproxy/haproxy.cfg");
-    await until("the machine to go on", asked, (text) => text.includes(path), { seconds: 60 });
+    await until("the server to install the new file", asked, (text) => text.includes(path), { seconds: 60 });
 
     stack = await open(stackFile(), folder.path);
     const { stdout } = await stack.preview();
@@ -98,7 +98,7 @@ describe("two `pulumi up`s on the same stack", () => {
     await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 
-  test("a kill in the moment of writing leaves attributes of the state empty; without them the next up converges", async () => {
+  test("`recover run` deletes the empty attributes file that a kill during a state write leaves behind", async () => {
     const attributes = join(getLabStackStateFolder(NAME), ".pulumi", "stacks", "ha-cluster", `${NAME}.json.zst.attrs`);
     writeFileSync(attributes, "");
     const { code, stderr } = await stack.pulumi(up(stack));

@@ -14,7 +14,7 @@ const LOST = "test-db-dc3";
 const LEFT = ["test-db-dc1", "test-db-dc2"] as const;
 const RECOVERY_HINT = /`ha-cluster recover database`\. See docs\/recover-a-database\.md/;
 
-/** The commands under "Bootstrap from the newest node" in docs/recover-a-database.md, grouped by the nodes that run them. */
+/** The commands under "Bootstrap from the newest node" in docs/recover-a-database.md, grouped by where they run. */
 function steps(): { every: string; newest: string; others: string } {
   const [, block] = /^### Bootstrap from the newest node\n[^]*?^```\n([^]*?)```/m.exec(
     readFileSync(join(ROOT, "docs", "recover-a-database.md"), "utf8"),
@@ -27,7 +27,7 @@ function steps(): { every: string; newest: string; others: string } {
   return { every: text(0, founds), newest: text(founds, starts), others: text(starts) };
 }
 
-describe("data that only a choice could lose", () => {
+describe("Galera is not bootstrapped automatically when that could lose data", () => {
   const folder = temporaryFolder();
   const mark = `kept-${Date.now()}`;
   let acknowledged = 0;
@@ -42,7 +42,7 @@ describe("data that only a choice could lose", () => {
   async function write(rows: number): Promise<void> {
     for (let left = rows; left > 0; left--) {
       const url = cluster.url("ipv4", `/rows/${mark}-${acknowledged}`);
-      // After a database was stopped the next one is asked within seconds.
+      // Retry, because failover takes a few seconds after a node stops.
       await until(
         "a row to be acknowledged",
         () => requestFromClient(lab, url, { method: "PUT" }),
@@ -68,7 +68,7 @@ describe("data that only a choice could lose", () => {
     );
   }
 
-  /** As recover-a-database.md has it, on those that are left. */
+  /** Bootstraps the remaining nodes with the commands from docs/recover-a-database.md. */
   async function startWithTheNewest(): Promise<void> {
     const { every, newest, others } = steps();
     const found: { name: string; uuid: string; seqno: number }[] = [];
@@ -90,7 +90,7 @@ describe("data that only a choice could lose", () => {
     assert.equal(code, 0, stdout + stderr);
   }
 
-  test("the last by name deleted while MariaDB is stopped on the others, and what `verify` advises", async (t) => {
+  test("with db-dc3 deleted and the other nodes stopped, --repair refuses, and a manual bootstrap keeps all rows", async (t) => {
     await write(100);
     await stop(LEFT[0]);
     await write(20);
@@ -113,7 +113,7 @@ describe("data that only a choice could lose", () => {
     await allHaveAll();
   });
 
-  test("all stopped in turn, the last to leave deleted, the others started, and `up --refresh`", async (t) => {
+  test("with the last node to stop deleted, `up --refresh` fails, and a manual bootstrap keeps all rows", async (t) => {
     await write(100);
     for (const name of cluster.databases) await stop(name);
     await lose(LOST);
@@ -125,7 +125,7 @@ describe("data that only a choice could lose", () => {
     const args = ["up", "--yes", "--skip-preview", "--refresh", "--stack", NAME];
     const { code, stdout, stderr } = await stack.pulumi([...args, "--config-file", stack.options.configFile!]);
     assert.notEqual(code, 0);
-    assert.match(stdout + stderr, RECOVERY_HINT);
+    assert.match(stdout + stderr, /docs\/recover-a-database\.md.*, "No database runs"/);
     for (const name of LEFT) assert.doesNotMatch(await position(name), /^active/m, name);
 
     await startWithTheNewest();

@@ -11,7 +11,7 @@ import { unnoticed } from "../lab/withoutFailedRequests";
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
 const CLOSED = ["--no-security-group", "--disable-port-security"];
 
-describe("a port that somebody deleted", () => {
+describe("deleted Neutron ports", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
@@ -35,12 +35,12 @@ describe("a port that somebody deleted", () => {
     return (await lab.openstack<{ id: string }>("port", "show", name)).id;
   }
 
-  /** Of a server's port only an admin may do it. */
+  /** Deletes a port as the cloud administrator, because only that role may delete an attached port. */
   async function lose(name: string): Promise<void> {
     await lab.openstackDo("--os-cloud", "lab-admin", "port", "delete", await portId(name));
   }
 
-  /** What clients are asked to do while it is mended; what `--repair` says. */
+  /** Runs `verify --repair` under write requests, none of which may fail, and returns its output. */
   async function mended(t: TestContext): Promise<string> {
     const { output } = await unnoticed(
       t,
@@ -60,23 +60,23 @@ describe("a port that somebody deleted", () => {
     return output;
   }
 
-  /** The servers that there were, each as it was deployed, and nothing left to do. */
+  /** Asserts that no server was recreated, and that neither `verify` nor a preview finds a difference. */
   async function whole(before: Map<string, string>): Promise<void> {
     assert.deepEqual(await ids(), before);
-    await until("a clean verify", findings, (found) => found.length === 0, { seconds: 90 });
+    await until("`verify` to report no finding", findings, (found) => found.length === 0, { seconds: 90 });
     const { code, stdout } = await stack.preview(["--refresh", "--expect-no-changes"]);
     assert.equal(code, 0, stdout);
     await cluster.waitForMaster(ADDRESSES);
   }
 
-  test("of a database is attached again, made anew, and it has each row", async (t) => {
+  test("--repair recreates and attaches a database server's port, and keeps its data", async (t) => {
     const [lost, before] = ["test-db-dc2", await ids()];
     const token = "written-before-the-port-went";
     await cluster.writeAndReadAcrossDatacenters(token);
     const port = await portId(`${lost}-internal`);
     await lose(`${lost}-internal`);
     await until(
-      "the others to do without it",
+      "Galera to evict the disconnected node",
       () => lab.sshOrThrow("test-db-dc1", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`),
       (shown) => /\t2$/m.test(shown),
     );
@@ -99,13 +99,13 @@ describe("a port that somebody deleted", () => {
     assert.match(await lab.sshOrThrow(lost, query), /^[1-9]/);
   });
 
-  test("of the active load balancer, towards customers and then inside, comes back under its name", async (t) => {
+  test("--repair restores the active load balancer's external and internal ports", async (t) => {
     const before = await ids();
     for (const which of ["external", "internal"]) {
       const lost = await cluster.waitForMaster(ADDRESSES);
       await lose(`${lost}-${which}`);
       await until(
-        "another to be active",
+        "another load balancer to become active",
         () => cluster.waitForMaster(ADDRESSES),
         (active) => active !== lost,
       );
@@ -119,7 +119,7 @@ describe("a port that somebody deleted", () => {
     }
   });
 
-  test("and forgotten by a refresh is made by `up`, which says what is left to do", async (t) => {
+  test("after a refresh, `up` recreates the port and names the command that attaches it", async (t) => {
     const [lost, before] = ["test-app-dc2-1", await ids()];
     await lose(`${lost}-internal`);
     await stack.runOrThrow(["refresh", "--yes", "--skip-preview", ...stackOptions()]);
@@ -136,16 +136,16 @@ describe("a port that somebody deleted", () => {
     await whole(before);
   });
 
-  test("is attached also after a repair that was killed in the middle", async (t) => {
+  test("--repair attaches the ports after an interrupted repair", async (t) => {
     const before = await ids();
     const active = await cluster.waitForMaster(ADDRESSES);
     const lost = cluster.loadBalancers.find((name) => name !== active)!;
     await lose(`${lost}-external`);
     await stack.up(["--refresh"]);
-    // As reattach.ts does it, until there.
+    // Simulate the first steps of reattach.ts.
     await lab.openstackDo("server", "stop", lost);
     await until(
-      "it to be off",
+      "the server to stop",
       () => lab.openstack<{ status: string }>("server", "show", lost),
       ({ status }) => status === "SHUTOFF",
     );
@@ -154,7 +154,7 @@ describe("a port that somebody deleted", () => {
     await whole(before);
   });
 
-  test("and made anew by hand is named with the way back, and nothing is replaced", async (t) => {
+  test("`verify` reports a manually recreated port with the commands to remove it, and no server is replaced", async (t) => {
     const [lost, before] = ["test-app-dc3-1", await ids()];
     const { fixed_ips: fixed, network_id: network } = await lab.openstack<{
       fixed_ips: { ip_address: string }[];
@@ -179,7 +179,7 @@ describe("a port that somebody deleted", () => {
 
     await lab.openstackDo("server", "remove", "port", lost, other);
     await lab.openstackDo("port", "delete", other);
-    // The run that failed is not made up for by then: those that are cut off could not be pushed to.
+    // The repair does not finish the failed run, because it cannot push to a disconnected server.
     assert.match(await mended(t), /warning +stack +last pulumi up +interrupted/);
     await stack.up();
     await whole(before);

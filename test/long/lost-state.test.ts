@@ -11,17 +11,17 @@ import { NAME, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
-/** What the state has of the cloud's, and under which ids. */
+/** Maps the URN of each cloud resource in the state to its ID. */
 async function ids(stack: Stack): Promise<Map<string, string | undefined>> {
   const rows = [...(await resources(stack)).values()].filter(({ urn }) => getUrnType(urn) in RESOURCE_MATCHERS);
   return new Map(rows.map(({ urn, id }) => [urn, id] as const).sort());
 }
 
-describe("a state that is lost, without a backup", () => {
+describe("a lost Pulumi state without a backup", () => {
   const folder = temporaryFolder();
   after(() => folder.remove());
 
-  test("the cloud tells what it was, the next run pushes to the same servers, and no client notices", async (t) => {
+  test("`recover run` rebuilds the state from the cloud, with no server recreated and no failed request", async (t) => {
     let stack = await open(stackFile(), folder.path);
     await stack.up();
     const before = await ids(stack);

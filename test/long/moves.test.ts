@@ -12,28 +12,28 @@ const VIP = "198.51.100.130";
 interface Way {
   what: string;
   there: (file: StackFile) => StackFile;
-  /** The cluster as it is then, where the tests have to know. */
+  /** The cluster after the change, if its VIPs differ. */
   then?: LabCluster;
-  /** What is on the machines then, and on none of them before. */
+  /** Asserts that the servers use the new setting. */
   look: () => Promise<void>;
   back: () => Promise<void>;
 }
 
 const WAYS: Way[] = [
   {
-    what: "another port of the applications",
+    what: "changing the application port",
     there: (file) => file.set("appServers.app.port", 9000),
     look: () => applicationsListen(9000, 8080),
     back: () => applicationsListen(8080, 9000),
   },
   {
-    what: "another port of the database",
+    what: "changing the database port",
     there: (file) => file.set("database.port", 3307),
     look: () => databaseAt(`${INTERNAL_VIP}:3307`),
     back: () => databaseAt(`${INTERNAL_VIP}:3306`),
   },
   {
-    what: "a port for readers",
+    what: "adding a database read port",
     there: (file) => file.set("database.readPort", 3316),
     look: async () => {
       const ask = `. /etc/ha-cluster/app.env; . /etc/ha-cluster/secrets/app.env; for _ in 1 2 3 4 5 6; do
@@ -45,7 +45,7 @@ MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P $DATABASE_READ_PORT
     },
   },
   {
-    what: "another internal VIP",
+    what: "changing the internal VIP",
     there: (file) => file.set("internal.vip", VIP),
     then: new LabCluster({ ...cluster.facts, internalVip: VIP }),
     look: async () => {
@@ -58,20 +58,20 @@ MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P $DATABASE_READ_PORT
     },
   },
   {
-    what: "all router ids",
+    what: "changing all VRRP router IDs",
     there: (file) => file.set("vrrp.routerIds", { ipv4: 61, ipv6: 62, internal: 63 }),
     look: () => routerIds("61 62 63"),
     back: () => routerIds("51 52 53"),
   },
   {
-    what: "another primary VIP",
+    what: "changing the primary VIP",
     there: (file) => file.set("vips", { www: VIPS.www, api: { ...VIPS.api, primary: true } }),
     look: () => advertised(VIPS.api.ipv4),
     back: () => advertised(VIPS.www.ipv4),
   },
 ];
 
-describe("what load balancers and those behind them have to agree on", () => {
+describe("settings that must change on several servers together", () => {
   const folder = temporaryFolder();
 
   after(() => folder.remove());
@@ -79,9 +79,9 @@ describe("what load balancers and those behind them have to agree on", () => {
   for (const { what, there, then = cluster, look, back } of WAYS) {
     for (const [title, file, of, see] of [
       [what, there(stackFile()), cluster, look],
-      [`${what}, and back`, stackFile(), then, back],
+      [`${what}, reverted`, stackFile(), then, back],
     ] as const) {
-      test(`${title}: in one run, on the same servers, and unnoticed`, async (t) => {
+      test(`${title}: takes one run, recreates no server and fails no request`, async (t) => {
         const stack = await open(file, folder.path);
         const standing = await servers();
         const { mastership } = await unnoticed(t, () => stack.up(), { path: "/", of });
@@ -94,7 +94,7 @@ describe("what load balancers and those behind them have to agree on", () => {
   }
 });
 
-test("a group under another name: no server is touched", async () => {
+test("renaming an application group with `serversNamed` changes nothing", async () => {
   const folder = temporaryFolder();
   try {
     const file = stackFile().set("services.web.servers", "web");
@@ -116,7 +116,7 @@ async function applicationsListen(port: number, old: number): Promise<void> {
   assert.deepEqual([ranges.includes(`${port}:${port}`), ranges.includes(`${old}:${old}`)], [true, false]);
 }
 
-/** There, and nowhere else. */
+/** Asserts that the load balancers accept database connections only at this endpoint. */
 async function databaseAt(endpoint: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
     const listening = await lab.sshOrThrow(name, "ss -Hltn");

@@ -15,7 +15,7 @@ import { deploy, withdraw } from "../monitors/release";
 
 const OTHER = "neighbour";
 
-describe("two customers on one network, neither of whom sees the other", () => {
+describe("two isolated projects on one external network", () => {
   const folder = temporaryFolder();
   const other = new LabCluster({ project: OTHER, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
   const guest = new Guest(OTHER);
@@ -68,7 +68,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     await everythingIsKnown(free);
   });
 
-  test("a range that Neutron gives addresses from is warned of", async () => {
+  test("a preview warns about a VIP range that overlaps Neutron's allocation pool", async () => {
     const stack = await open(guestFile().set("external.vipRanges", ["203.0.113.224/28", "2001:db8:46:1ff::/64"]));
     const { code, stdout } = await stack.preview();
     assert.equal(code, 0, stdout);
@@ -76,7 +76,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     assert.doesNotMatch(stdout, /64 overlaps/);
   });
 
-  test("an image that is not there, and a login that is none, are said in words", async () => {
+  test("a missing image and a wrong cloud password produce clear errors", async () => {
     await refused(guestFile().set("image", "debian-7"), [
       /ha-cluster:image\n\s+image debian-7 was not found in this cloud/,
     ]);
@@ -86,7 +86,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     assert.match(stdout, /Cannot connect to the cloud: Authentication failed.*Nothing was changed/);
   });
 
-  test("a user who may only read is told so, and no resource is made", async (t) => {
+  test("`up` by a read-only cloud user names the missing role and creates nothing", async (t) => {
     const role = (verb: string, name: string) =>
       lab.runAsAdmin("role", verb, "--project", OTHER, "--user", OTHER, name);
     t.after(() => role("add", "member"));
@@ -94,11 +94,11 @@ describe("two customers on one network, neither of whom sees the other", () => {
     await role("remove", "member");
     await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*only the role reader\n.*role member/]);
     const stack = await open(guestFile());
-    assert.equal((await stack.preview()).code, 0, "they may look");
+    assert.equal((await stack.preview()).code, 0, "a read-only user must be able to preview");
     await everythingIsKnown(stack);
   });
 
-  test("what the project's quota has no room for is refused", async () => {
+  test("`up` refuses a cluster that exceeds the project's quota", async () => {
     await lab.runAsAdmin("quota", "set", "--instances", "8", OTHER);
     await refused(guestFile(), [
       /\(quota of instances\)\n\s+this change needs 9 more, but the project has 8 of 8 left/,
@@ -106,18 +106,18 @@ describe("two customers on one network, neither of whom sees the other", () => {
     await lab.runAsAdmin("quota", "set", "--instances", "9", OTHER);
   });
 
-  test("it is built while the first one's clients notice nothing, and both serve on both families", async (t) => {
+  test("building the second cluster fails no request to the first, and both serve IPv4 and IPv6", async (t) => {
     const stack = await open(guestFile());
-    const row = { name: "another customer is built on the same network" };
+    const row = { name: "building a second cluster on the same network" };
     const { mastership } = await throughout(t, row, () => stack.up());
-    assert.equal(mastership.handovers, 0, "same router ids, and nobody hears the other's adverts");
+    assert.equal(mastership.handovers, 0, "clusters with the same VRRP router IDs must not affect each other");
     for (const each of [cluster, other])
       for (const { url, family } of each.urls(["ipv4", "ipv6"]))
         await each.assertAllServersRespond(url, family, caFile);
     await stack.up(["--expect-no-changes"]);
   });
 
-  test("a failover of one moves nothing of the other", async () => {
+  test("a failover in one cluster does not move the other cluster's VIPs", async () => {
     const mine = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
     const theirs = await other.waitForMaster(other.addresses(["ipv4", "ipv6"]));
     await other.lab.power(theirs, "off");
@@ -128,9 +128,9 @@ describe("two customers on one network, neither of whom sees the other", () => {
     await other.waitForBackup(theirs);
   });
 
-  test("it goes, and the first one stays", async (t) => {
+  test("destroying the second cluster fails no request to the first", async (t) => {
     const stack = await open(guestFile().set("mayDestroy", OTHER));
-    await throughout(t, { name: "the other customer leaves the network" }, async () => {
+    await throughout(t, { name: "destroying the second cluster" }, async () => {
       await stack.up();
       return stack.destroy();
     });

@@ -10,7 +10,7 @@ import { temporaryFolder } from "../support/folder";
 
 const REMADE = `${NAME}-app-dc1-1`;
 
-describe("a state of before three servers came, and of before another was made anew", () => {
+describe("a state backup from before three servers were added and one was recreated", () => {
   const folder = temporaryFolder();
   let stack: Stack;
   let backup: string;
@@ -26,7 +26,7 @@ describe("a state of before three servers came, and of before another was made a
   });
   after(() => folder.remove());
 
-  test("verify says so, and the same servers stay", async (t) => {
+  test("`verify` reports the outdated state, and `recover run` updates it without recreating a server", async (t) => {
     const standing = await servers();
     await stack.runOrThrow(["stack", "import", "--stack", NAME], { input: backup });
     const { output } = await unnoticed(t, async () => {
@@ -47,7 +47,7 @@ describe("a state of before three servers came, and of before another was made a
     await stack.up(["--expect-no-changes"]);
   });
 
-  test("the three go by a run that is cut: what the cloud has no more is forgotten", async (t) => {
+  test("after an interrupted scale-down, `recover run` removes the deleted servers from the state", async (t) => {
     stack = await open(stackFile(), folder.path);
     const { output } = await unnoticed(t, async () => {
       const said = await cutAndRecovered(stack, {

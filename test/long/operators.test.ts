@@ -10,7 +10,7 @@ import { recovered } from "../lab/interruptRun";
 import { anotherOperator, operatorLeaves, upWhenTold } from "../lab/operators";
 import { NAME, open, stackFile, verb } from "../lab/support";
 
-describe("another operator, by an application credential of the role member", () => {
+describe("a second operator with an application credential for the role member", () => {
   const folder = temporaryFolder();
   let first: Stack;
   let environment: Record<string, string>;
@@ -27,11 +27,11 @@ describe("another operator, by an application credential of the role member", ()
   const bob = (state: string): Promise<Stack> =>
     Stack.open({ ...first.options, state, environment: { ...first.options.environment, ...environment } });
 
-  test("finds no difference, in the cloud neither", async () => {
+  test("`up --refresh` by the second operator changes nothing", async () => {
     await (await bob(first.options.state!)).up(["--refresh", "--expect-no-changes"]);
   });
 
-  test("makes a server anew, and verify says so to both and finds nothing", async () => {
+  test("after the second operator replaces a server, `verify` passes for both and shows who deployed last", async () => {
     const other = await bob(first.options.state!);
     const replaced = await verb("replace", other, "--yes", "lb-dc2");
     assert.equal(replaced.code, 0, replaced.stdout + replaced.stderr);
@@ -42,7 +42,7 @@ describe("another operator, by an application credential of the role member", ()
     }
   });
 
-  test("who has a state of their own may not take back what was pushed since, unless that is meant", async () => {
+  test("`up` with an outdated copy of the state requires HA_CLUSTER_OVERWRITE_RUN", async () => {
     const state = join(folder.path, "state");
     cpSync(getLabStackStateFolder(NAME), state, { recursive: true });
     const other = await bob(state);
@@ -52,7 +52,7 @@ describe("another operator, by an application credential of the role member", ()
     await upWhenTold(first, "state", ["--expect-no-changes"]);
   });
 
-  test("nor may anybody's checkout that is older than their own last one", async () => {
+  test("`up` from a checkout older than the operator's own last deployment requires HA_CLUSTER_OVERWRITE_RUN", async () => {
     const checkout = join(folder.path, "newer");
     await execOrThrow("git", ["clone", "--quiet", ROOT, checkout]);
     symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));

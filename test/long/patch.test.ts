@@ -7,19 +7,19 @@ import { temporaryFolder } from "../support/folder";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/withoutFailedRequests";
 
-/** One server of each role, in the order of their turns. */
+/** One server of each role, in patch order. */
 const IN_TURN = ["test-lb-dc2", "test-db-dc2", "test-app-dc2-1"];
 
 const ALL = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers];
 
-describe("`npm run patch`", () => {
+describe("`ha-cluster patch`", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
   before(async () => {
     stack = await open(stackFile(), folder.path);
     await stack.up();
-    // A package that serves nobody, so that machines that stand in for each other go on with the same versions.
+    // Update a package that serves no traffic, so that servers of one role keep the same daemon versions.
     await Promise.all(
       IN_TURN.map((name) => lab.sshOrThrow(name, localRepositoryScript([{ package: "hostname", suffix: "+patched" }]))),
     );
@@ -34,7 +34,7 @@ describe("`npm run patch`", () => {
     return new Map(await Promise.all(ALL.map(async (name) => [name, await ask(name)] as const)));
   }
 
-  test("one server of each role is updated and reboots, one after the other, and no client notices", async (t) => {
+  test("updates and reboots one server at a time without a failed request", async (t) => {
     const before = await boots();
     const { output } = await unnoticed(t, async () => {
       const { code, stdout, stderr } = await patch("--reboot", "always", "--yes");
@@ -55,7 +55,7 @@ describe("`npm run patch`", () => {
     }
   });
 
-  test("what is done is left alone by the next; a cluster that is not well is not touched at all", async () => {
+  test("skips up-to-date servers, and refuses to patch an unhealthy cluster", async () => {
     const again = await patch("--yes");
     assert.equal(again.code, 0, again.stdout + again.stderr);
     assert.match(again.stdout, /test-lb-dc2: nothing to do, skipped.*\n\nnothing to do\n$/s);

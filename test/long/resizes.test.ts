@@ -12,7 +12,7 @@ import { temporaryFolder } from "../support/folder";
 import { deploy, withdraw } from "../monitors/release";
 
 const WIDE = "ha-cluster-test-wider";
-/** No hypervisor has room for it. */
+/** A flavor that is too large for every hypervisor. */
 const HUGE = "ha-cluster-test-hugest";
 
 const [LOAD_BALANCER, DATABASE] = ["test-lb-dc2", "test-db-dc2"];
@@ -63,14 +63,14 @@ describe("a resize that fails", () => {
       { seconds: 60 },
     );
     await until(
-      `${name} to be reached`,
+      `${name} to accept SSH connections`,
       () => lab.ssh(name, "true"),
       ({ code }) => code === 0,
       { seconds: 90 },
     );
   }
 
-  /** Everybody there as before, and nothing left to do. */
+  /** Asserts that the servers and the data are unchanged, and that `up` and `verify` find no difference. */
   async function whole(before: Map<string, string>): Promise<void> {
     const stack = await stackOf(stackFile());
     assert.deepEqual(await servers(), before);
@@ -83,7 +83,7 @@ describe("a resize that fails", () => {
     assert.equal(code, 0, stdout + stderr);
   }
 
-  test("refused by Nova: the database goes on as it was, and the old file goes through", async (t) => {
+  test("if Nova refuses a resize, the database keeps its flavor, and the old stack file deploys after a refresh", async (t) => {
     const before = await servers();
     const row = { name: "a resize that Nova refuses, and the old flavor again", stops: { databases: 2 } };
     await throughout(t, row, async () => {
@@ -102,7 +102,7 @@ describe("a resize that fails", () => {
     await whole(before);
   });
 
-  test("died in the middle: the next `up` goes on with the new file, and one that died again with the old", async (t) => {
+  test("after a resize ends in ERROR, `up` can continue with either the new or the old flavor", async (t) => {
     const before = await servers();
     const wide = (): Promise<Stack> =>
       stackOf(
@@ -111,20 +111,20 @@ describe("a resize that fails", () => {
           .set("database.flavor", inDc2(WIDE)),
       );
     const row = {
-      name: "resizes that die in the middle, then the new flavor, then the old",
+      name: "resizes that end in ERROR, then the new flavor, then the old",
       stops: { loadBalancers: 3, databases: 2 },
     };
     await throughout(t, row, async () => {
       await lab.failNextAction(LOAD_BALANCER, "resize");
       let stack = await wide();
       await failing(stack, /lb-dc2[^]*ERROR/);
-      assert.match(await flavorOf(DATABASE), /m1\.small/, "the next one is not touched");
+      assert.match(await flavorOf(DATABASE), /m1\.small/, "the next server must not be resized");
       await rebooted(LOAD_BALANCER);
       await refresh(stack);
 
       await lab.failNextAction(DATABASE, "resize");
       await failing(stack, /db-dc2[^]*ERROR/);
-      assert.match(await flavorOf(LOAD_BALANCER), new RegExp(WIDE), "it went on with the new file");
+      assert.match(await flavorOf(LOAD_BALANCER), new RegExp(WIDE), "the second run must apply the new flavor");
       await rebooted(DATABASE);
       stack = await stackOf(stackFile());
       await refresh(stack);

@@ -19,21 +19,24 @@ import { temporaryFolder } from "../support/folder";
 import { type Manner, RELEASES, writeRelease } from "../support/releases";
 
 const FAMILIES = ["ipv4", "ipv6"] as const;
-/** New connections a second and family. Two cores don't carry 200 beside 18 machines: test/load/releases.test.ts has those. */
+/**
+ * New connections per second and IP family. Two cores cannot handle 200 while they run 18 servers, so
+ * test/load/releases.test.ts covers that rate.
+ */
 const RATE = Number(process.env.HA_CLUSTER_RATE ?? 20);
 const NAMES = Object.keys(RUNTIMES);
-/** The internal network has room for four groups: that of other tests is one of them. */
+/** The internal network fits only four groups, so Python reuses the existing group `app`. */
 const group = (runtime: string): string => (runtime === "python" ? "app" : `in-${runtime}`);
 const port = (runtime: string): number => (runtime === "python" ? 80 : 8001 + NAMES.indexOf(runtime));
 
-/** Resets the connection that brings the second megabyte, and no other. */
+/** Resets any SSH connection that has uploaded more than 1 MB. */
 const CUTS_UPLOADS = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority -20; }
 add rule inet cut in tcp dport 22 ct original bytes > 1000000 reject with tcp reset'`;
 
 async function isSeen(server: string, status: string): Promise<void> {
   const look = `${SHOW_BACKENDS} | sed -n 's/^[^ ]* ${server} //p'`;
   await until(
-    `${server} ${status}`,
+    `HAProxy to report ${server} as ${status}`,
     () => lab.sshOrThrow("test-lb-dc1", look),
     (said) => said.trim() === status,
     { seconds: 120, every: 1000 },
@@ -42,11 +45,11 @@ async function isSeen(server: string, status: string): Promise<void> {
 
 describe("a group of application servers for each runtime, in one cluster", () => {
   const folder = temporaryFolder();
-  /** What groups run by the stack file. */
+  /** The release path in the stack file, by runtime. */
   const releases: Record<string, string> = {};
   let stack: Stack;
 
-  /** The cluster as other tests have it, and a group and a port for each runtime beside it. */
+  /** Returns the shared stack file, with an application group and a port for each runtime. */
   function file(): StackFile {
     const found = stackFile();
     for (const runtime of NAMES) {
@@ -83,7 +86,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
     }
   }
 
-  /** Makes a change while clients ask this runtime's servers. */
+  /** Runs a change under continuous requests to this runtime's servers. */
   function asked(runtime: string, change: () => Promise<string>): Promise<MeasuredRollout> {
     const targets = FAMILIES.map((family) => ({ url: url(runtime, family, "/healthz") }));
     return runUnderTraffic(cluster, { families: FAMILIES, perSecond: RATE, caFile: "", targets }, change);
@@ -105,11 +108,11 @@ describe("a group of application servers for each runtime, in one cluster", () =
   });
 
   for (const runtime of NAMES) {
-    test(`${runtime}: every server answers, over both families`, async () => {
+    test(`${runtime}: every server responds over IPv4 and IPv6`, async () => {
       for (const family of FAMILIES) {
         const names = new Set<string>();
         await until(
-          `${runtime} by all over ${family}`,
+          `all ${runtime} servers to respond over ${family}`,
           async () => {
             const { body } = await requestFromClient(lab, url(runtime, family));
             const { server, client } = JSON.parse(body) as { server: string; client: { realIp: string } };
@@ -126,7 +129,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
       }
     });
 
-    test(`${runtime}: one release after the other, and back by one command`, async (t) => {
+    test(`${runtime}: two releases and a rollback fail no request`, async (t) => {
       for (const word of ["one", "two"]) {
         build(runtime, { word });
         await unnoticed(t, runtime, up);
@@ -143,13 +146,9 @@ describe("a group of application servers for each runtime, in one cluster", () =
     });
 
     const bad: [string, () => void, RegExp][] = [
-      [
-        "answers 500",
-        () => build(runtime, { word: "bad", status: 500 }),
-        /does not answer as load balancers want it: 500/,
-      ],
-      ["hangs", () => build(runtime, { word: "bad", seconds: 60 }), /does not answer as load balancers want it/],
-      // Of what was printed the error has the last lines, and Ruby says much.
+      ["answers 500", () => build(runtime, { word: "bad", status: 500 }), /fails its health check: 500/],
+      ["hangs", () => build(runtime, { word: "bad", seconds: 60 }), /fails its health check/],
+      // The error contains only the last lines of the output, and Ruby's stack trace is long.
       [
         "does not load",
         () => write(runtime, RELEASES[runtime]!.broken),
@@ -157,15 +156,15 @@ describe("a group of application servers for each runtime, in one cluster", () =
       ],
     ];
     for (const [what, make, words] of bad) {
-      test(`${runtime}: a release that ${what} is served to nobody`, async (t) => {
+      test(`${runtime}: a release that ${what} is rolled back before it gets traffic`, async (t) => {
         make();
         await unnoticed(t, runtime, async () => {
           const failed = await up().then(
-            () => assert.fail("it went through"),
+            () => assert.fail("`up` accepted the broken release"),
             (error: unknown) => String(error),
           );
           assert.match(failed, words);
-          assert.match(failed, /The previous files are back and applied/);
+          assert.match(failed, /The previous files were restored and applied/);
           return failed;
         });
         await says(runtime, "one");
@@ -174,7 +173,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
 
     const first = `test-${group(runtime)}-dc3-1`;
 
-    test(`${runtime}: the next good one is cut in mid-upload, and goes through with the next up`, async (t) => {
+    test(`${runtime}: an interrupted upload keeps the old release, and the next \`up\` completes it`, async (t) => {
       write(runtime, {
         ...RELEASES[runtime]!.says({ word: "three" }),
         ballast: randomBytes(4_000_000).toString("base64"),
@@ -187,14 +186,14 @@ describe("a group of application servers for each runtime, in one cluster", () =
           await lab.sshOrThrow(first, "nft delete table inet cut");
         }
         const came = Number(await lab.sshOrThrow(first, "stat -c %s /home/*/.ha-cluster-release*"));
-        assert.ok(came > 0 && came < 4_000_000, `${came} bytes came`);
+        assert.ok(came > 0 && came < 4_000_000, `${came} bytes were uploaded`);
         await says(runtime, "one");
         return up();
       });
       await says(runtime, "three");
     });
 
-    test(`${runtime}: a worker that is killed, and a server without power, cost requests only until checks know`, async (t) => {
+    test(`${runtime}: after a killed worker or a power loss, requests fail only until the health check detects it`, async (t) => {
       const unit = runtime === "php" ? "app-php" : "app";
       const worker = `main=$(systemctl show -p MainPID --value ${unit}); kill -9 $(pgrep -o -P $main || echo $main)`;
       for (const [what, fault] of Object.entries({

@@ -11,7 +11,7 @@ import { temporaryFolder } from "../support/folder";
 const SCRIPT = "core/scripts/keepalived/check-haproxy.sh";
 const GOOD = readFileSync(join(ROOT, SCRIPT), "utf8");
 
-describe("another version of the program", () => {
+describe("upgrading the server scripts", () => {
   const folder = temporaryFolder();
   const checkout = join(folder.path, "next");
   const everybody = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers];
@@ -32,21 +32,21 @@ describe("another version of the program", () => {
   after(() => folder.remove());
 
   for (const [what, text, words] of [
-    ["a mistake of syntax", `${GOOD}fi\n`, /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh/],
-    ["line breaks of Windows", GOOD.replaceAll("\n", "\r\n"), /check-haproxy\.sh has Windows line endings/],
+    ["a syntax error", `${GOOD}fi\n`, /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh/],
+    ["Windows line endings", GOOD.replaceAll("\n", "\r\n"), /check-haproxy\.sh has Windows line endings/],
     ["exit 1", "#!/bin/sh\nexit 1\n", /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh fails/],
   ] as const)
-    test(`with ${what} in a script comes to no server`, async (t) => {
+    test(`a script with ${what} is installed on no server`, async (t) => {
       await unnoticed(t, () => assert.rejects(upWith(text), words).then(() => ""));
       assert.deepEqual(await scripts(), first);
     });
 
-  test("a failover works after that", async () => {
+  test("failover still works after the refused upgrades", async () => {
     const { code, stdout, stderr } = await drill(await open(stackFile(), folder.path), []);
     assert.equal(code, 0, stdout + stderr);
   });
 
-  test("a good one comes to all, and so does the one before, unnoticed", async (t) => {
+  test("valid scripts are installed on all servers and can be downgraded, without a failed request", async (t) => {
     await unnoticed(t, () => upWith(GOOD));
     for (const [at, each] of (await scripts()).entries()) assert.notEqual(each, first[at], everybody[at]);
     await unnoticed(t, async () => (await open(stackFile(), folder.path)).up());

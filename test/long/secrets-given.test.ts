@@ -15,10 +15,10 @@ import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
 import { deploy, withdraw } from "../monitors/release";
 
-describe("another secret of those that operators give", () => {
+describe("rotating secrets that the operator supplies", () => {
   const folder = temporaryFolder();
   const keyOf = (name: string) => new DerivedSecrets(name).clientKey();
-  /** Each test changes a part of it. Adverts of whole seconds carry a password. */
+  /** The tests change this file cumulatively. A whole-second advert interval selects VRRPv2, which has a password. */
   const file = stackFile().set("vrrp", { advertInterval: 1 });
   const opened = () => open(file, folder.path);
   const operators = (...names: string[]) =>
@@ -36,7 +36,7 @@ describe("another secret of those that operators give", () => {
     folder.remove();
   });
 
-  test("an operator's key goes, another one comes, and a third stays", async (t) => {
+  test("changing `ssh.authorizedKeys` revokes one key, adds one and keeps one", async (t) => {
     operators("bob", "carl");
     const stack = await opened();
     const letIn = async (name: string): Promise<number> => {
@@ -52,15 +52,15 @@ describe("another secret of those that operators give", () => {
       }
     };
     assert.equal(await letIn("ann"), 9);
-    await throughout(t, { name: "other keys of operators" }, () => stack.up());
+    await throughout(t, { name: "changing the operators' SSH keys" }, () => stack.up());
     assert.deepEqual([await letIn("ann"), await letIn("bob"), await letIn("carl")], [0, 9, 9]);
   });
 
-  test("the VRRP password: who has the new one refuses the old one, and the VIPs stay with one", async (t) => {
+  test("after a VRRP password change, adverts with the old password are rejected, and one master remains", async (t) => {
     file.set("vrrp.password", await secret("s3cond"));
     const stack = await opened();
-    const { begin } = await throughout(t, { name: "another VRRP password" }, () => stack.up());
-    // The first that is changed.
+    const { begin } = await throughout(t, { name: "rotating the VRRP password" }, () => stack.up());
+    // lb-dc3 is updated first, so it receives adverts with the old password.
     const said = await lab.sshOrThrow(
       "test-lb-dc3",
       `journalctl -q -o cat -u keepalived --since @${Math.floor(begin / 1000)}`,
@@ -71,17 +71,17 @@ describe("another secret of those that operators give", () => {
     await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 
-  test("the passphrase: the old one opens nothing, and no server is touched", async (t) => {
+  test("changing the stack passphrase invalidates the old one and changes no server", async (t) => {
     const old = await opened();
     const now = await Stack.existing({ ...old.options, passphrase: "another one" });
-    // It takes no --config-file, but the one beside the project's.
+    // change-secrets-provider has no --config-file option. It uses the stack file next to Pulumi.yaml.
     copyFileSync(join(ROOT, "Pulumi.yaml"), join(folder.path, "Pulumi.yaml"));
     const turn = (stack: Stack, input: string): Promise<string> =>
       stack.runOrThrow(["stack", "change-secrets-provider", "passphrase", "--stack", NAME], {
         input,
         cwd: folder.path,
       });
-    await throughout(t, { name: "another passphrase" }, async () => {
+    await throughout(t, { name: "changing the stack passphrase" }, async () => {
       await turn(old, "another one\n");
       try {
         await assert.rejects(old.outputs({ secrets: true }), /incorrect passphrase/);
@@ -93,11 +93,11 @@ describe("another secret of those that operators give", () => {
     });
   });
 
-  test("a certificate's key: nobody shows the old one any more", async (t) => {
+  test("after a certificate and its key are replaced, only the new certificate is served", async (t) => {
     const { certificate, privateKey } = await createSelfSignedCertificate(folder.path);
     file.set("certificates.www", { certificate, privateKey: await secret(privateKey) });
     const stack = await opened();
-    await throughout(t, { name: "another key of a certificate", trusted: certificate }, () => stack.up());
+    await throughout(t, { name: "replacing a certificate and its key", trusted: certificate }, () => stack.up());
     const isShown = async (trusted: string): Promise<boolean> => {
       const ca = join(folder.path, "ca.pem");
       writeFileSync(ca, trusted);

@@ -16,16 +16,16 @@ import { LOAD, throughout } from "../lab/underLoad";
 import { unnoticed } from "../lab/withoutFailedRequests";
 import { deploy, withdraw } from "../monitors/release";
 
-/** A server is not recognised, or lets nobody in by this key. */
+/** SSH's errors for an unknown host key and for a rejected client key. */
 const REFUSED = /Host key verification failed|Permission denied \(publickey/;
 
-/** Behind them ssh doesn't say why it got no further. */
+/** Rejected keys are tested only on this role, because ssh does not report the cause through a jump host. */
 const WAY_IN = "load-balancer";
 
-describe("another secret", () => {
+describe("rotating derived secrets", () => {
   const folder = temporaryFolder();
 
-  /** A restart would cut the downloads that never end. */
+  /** Applications read the password from a file, because a restart would break the monitored downloads. */
   const reading = () => stackFile().set("appServers.app.readsPasswordFile", true);
 
   before(() => deploy(cluster));
@@ -35,12 +35,12 @@ describe("another secret", () => {
     folder.remove();
   });
 
-  /** Each writes the one stack file anew. */
+  /** Both functions overwrite the same stack file. */
   const plain = () => open(reading(), folder.path);
   const version = (databasePassword: number) =>
     open(reading().set("secretVersions", { databasePassword }), folder.path);
 
-  /** What an application logs in with; `[client]` of my.cnf. */
+  /** Reads an application server's database login, as a `[client]` section of my.cnf. */
   const login = (server: string): Promise<string> =>
     lab.sshOrThrow(
       server,
@@ -57,7 +57,7 @@ describe("another secret", () => {
     const command = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
     const ended = stack.pulumi(command, { echo: (text) => (printed += text) });
     await until(
-      "the second application to be told",
+      "the secrets push to the second application server",
       () => Promise.resolve(printed),
       (text) => text.includes("app-dc2-1-secrets updating"),
       { seconds: 180, every: 20 },
@@ -67,14 +67,16 @@ describe("another secret", () => {
     await stack.runOrThrow(["cancel", "--yes", "--stack", NAME]);
   }
 
-  /** Names of the servers that are reached as the stack's outputs say, or else by other keys. */
+  /** Lists the servers that accept an SSH login. `keys` overrides the keys from the stack outputs. */
   async function reached(stack: Stack, keys: Partial<ClusterOutputs> = {}, role?: string): Promise<string[]> {
     const fleet = Fleet.fromOutputs({ ...(await stack.outputs<ClusterOutputs>({ secrets: true })), ...keys });
     try {
       const found = fleet.listServers(role).map(async (name) => {
         const ask = () => fleet.run(name, "true");
         const isSaid = ({ code, stderr }: ExecResult): boolean => code === 0 || REFUSED.test(stderr);
-        return (await until(`an answer of ${name}`, ask, isSaid, { seconds: 120 })).code === 0 ? [name] : [];
+        return (await until(`${name} to accept or reject the login`, ask, isSaid, { seconds: 120 })).code === 0
+          ? [name]
+          : [];
       });
       return (await Promise.all(found)).flat();
     } finally {
@@ -82,7 +84,7 @@ describe("another secret", () => {
     }
   }
 
-  test("of the databases fails no request where applications restart for it, nor when they go over to its file", async (t) => {
+  test("database password: no request fails when applications restart, or when they switch to the password file", async (t) => {
     const old = await login("test-app-dc1-1");
     const up = (stack: Stack) => unnoticed(t, () => stack.up(), { ...LOAD, path: "/" });
     await up(await open(stackFile().set("secretVersions", { databasePassword: 4 }), folder.path));
@@ -90,11 +92,11 @@ describe("another secret", () => {
     await up(await plain());
   });
 
-  test("of the databases is unnoticed by clients, and the old one is refused afterwards", async (t) => {
+  test("database password: rotation fails no request, and the old password is rejected afterwards", async (t) => {
     const old = await login("test-app-dc1-1");
     assert.ok(await isTaken(old));
     const stack = await version(2);
-    const { output } = await throughout(t, { name: "another password of the databases" }, () => stack.up());
+    const { output } = await throughout(t, { name: "rotating the database password" }, () => stack.up());
     assert.match(output, /databases: accept password versions 1 and 2 until/);
     const now = await login("test-app-dc1-1");
     assert.notEqual(now, old);
@@ -104,33 +106,33 @@ describe("another secret", () => {
     assert.equal(code, 0, stdout);
   });
 
-  test("of the databases goes back after a run that was killed half-way", async (t) => {
+  test("database password: an interrupted rotation can be reverted", async (t) => {
     await killedAtSecondApplication(await version(3));
 
     const passwords = await Promise.all(["test-app-dc3-1", "test-app-dc1-1"].map(login));
     assert.equal(new Set(passwords).size, 2);
     assert.deepEqual(await Promise.all(passwords.map(isTaken)), [true, true]);
     const back = await version(2);
-    await throughout(t, { name: "the old password again, after a run that was killed" }, () => back.up());
+    await throughout(t, { name: "reverting an interrupted password rotation" }, () => back.up());
     assert.deepEqual(await Promise.all(passwords.map(isTaken)), [false, true]);
     await back.up(["--expect-no-changes"]);
     await (await plain()).up();
   });
 
-  test("of the databases reaches everybody although one of them dies in the midst of it, and is made anew", async () => {
+  test("database password: `replace` completes a rotation that failed on a dead node", async () => {
     const stack = await version(2);
     const before = await login("test-app-dc1-1");
-    // The first that would be told.
+    // db-dc3 would be the first node to get the new password.
     await lab.openstackDo("server", "stop", "test-db-dc3");
     await until(
-      "Nova to have stopped it",
+      "Nova to stop db-dc3",
       () => lab.openstack<{ status: string }>("server", "show", "test-db-dc3"),
       ({ status }) => status === "SHUTOFF",
       { seconds: 120 },
     );
     await assert.rejects(stack.up(), /db-dc3/);
     const now = await login("test-app-dc1-1");
-    assert.notEqual(now, before, "another database was told");
+    assert.notEqual(now, before, "the rotation must continue through another node");
     const { code, stdout, stderr } = await verb("replace", stack, "--yes", "db-dc3");
     assert.equal(code, 0, stdout + stderr);
     assert.match(stdout, /^pulumi up \d+ did not finish; the replacement will complete it$/m);
@@ -139,7 +141,7 @@ describe("another secret", () => {
     await (await plain()).up();
   });
 
-  test("to log in by is let in by every server, and the old one by none", async (t) => {
+  test("SSH key: after rotation, every server accepts the new key and none has the old one", async (t) => {
     const before = await plain();
     const { rootSecret } = await before.config();
     const [, former] = new DerivedSecrets(String(rootSecret)).clientKey().publicKey.split(" ");
@@ -158,28 +160,28 @@ describe("another secret", () => {
     assert.equal((await holders(before)).length, 9);
     const backup = await before.runOrThrow(["stack", "export", "--stack", NAME]);
     const stack = await open(reading().set("secretVersions", { sshKey: 2 }), folder.path);
-    const { mastership } = await throughout(t, { name: "another key of the program" }, () => stack.up());
-    assert.equal(mastership.handovers, 0, "nothing stops");
+    const { mastership } = await throughout(t, { name: "rotating the deployment SSH key" }, () => stack.up());
+    assert.equal(mastership.handovers, 0, "the VIPs must not move");
     assert.deepEqual(await holders(stack), []);
     await stack.up(["--expect-no-changes"]);
 
     await stack.runOrThrow(["stack", "import", "--stack", NAME], { input: backup });
     assert.match(await recovered(stack), /^Secrets were rotated .* The servers have SSH key version 2, /m);
     await upWhenTold(stack, "state", ["--refresh"]);
-    assert.deepEqual(await holders(stack), [], "the state of before lets nobody in again");
+    assert.deepEqual(await holders(stack), [], "an outdated state must not restore the old key");
     await stack.up(["--expect-no-changes"]);
     await (await plain()).up();
     await (await plain()).up(["--expect-no-changes"]);
   });
 
-  test("to recognise servers by is another one in the run after one that was killed, and the old one is refused", async (t) => {
+  test("host keys: the next run completes an interrupted rotation, and the old keys no longer match", async (t) => {
     const before = await plain();
     const { sshKnownHosts } = await before.outputs<ClusterOutputs>();
     const stack = await open(reading().set("secretVersions", { hostKeys: 2 }), folder.path);
     await killedAtSecondApplication(stack);
-    assert.equal((await reached(stack)).length, 9, "nobody is locked out");
-    const { mastership } = await throughout(t, { name: "other host keys" }, () => stack.up());
-    assert.equal(mastership.handovers, 0, "nothing stops");
+    assert.equal((await reached(stack)).length, 9, "all servers must stay reachable");
+    const { mastership } = await throughout(t, { name: "rotating the host keys" }, () => stack.up());
+    assert.equal(mastership.handovers, 0, "the VIPs must not move");
     assert.equal((await reached(stack)).length, 9);
     assert.deepEqual(await reached(stack, { sshKnownHosts }, WAY_IN), []);
     await stack.up(["--expect-no-changes"]);
@@ -187,7 +189,7 @@ describe("another secret", () => {
     await (await plain()).up(["--expect-no-changes"]);
   });
 
-  test("that all others are made of is another one, in the run after one that was killed, and nothing of the old one is taken", async (t) => {
+  test("root secret: the next run completes an interrupted rotation, and the old password and keys are rejected", async (t) => {
     const before = await plain();
     const { sshKnownHosts, sshPrivateKey } = await before.outputs<ClusterOutputs>({ secrets: true });
     const old = await login("test-app-dc1-1");
@@ -202,10 +204,14 @@ describe("another secret", () => {
     };
     await killedAtSecondApplication(await withRoots({ rootSecret: root, formerRootSecret: former }, 2));
     const alone = await withRoots({ rootSecret: root }, 2);
-    await assert.rejects(alone.up(), /rootSecret\n\s+is not the root secret of this cluster/, "too early");
+    await assert.rejects(
+      alone.up(),
+      /rootSecret\n\s+is not the root secret of this cluster/,
+      "formerRootSecret must be required until the rotation is complete",
+    );
     const stack = await withRoots({ rootSecret: root, formerRootSecret: former }, 2);
-    assert.equal((await reached(stack)).length, 9, "nobody is locked out");
-    await throughout(t, { name: "another root secret" }, () => stack.up());
+    assert.equal((await reached(stack)).length, 9, "all servers must stay reachable");
+    await throughout(t, { name: "rotating the root secret" }, () => stack.up());
     const now = await login("test-app-dc1-1");
     assert.deepEqual([await isTaken(old), await isTaken(now)], [false, true]);
     assert.equal((await reached(stack)).length, 9);

@@ -13,7 +13,7 @@ import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { lostWrites, UNDER_WAY } from "../monitors/writes";
 
-describe("Redis in a cluster that runs", () => {
+describe("Redis in a running cluster", () => {
   const folder = temporaryFolder();
   const file = stackFile()
     .set("stores", { redis: patient({ downAfter: 3000 }) })
@@ -26,7 +26,7 @@ describe("Redis in a cluster that runs", () => {
   const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
   after(() => folder.remove());
 
-  test("comes unnoticed, is reached by the internal VIP alone, and verify and drill find all well", async (t) => {
+  test("adding Redis fails no request; it is healthy and reachable only through the internal VIP", async (t) => {
     await unnoticed(t, async () => upInSecret(await opened(), () => passwordsOfStore("redis")));
     assert.equal(await ask("SET first kept"), "OK");
     await assertClosed("redis");
@@ -36,7 +36,7 @@ describe("Redis in a cluster that runs", () => {
     assert.deepEqual((await checkClusterHealth(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
   });
 
-  test("an account that somebody has locked is found and mended", async () => {
+  test("`verify --repair` enables a manually disabled account", async () => {
     const lock =
       "set -a; . /etc/ha-cluster/store; echo ACL SETUSER default off | /opt/ha-cluster/redis-configure.sh tell_server";
     for (const each of ["dc1", "dc2", "dc3"]) await lab.sshOrThrow(`test-redis-${each}`, lock);
@@ -45,15 +45,15 @@ describe("Redis in a cluster that runs", () => {
     assert.equal(await ask("GET first"), "kept");
   });
 
-  test("its writer is drilled, and nothing of that is left", async (t) => {
+  test("the writer drills pass and leave no test data", async (t) => {
     await drillWriter(t, await opened(), "redis");
     assert.equal(await ask("EXISTS first ha_cluster_drill"), "1");
   });
 
-  test("its writer's datacenter loses its power", async (t) =>
+  test("writes resume when the writer's datacenter loses power", async (t) =>
     loseWritersDatacenter(t, await opened(), "redis", UNDER_WAY));
 
-  test("gets other passwords with the databases", async (t) => {
+  test("the Redis password rotates with the database password", async (t) => {
     const old = (await asApplication("echo $REDIS_PASSWORD")).trim();
     file.set("secretVersions", { databasePassword: 2 });
     await unnoticed(t, () => up());
@@ -63,12 +63,12 @@ describe("Redis in a cluster that runs", () => {
     await up("--expect-no-changes");
   });
 
-  test("its founder is made anew, and no write is lost", async (t) => {
+  test("replacing the server that bootstrapped Redis loses no write", async (t) => {
     assert.equal(await lostWrites(t, "redis", asApplication, () => does("replace", "--yes", "redis-dc3")), 0);
     assert.equal(await ask("GET first"), "kept");
   });
 
-  test("a daemon that somebody stopped is found and mended, before an earlier server that is due for a restart", async () => {
+  test("`verify --repair` starts a stopped Sentinel before it restarts another server", async () => {
     await lab.sshOrThrow("test-redis-dc3", "touch /etc/systemd/system/redis-server.service");
     await lab.sshOrThrow("test-redis-dc2", "systemctl stop redis-sentinel");
     const { code, stdout } = await verb("verify", await opened(), "--repair");
@@ -77,7 +77,7 @@ describe("Redis in a cluster that runs", () => {
     assert.equal(code, 0, stdout);
   });
 
-  test("a datacenter leaves in the run after one that was killed when its peers had forgotten it, and comes back", async () => {
+  test("the next run completes an interrupted datacenter removal, and the datacenter can be added again", async () => {
     const risk = { acceptedBy: "the tests", on: "2026-12-25" };
     file.set("datacenters", { dc1: {}, dc2: {} }).set("quorumRisk", risk).set("mayDelete", ["db-dc3"]);
     const stack = await opened();
@@ -93,7 +93,7 @@ describe("Redis in a cluster that runs", () => {
     await new Verifier(await opened()).clean();
   });
 
-  test("goes when nobody uses it and the file says so", async (t) => {
+  test("removing Redis requires `mayDelete` and fails no request", async (t) => {
     file.delete("appServers.app.uses").delete("secretVersions");
     await unnoticed(t, () => up());
     file.delete("stores");

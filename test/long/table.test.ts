@@ -13,7 +13,7 @@ import { temporaryFolder } from "../support/folder";
 import { deploy, withdraw } from "../monitors/release";
 
 const WIDE = "ha-cluster-test-wide";
-/** No hypervisor has room for it. */
+/** A flavor that is too large for every hypervisor. */
 const HUGE = "ha-cluster-test-huge";
 const NEWER = "debian-12-next";
 const EVERYBODY = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers].map((name) =>
@@ -28,90 +28,90 @@ const one = { loadBalancers: 1, databases: 1, appServers: 1 };
 const three = { loadBalancers: 3, databases: 3, appServers: 3 };
 const withAms = new LabCluster({ ...cluster.facts, datacenters: ["ams", "dc2", "dc3"] });
 
-/** What was changed on a cluster that runs, in the order in which each leaves it as the next one needs it. */
+/** The changes to test. The order matters, because each starts from the result of the previous one. */
 const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   {
-    name: "a second group, which sorts first",
+    name: "adding an application group whose name sorts first",
     file: () =>
       stackFile().set("appServers", { api: { perDatacenter: 1 }, app: { runtime: "python", perDatacenter: 1 } }),
     preview: [/dc1 +api-dc1-1: created\n/, /customers: no impact/],
   },
-  { name: "it goes again", file: stackFile, preview: [/api-dc1-1: .*DELETED/] },
+  { name: "removing the added application group", file: stackFile, preview: [/api-dc1-1: .*DELETED/] },
   {
-    name: "the first datacenter leaves",
+    name: "removing the first datacenter",
     file: () => two().set("mayDelete", ["db-dc1"]),
     preview: [/db-dc1: .*DELETED/],
     stops: one,
   },
   {
-    name: "another comes, which sorts first",
+    name: "adding a datacenter whose name sorts first",
     file: () => stackFile().set("datacenters", sortsFirst),
     preview: [/ams +app-ams-1: created\n +db-ams: created\n +lb-ams: created/],
   },
   {
-    name: "it leaves again",
+    name: "removing the added datacenter",
     of: withAms,
     file: () => two().set("mayDelete", ["db-ams"]),
     preview: [/db-ams: .*DELETED/],
     stops: one,
   },
   {
-    name: "the first one comes back",
+    name: "adding the first datacenter again",
     file: stackFile,
     preview: [/dc1 +app-dc1-1: created\n +db-dc1: created\n +lb-dc1: created/],
   },
   {
-    name: "another flavor of all load balancers and databases",
+    name: "resizing all load balancers and databases",
     file: () => stackFile().set("loadBalancers", { flavor: WIDE }).set("database.flavor", WIDE),
     preview: [/db-dc2: STOPPED and started again, m1\.small → ha-cluster-test-wide; one server at a time/],
     stops: { loadBalancers: 3, databases: 3 },
   },
   {
-    name: "the old flavor again",
+    name: "resizing back to the original flavor",
     file: stackFile,
     preview: [/lb-dc1: STOPPED and started again/],
     stops: { loadBalancers: 3, databases: 3 },
   },
   {
-    name: "a newer image under all nine",
+    name: "recreating all nine servers with a newer image",
     file: () => stackFile().set("image", NEWER).set("mayReplace", EVERYBODY),
     preview: [/db-dc3: DELETED and recreated, image debian-12 \(.*\) to debian-12-next \(.*\)/],
     stops: three,
   },
   {
-    name: "the older image again",
+    name: "recreating all nine servers with the original image",
     file: () => stackFile().set("mayReplace", EVERYBODY),
     preview: [/db-dc3: DELETED and recreated, image debian-12-next \(.*\) to debian-12 \(.*\)/],
     stops: three,
   },
 ];
 
-/** What is refused, and with which words. */
+/** The changes that `up` must refuse, with the expected errors. */
 const REFUSED: [name: string, file: () => StackFile, words: RegExp][] = [
   [
-    "another customer's name",
+    "changing the customer name",
     () => stackFile().set("customer", "acme"),
     /ha-cluster:customer\n\s+the cluster was created as test\. Renaming it to acme would replace all server groups/,
   ],
   [
-    "zones exchanged, and nobody may move",
+    "swapping zones without `mayReplace`",
     () =>
       stackFile().set("datacenters", { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} }),
     /ha-cluster:datacenters\.dc1\.availabilityZone\n\s+is dc2, but test-\S+-dc1(-1)? runs in dc1: it would have to be deleted/,
   ],
   [
-    "a datacenter under another name",
+    "renaming a datacenter",
     () => stackFile().set("datacenters", { dc1: {}, dc2: {}, ams: { availabilityZone: "dc3" } }),
     /ha-cluster:datacenters\.ams\n\s+is new, while `dc3` would be deleted in the same run/,
   ],
   [
-    "the first datacenter gone, and its data not given up",
+    "removing a datacenter without `mayDelete`",
     two,
     /test-db-dc1 would be deleted with its copy of the data\n\s+→ .*mayDelete: \[db-dc1\]/,
   ],
 ];
 
-describe("the whole table", () => {
+describe("infrastructure changes under load", () => {
   const folder = temporaryFolder();
   const token = "written-before-the-table";
   const stackOf = (file: StackFile): Promise<Stack> => open(file, folder.path);
@@ -130,7 +130,7 @@ describe("the whole table", () => {
   });
 
   for (const [name, file, words] of REFUSED) {
-    test(`${name}: refused, and nothing is touched`, async () => {
+    test(`${name}: \`up\` refuses and changes nothing`, async () => {
       const [state, cloud] = [await resources(await stackOf(stackFile())), await servers()];
       const stack = await stackOf(file());
       assert.match(await refusal(stack), words);
@@ -139,7 +139,7 @@ describe("the whole table", () => {
     });
   }
 
-  test("servers that Nova puts in ERROR: said by all verbs, the others serve, and the old file goes through", async (t) => {
+  test("`up` and `verify` report new servers in ERROR, and reverting the stack file removes them", async (t) => {
     const before = await servers();
     const groups = { api: { perDatacenter: 1, flavor: HUGE }, app: { runtime: "python", perDatacenter: 1 } };
     await throughout(t, { name: "servers that Nova puts in ERROR, and the old file again" }, async () => {
@@ -157,7 +157,7 @@ describe("the whole table", () => {
     assert.deepEqual(await servers(), before);
   });
 
-  test("the stack under another name: no server is touched", async (t) => {
+  test("renaming the stack recreates no server", async (t) => {
     const before = await servers();
     await throughout(t, { name: "`pulumi stack rename`, and back" }, async () => {
       const stack = await stackOf(stackFile());
@@ -183,10 +183,10 @@ describe("the whole table", () => {
     assert.deepEqual(await servers(), before);
   });
 
-  test("metrics are shown to somebody outside, and no longer", async (t) => {
+  test("`monitoring.from` opens the metrics port to an external client, and removing it closes the port", async (t) => {
     const ask = (): Promise<ExecResult> =>
       lab.client("curl", "--silent", "--max-time", "2", "http://203.0.113.203:8404/metrics");
-    await throughout(t, { name: "metrics shown outside, and no longer" }, async () => {
+    await throughout(t, { name: "opening and closing the metrics port" }, async () => {
       await (await stackOf(stackFile().set("monitoring", { from: [CLIENT.ipv4] }))).up();
       assert.match((await ask()).stdout, /^haproxy_server_status\{/m);
       return (await stackOf(stackFile())).up();
@@ -204,7 +204,7 @@ describe("the whole table", () => {
     });
   }
 
-  /** What an `up` says that fails. */
+  /** Runs `up`, asserts that it fails, and returns its output. */
   async function refusal(stack: Stack): Promise<string> {
     const args = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
     const { code, stdout, stderr } = await stack.pulumi(args);

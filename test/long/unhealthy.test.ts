@@ -5,7 +5,7 @@ import { lab, open, stackFile } from "../lab/support";
 import { type Shown, Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 
-describe("`npm run verify` of machines that are not well", () => {
+describe("`ha-cluster verify` with unhealthy servers", () => {
   const folder = temporaryFolder();
   let verifier: Verifier;
 
@@ -16,7 +16,7 @@ describe("`npm run verify` of machines that are not well", () => {
   });
   after(() => folder.remove());
 
-  test("a machine that is off is a finding, and the others are looked at all the same", async () => {
+  test("reports a powered-off server, and still inspects the others", async () => {
     const lost = "test-app-dc1-1";
     await lab.power(lost, "off");
     try {
@@ -44,7 +44,7 @@ describe("`npm run verify` of machines that are not well", () => {
     ]);
     try {
       const { found } = await until(
-        "the rebuilt server to be asked",
+        "`verify` to report the rebuilt server's empty disk",
         () => verifier.findings(),
         (answer) => answer.found.some(({ where, what }) => where === rebuilt && what === "disk"),
         { seconds: 60 },
@@ -59,7 +59,7 @@ describe("`npm run verify` of machines that are not well", () => {
         own(cut).map(({ what, found: said }) => [what, said]),
         [[`port ${cut}-internal`, "missing"]],
       );
-      assert.ok(!JSON.stringify(found).includes("Port app-dc3-1-internal"), "it is not said twice");
+      assert.ok(!JSON.stringify(found).includes("Port app-dc3-1-internal"), "the port must be reported only once");
     } finally {
       await asAdmin("server", "set", "--auto-approve", "--state", "active", failedId!);
     }

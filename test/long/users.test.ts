@@ -12,7 +12,7 @@ import { cluster, lab, NAME, open, stackFile } from "../lab/support";
 import { throughout } from "../lab/underLoad";
 import { deploy, withdraw } from "../monitors/release";
 
-describe("another user who logs in", () => {
+describe("changing `ssh.user`", () => {
   const folder = temporaryFolder();
 
   before(() => deploy(cluster));
@@ -23,7 +23,7 @@ describe("another user who logs in", () => {
 
   const as = (user: string): StackFile => stackFile().set("ssh.user", user);
 
-  /** As the outputs tell an operator to log in: as whom, on each server. */
+  /** Logs in to each server with the stack outputs, and returns the user name by server. */
   async function logins(stack: Stack): Promise<Map<string, string>> {
     const fleet = await Fleet.open(stack);
     try {
@@ -36,11 +36,11 @@ describe("another user who logs in", () => {
     }
   }
 
-  test("is let in by every server that runs, unnoticed by clients, and by one that is made with it", async (t) => {
+  test("existing and new servers accept the new user, and no request fails", async (t) => {
     const before = await servers();
     const file = as("ops").set("appServers.app.perDatacenter", { dc1: 1, dc2: 2, dc3: 1 });
     const stack = await open(file, folder.path);
-    const { output } = await throughout(t, { name: "another `ssh.user`, and an application server more" }, () =>
+    const { output } = await throughout(t, { name: "changing `ssh.user` and adding an application server" }, () =>
       stack.up(),
     );
     assert.match(output, /lb-dc1: debian lets ops in; nothing stops/);
@@ -51,20 +51,20 @@ describe("another user who logs in", () => {
     await stack.up(["--expect-no-changes"]);
   });
 
-  test("a run back that was killed half-way goes on with the one user, and then with the other", async (t) => {
+  test("after an interrupted change of the user, `up` works with either user", async (t) => {
     const back = await open(as("debian"), folder.path);
     let printed = "";
     const command = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", back.options.configFile!];
     const ended = back.pulumi(command, { echo: (text) => (printed += text) });
     await until(
-      "the last load balancer to hear of it",
+      "the secrets push to the last load balancer",
       () => Promise.resolve(printed),
       (text) => text.includes("lb-dc1-secrets updating"),
       { seconds: 120, every: 20 },
     );
-    // As in 6-locks.test.ts: not while the engine writes its state.
+    // As in locks.test.ts, avoid killing the engine while it writes the state.
     await until(
-      "the push on the machine",
+      "the push to start on the server",
       () => lab.ssh("test-lb-dc1", "test -d /var/lib/ha-cluster/incoming"),
       ({ code }) => code === 0,
       { every: 20 },
@@ -81,10 +81,10 @@ describe("another user who logs in", () => {
     const stack = await open(stackFile(), folder.path);
     const { mastership } = await throughout(
       t,
-      { name: "the old user again, and a server less", stops: { appServers: 1 } },
+      { name: "restoring the original `ssh.user`", stops: { appServers: 1 } },
       () => stack.up(),
     );
-    assert.equal(mastership.handovers, 0, "nothing stops");
+    assert.equal(mastership.handovers, 0, "the VIPs must not move");
     assert.deepEqual([...new Set((await logins(stack)).values())], ["debian"]);
     await stack.up(["--expect-no-changes"]);
   });

@@ -33,7 +33,7 @@ const STORES = [
 ] as const;
 
 for (const { name, unit, write, read, list } of STORES)
-  describe(`${name} in a cluster that runs`, () => {
+  describe(`${name} in a running cluster`, () => {
     const folder = temporaryFolder();
     const file = stackFile();
     let repository: Repository | undefined;
@@ -45,7 +45,7 @@ for (const { name, unit, write, read, list } of STORES)
       folder.remove();
     });
 
-    test("comes unnoticed from its repository, by way of the load balancers, and verify finds all well", async (t) => {
+    test("installs from its repository through the load balancers, with no failed request and no `verify` finding", async (t) => {
       repository = await serveRepository(name, CLIENT.ipv4, buildLabClientCommand);
       file.set("stores", { [name]: { ...repository.keys, ...patient({ downAfter: 15_000 }) } });
       file.set("appServers.app.uses", [name]);
@@ -56,15 +56,16 @@ for (const { name, unit, write, read, list } of STORES)
       await new Verifier(await opened()).clean();
     });
 
-    test("its writer is drilled, and nothing of that is left", async (t) => {
+    test("the writer drills pass and leave no test data", async (t) => {
       await drillWriter(t, await opened(), name);
       assert.match(await list(), /things/);
       assert.doesNotMatch(await list(), /ha_cluster_drill/);
     });
 
-    test("its writer's datacenter loses its power", async (t) => loseWritersDatacenter(t, await opened(), name));
+    test("no write is lost when the writer's datacenter loses power", async (t) =>
+      loseWritersDatacenter(t, await opened(), name));
 
-    test("gets other passwords with the databases", async () => {
+    test("the store's password rotates with the database password", async () => {
       const old = await asApplication(`echo $${name.toUpperCase()}_PASSWORD`);
       file.set("secretVersions", { databasePassword: 2 });
       const said = await up();
@@ -73,19 +74,19 @@ for (const { name, unit, write, read, list } of STORES)
       assert.ok(!(said + (await (await opened()).runOrThrow(["stack", "export", "--stack", "test"]))).includes(old));
     });
 
-    test("gets another version, its founder is made anew, and no write is lost", async (t) => {
+    test("upgrading the store and replacing the server that bootstrapped it lose no write", async (t) => {
       file.set(`stores.${name}.version`, VERSIONS[name][1]);
       assert.equal(await lostWrites(t, name, asApplication, () => up()), 0);
       assert.equal(await lostWrites(t, name, asApplication, () => does("replace", "--yes", `${name}-dc3`)), 0);
       assert.match(await read(), /kept/);
     });
 
-    test("a daemon that somebody stopped is found and mended", async () => {
+    test("`verify --repair` starts a stopped daemon", async () => {
       await lab.sshOrThrow(`test-${name}-dc2`, `systemctl stop ${unit}`);
       assert.match(await does("verify", "--repair"), /does not answer/);
     });
 
-    test("goes when nobody uses it and the file says so", async () => {
+    test("an unused store is removed with `mayDelete`", async () => {
       file.delete("appServers.app.uses");
       await up();
       file.delete("stores").delete("secretVersions").set("mayDelete", [name]);

@@ -8,7 +8,7 @@ import { type Shown, Verifier } from "../lab/verifier";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
 
-describe("what `npm run verify` tells apart from drift", () => {
+describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
   const folder = temporaryFolder();
   let stack: Stack;
   let verifier: Verifier;
@@ -19,7 +19,7 @@ describe("what `npm run verify` tells apart from drift", () => {
   });
   after(() => folder.remove());
 
-  test("from a machine without IPv6, a load balancer asks those VIPs", async () => {
+  test("if the operator's machine has no IPv6, the IPv6 VIPs are checked from a load balancer", async () => {
     const elsewhere = new Verifier(stack, ["perl", join(__dirname, "without-ipv6.pl")]);
     await elsewhere.clean();
     const master = await cluster.waitForMaster(ADDRESSES);
@@ -41,7 +41,7 @@ describe("what `npm run verify` tells apart from drift", () => {
     }
   });
 
-  test("a server that an operator took out of rotation is named as such, and is no drift", async () => {
+  test("a drained server is a warning", async () => {
     const server = async (...words: string[]): Promise<string> => {
       const { code, stdout, stderr } = await verb("server", stack, ...words);
       assert.equal(code, 0, stdout + stderr);
@@ -59,7 +59,7 @@ describe("what `npm run verify` tells apart from drift", () => {
     await verifier.clean();
   });
 
-  test("a reboot that is due is a warning, and --strict counts it", async () => {
+  test("a pending reboot is a warning, which fails --strict", async () => {
     const marks = "/run/reboot-required /run/reboot-required.pkgs";
     await lab.sshOrThrow("test-db-dc1", `echo libc6 | tee ${marks}`);
     try {
@@ -75,7 +75,7 @@ describe("what `npm run verify` tells apart from drift", () => {
     }
   });
 
-  test("a stack file that has moved on is told apart from drift, and keeps --repair from rolling it out", async () => {
+  test("an undeployed change to the stack file is a warning, and --repair refuses to roll it out", async () => {
     const moved = await open(stackFile().set("services.web.healthCheck", "/"), folder.path);
     try {
       await lab.sshOrThrow("test-app-dc1-1", "systemctl stop app");

@@ -13,7 +13,7 @@ import { temporaryFolder } from "../support/folder";
 import { AT_RISK, WITH_WITNESS } from "../support/specs";
 import { lostWrites, UNDER_WAY } from "../monitors/writes";
 
-describe("a witness for two datacenters that run", () => {
+describe("a witness for a running cluster with two datacenters", () => {
   const folder = temporaryFolder();
   const file = stackFile()
     .set("stores", { redis: { downAfter: 3000 } })
@@ -31,13 +31,13 @@ describe("a witness for two datacenters that run", () => {
   });
   after(() => folder.remove());
 
-  test("before it, outputs and verify tell the risk", async () => {
+  test("without a witness, the outputs and `verify` report the quorum risk", async () => {
     const { quorumRisk } = await (await opened()).outputs<{ quorumRisk: string }>();
     assert.ok(quorumRisk.includes(AT_RISK.quorumRisk.acceptedBy));
     assert.ok((await does("verify")).includes(quorumRisk));
   });
 
-  test("comes while every request writes, and no risk is left to be told", async (t) => {
+  test("adding the witness fails no write request and removes the quorum risk", async (t) => {
     file.set("datacenters", WITH_WITNESS.datacenters).delete("quorumRisk");
     const { output } = await unnoticed(t, () => up(), WRITING);
     assert.match(output, /db-dc1: .*nothing stops[^]*witness-dc3: created\s+customers: no impact/);
@@ -50,25 +50,25 @@ describe("a witness for two datacenters that run", () => {
     ["dc1", "dc2"],
     ["dc2", "dc1"],
   ] as const)
-    test(`${lost} loses its power: the database and Redis take writes without a hand`, async (t) => {
+    test(`Galera and Redis resume writes automatically when ${lost} loses power`, async (t) => {
       await withoutDatacenter(await opened(), lost, async (lose) => {
         const ofRedis = async () => assert.ok((await lostWrites(t, "redis", applicationIn(left), lose)) <= UNDER_WAY);
         assert.equal(await lostWrites(t, "galera", applicationIn(left), ofRedis), 0);
       });
     });
 
-  test("the writer is drilled", async (t) => {
+  test("killing the writer loses no acknowledged write", async (t) => {
     const { stdout, stderr } = await drill(await opened(), ["--fault", "writer-killed"]);
     assert.match(stdout + stderr, /^passed +Every acknowledged write[^]*^passed +After the drill/m);
     t.diagnostic(/^Gap writes.*/m.exec(stdout)![0]);
   });
 
-  test("one that somebody stopped is found, and mended", async () => {
+  test("`verify --repair` starts a stopped witness", async () => {
     await lab.sshOrThrow("test-witness-dc3", "systemctl stop garb");
-    assert.match(await does("verify", "--repair"), /test-witness-dc3[^]*garb does not run/);
+    assert.match(await does("verify", "--repair"), /test-witness-dc3[^]*garb is not running/);
   });
 
-  test("is rebooted by patch, and made anew by replace, unnoticed", async (t) => {
+  test("patching and replacing the witness fail no request", async (t) => {
     const standing = await servers();
     await lab.sshOrThrow(
       "test-witness-dc3",
@@ -79,7 +79,7 @@ describe("a witness for two datacenters that run", () => {
     await onlyReplaced("test-witness-dc3", standing);
   });
 
-  test("leaves in the run after one that was killed when the databases had forgotten it", async (t) => {
+  test("the next run completes an interrupted removal of the witness", async (t) => {
     atRisk();
     const stack = await opened();
     const leave = async (): Promise<string> => {
@@ -92,7 +92,7 @@ describe("a witness for two datacenters that run", () => {
     assert.equal((await servers()).size, 8);
   });
 
-  test("a database takes its place", async () => {
+  test("the witness's datacenter can become a full datacenter again", async () => {
     file.delete("appServers.app.uses");
     await up();
     const stack = await open(stackFile().set("mayDelete", ["redis"]), folder.path);

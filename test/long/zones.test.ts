@@ -9,10 +9,10 @@ import { throughout } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
 import { deploy, withdraw } from "../monitors/release";
 
-/** Of the lab: `dc1` has two hypervisors, every other zone one, which the load balancer and the database there have for themselves. */
+/** In the lab, zone dc1 has two hypervisors. Every other zone has one, so it fits only one server of each role. */
 const MOVING = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];
 
-/** What clients have open leads through servers that move. */
+/** The monitored connections pass through the servers that move. */
 const WATCHED = { session: "test-app-dc3-1", stops: { loadBalancers: 2, databases: 2, appServers: 2 } };
 
 describe("two datacenters exchange their zones", () => {
@@ -48,12 +48,12 @@ describe("two datacenters exchange their zones", () => {
       assert.match(await lab.sshOrThrow(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\""), /3/);
   }
 
-  test("where a zone has room beside the one there, they go one at a time, and no client notices", async (t) => {
+  test("if one zone has spare capacity, the servers move one at a time without a failed request", async (t) => {
     const before = await servers();
     stack = await open(inZones({ dc1: "dc2", dc2: "dc1" }, MOVING), folder.path);
     const { stdout: preview } = await stack.preview();
     assert.match(preview, /zones: `pulumi up` first checks the capacity of dc1 by creating/);
-    assert.deepEqual(await servers(), before, "a preview makes nothing");
+    assert.deepEqual(await servers(), before, "a preview must create no server");
     const row = { name: "two datacenters exchange their zones", ...WATCHED };
     const { output } = await throughout(t, row, () => stack.up());
     assert.match(
@@ -65,7 +65,7 @@ describe("two datacenters exchange their zones", () => {
       Object.fromEntries(
         [...before.keys()].map((name) => [name, { dc1: "dc2", dc2: "dc1", dc3: "dc3" }[/dc\d/.exec(name)![0]]]),
       ),
-      "and what was made to ask for room is gone",
+      "the zones must be swapped, and the capacity probe servers deleted",
     );
     const now = await servers();
     for (const [name, is] of before) assert.equal(now.get(name) === is, name.includes("dc3"), name);
@@ -73,7 +73,7 @@ describe("two datacenters exchange their zones", () => {
     await stack.up(["--expect-no-changes"]);
   });
 
-  test("where neither has room it is refused with that reason, and nothing is touched", async () => {
+  test("if neither zone has spare capacity, `up` refuses and changes nothing", async () => {
     // Datacenter dc1 is in zone dc2 by now.
     const [state, before] = [await resources(stack), await servers()];
     const exchanged = inZones({ dc1: "dc3", dc2: "dc1", dc3: "dc2" }, [
@@ -92,9 +92,9 @@ describe("two datacenters exchange their zones", () => {
     assert.deepEqual([...(await resources(refused)).keys()], [...state.keys()]);
   });
 
-  test("they go back the same way, and `verify` finds nothing", async (t) => {
+  test("swapping the zones back fails no request, and `verify` passes", async (t) => {
     stack = await open(inZones({}, MOVING), folder.path);
-    await throughout(t, { name: "their zones as they were", ...WATCHED }, () => stack.up());
+    await throughout(t, { name: "swapping the zones back", ...WATCHED }, () => stack.up());
     assert.deepEqual(
       await zones(),
       Object.fromEntries([...(await servers()).keys()].map((name) => [name, /dc\d/.exec(name)![0]])),

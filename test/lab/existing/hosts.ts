@@ -6,7 +6,7 @@ import { MASTERS, movesIn } from "../../support/vipMoves";
 import { CERTIFICATE, PRIVATE_KEY } from "../../unit/core/config/fixtures/pem";
 import { INTERNAL_VIP, lab, VIPS } from "../support";
 
-/** A load balancer that a customer made with the openstack command, without this program. */
+/** A load balancer that a customer created with the openstack client, without ha-cluster. */
 export interface Host {
   name: string;
   datacenter: string;
@@ -16,7 +16,7 @@ export interface Host {
 
 const OWNER = "acme";
 
-/** `ipv6` is what the provider allows each from the start; it has it only after the rollout. */
+/** Port security allows each `ipv6` address from the start, but only the IPv6 rollout configures it. */
 export const HOSTS: Host[] = [1, 2, 3].map((number) => ({
   name: `${OWNER}-lb${number}`,
   datacenter: `dc${number}`,
@@ -24,15 +24,15 @@ export const HOSTS: Host[] = [1, 2, 3].map((number) => ({
   internal: `198.51.100.${140 + number}`,
 }));
 
-/** A fresh host behind them, for an application; it is reached by way of the first. */
+/** An unconfigured application host. SSH uses the first load balancer as a jump host. */
 export const WEB = { name: `${OWNER}-web1`, datacenter: "dc1", internal: "198.51.100.151" };
 
-/** The one that is reached by way of the first only. */
+/** The load balancer whose external SSH port is closed. SSH uses the first load balancer as a jump host. */
 export const HIDDEN = HOSTS[2]!;
 export const USER = "debian";
 export const VIP = VIPS.www;
 export const VRRP_PASSWORD = "hunter2";
-/** The certificate's, which both haproxys serve. */
+/** The host name in the certificate, which HAProxy serves both before and after the takeover. */
 export const SERVER_NAME = "www.acme.example";
 export { CERTIFICATE, PRIVATE_KEY };
 
@@ -50,7 +50,7 @@ const NETWORK = `${OWNER}-internal`;
 const KEYPAIR = `${OWNER}-ops`;
 const GROUPS = ["open", "hidden", "internal"].map((name) => `${OWNER}-${name}`);
 
-/** A network, security groups, ports with the VIPs as allowed address pairs, and a server on them in each zone. */
+/** Lists the openstack commands that create the network, security groups, ports and servers. */
 function making(publicKeyFile: string): string[] {
   const rule = (group: string, words: string): string => `security group rule create --ingress ${words} ${group}`;
   const services = (group: string): string[] => [
@@ -88,12 +88,12 @@ function making(publicKeyFile: string): string[] {
   ];
 }
 
-/** Makes the hosts, and a server of files behind each; returns when the VIP answers. */
+/** Creates and configures the hosts, with a static web server as each backend. Returns when the VIP responds. */
 export async function makeHosts(publicKeyFile: string): Promise<void> {
   await lab.openstackAll(making(publicKeyFile));
   await Promise.all([...HOSTS.map(furnish), booted(WEB.name)]);
   await until(
-    `the hand-made cluster at ${VIP.ipv4}`,
+    `the manually configured cluster to respond at ${VIP.ipv4}`,
     () => lab.client("curl", "--silent", "--fail", "--max-time", "2", `http://${VIP.ipv4}/`),
     ({ code }) => code === 0,
   );
@@ -130,12 +130,12 @@ export function footprints(): Promise<string[]> {
   return Promise.all([...HOSTS, WEB].map(({ name }) => lab.sshOrThrow(name, footprint([VIP.ipv4, INTERNAL_VIP]))));
 }
 
-/** What the cloud has of the project. */
+/** Lists the project's cloud resources as text, for a later comparison. */
 export function cloudPrint(): Promise<string> {
   return lab.openstackAll(["server", "port", "network", "security group", "keypair"].map((kind) => `${kind} list`));
 }
 
-/** Waits until one host alone has all these addresses, and says which. */
+/** Waits until exactly one host holds all these addresses, and returns its name. */
 export async function oneHolder(...addresses: string[]): Promise<string> {
   const holders = async (): Promise<string[][]> => {
     const shown = await Promise.all(
@@ -154,7 +154,7 @@ export async function oneHolder(...addresses: string[]): Promise<string> {
   return seen[0]![0]!;
 }
 
-/** When the VIP moved. */
+/** Reads the times at which the VIP moved from the hosts' journals. */
 export async function moves(): Promise<number[]> {
   return movesIn(await Promise.all(HOSTS.map(({ name }) => lab.sshOrThrow(name, MASTERS))));
 }

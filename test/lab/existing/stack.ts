@@ -12,25 +12,25 @@ import { CERTIFICATE, HIDDEN, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, WEB 
 
 export const NAME = "existing";
 
-/** The stack of hosts that somebody else built, before and after the IPv6 rollout. */
+/** The stack for the existing hosts, before and after the IPv6 rollout. */
 export interface ExistingStack {
   ipv4: Stack;
   ipv6: Stack;
-  /** What only secret places may hold; of keys, a line from their middle. */
+  /** The values that no output may contain. A private key is represented by a line from its middle. */
   secrets: string[];
 }
 
 /**
- * Writes the stack file as an operator would: in the clear what docs/examples/Pulumi.existing.yaml has in the clear, the
- * secrets by `pulumi config set --secret`.
+ * Writes the stack file as an operator would: plain values as in docs/examples/Pulumi.existing.yaml, and secrets with
+ * `pulumi config set --secret`.
  *
- * @param folder takes file and state
+ * @param folder where to store the stack file and the state
  * @param keyFile private key that logs in to the hosts
  */
 export async function openExisting(folder: string, keyFile: string): Promise<ExistingStack> {
   const path = join(folder, `Pulumi.${NAME}.yaml`);
   writeFileSync(path, stringify({ config: namespaced(await inTheClear()) }), { mode: 0o600 });
-  // Without OS_CLOUD: with these hosts no cloud is asked.
+  // OS_CLOUD is not set, because a stack of existing hosts uses no cloud API.
   const options = { name: NAME, state: folder, passphrase: LAB_PASSPHRASE };
   const ipv4 = await Stack.open({ ...options, configFile: path });
   const secrets = {
@@ -57,7 +57,7 @@ export function acceptLostRules({ ipv4, ipv6 }: ExistingStack, digests: string[]
     StackFile.read(options.configFile!).set("machines.acceptLostRules", digests).write(options.configFile!);
 }
 
-/** The rollout is these lines; see docs/roll-out-ipv6.md. */
+/** Adds the IPv6 keys from docs/roll-out-ipv6.md. */
 function withIpv6(path: string): StackFile {
   const file = StackFile.read(path)
     .set("external.ipv6", { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" })
@@ -110,7 +110,7 @@ function namespaced(config: Record<string, unknown>): Record<string, unknown> {
   return Object.fromEntries(Object.entries(config).map(([key, value]) => [`ha-cluster:${key}`, value]));
 }
 
-/** A command of cli/ on the stack, as npm runs it. */
+/** Runs a `ha-cluster` subcommand on the stack. */
 export function cli(
   command: "preflight" | "verify" | "recover",
   { options }: Stack,
