@@ -5,7 +5,7 @@ import { ROOT } from "../../clients/lab/paths";
 import { removeLeftovers } from "../lab/leftovers";
 import { temporaryFolder } from "../support/folder";
 
-/** For the suite that calls it: that commit with its packages, a folder for stack files, and an empty project. */
+/** Adds hooks to the calling suite that check out and install a release, and empty the test project. */
 export function earlier(release: string): { checkout: string; folder: string } {
   const folder = temporaryFolder();
   const checkout = join(folder.path, release);

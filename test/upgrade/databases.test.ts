@@ -8,8 +8,8 @@ import { Verifier } from "../lab/verifier";
 import { buildImage } from "../node/harness/image";
 import { temporaryFolder } from "../support/folder";
 
-// On a cluster of its own, as there is no way back.
-test("Galera goes to Debian 13 by `pulumi up`, while each request writes a row", async (t) => {
+// Uses its own cluster, because the upgrade cannot be reverted.
+test("`pulumi up` upgrades Galera to Debian 13 without a failed write request", async (t) => {
   const folder = temporaryFolder();
   t.after(() => removeLeftovers().finally(() => folder.remove()));
   const madeOf = (image: string) =>

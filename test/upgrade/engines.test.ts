@@ -9,6 +9,7 @@ import { Verifier } from "../lab/verifier";
 import { serveRepository } from "../vendors/repository";
 import { lostWrites } from "../monitors/writes";
 import { earlier } from "./checkOutRelease";
+import { readSecretChecksums } from "./readSecretChecksums";
 
 const RELEASE = "1ccc81ab";
 const STORES = ["redis", "mongodb", "elasticsearch"];
@@ -16,7 +17,7 @@ const STORES = ["redis", "mongodb", "elasticsearch"];
 describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that ${RELEASE} built`, () => {
   const { checkout, folder } = earlier(RELEASE);
 
-  test("is upgraded on the same servers while all are written to: no request fails, no write is lost", async (t) => {
+  test("the upgrade replaces no server, changes no secret, fails no request and loses no write", async (t) => {
     const file = stackFile(checkout)
       .set("database", { engine: "postgresql", ...patient({ leaderTtl: 20 }) })
       .set("stores", { redis: patient({ downAfter: 3000 }) })
@@ -28,6 +29,7 @@ describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that ${RELEASE} bui
     }
     await (await open(file, folder, checkout)).up();
     const built = await servers();
+    const checksums = await readSecretChecksums();
 
     const stack = await open(file, folder);
     const writing = async ([name, ...others]: string[]): Promise<void> => {
@@ -36,6 +38,7 @@ describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that ${RELEASE} bui
     };
     await writing(STORES);
     assert.deepEqual(await servers(), built);
+    assert.deepEqual(await readSecretChecksums(), checksums);
     await stack.up(["--expect-no-changes"]);
     await new Verifier(stack).clean();
   });

@@ -1,12 +1,20 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { before, describe, test } from "node:test";
+import { encryptStackSecret } from "../../harness/certificate";
 import { requestFromClient } from "../../harness/http";
+import type { StackFile } from "../../harness/stackFile";
+import { execOrThrow } from "../../clients/exec";
+import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
+import type { ClusterStatus } from "../../operations/verify/status";
+import { removeKeeper, startKeeper } from "../lab/backupHost";
 import { servers } from "../lab/deployedResources";
-import { cluster, lab, NAME, open, stackFile } from "../lab/support";
+import { cluster, done, lab, NAME, open, stackFile } from "../lab/support";
 import { LOAD } from "../lab/underLoad";
 import { unnoticed } from "../lab/withoutFailedRequests";
 import { earlier } from "./checkOutRelease";
+import { readSecretChecksums } from "./readSecretChecksums";
 
 const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/;
 
@@ -16,44 +24,105 @@ const RELEASES: Record<string, RegExp> = {
   "1ccc81ab": /database scripts: 3 of 3 servers .* nothing restarts/,
 };
 
-/** Key pairs, which servers need no more, and the rules that named that group. */
+/** The upgrade from 41a27bf deletes the unused key pair, and the security group rules that name a remote group. */
 const GOES = /^ +- .*openstack:(?:compute:Keypair|networking:SecGroupRule) .*\n|^ +- [56] to delete\n/gm;
 
-for (const [release, words] of Object.entries(RELEASES)) {
+/** Creates a backup host, and returns the stack file's `backup` value with secrets encrypted for this stack. */
+async function prepareBackups(stack: Stack): Promise<object> {
+  const { keys, privateKey } = await startKeeper();
+  return {
+    ...keys,
+    privateKey: await encryptStackSecret(stack, privateKey),
+    password: await encryptStackSecret(stack, randomBytes(24).toString("base64")),
+  };
+}
+
+/** Takes a backup with the command of the stack's own checkout, and returns the backup's ID. */
+async function backUpWithRelease({ options, env }: Stack): Promise<string> {
+  const args = ["run", "backup", "--", "now", "--stack", NAME, "--config-file", options.configFile!];
+  const output = await execOrThrow("npm", args, { cwd: options.checkout!, env, timeout: 900_000 });
+  return /^backup (\w{8}): taken on /m.exec(output)?.[1] ?? assert.fail(output);
+}
+
+/** Reads or writes a row through the application, and returns the HTTP status. */
+async function requestRow(token: string, method = "GET"): Promise<number> {
+  return (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
+}
+
+for (const [release, summary] of Object.entries(RELEASES)) {
   describe(`a cluster that ${release} built, with its own stack file`, () => {
     const { checkout, folder } = earlier(release);
+    // The first release has no backups.
+    const isFirstRelease = release === "41a27bf";
+    const token = `written-under-${release}`;
+    let file: StackFile;
     let stack: Stack;
     let built: Map<string, string>;
-    const token = `written-under-${release}`;
+    let checksums: string[];
+    let backupId: string;
 
     before(async () => {
-      await (await open(stackFile(checkout), folder, checkout)).up();
+      file = stackFile(checkout);
+      if (!isFirstRelease) file.set("backup", await prepareBackups(await open(file, folder, checkout)));
+      const oldStack = await open(file, folder, checkout);
+      await oldStack.up();
       built = await servers();
+      checksums = await readSecretChecksums();
       await cluster.writeAndReadAcrossDatacenters(token);
-      stack = await open(stackFile(checkout), folder);
+      if (!isFirstRelease) backupId = await backUpWithRelease(oldStack);
+      stack = await open(file, folder);
     });
 
-    test("a preview replaces nothing, deletes nothing, and stops nobody", async () => {
+    if (!isFirstRelease)
+      test("`ha-cluster status` works before the upgrade", async () => {
+        const master = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+        const output = await done("status", stack, "--json");
+        const status = JSON.parse(output) as ClusterStatus;
+        assert.deepEqual(status.unreachable, []);
+        assert.deepEqual(new Set(status.vips.map(({ holders }) => holders.join())), new Set([master]));
+        assert.deepEqual(status.databases.map(({ role }) => role).sort(), ["replica", "replica", "writer"], output);
+        assert.ok(status.backups[0]?.takenAt, output);
+      });
+
+    test("the preview replaces, deletes and stops no server", async () => {
       const { code, stdout, stderr } = await stack.preview();
       assert.equal(code, 0, stdout + stderr);
       assert.doesNotMatch(stdout.replaceAll(GOES, ""), /replace|STOPPED|DELETED|^ +- /m);
-      assert.match(stdout, words);
+      assert.match(stdout, summary);
     });
 
-    test("`up` goes through on the same servers, and nobody notices", async (t) => {
-      // Of the newest, each request writes a row.
-      await unnoticed(t, () => stack.up(), { ...LOAD, ...(release === Object.keys(RELEASES).at(-1) && { path: "/" }) });
+    test("the upgrade replaces no server and fails no request", async (t) => {
+      // Each request to `/` writes a row.
+      await unnoticed(t, () => stack.up(), { ...LOAD, ...(!isFirstRelease && { path: "/" }) });
       assert.deepEqual(await servers(), built);
-      assert.equal((await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status, 200);
+      assert.equal(await requestRow(token), 200);
       await stack.up(["--expect-no-changes"]);
     });
 
-    test("it is then as any other: nothing destroys it unasked, and nothing is left of it", async () => {
+    test("the upgrade has changed no secret on any server", async () => {
+      assert.deepEqual(await readSecretChecksums(), checksums);
+    });
+
+    if (!isFirstRelease)
+      test(`a backup made by ${release} restores after the upgrade`, async () => {
+        assert.equal(await requestRow("after-the-backup", "PUT"), 201);
+        await lab.sshOrThrow("test-db-dc1", `mariadb app -e "DELETE FROM ha_cluster_rows WHERE token = '${token}'"`);
+        await done("restore", stack, "--from", backupId, "--yes");
+        await until(
+          "the restored row to be readable",
+          () => requestRow(token),
+          (status) => status === 200,
+        );
+        assert.equal(await requestRow("after-the-backup"), 404);
+      });
+
+    test("destroying the upgraded cluster requires `mayDestroy`, and leaves no resources", async () => {
       await assert.rejects(stack.destroy(), /protect/);
       assert.deepEqual(await servers(), built);
-      const asked = await open(stackFile(checkout).set("mayDestroy", NAME), folder);
-      await asked.up();
-      await asked.destroy();
+      const unprotected = await open(file.set("mayDestroy", NAME), folder);
+      await unprotected.up();
+      await unprotected.destroy();
+      if (!isFirstRelease) await removeKeeper();
       for (const kind of ["server", "port", "keypair"]) assert.deepEqual(await lab.openstack(kind, "list"), []);
     });
   });
