@@ -7,7 +7,7 @@ import type { Machine } from "./harness/machine";
 import { repacked } from "./harness/repository";
 import { Site } from "./harness/site";
 
-/* A machine of Debian's own image for clouds: its network is netplan's and systemd-networkd's, by DHCP, and it has no ifupdown. */
+/* Tests a server like Debian's cloud image: netplan and systemd-networkd use DHCP, and ifupdown is not installed. */
 
 const ADDRESS = "203.0.113.33";
 const PROVIDER = "203.0.113.62";
@@ -15,7 +15,7 @@ const PROVIDER = "203.0.113.62";
 let site: Site;
 let lb1: Machine;
 
-/** Gives lb1 its address, and knows names. */
+/** Sets up a DHCP server for lb1, and writes a stub DNS server. */
 const PROVIDES = `cat >/etc/systemd/network/eth0.network <<END
 [Match]
 Name=eth0
@@ -78,11 +78,11 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a first push that fails leaves the network to who had it", async () => {
-  // As a server in a second subnet has one that networkd has not heard of.
+test("a failed first push hands the network back to systemd-networkd", async () => {
+  // Add an address that networkd does not manage, as a server in a second subnet has.
   const wide = "198.51.100.222/25";
   await lb1.output(`systemd-run -q --unit=squatter python3 -m http.server 80; ip addr add ${wide} dev eth1`);
-  assertRefused(await lb1.push("load-balancer", "files", files.lb1), /previous files are back and applied/);
+  assertRefused(await lb1.push("load-balancer", "files", files.lb1), /previous files were restored and applied/);
   await lb1.output("systemctl stop squatter");
   assert.equal(await networkd(), "active\nenabled\n");
   assert.equal(await lb1.output("readlink /etc/resolv.conf"), "../run/systemd/resolve/stub-resolv.conf");
@@ -90,11 +90,11 @@ test("a first push that fails leaves the network to who had it", async () => {
   await lb1.output(`ip addr del ${wide} dev eth1`);
 });
 
-test("a push takes the network over, and no address is gone for a moment", async () => {
+test("a push switches from systemd-networkd to ifupdown without ever dropping an address", async () => {
   await lb1.output("systemd-run -q --unit=watch sh -c 'exec ip monitor address >/run/watched'");
   const pushed = await lb1.push("load-balancer", "files", files.lb1);
   assertDone(pushed);
-  assert.match(pushed.stdout, /no longer systemd-networkd/);
+  assert.match(pushed.stdout, /no longer by systemd-networkd/);
   await untilMaster(lb1);
   assert.doesNotMatch(await lb1.output("systemctl stop watch; cat /run/watched"), /^Deleted.* (203|198)/m);
   assert.match(await address(), /valid_lft forever/);
@@ -103,7 +103,7 @@ test("a push takes the network over, and no address is gone for a moment", async
   assert.match((await lb1.push("load-balancer", "files", files.lb1)).stdout, /nothing to change/);
 });
 
-test("the next boot has the same addresses, name servers and VIPs", async () => {
+test("addresses, name servers and VIPs survive a reboot", async () => {
   lb1.powerOff();
   await lb1.powerOn();
   await untilMaster(lb1);
@@ -113,15 +113,15 @@ test("the next boot has the same addresses, name servers and VIPs", async () => 
   assert.match(await networkd(), /^inactive\nmasked/);
 });
 
-test("an update that brings networkd back is undone by the next push, and serves meanwhile", async () => {
+test("the next push disables a re-enabled systemd-networkd, and the server is still VRRP master", async () => {
   await lb1.output("systemctl unmask systemd-networkd; systemctl enable systemd-networkd");
   assertDone(await lb1.push("load-balancer", "files", files.lb1));
   await untilMaster(lb1);
   assert.match(await networkd(), /^inactive\nmasked/);
 });
 
-test("name servers are known again after an upgrade that was taken back, and a boot", async () => {
-  // As the version before left it: the network was taken over, and names were still systemd-resolved's.
+test("a push restores the name servers after a rolled-back upgrade and a reboot", async () => {
+  // Recreate the previous release's state: ifupdown manages the network, but DNS still uses systemd-resolved.
   await lb1.output(
     "sed -i '\\|^/etc/resolv.conf$|d' /var/lib/ha-cluster/owned/files; ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl restart systemd-resolved",
   );
@@ -130,11 +130,11 @@ test("name servers are known again after an upgrade that was taken back, and a b
   assert.match(await lb1.output("cat /etc/resolv.conf"), new RegExp(`^nameserver ${PROVIDER}$`));
 });
 
-test("name servers that answer nothing are refused, others are in force at once", async () => {
+test("unresponsive name servers are refused, and working ones take effect immediately", async () => {
   const asking = (server: string): string =>
     edit(files.lb1, "==> end\n", `==> /etc/resolv.conf 0644 root:root\nnameserver ${server}\n==> end\n`);
   const refused = await lb1.push("load-balancer", "files", asking("203.0.113.50"));
-  assertRefused(refused, /none of the name servers in the stack file answers[^]*203\.0\.113\.50/);
+  assertRefused(refused, /none of the name servers in the stack file responds[^]*203\.0\.113\.50/);
   assertDone(await lb1.push("load-balancer", "files", asking(`${PROVIDER}\nnameserver 203.0.113.50`)));
   assert.match(await lb1.output("cat /etc/resolv.conf"), /203\.0\.113\.50$/);
 });

@@ -14,7 +14,7 @@ const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "host-key.sh"
 const SECRETS = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2");
 const HOST = "127.0.0.1";
 
-describe("a server's host key", () => {
+describe("SSH host key rotation", () => {
   let site: Site;
   let machine: Machine;
 
@@ -36,7 +36,7 @@ describe("a server's host key", () => {
     return said;
   };
 
-  /** As a Command does: it knows one key, and asks for its kind. */
+  /** Connects like a Pulumi Command: trusts a single host key and requests that key's type. */
   const recognised = async (version: number, command = "true"): Promise<boolean> => {
     const known = `${HOST} ${key(version).publicKey}`;
     const [type] = key(version).publicKey.split(" ");
@@ -52,7 +52,7 @@ describe("a server's host key", () => {
     return found;
   };
 
-  test("takes the place of one that nobody knows", async () => {
+  test("replaces the host keys that the server generated itself", async () => {
     assert.deepEqual(await allRecognised(), []);
     await show("beside", 1);
     assert.deepEqual(await allRecognised(), [1]);
@@ -63,18 +63,18 @@ describe("a server's host key", () => {
     );
   });
 
-  test("comes beside the old one, which then goes, and who is logged in stays so", async () => {
+  test("adds the new key, then removes the old one, without closing open sessions", async () => {
     const session = recognised(1, "touch here; while [ -e here ]; do sleep 0.1; done");
     await machine.output("until [ -e /root/here ]; do sleep 0.1; done");
-    assert.equal(await show("beside", 2), "another host key, ecdsa\n");
+    assert.equal(await show("beside", 2), "installing a new ecdsa host key\n");
     assert.deepEqual(await allRecognised(), [1, 2]);
-    assert.equal(await show("alone", 2), "no ssh_host_ed25519_key any more\n");
+    assert.equal(await show("alone", 2), "removed ssh_host_ed25519_key\n");
     assert.deepEqual(await allRecognised(), [2]);
     await machine.output("rm /root/here");
     assert.equal(await session, true);
   });
 
-  test("the same again changes nothing", async () => {
+  test("a repeated run changes nothing and does not reload sshd", async () => {
     const started = await machine.output("systemctl show -p ReloadResult -p StateChangeTimestampMonotonic ssh");
     assert.deepEqual([await show("beside", 2), await show("alone", 2)], ["", ""]);
     assert.equal(await machine.output("systemctl show -p ReloadResult -p StateChangeTimestampMonotonic ssh"), started);
@@ -84,7 +84,7 @@ describe("a server's host key", () => {
     );
   });
 
-  test("is shown in the end where a run was cut before sshd was told", async () => {
+  test("completes a run that was interrupted before sshd was reloaded", async () => {
     await machine.run("umask 077; cat >/etc/ssh/ssh_host_ed25519_key", key(3).privateKey);
     await show("beside", 3);
     assert.deepEqual(await allRecognised(), [2, 3]);
@@ -93,19 +93,19 @@ describe("a server's host key", () => {
     assert.deepEqual(await allRecognised(), [3]);
   });
 
-  test("that sshd is not to show is told, and the one that it has stays", async () => {
+  test("fails and keeps the current key if sshd's configuration excludes the new one", async () => {
     const setting = "/etc/ssh/sshd_config.d/00-image.conf";
     await machine.output(`echo 'HostKey /etc/ssh/ssh_host_ed25519_key' >${setting} && systemctl reload ssh`);
     const { kind, privateKey } = key(2);
     const asked = `sh -s -- beside ${kind} ${HOST} 50000 ${HOST} 22`;
     const { code, stderr } = await machine.run(asked, `key='${privateKey.trim()}'\n${SCRIPT}`);
     assert.equal(code, 1);
-    assert.match(stderr, /sshd does not show \S+ecdsa_key: see HostKey and HostKeyAlgorithms in/);
+    assert.match(stderr, /sshd does not offer the host key \S+ecdsa_key\. Check HostKey and HostKeyAlgorithms in/);
     assert.deepEqual(await allRecognised(), [3]);
     await machine.output(`rm ${setting} && systemctl reload ssh`);
   });
 
-  describe("of its user data", () => {
+  describe("the first-boot host key from the user data", () => {
     const first = SECRETS.firstHostKey("app1", 1);
     const { pkcs8, publicKey } = SECRETS.clientKey();
     const ssh = (hostKey: string) => ({ host: HOST, user: "root", privateKey: pkcs8, hostKey });
@@ -113,7 +113,7 @@ describe("a server's host key", () => {
       machine.run("rm /etc/ssh/ssh_host_*; umask 077; cat >/etc/ssh/ssh_host_ed25519_key", first.privateKey);
     const shown = () => machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
 
-    /** In the machine's network, which nobody else reaches. @returns why not */
+    /** Runs replaceFirstHostKey in the server's isolated network namespace. @returns the error message, or "" */
     async function give(version: number, seconds: number, changes: Partial<HostKeyReplacement> = {}): Promise<string> {
       const own = key(version);
       const newcomer = {
@@ -138,7 +138,7 @@ describe("a server's host key", () => {
     before(() => machine.output(`echo '${publicKey}' >>/root/.ssh/authorized_keys`));
 
     for (const version of [1, 2])
-      test(`gives way to its own, ${key(version).kind}, also when that is asked twice`, async () => {
+      test(`is replaced by the permanent ${key(version).kind} key, and a second call does nothing`, async () => {
         await boot();
         assert.equal(
           await give(version, 30, { ssh: { ...ssh(key(version).publicKey), jump: ssh(first.publicKey) } }),
@@ -148,7 +148,7 @@ describe("a server's host key", () => {
         assert.equal(await give(version, 30, { script: "exit 1" }), "");
       });
 
-    test("is not that of the server before, nor good for a jump host: who shows it gets nothing", async () => {
+    test("stays in place if the server's or the jump host's key does not match, or if the script fails", async () => {
       await boot();
       const own = ssh(key(1).publicKey);
       for (const changes of [

@@ -13,7 +13,7 @@ const FORGET = join(ROOT, "core", "scripts", "login", "forget.sh");
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f cluster";
 const OTHER = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8eHRwbGhkYFxYVFBMSERAPDg0MCwoJCAcGBQQDAgEA somebody";
 
-describe("who may log in", () => {
+describe("authorizing SSH users and revoking their keys", () => {
   let site: Site;
   let machine: Machine;
 
@@ -26,7 +26,7 @@ describe("who may log in", () => {
   const letIn = (user: string) => machine.run(`sh -s -- ${user} '${KEY}'`, SCRIPT);
   const keysOf = (user: string) => machine.output(`cat $(getent passwd ${user} | cut -d : -f 6)/.ssh/authorized_keys`);
 
-  /** All that a login asks for; sshd itself is asked on the embedded cloud. */
+  /** Checks the authorized key, sudo access and file modes. The lab tests cover the SSH login itself. */
   async function mayLogIn(user: string): Promise<void> {
     assert.ok((await keysOf(user)).split("\n").includes(KEY));
     assert.equal(await machine.output(`runuser -u ${user} -- sudo -n id -u`), "0");
@@ -35,23 +35,26 @@ describe("who may log in", () => {
     assert.equal(modes, `700 ${user}\n600 ${user}`);
   }
 
-  test("a user that is not there yet, whose name a group has", async () => {
+  test("creates a missing user, even if a group of that name exists", async () => {
     await machine.output("groupadd ops");
     const first = await letIn("ops");
     assert.equal(first.code, 0, first.text);
-    assert.equal(first.stdout, "ops: made, without a password\nops: may use sudo\nops: has the key\n");
+    assert.equal(
+      first.stdout,
+      "ops: created without a password\nops: granted sudo access\nops: authorized the SSH key\n",
+    );
     await mayLogIn("ops");
     assert.match(await machine.output("getent shadow ops"), /^ops:!/);
     assert.equal(await machine.output("stat -c '%a %U' /etc/sudoers.d/ha-cluster-ops"), "440 root");
     assert.equal(await machine.output("visudo -c >/dev/null && echo sound"), "sound");
   });
 
-  test("the same again changes nothing", async () => {
+  test("a repeated run of login.sh changes nothing", async () => {
     const again = await letIn("ops");
     assert.deepEqual([again.code, again.stdout], [0, ""]);
   });
 
-  test("somebody who is there keeps shell, home and other keys", async () => {
+  test("an existing user keeps its shell, home directory and other keys", async () => {
     await machine.output(`useradd -m -d /srv/jd -s /bin/sh jd && install -d -m 0700 -o jd -g jd /srv/jd/.ssh &&
       echo '${OTHER}' >/srv/jd/.ssh/authorized_keys && chown jd: /srv/jd/.ssh/authorized_keys`);
     const { code, text } = await letIn("jd");
@@ -61,7 +64,7 @@ describe("who may log in", () => {
     assert.match(await machine.output("getent passwd jd"), /:\/srv\/jd:\/bin\/sh$/);
   });
 
-  test("root, whose key cloud-init had made a refusal", async () => {
+  test("replaces the authorized_keys line with which cloud-init blocks root", async () => {
     await machine.output(`install -d -m 0700 /root/.ssh
       echo 'no-port-forwarding,command="echo Please login as debian" ${KEY}' >/root/.ssh/authorized_keys`);
     const { code, text } = await letIn("root");
@@ -70,13 +73,13 @@ describe("who may log in", () => {
     assert.equal(await machine.output("ls /etc/sudoers.d | grep -c root || :"), "0");
   });
 
-  test("the old key is forgotten by everybody who had it, and no other", async () => {
+  test("forget.sh removes the old key from every user and keeps all other keys", async () => {
     await machine.output(`echo '${KEY} again' >>/srv/jd/.ssh/authorized_keys; chown jd: /srv/jd/.ssh/authorized_keys`);
     const forget = () => machine.run(`sh -s -- '${KEY}' 'ssh-ed25519 AAAANobodys key'`, readFileSync(FORGET, "utf8"));
     const { code, text } = await forget();
     assert.deepEqual(
       [code, text.split("\n").sort()],
-      [0, ["", ...["jd", "ops", "root"].map((user) => `${user}: has the old key no more`)]],
+      [0, ["", ...["jd", "ops", "root"].map((user) => `${user}: revoked the old SSH key`)]],
     );
     assert.equal(await keysOf("jd"), OTHER);
     assert.equal(await keysOf("ops"), "");
@@ -87,7 +90,7 @@ describe("who may log in", () => {
     assert.deepEqual([again.code, again.text], [0, ""]);
   });
 
-  test("another key of the program gets in by the old one, and sshd refuses the old one afterwards", async () => {
+  test("sshd accepts both client keys during a rotation, and only the new one afterwards", async () => {
     const secrets = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2");
     const [old, now] = [1, 2].map((version) => secrets.clientKey(version)) as [KeyPair, KeyPair];
     await machine.output(
@@ -110,19 +113,19 @@ describe("who may log in", () => {
     assert.deepEqual([await logsIn(old), await logsIn(now)], [false, true]);
   });
 
-  test("a service's user is refused, and stays as it is", async () => {
+  test("refuses a service account and leaves it unchanged", async () => {
     const { code, stderr } = await letIn("www-data");
     assert.equal(code, 1);
-    assert.match(stderr, /www-data is there already, and may not log in \(its shell is \/usr\/sbin\/nologin\)/);
+    assert.match(stderr, /www-data already exists and cannot log in \(its shell is \/usr\/sbin\/nologin\)/);
     assert.equal(await machine.output("test -e /etc/sudoers.d/ha-cluster-www-data && echo there || echo none"), "none");
   });
 
-  test("a rule that another one overrules is told", async () => {
+  test("fails if another sudoers rule overrides passwordless sudo", async () => {
     await machine.output(
       "echo 'held ALL=(ALL) PASSWD:ALL' >/etc/sudoers.d/zz-held && chmod 0440 /etc/sudoers.d/zz-held",
     );
     const { code, stderr } = await letIn("held");
     assert.equal(code, 1);
-    assert.match(stderr, /held can't be root by sudo -n: see \/etc\/sudoers and \/etc\/sudoers\.d/);
+    assert.match(stderr, /held cannot run sudo without a password\. Check \/etc\/sudoers and \/etc\/sudoers\.d/);
   });
 });

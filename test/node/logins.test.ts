@@ -9,7 +9,7 @@ import { Site } from "./harness/site";
 const ADDRESS = "198.51.100.221";
 const USER = "ops";
 
-describe("operators' own keys", () => {
+describe("operators' SSH keys", () => {
   let site: Site;
   let machine: Machine;
   const keys: Record<string, string> = {};
@@ -37,7 +37,7 @@ describe("operators' own keys", () => {
     );
   };
 
-  /** Who gets in, as whom the program logs in. */
+  /** Returns the operators whose keys can log in as the stack's SSH user. */
   async function letIn(): Promise<string[]> {
     const options = "-o BatchMode=yes -o IdentitiesOnly=yes -o StrictHostKeyChecking=no -o LogLevel=ERROR";
     const said = await machine.output(
@@ -46,14 +46,14 @@ describe("operators' own keys", () => {
     return said.split("\n");
   }
 
-  test("let them in beside whom the user let in by hand", async () => {
+  test("pushed keys work in addition to manually authorized keys", async () => {
     assert.deepEqual(await letIn(), ["carl"]);
     const { code, text } = await push("ann", "bob");
     assert.equal(code, 0, text);
     assert.deepEqual(await letIn(), ["ann", "bob", "carl"]);
   });
 
-  test("one that is taken away lets nobody in any more, and who is logged in stays so", async () => {
+  test("a removed key is rejected, but its open session continues", async () => {
     const session = machine.output(
       `ssh -o StrictHostKeyChecking=no -i /root/ann ${USER}@${ADDRESS} 'touch here; while [ -e here ]; do sleep 0.1; done; echo whole' 2>/dev/null`,
     );
@@ -65,16 +65,17 @@ describe("operators' own keys", () => {
     assert.equal(await session, "whole");
   });
 
-  test("the same again changes nothing", async () => assert.match((await push("bob")).text, /nothing to change/));
+  test("pushing the same keys again changes nothing", async () =>
+    assert.match((await push("bob")).text, /nothing to change/));
 
-  test("without any, sshd is as it was", async () => {
+  test("removing all keys restores sshd's original configuration", async () => {
     const { code, text } = await push();
     assert.equal(code, 0, text);
     assert.deepEqual(await letIn(), ["carl"]);
     assert.equal(await machine.output("ls /etc/ssh/sshd_config.d /etc/ssh | grep -e ha-cluster -e keys || :"), "");
   });
 
-  test("the machine notes who has pushed what", async () => {
+  test("the server logs who pushed which files", async () => {
     const text = bundleFiles(updateExclusionFiles().slice(1));
     const pushed = await machine.run("/opt/ha-cluster/push.sh app-server files ann@admin1:1a2b3c4d5e+", text);
     assert.equal(pushed.code, 0, pushed.text);
@@ -83,23 +84,23 @@ describe("operators' own keys", () => {
     assert.match(before!, /Z files changed: authorized_keys\.ops 10-ha-cluster\.conf$/);
   });
 
-  test("are refused where somebody would lose a login by them", async () => {
+  test("a push is refused if it would override a custom AuthorizedKeysFile", async () => {
     await machine.output("echo 'AuthorizedKeysFile /etc/ssh/theirs/%u' >/etc/ssh/sshd_config.d/50-theirs.conf");
     const { code, text } = await push("ann");
     assert.equal(code, 1);
-    assert.match(text, /refused, nothing was touched[^]*sshd looks for keys in \/etc\/ssh\/theirs\/%u on this machine/);
+    assert.match(text, /refused, nothing was touched[^]*sshd reads keys from \/etc\/ssh\/theirs\/%u on this server/);
   });
 
-  test("are taken back where sshd doesn't read them", async () => {
+  test("a push is rolled back if sshd does not include sshd_config.d", async () => {
     await machine.output("rm /etc/ssh/sshd_config.d/50-theirs.conf; sed -i '/^Include/d' /etc/ssh/sshd_config");
     const { code, text } = await push("ann");
     assert.equal(code, 1);
-    assert.match(text, /sshd does not read[^]*has to begin with "Include[^]*The previous files are back and applied/);
+    assert.match(text, /sshd ignores[^]*must begin with "Include[^]*The previous files were restored and applied/);
     assert.deepEqual(await letIn(), ["carl"]);
   });
 });
 
-describe("sshd's door", () => {
+describe("sshd's connection limits", () => {
   let site: Site;
   let machine: Machine;
 
@@ -111,17 +112,17 @@ describe("sshd's door", () => {
   });
   after(() => site.close());
 
-  /** Greetings that somebody else gets, while one address has 140 connections that say nothing. */
+  /** Counts how many of 40 connections get an SSH banner while another address holds 140 idle connections. */
   const greeted = (): Promise<string> =>
     machine.output(`perl -MIO::Socket::INET -e '
       my $from = sub { IO::Socket::INET->new(PeerAddr => "${ADDRESS}:22", LocalAddr => $_[0]) or die "$@" };
       my @idle = map { $from->("${ADDRESS}") } 1 .. 140;
-      # sshd takes them one after the other: the last has been judged when this comes.
+      # sshd accepts connections in order, so it has handled all idle ones before it answers these.
       my $count = 0;
       for (1 .. 40) { my $line = readline($from->("198.51.100.222")) // ""; $count++ if $line =~ /^SSH-2/ }
       print "$count\\n"'`);
 
-  test("was shut by 140 idle connections, and stays open to others", async () => {
+  test("140 idle connections from one address block other clients only until the limits are pushed", async () => {
     assert.ok(Number(await greeted()) < 40);
     const { code, text } = await machine.push(
       "app-server",
@@ -135,7 +136,7 @@ describe("sshd's door", () => {
       assert.ok(settings.includes(`${line}\n`), line);
   });
 
-  test("a setting that sshd doesn't know is refused before it is there", async () => {
+  test("an unknown sshd option is refused before the file is installed", async () => {
     const unknown = { ...SSHD_LIMITS, text: SSHD_LIMITS.text.replace("MaxStartups", "MostStartups") };
     const { code, text } = await machine.push("app-server", "files", bundleFiles([unknown, ...updateExclusionFiles()]));
     assert.equal(code, 1);

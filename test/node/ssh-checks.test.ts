@@ -20,7 +20,7 @@ import { parseDeployedState } from "../../core/diff/parseState";
 const ADDRESS = "198.51.100.222";
 const ROOT = "of-the-tests-9xQ7-32-long-Lm4P-fGh2";
 
-describe("what a machine is asked by SSH before anything is changed", () => {
+describe("read-only checks over SSH before a change", () => {
   const folder = temporaryFolder();
   const { PATH = "" } = process.env;
   const secrets = new DerivedSecrets(ROOT);
@@ -37,7 +37,7 @@ describe("what a machine is asked by SSH before anything is changed", () => {
       echo 'debian ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/debian &&
       echo '${publicKey}' >~debian/.ssh/authorized_keys && chown debian ~debian/.ssh/authorized_keys`);
     hostKey = await machine.output("cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub");
-    // Nobody but its own network reaches it.
+    // The server is reachable only from its own network namespace.
     const ssh = `#!/bin/sh\nexec ip netns exec ${machine.namespace} /usr/bin/ssh "$@"\n`;
     writeFileSync(join(folder.path, "ssh"), ssh, { mode: 0o755 });
     process.env["PATH"] = `${folder.path}:${PATH}`;
@@ -48,7 +48,7 @@ describe("what a machine is asked by SSH before anything is changed", () => {
     folder.remove();
   });
 
-  test("which key of the program it has, although the state knows one that it has forgotten", async () => {
+  test("detects the server's SSH key version when the state has a revoked one", async () => {
     const raw = dualStack({ rootSecret: ROOT, secretVersions: { sshKey: 2 } });
     const connection = { host: ADDRESS, user: "debian", hostKey, privateKey: secrets.clientKey(1).privateKey };
     const cluster = { urn: "urn:pulumi:dev::ha-cluster::x::cluster", type: "ha-cluster:index:Cluster" };
@@ -75,14 +75,14 @@ describe("what a machine is asked by SSH before anything is changed", () => {
     await machine.output("mv ~debian/.ssh/away ~debian/.ssh/authorized_keys");
   });
 
-  test("whether it takes files", async () => {
+  test("detects whether sshd offers SFTP", async () => {
     const ways = { ssh: { lb1: `ssh debian@${ADDRESS}` }, sshKnownHosts: [`${ADDRESS} ${hostKey}`] };
     const outputs = { ...ways, sshPrivateKey: secrets.clientKey(2).privateKey };
     const fleet = Fleet.fromOutputs({ ...outputs, urls: [], vips: {}, servers: {}, listeners: {} });
     try {
       assert.equal(await fleet.refusesSftp("lb1"), false);
       await machine.output("sed -i '/^Subsystem/d' /etc/ssh/sshd_config && systemctl reload ssh");
-      await until("sshd to have read it", () => fleet.refusesSftp("lb1"), Boolean);
+      await until("sshd to reload its configuration", () => fleet.refusesSftp("lb1"), Boolean);
     } finally {
       await fleet.close();
     }

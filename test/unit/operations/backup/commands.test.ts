@@ -18,7 +18,7 @@ const MACHINES = [
   ...["r1", "r2"].map((name) => ({ name, role: "store" as const, files: [{ ...FILES[0]!, text: "ENGINE=redis\n" }] })),
 ];
 
-/** @param answers by what is asked: a text is printed, a number is an exit code */
+/** @param answers the result of each "SERVER COMMAND": a string is its output, and a number is its exit code */
 async function fleet(
   answers: Record<string, string | number>,
   store?: string,
@@ -32,7 +32,7 @@ async function fleet(
     return Promise.resolve(
       typeof answer === "string"
         ? { code: 0, stdout: answer, stderr: "" }
-        : { code: answer, stdout: "", stderr: "its words" },
+        : { code: answer, stdout: "", stderr: "simulated error" },
     );
   };
   const nodes = await queryBackupNodes({ run }, MACHINES, store);
@@ -40,30 +40,30 @@ async function fleet(
   return { nodes, asked };
 }
 
-describe("who is asked", () => {
-  test("a database whose load balancer is away, by way of another", async () => {
+describe("choosing the server for a backup command", () => {
+  test("uses another load balancer if a database server's jump host is unreachable", async () => {
     const { nodes, asked } = await fleet({ "db2 part": 255, "db2 part by lb1": 255, "db2 part by lb2": "taker" });
     await requireNodeWithRole("taker", nodes).ask("now");
     assert.deepEqual(asked, ["db2 now by lb2"]);
   });
 
-  test("nobody, where the one with that part does not answer", async () => {
+  test("fails if the server with the required role does not respond", async () => {
     const { nodes } = await fleet({ "db1 part": 1 });
     assert.throws(
       () => requireNodeWithRole("writer", nodes),
-      /No reachable database server accepts writes.*\nCannot query db1: its words/,
+      /No reachable database server accepts writes.*\nCannot query db1: simulated error/,
     );
   });
 
-  test("for the list the next one, until all have failed", async () => {
+  test("listing backups tries each server, and fails only if all of them fail", async () => {
     assert.deepEqual(await listBackups((await fleet({ "db1 list": 1, "db2 list": "null" })).nodes), []);
     await assert.rejects(
       listBackups((await fleet({ "db1 list": 1, "db2 list": 1 })).nodes),
-      /db1: its words\ndb2: its words/,
+      /db1: simulated error\ndb2: simulated error/,
     );
   });
 
-  test("nobody without `backup`", () =>
+  test("contacts no server if the stack has no `backup` section", () =>
     assert.rejects(queryBackupNodes({ run: () => assert.fail("asked") }, MACHINES.slice(0, 2)), /has no backups/));
 });
 
@@ -81,16 +81,16 @@ describe("a restore", () => {
     return { asked, said };
   }
 
-  test("tries it on another node before it shuts out, and ends sessions on every node before it replaces", async () => {
+  test("tests the backup on another node, locks out clients and closes all sessions before replacing the data", async () => {
     assert.deepEqual(await run({}), { asked: STEPS, said: "done" });
     assert.equal((await run({}, { discard: true })).asked.at(-1), "db1 replace x discard");
     assert.deepEqual((await run({}, { untried: true })).asked, STEPS.with(0, "db1 read x"));
   });
 
-  test("shuts nobody out for a backup that can't be read, nor after Ctrl-C", async () => {
+  test("does not lock out clients if the backup is unreadable, or after Ctrl-C", async () => {
     assert.deepEqual(await run({ "db2 try x": 1 }), {
       asked: ["db2 try x"],
-      said: "Error: its words\nNothing was changed.",
+      said: "Error: simulated error\nNothing was changed.",
     });
     assert.deepEqual((await run({}, { signal: AbortSignal.abort() })).asked, ["db2 try x"]);
   });
@@ -103,7 +103,7 @@ describe("a restore", () => {
     ["db1 replace x", 255, false],
   ] as const)
     for (const shut of ["", "shut"])
-      test(`${step} ends with ${code}${shut && " after an earlier one"}: applications are let in only to a database that is whole`, async () => {
+      test(`if "${step}" exits with ${code}${shut && " after an unfinished restore"}, access is reopened only if the database is intact`, async () => {
         const { asked, said } = await run({ [step]: code, "db1 part": `writer\n${shut}` });
         const opened = untouched && !shut;
         assert.equal(asked.at(-1) === "db1 resume", opened);
@@ -112,14 +112,17 @@ describe("a restore", () => {
         assert.equal(said.includes("is unchanged"), untouched);
       });
 
-  test("does not say that they are let in where that fails", async () => {
+  test("reports that applications stay locked out if reopening access fails", async () => {
     const { said } = await run({ "db1 replace x": 3, "db1 resume": 1 });
-    assert.match(said, /changed nothing, but access could not be reopened: its words\nApplications stay locked out/);
+    assert.match(
+      said,
+      /changed nothing, but access could not be reopened: simulated error\nApplications stay locked out/,
+    );
     assert.doesNotMatch(said, /is unchanged/);
   });
 });
 
-describe("the list", () => {
+describe("the backup list", () => {
   const one = (id: string, time: string, data: string, why: string, engine = "galera") => ({
     ...{ id: id.repeat(64), time, hostname: "acme" },
     tags: ["ha-cluster", `engine=${engine}`, `data=${data}`, `why=${why}`],
@@ -132,7 +135,7 @@ describe("the list", () => {
     ]),
   );
 
-  test("has each cluster's by their time, in UTC", () => {
+  test("groups backups by cluster and sorts them by UTC time", () => {
     assert.equal(
       formatBackupTable(snapshots),
       `cluster acme (postgresql, data old)
@@ -144,7 +147,7 @@ cluster acme (galera, data new)
     );
   });
 
-  test("knows a backup by its whole id, and of this engine alone", () => {
+  test("finds a backup by its exact ID, and rejects a backup of a different engine", () => {
     assert.equal(findBackupById("aaaaaaaa", snapshots, "galera").why, "schedule");
     assert.throws(
       () => findBackupById("latest", snapshots, "galera"),
@@ -157,7 +160,7 @@ cluster acme (galera, data new)
   });
 });
 
-describe("a store", () => {
+describe("restoring a store", () => {
   async function restored(answers: Record<string, string | number>): Promise<string> {
     const { nodes, asked } = await fleet({ "r1 part": "writer", "r2 part": "taker", ...answers }, "redis");
     const how = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
@@ -165,28 +168,45 @@ describe("a store", () => {
     return `${asked.join(", ")}: ${said}`;
   }
 
-  test("is shut and opened server by server", async () =>
+  test("blocks and reopens client access on each server", async () =>
     assert.equal(
       await restored({}),
       "r2 try ID, r1 shut, r1 disconnect, r2 disconnect, r1 replace ID, r2 follow: done",
     ));
 
   for (const [what, answers, words] of [
-    ["opens where nothing was touched", { "r1 replace ID": 3 }, /r1 resume, r2 follow: [^]*can connect again/],
-    ["stays shut where it is half loaded", { "r1 replace ID": 1 }, /replace ID: [^]*stay locked out/],
     [
-      "stays shut where any server was before",
+      "reopens access if the failed restore changed nothing",
+      { "r1 replace ID": 3 },
+      /r1 resume, r2 follow: [^]*can connect again/,
+    ],
+    [
+      "keeps clients locked out if the data is partly loaded",
+      { "r1 replace ID": 1 },
+      /replace ID: [^]*stay locked out/,
+    ],
+    [
+      "keeps clients locked out if any server was already locked",
       { "r2 part": "taker\nshut", "r1 replace ID": 3 },
       /replace ID: [^]*stay locked out/,
     ],
-    ["names a server that does not open", { "r2 follow": 255 }, /still locked out of r2\. .*--reopen/],
-    ["says when to look where the writer is lost sight of", { "r1 replace ID": 255 }, /ten minutes after/],
+    [
+      "reports a server on which access cannot be reopened",
+      { "r2 follow": 255 },
+      /still locked out of r2\. .*--reopen/,
+    ],
+    [
+      "tells the operator when to check again if the connection to the writer is lost",
+      { "r1 replace ID": 255 },
+      /ten minutes after/,
+    ],
   ] as const)
     test(what, async () => assert.match(await restored(answers), words));
 
-  test("that has no backups names its key", () => assert.rejects(fleet({}, "mongodb"), /stores.mongodb.backup: true/));
+  test("names the stack key to set if the store has no backups", () =>
+    assert.rejects(fleet({}, "mongodb"), /stores.mongodb.backup: true/));
 
-  test("has a newest backup of its own, whatever the databases' engine", () => {
+  test("selects a store's latest backup independently of the database engine", () => {
     const all = ["galera", "redis"].map((id) => ({
       id,
       engine: id,

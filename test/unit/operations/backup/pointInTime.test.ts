@@ -17,7 +17,7 @@ function entry(id: string, second: number, tags: Record<string, string | number>
   return { id, time: new Date(second * 1000).toISOString(), hostname: "acme", paths: [path], tags: written };
 }
 
-/** A base, and a part for each of these ends. */
+/** Builds a base backup and one log segment for each end time. */
 function chain(base: string, from: number, ends: number[], tags = {}) {
   const parts = ends.map((until, at) =>
     entry(`${base}${at + 1}`, until, { why: "logs", base, part: at + 1, from, until, ...tags }),
@@ -27,7 +27,7 @@ function chain(base: string, from: number, ends: number[], tags = {}) {
 
 const chains = (...all: object[][]) => parseLogChains(JSON.stringify(all.flat()));
 
-test("whatever is missing from a repository, a moment is replayed by all parts up to it, or not at all", () => {
+test("a point in time is recoverable only if the base backup and all log segments up to it exist", () => {
   const whole = chain("a", 10, [10, 12, 14, 16]);
   fc.assert(
     fc.property(fc.shuffledSubarray(whole), (there) => {
@@ -44,7 +44,7 @@ test("whatever is missing from a repository, a moment is replayed by all parts u
   );
 });
 
-test("of a part that was sent twice the later one counts; of two bases the later one", () => {
+test("uses the later of two uploads of a log segment, and the later of two base backups", () => {
   const again = entry("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
   const all = chains(chain("b", 15, [20]), [again], chain("a", 10, [10, 12, 16]));
   assert.deepEqual(
@@ -53,7 +53,7 @@ test("of a part that was sent twice the later one counts; of two bases the later
   );
 });
 
-test("stretches are joined where no second lies between, for each cluster", () => {
+test("merges adjacent and overlapping recovery windows of the same data set", () => {
   const all = chains(
     chain("a", 10, [20]),
     chain("b", 21, [30]),
@@ -72,7 +72,7 @@ test("stretches are joined where no second lies between, for each cluster", () =
   );
 });
 
-test("a moment needs its zone, and has to be one", () => {
+test("a recovery time must be a valid date and time with a time zone", () => {
   for (const given of [
     "1970-01-01 00:01:00 UTC",
     "1970-01-01T00:01:00Z",
@@ -84,7 +84,7 @@ test("a moment needs its zone, and has to be one", () => {
     assert.throws(() => parseRecoveryTime(given), /expected a date, time and time zone/);
 });
 
-test("servers send the end of their logs first; another cluster's log fills no gap unasked", async () => {
+test("servers upload their latest logs first, and another cluster's logs are used only on request", async () => {
   const list = [
     chain("a", 10, [20]),
     chain("b", 15, [20], { data: "$(theirs)" }),
@@ -112,7 +112,7 @@ test("servers send the end of their logs first; another cluster's log fills no g
   await assert.rejects(at(5), /No log covers 1970-01-01 00:00:05 UTC for data set ours.* --from.*\nany time/);
 });
 
-test("logs are no backups; of each database the newest is checked, and none that a restore has made", () => {
+test("selects the latest backup of each database, ignoring logs and backups created by a restore", () => {
   const snapshots = parseBackups(
     JSON.stringify([
       entry("theirs", 1, { why: "schedule", data: "theirs" }, "/dump-shop.sql"),
@@ -128,7 +128,7 @@ test("logs are no backups; of each database the newest is checked, and none that
   assert.match(formatBackupTable(snapshots), /UTC +blog +scheduled\n[^]* app +from the log$/);
 });
 
-test("nodes speak of one database: that another is shut says nothing of it", async () => {
+test("commands and the lockout status apply only to the selected database", async () => {
   const ask = (stdout: string) => Promise.resolve({ code: 0, stdout, stderr: "" });
   const nodes: BackupNodes = { answered: [{ name: "db", is: ["shut", "shut blog"], ask }], silent: [] };
   const of = (name: string) => scopeToDatabase(name, nodes).answered[0]!;

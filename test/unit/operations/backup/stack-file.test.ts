@@ -22,7 +22,7 @@ function secretsOf(keys: object = {}): Record<string, string> {
   return Object.fromEntries(files.filter(([name]) => name.includes("backup")));
 }
 
-test("databases alone get other files for `backup`, and its secrets, which are root's", () => {
+test("`backup` changes files only on database servers, and only root can read its secrets", () => {
   const [without, now] = [renderBundles(createPlan(specOf(dualStack())), SAMPLES), renderBundles(planned(), SAMPLES)];
   assert.deepEqual(
     Object.keys(now)
@@ -36,7 +36,7 @@ test("databases alone get other files for `backup`, and its secrets, which are r
   assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-key 0600"], "hidden key\n");
 });
 
-test("a mounted folder needs no way there, and any part of one needs all of it", () => {
+test("a mounted repository needs no SSH settings, and a remote one needs all of them", () => {
   const none = { host: undefined, user: undefined, hostKey: undefined, privateKey: undefined, path: "/mnt/acme" };
   const files = renderBundles(planned(none), SAMPLES)["db-dc1"]!;
   assert.match(files, /^FOLDER=\/mnt\/acme$/m);
@@ -46,7 +46,7 @@ test("a mounted folder needs no way there, and any part of one needs all of it",
     assert.throws(() => planned({ [key]: undefined }), new RegExp(`1 problem.*backup\\.${key}\\s+is missing`, "s"));
 });
 
-test("every key reaches the machines, and secrets are for another place just when the way there is another", () => {
+test("every backup setting reaches the servers, and only destination settings change the PLACE fingerprint", () => {
   const place = { host: "203.0.113.8", port: 23, user: "other", path: "elsewhere", appendOnly: true };
   const hostKey = BACKUP.hostKey.replace(/f$/, "g");
   const time = { hour: 4, everyHours: 6, keepDays: 7, logDays: 5 };
@@ -62,7 +62,7 @@ test("every key reaches the machines, and secrets are for another place just whe
   }
 });
 
-test("a password is taken without the line break that a pipe gives it, and is never shown", () => {
+test("the backup password loses its trailing newline and never appears in validation errors", () => {
   const read = (password: string) => validate(dualStack({ backup: { ...BACKUP, password } }), "dev");
   assert.equal(read("twenty characters, 1\n").secrets?.backup?.password, "twenty characters, 1");
   for (const bad of ["hidden, and short", "hidden, and long enough\nin two lines"]) {
@@ -74,7 +74,7 @@ test("a password is taken without the line break that a pipe gives it, and is ne
   }
 });
 
-test("where somebody else runs the databases, `backup` is refused", () => {
+test("`backup` is refused if ha-cluster does not manage the databases", () => {
   const { problems } = validate(existing("debian-12", { backup: BACKUP }), "dev");
   assert.deepEqual(
     problems.map(({ path }) => path),
@@ -82,7 +82,7 @@ test("where somebody else runs the databases, `backup` is refused", () => {
   );
 });
 
-test("Galera restarts when its log begins or ends, and not for another number of days; each commit syncs it", () => {
+test("Galera syncs the binary log on each commit, and restarts only when logDays turns the log on or off", () => {
   const [none, one, two] = [0, 1, 2].map((logDays) => renderBundles(planned({ logDays }), SAMPLES)["db-dc1"]!) as [
     string,
     string,
@@ -96,7 +96,7 @@ test("Galera restarts when its log begins or ends, and not for another number of
   );
 });
 
-test("a store gets the way to the repository just when it asks for it, keeps no log, and makes no repository", () => {
+test("a store gets repository access only with `backup: true`, and neither uploads logs nor creates the repository", () => {
   const of = (backup: boolean) => {
     const all = createPlan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
     const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
@@ -108,7 +108,7 @@ test("a store gets the way to the repository just when it asks for it, keeps no 
   assert.match(of(true), /^ENGINE=redis$[^]*^KEEP_DAYS=30\nMAKES=no$[^]*hidden key.*hidden password/m);
 });
 
-test("a store's backups need a place, of which one that is badly written is told once", () => {
+test("store backups require a `backup` section, and an invalid section is reported only once", () => {
   const paths = (keys: object) =>
     validate(dualStack({ ...keys, stores: { redis: { backup: true } } }), "dev").problems.map(({ path }) => path);
   assert.deepEqual(

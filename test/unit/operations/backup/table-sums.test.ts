@@ -19,7 +19,7 @@ const dumpOf = (rows: readonly string[]): string =>
   `row of none\ntable t\n${rows.map((row) => `row ${row}\n`).join("")}end\ntable u\nend\nwhole\n`;
 const ROWS = fc.array(fc.constantFrom("", "a", "b", "table u", "end", "whole", "ë"), { maxLength: 5 });
 
-test("two dumps come to the same just when they have the same rows, as often each, in whatever order", () => {
+test("two dumps have equal checksums exactly if they have the same rows, counting duplicates and ignoring order", () => {
   const pairs = ROWS.chain((rows) =>
     fc.tuple(fc.constant(rows), fc.oneof(ROWS, fc.shuffledSubarray(rows, { minLength: rows.length }))),
   );
@@ -43,7 +43,7 @@ test("two dumps come to the same just when they have the same rows, as often eac
   );
 });
 
-test("a dump that does not end with its last line is not whole", () => {
+test("rejects a dump that does not end with the end marker", () => {
   for (const dump of ["", dumpOf(["a"]).replace(/whole\n$/, ""), `${dumpOf(["a"])}more\n`])
     assert.equal(sums(dump), undefined);
 });

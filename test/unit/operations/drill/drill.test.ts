@@ -54,7 +54,7 @@ function drawn(): string {
   });
 }
 
-/** Every element closed in turn, as XML wants it; the names of those that are not. */
+/** Returns the names of XML elements that are unclosed or closed out of order. */
 function unbalanced(xml: string): string[] {
   const open: string[] = [];
   for (const [, closing, name, rest] of xml.matchAll(/<(\/?)([a-zA-Z][\w:-]*)((?:"[^"]*"|[^<>"])*)>/g)) {
@@ -65,12 +65,12 @@ function unbalanced(xml: string): string[] {
   return open;
 }
 
-describe("the drill's pictures", () => {
+describe("the drill report and its diagrams", () => {
   for (const [name, svg] of Object.entries({
     timeline: renderTimeline(RECORD),
     topology: renderTopology(SERVERS, VIPS, { before: `lb-${EVIL}`, after: "lb-dc2", hit: [`lb-${EVIL}`] }),
   })) {
-    test(`${name} is a well-formed document of its own, with a text for who can't see it`, () => {
+    test(`the ${name} is a well-formed standalone SVG with a description for screen readers`, () => {
       assert.match(svg, /^<svg [^>]*xmlns="http:\/\/www\.w3\.org\/2000\/svg"[^>]*role="img" aria-labelledby="[^"]+"/);
       assert.deepEqual(unbalanced(svg), []);
       assert.match(svg, /<desc id="[^"]+">[^<]*lb-dc2/);
@@ -79,12 +79,12 @@ describe("the drill's pictures", () => {
     });
   }
 
-  test("the check of well-formedness can fail", () => {
+  test("the tests' well-formedness check detects unbalanced tags", () => {
     assert.deepEqual(unbalanced("<svg><g></svg>"), ["svg"]);
     assert.deepEqual(unbalanced("<svg><g>"), ["svg", "g"]);
   });
 
-  test("the page asks for nothing from outside, runs nothing, and escapes what machines and people called things", () => {
+  test("the HTML report has no external resources or scripts, and escapes all names", () => {
     const html = drawn();
     assert.ok(!/<script|<link|<img|<iframe|@import|url\(|src=|href=/i.test(html));
     assert.ok(!html.includes(EVIL));
@@ -96,15 +96,15 @@ describe("the drill's pictures", () => {
   });
 });
 
-describe("the drill's words", () => {
-  test("events are told in order, from the fault on", () => {
+describe("the drill's text output", () => {
+  test("lists events in order, with times relative to the fault", () => {
     const told = listDrillEvents(RECORD).map(({ when, what }) => `${when} ${what.replace(EVIL, "dc1")}`);
     assert.deepEqual(told.slice(-2), [`+3.00 s lb-dc2 acquires ${ALL.join(", ")}`, "+10.00 s fault reverted"]);
     assert.ok(told.includes("+3.00 s lb-dc2 becomes MASTER"));
     assert.ok(told.some((each) => each.endsWith("lb-dc1 stops reporting")));
   });
 
-  test("durations and text", () => {
+  test("formats durations and escapes markup", () => {
     assert.deepEqual([40, 3080, 12_400].map(formatMilliseconds), ["40 ms", "3.08 s", "12.4 s"]);
     assert.equal(escapeMarkup(`<a b="c">&'\u0001`), "&#60;a b=&#34;c&#34;&#62;&#38;&#39;\ufffd");
   });

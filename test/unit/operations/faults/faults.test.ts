@@ -15,7 +15,7 @@ import { type Fleet, SSH_FAILED } from "../../../../clients/ssh/fleet";
 const CARDS = ["fa:16:3e:00:00:01", "fa:16:3e:00:00:02"];
 
 describe("faults", () => {
-  test("have names of their own, and say what they do", () => {
+  test("each fault has a unique name and a description", () => {
     const names = faults.map(({ name }) => name);
     assert.equal(new Set(names).size, names.length);
     for (const { name, does } of faults) {
@@ -30,7 +30,7 @@ describe("faults", () => {
     filtered: packetFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
     linkDown: linkDownScripts("203.0.113.11"),
   })) {
-    test(`${name} is a script that a POSIX shell can read, and ends by itself`, () => {
+    test(`the ${name} fault is valid POSIX shell and reverts itself after a timeout`, () => {
       const script = prepareFaultScript(scripts, 12);
       for (const text of [script, startFaultScript(1_800_000_000.5), scripts.begin, scripts.end, stopFaultScript()]) {
         const { status, stderr } = spawnSync("sh", ["-n"], { input: text, encoding: "utf8" });
@@ -42,7 +42,7 @@ describe("faults", () => {
   }
 });
 
-describe("a fault on machines that are slow", () => {
+describe("injecting a fault on slow servers", () => {
   const fault = defineScriptedFault({
     name: "cut",
     does: "",
@@ -51,7 +51,10 @@ describe("a fault on machines that are slow", () => {
     scripts: () => assignScripts(["a", "b"], { begin: ":", end: ":" }),
   });
 
-  /** Each takes 5 s to prepare; `b` answers the start as it is told here. `leads`: seconds from being started until the fault. */
+  /**
+   * Injects the fault on two servers that take 5 s to prepare. `b` sets how server b responds to the start command.
+   * The returned `leads` are the seconds between each start command and the fault.
+   */
   function machines(t: TestContext, b = { seconds: 0, code: 0, afterwards: "1 2" }) {
     t.mock.timers.enable({ apis: ["Date"] });
     const leads: number[] = [];
@@ -66,31 +69,31 @@ describe("a fault on machines that are slow", () => {
         }
         leads.push(Number(/[\d.]+/.exec(script)![0]) - Date.now() / 1000);
         t.mock.timers.tick(seconds * 1000);
-        return Promise.resolve({ code, stderr: "no way" });
+        return Promise.resolve({ code, stderr: "no route to host" });
       },
     } as unknown as Fleet;
     return { leads, stopped, injected: fault.inject({ fleet, active: "a" }, 8) };
   }
 
-  test("begins when all are prepared", async (t) => {
+  test("schedules the fault only after all servers are prepared", async (t) => {
     const { leads, injected } = machines(t);
     await injected;
     assert.deepEqual(leads, [2.5, 2.5]);
   });
 
-  test("may swallow the answer to its own start", async (t) => {
+  test("succeeds if the fault itself drops the response to the start command", async (t) => {
     const heal = await machines(t, { seconds: 8, code: SSH_FAILED, afterwards: "1 3" }).injected;
     assert.deepEqual(await heal(), { began: 1, healed: 3 });
   });
 
-  test("does not count where it swallowed the start itself", async (t) => {
+  test("fails if the start command never reached a server", async (t) => {
     const heal = await machines(t, { seconds: 8, code: SSH_FAILED, afterwards: "never" }).injected;
     await assert.rejects(heal(), /never started on b\./);
   });
 
-  test("is called off on all where one isn't reached before its time", async (t) => {
+  test("cancels the fault on all servers if one is unreachable before the start time", async (t) => {
     const { stopped, injected } = machines(t, { seconds: 1, code: SSH_FAILED, afterwards: "never" });
-    await assert.rejects(injected, /could not be started on b: no way/);
+    await assert.rejects(injected, /could not be started on b: no route to host/);
     assert.deepEqual(stopped, ["a", "b"]);
   });
 });

@@ -11,7 +11,7 @@ const HTTP4 = "http://203.0.113.100/";
 const HTTPS4 = "https://203.0.113.100/";
 const HTTP6 = "http://[2001:db8:45:67bb::1]/";
 
-/** dc1 falls silent at 10 s; dc2 takes over at 13 s; dc1 is back as a backup at 24 s. */
+/** lb-dc1 stops reporting at 10 s, lb-dc2 takes over at 13 s, and lb-dc1 returns as a backup at 24 s. */
 const LOST = record({
   attempts: [
     ...attempts(HTTP4, 10_000, 13_000),
@@ -25,8 +25,8 @@ const LOST = record({
   ],
 });
 
-describe("what a fault cost", () => {
-  test("gaps and failures by family, the worse scheme counting", () => {
+describe("drill metrics", () => {
+  test("reports gaps and failures per address family, using the longer gap of HTTP and HTTPS", () => {
     const { ipv4, ipv6, gateway, internalVip } = computeDrillMetrics(LOST);
     assert.equal(ipv4!.longest, 3300);
     assert.equal(ipv4!.failed, 30 + 32);
@@ -36,27 +36,27 @@ describe("what a fault cost", () => {
     assert.deepEqual([gateway, internalVip], [2100, 1100]);
   });
 
-  test("a family that was not asked has no figures", () => {
+  test("an address family that was not probed has no metrics", () => {
     const figures = computeDrillMetrics(record({ attempts: attempts(HTTP4, 0, 0) }));
     assert.equal(figures.ipv6, undefined);
     assert.equal(figures.gateway, undefined);
   });
 
-  test("a machine that is silent is no second master, and the VIPs moved once", () => {
+  test("a server that stopped reporting does not count as a second master or as an extra VIP move", () => {
     const { twoMasters, apart, moves } = computeDrillMetrics(LOST);
     assert.deepEqual({ twoMasters, apart, moves }, { twoMasters: 0, apart: 0, moves: 1 });
   });
 
-  test("it takes until the last one is back to heal", () => {
+  test("the recovery time lasts until the last load balancer is back", () => {
     assert.equal(computeDrillMetrics(LOST).heal, 4000);
   });
 
-  test("a failed request after the heal makes it longer", () => {
+  test("a failed request after the fault is reverted extends the recovery time", () => {
     const late = { url: HTTP4, at: 26_000, late: 0, milliseconds: 800, ok: false };
     assert.equal(computeDrillMetrics({ ...LOST, attempts: [...LOST.attempts, late] }).heal, 6800);
   });
 
-  test("time with two masters, and with the families apart", () => {
+  test("measures the time with two masters, and with IPv4 and IPv6 VIPs on different servers", () => {
     const { twoMasters, apart } = computeDrillMetrics(
       record({
         lanes: [
@@ -79,15 +79,15 @@ describe("what a fault cost", () => {
   });
 });
 
-describe("what was promised", () => {
+describe("failover guarantees", () => {
   const healthy = { active: "lb-dc2", problems: [] };
 
-  test("VRRP's own limit is 3 adverts and the skew of the lowest priority", () => {
+  test("the VRRP takeover limit is 3 advertisement intervals plus the skew time of the lowest priority", () => {
     assert.equal(Math.round(vrrpTakeoverLimit(1)), 3609);
     assert.equal(Math.round(vrrpTakeoverLimit(0.1)), 361);
   });
 
-  test("a gap within 10 % of it is kept, a longer one is not", () => {
+  test("a gap meets the guarantee only if it exceeds the VRRP takeover limit by at most 10%", () => {
     const speed = (interval: number): boolean =>
       checkGuarantees({ record: LOST, after: healthy }, computeDrillMetrics(LOST), interval, 100).find(({ text }) =>
         text.includes("gap"),
@@ -96,7 +96,7 @@ describe("what was promised", () => {
     assert.equal(speed(0.3), false);
   });
 
-  test("a planned handover loses no request", () => {
+  test("a planned handover meets its guarantee only if no request fails", () => {
     const planned = { ...LOST, fault: { ...LOST.fault, kind: "planned" as const } };
     const [first] = checkGuarantees({ record: planned, after: healthy }, computeDrillMetrics(planned), 1, 100);
     assert.deepEqual(first, { text: "No request fails", held: false });
@@ -104,14 +104,14 @@ describe("what was promised", () => {
     assert.equal(checkGuarantees({ record: clean, after: healthy }, computeDrillMetrics(clean), 1, 100)[0]!.held, true);
   });
 
-  test("a cluster that is not as before breaks its promise", () => {
+  test("a cluster that is unhealthy after the drill fails a guarantee", () => {
     const after = { problems: ["keepalived of lb-dc1 is in state FAULT"] };
     assert.ok(checkGuarantees({ record: LOST, after }, computeDrillMetrics(LOST), 1, 100).some(({ held }) => !held));
   });
 });
 
-describe("what machines write", () => {
-  test("samples, by our clock, and without a last line that was cut off", () => {
+describe("parsing probe output", () => {
+  test("converts sample times to the local clock and ignores a truncated last line", () => {
     const text = "1500 MASTER 1 203.0.113.100 198.51.100.1\n2500 - 0\n3500 BACK";
     assert.deepEqual(parseBalancerSamples(text, 500), [
       sample(1000, "MASTER", ["203.0.113.100", "198.51.100.1"]),
@@ -119,7 +119,7 @@ describe("what machines write", () => {
     ]);
   });
 
-  test("echo requests, answered or not", () => {
+  test("parses answered and unanswered pings", () => {
     assert.deepEqual(
       parsePings("1000 203.0.113.1 0.4\n1020 203.0.113.1 -\n", 0).map(({ at, ok, milliseconds }) => [
         at,
@@ -133,7 +133,7 @@ describe("what machines write", () => {
     );
   });
 
-  test("a lane has no holes, and who says nothing for long is silent", () => {
+  test("a server's timeline covers the whole period, and long gaps between samples have no state", () => {
     const lane = {
       machine: "lb-dc1",
       samples: [sample(1000, "BACKUP"), sample(2000, "BACKUP"), sample(9000, "MASTER", ALL)],

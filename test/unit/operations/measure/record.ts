@@ -8,7 +8,7 @@ export const VIPS: DrillRecord["vips"] = [
 ];
 export const ALL = VIPS.map(({ address }) => address);
 
-/** A fault at 10 s, put back at 20 s, after which it was watched for 10 s. */
+/** Builds the record of a drill whose fault starts at 10 s and is reverted at 20 s. Observation ends at 30 s. */
 export function record(parts: Partial<DrillRecord>): DrillRecord {
   return {
     fault: { name: "power-off", does: "the active load balancer loses its power", kind: "crash" },
@@ -22,13 +22,13 @@ export function sample(at: number, state: string, holds: string[] = [], haproxy 
   return { at, state, haproxy, holds };
 }
 
-/** The same sample once a second, as holders.pl writes it. */
+/** Repeats one sample every second, as the probe holders.pl does. */
 export function beats(from: number, to: number, state: string, holds: string[] = []): BalancerSample[] {
   const count = Math.ceil((to - from) / 1000);
   return Array.from({ length: count }, (_, index) => sample(from + 1000 * index, state, holds));
 }
 
-/** One attempt every 100 ms, failed from `from` to `to`. */
+/** Builds one request every 100 ms. The requests between `from` and `to` fail. */
 export function attempts(url: string, from: number, to: number): RequestAttempt[] {
   return Array.from({ length: 220 }, (_, index) => {
     const at = 8000 + index * 100;

@@ -24,8 +24,8 @@ import { record } from "./record";
 
 const tierOf = (name: string, keys: Raw = {}) => resolveDrilledTier(createPlan(specOf(dualStack(keys))), name);
 
-describe("whose writer a drill meets", () => {
-  test("is promised what its keys say, and fails for longer than that", () => {
+describe("choosing the tier and writer for a drill", () => {
+  test("derives the failover guarantee from the tier's settings, and makes the fault last longer", () => {
     const tiers = [
       tierOf("database", { database: { port: 3310 } }),
       tierOf("database", { database: { engine: "postgresql", leaderTtl: 20 } }),
@@ -48,16 +48,16 @@ describe("whose writer a drill meets", () => {
         ["elasticsearch.all", 9200, 9, true, 13],
       ],
     );
-    for (const tier of tiers) assert.match(buildWriteProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);
+    for (const tier of tiers) assert.match(buildWriteProbe(tier).text, /^writes_one\(\)[^]*^measure_write\(\)/m);
   });
 
-  test("is warned of where acknowledged writes may be lost, and nowhere else", () => {
+  test("warns only for tiers that may lose acknowledged writes", () => {
     const planned = createPlan(specOf(dualStack({ stores: { redis: {}, mongodb: leastOf("mongodb") } })));
     const warned = ["redis", "mongodb", "db"].filter((each) => mayLoseWrites(planned, `dev-${each}-dc2`));
     assert.deepEqual(warned, ["redis"]);
   });
 
-  test("is refused where there is none, nobody could take over, or its machine would be reset", () => {
+  test("refuses an unknown tier, a tier that would lose quorum, and one whose watchdog may reset the server", () => {
     assert.throws(() => tierOf("reddis", { stores: { redis: {} } }), /Use --of database or --of redis\.$/);
     const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
     assert.throws(() => tierOf("database", two), /no quorum/);
@@ -65,7 +65,7 @@ describe("whose writer a drill meets", () => {
     assert.throws(() => tierOf("database", { database }), /database.watchdog, .* may reset/);
   });
 
-  test("is the one in the stick table, or else the first that is up, unless a server is out of rotation", async () => {
+  test("takes the writer from the stick table, or else the first healthy server, and refuses if a server is drained", async () => {
     let recorded = "";
     const row = (backend: string, name: string, status: string) => `${backend} ${name} ${status}\n`;
     const among = (...states: string[]) => {
@@ -85,8 +85,8 @@ describe("whose writer a drill meets", () => {
   });
 });
 
-describe("the writes of a drill", () => {
-  test("are lost if they were acknowledged and are not there, and not otherwise", () => {
+describe("a drill's test writes", () => {
+  test("a write counts as lost exactly if it was acknowledged and cannot be read back", () => {
     fc.assert(
       fc.property(fc.array(fc.record({ ok: fc.boolean(), there: fc.boolean() })), (all) => {
         const lines = all.map(({ ok }, at) => `${at * 200} ${at} ${ok ? 5 : "-"}\n`).join("");
@@ -105,20 +105,20 @@ describe("the writes of a drill", () => {
       .map(({ text }) => text.split(" ")[0]!);
   }
 
-  test("are late by when they were acknowledged, also if they never go on, or the probe has died", () => {
+  test("the failover guarantee fails if writes are acknowledged too late, never resume, or the probe dies", () => {
     assert.deepEqual(broken("16000 1 0\n19000 2 1400\nkept 1 2\n"), []);
     assert.deepEqual(broken("16000 1 0\n19000 2 1401\nkept 1 2\n"), ["Writes"]);
     assert.deepEqual(broken("19000 1 0\n29000 2 -\nkept 1\n"), ["Writes"]);
     assert.deepEqual(broken("9000 1 0\nkept 1\n"), ["Writes"]);
   });
 
-  test("are not kept when one is gone or none can be read, where that was promised", () => {
+  test("the durability guarantee, if the tier has one, fails if a write is missing or none can be read back", () => {
     assert.deepEqual(broken("19000 1 0\nkept 2\n"), ["Every"]);
     assert.deepEqual(broken("19000 1 0\n"), ["Every"]);
     assert.deepEqual(broken("19000 1 0\nkept 2\n", false), []);
   });
 
-  test("are read back and taken away by the probe when it is stopped", async (t) => {
+  test("the probe reads back and deletes its writes when it is stopped", async (t) => {
     const folder = temporaryFolder();
     t.after(() => folder.remove());
     const [script, seen] = [join(folder.path, "tier"), join(folder.path, "seen")];

@@ -15,7 +15,7 @@ after(() => folder.remove());
 const NOTE = join(folder.path, "ha-cluster", "patch-ended");
 const LOST: ExecResult = { code: 255, stdout: "", stderr: "Connection reset by peer\n" };
 
-/** One server with an update, on which an earlier run has ended well, and where `patch` is what becomes of this one. */
+/** Patches one server that still has the result file of an earlier successful run. `patch` simulates patch.sh. */
 async function patched(patch: () => ExecResult, reached = true): Promise<PatchOutcome> {
   mkdirSync(join(folder.path, "ha-cluster"), { recursive: true });
   writeFileSync(NOTE, "0\n");
@@ -40,14 +40,14 @@ async function patched(patch: () => ExecResult, reached = true): Promise<PatchOu
   });
 }
 
-describe("a connection that is lost", () => {
-  test("before anything was begun: an earlier run's end is not this one's", async () => {
+describe("losing the SSH connection while patching", () => {
+  test("does not use an earlier run's result if patch.sh never started", async () => {
     const { done, stopped } = await patched(() => LOST);
     assert.deepEqual(done, []);
     assert.match(stopped!.why, /^the connection was lost before the updates began: Connection reset by peer$/);
   });
 
-  test("on the way: the end of the run counts, whenever it comes", async () => {
+  test("waits for the exit code of a patch.sh that is still running", async () => {
     for (const [code, done] of [
       [0, ["acme-app-dc1-1"]],
       [1, []],
@@ -61,8 +61,8 @@ describe("a connection that is lost", () => {
     }
   });
 
-  test("from the beginning: nobody asks for anything more", async () => {
-    const { stopped } = await patched(() => assert.fail("it can't be reached"), false);
+  test("does not start patch.sh on a server that is already unreachable", async () => {
+    const { stopped } = await patched(() => assert.fail("patch.sh must not run on an unreachable server"), false);
     assert.match(stopped!.why, /^patching was not started: Connection reset by peer/);
   });
 });

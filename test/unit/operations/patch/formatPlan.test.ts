@@ -21,7 +21,7 @@ end
 
 const NONE = "boot 5d3f\nend\n";
 
-test("a look is read, and one that was cut is none", () => {
+test("parses a server's patch status, and rejects truncated output", () => {
   const facts = parsePatchFacts(LOOK);
   assert.deepEqual(facts.updates[1], { name: "linux-image-6.1.0-22-amd64", to: "6.1.94-1", security: true });
   assert.deepEqual([facts.boot, facts.half, facts.stale], ["5d3f", ["man-db"], ["haproxy"]]);
@@ -29,7 +29,7 @@ test("a look is read, and one that was cut is none", () => {
   assert.throws(() => parsePatchFacts(LOOK.replace(/end\n$/, "")), /truncated/);
 });
 
-test("an operator reads who is next, what is updated, held and rebooted, and what customers notice", () => {
+test("the patch plan shows the order, updates, held packages, reboots and impact on clients", () => {
   const turns = [
     { name: "acme-lb-dc2", id: "lb-dc2", role: "load-balancer" as const, facts: parsePatchFacts(NONE) },
     { name: "acme-lb-dc1", id: "lb-dc1", role: "load-balancer" as const, facts: parsePatchFacts(LOOK) },
@@ -54,7 +54,7 @@ Impact on clients: the active load balancer hands over its VIPs and drains for u
   assert.match(never, /reboot required, but skipped: kernel/);
 });
 
-test("nothing to do is said, and nobody is worried", () => {
+test("a plan with nothing to do omits the impact on clients", () => {
   const turns = [{ name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parsePatchFacts(NONE) }];
   assert.equal(
     formatPatchPlan(turns, undefined, "needed", false),

@@ -29,7 +29,7 @@ function servers(datacenters: number): PatchTarget[] {
 const three = (facts: Partial<PatchFacts> = { updates: [UPDATE] }): PlannedPatch[] =>
   servers(3).map((server) => ({ ...server, facts: { ...NOTHING, ...facts } }));
 
-/** A cluster in which all goes well, and what was done to it. */
+/** A fake cluster that records which servers were patched. Every step succeeds by default. */
 class Fake {
   readonly log: string[] = [];
   active: string | undefined = "acme-lb-dc1";
@@ -67,8 +67,8 @@ class Fake {
   }
 }
 
-describe("the order", () => {
-  test("load balancers, databases, applications; datacenters in turn; the active one last of its kind", () => {
+describe("patch order", () => {
+  test("patches load balancers (the active one last), then databases, then application servers, by datacenter", () => {
     const ids = sortInPatchOrder(servers(3), "acme-lb-dc3").map(({ id }) => id);
     assert.deepEqual(ids, [
       ...["lb-dc2", "lb-dc1", "lb-dc3", "db-dc3", "db-dc2", "db-dc1"],
@@ -76,7 +76,7 @@ describe("the order", () => {
     ]);
   });
 
-  test("whatever moves meanwhile, each has one turn, roles are kept apart, and VIPs leave nobody who could wait", async () => {
+  test("however the VIPs move, patches each server once, role by role, and standby load balancers first", async () => {
     const balancers = ["acme-lb-dc1", "acme-lb-dc2", "acme-lb-dc3", undefined];
     await fc.assert(
       fc.asyncProperty(
@@ -101,7 +101,7 @@ describe("the order", () => {
     );
   });
 
-  test("servers are chosen by name or id; one that is not there is named", () => {
+  test("selects servers by name or ID, and reports an unknown one", () => {
     const ids = (only: string[]): unknown => {
       const some = selectServersByName(servers(2), only);
       return typeof some === "string" ? some : some.map(({ id }) => id);
@@ -111,21 +111,21 @@ describe("the order", () => {
   });
 });
 
-describe("what is done to whom", () => {
+describe("deciding which servers need patching", () => {
   const reason = ["kernel 1 runs, 2 is installed"];
   for (const { what, facts, works } of [
-    { what: "nothing", facts: {}, works: ["always"] },
+    { what: "no updates", facts: {}, works: ["always"] },
     { what: "an update", facts: { updates: [UPDATE] }, works: ["needed", "always", "never"] },
-    { what: "a package that was left half-way", facts: { half: ["haproxy"] }, works: ["needed", "always", "never"] },
-    { what: "a daemon on replaced files", facts: { stale: ["haproxy"] }, works: ["needed", "always", "never"] },
+    { what: "a partly installed package", facts: { half: ["haproxy"] }, works: ["needed", "always", "never"] },
+    { what: "a daemon that uses replaced files", facts: { stale: ["haproxy"] }, works: ["needed", "always", "never"] },
     { what: "a reboot that is due", facts: { reboot: reason }, works: ["needed", "always"] },
     {
-      what: "only what is held",
+      what: "only held packages",
       facts: { held: [{ name: "haproxy", installed: "1", candidate: "2", why: "" }] },
       works: ["always"],
     },
   ] as { what: string; facts: Partial<PatchFacts>; works: RebootPolicy[] }[]) {
-    test(`${what}: work with --reboot ${works.join(", ")}`, () => {
+    test(`a server with ${what} is patched with --reboot ${works.join(", ")}`, () => {
       assert.deepEqual(
         REBOOT_POLICIES.filter((when) => needsPatching({ ...NOTHING, ...facts }, when)),
         works,
@@ -133,7 +133,7 @@ describe("what is done to whom", () => {
     });
   }
 
-  test("one without work says no farewell", async () => {
+  test("skips servers that need no patching, without draining them", async () => {
     const fake = new Fake();
     const planned = three({}).map((each) =>
       each.id === "db-dc2" ? { ...each, facts: { ...NOTHING, updates: [UPDATE] } } : each,
@@ -145,8 +145,8 @@ describe("what is done to whom", () => {
   });
 });
 
-describe("what stops it", () => {
-  test("a cluster that is not well: nobody is touched", async () => {
+describe("stopping a patch rollout", () => {
+  test("patches no server if the cluster is unhealthy", async () => {
     const fake = new Fake();
     fake.problems = ["acme-db-dc2 MariaDB: MariaDB does not answer; expected: answers"];
     const { stopped, left } = await fake.roll(three());
@@ -156,7 +156,7 @@ describe("what stops it", () => {
     assert.equal(stopped!.server, undefined);
   });
 
-  test("wherever it fails, and however, it is the last one that was touched, and the outcome names it", async () => {
+  test("any failure stops the rollout at that server, and the outcome names the server", async () => {
     const ids = sortInPatchOrder(servers(3), "acme-lb-dc1").map(({ id }) => id);
     const ways: ((fake: Fake, server: PlannedPatch) => ReturnType<Fake["on"]>)[] = [
       () => ({ code: 1, stderr: "the updates failed" }),
@@ -168,7 +168,7 @@ describe("what stops it", () => {
         fake.problems = ["the updates failed in acme-lb-dc9's eyes"];
         return {};
       },
-      // It never comes back.
+      // The server never returns from its reboot.
       () => ({ code: 255, stdout: "reboots now: the updates failed\n" }),
       (fake, { name }) => {
         fake.ended.set(name, 1);
@@ -194,7 +194,7 @@ describe("what stops it", () => {
     );
   });
 
-  test("whether the one that failed serves is told", async () => {
+  test("reports whether the failed server is still serving", async () => {
     const fake = new Fake();
     fake.on = () => ({ code: 1, stderr: "cannot upgrade" });
     assert.deepEqual((await fake.roll(three())).stopped, {
@@ -206,7 +206,7 @@ describe("what stops it", () => {
     assert.match(stopped!.why, /cannot upgrade\nthe server is not serving: haproxy does not listen/);
   });
 
-  test("a person: the server in hand comes to its end, the next is left alone", async () => {
+  test("Ctrl-C finishes the current server and does not start the next one", async () => {
     const fake = new Fake();
     const interruption = new AbortController();
     fake.on = () => (interruption.abort(), {});
@@ -216,20 +216,20 @@ describe("what stops it", () => {
   });
 });
 
-describe("a connection that is lost", () => {
-  test("says nothing of how it went: the machine does", async () => {
+describe("a lost SSH connection during the rollout", () => {
+  test("continues if the server recorded a successful result", async () => {
     const fake = new Fake();
     fake.on = ({ name }) => (fake.ended.set(name, 0), { code: 255 });
     assert.equal((await fake.roll(three())).stopped, undefined);
   });
 
-  test("by a reboot whose announcement was lost as well is a reboot", async () => {
+  test("detects a reboot from the new boot ID, even if its announcement was lost", async () => {
     const fake = new Fake();
     fake.on = ({ name }) => (fake.boots.set(name, "second"), { code: 255 });
     assert.equal((await fake.roll(three())).stopped, undefined);
   });
 
-  test("and an end that was never heard of stops it", async () => {
+  test("stops the rollout if the server never reports a result", async () => {
     const fake = new Fake();
     fake.on = () => ({ code: 255 });
     assert.match(
@@ -239,7 +239,7 @@ describe("a connection that is lost", () => {
   });
 });
 
-test("a reboot is over when the machine has booted anew, and not while the old boot answers", async () => {
+test("a reboot is complete only when the server reports a new boot ID", async () => {
   const fake = new Fake();
   fake.on = () => ({ code: 0, stdout: "reboots now: asked for\n" });
   assert.match(

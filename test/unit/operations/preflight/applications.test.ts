@@ -54,7 +54,7 @@ test("an adopted host's files and listeners are not conflicts", () => {
   assert.deepEqual(found(`${FRESH}adopted yes\ntaken /srv/app\nlistener 198.51.100.31:8080 gunicorn\n`), []);
 });
 
-test("a host without sudo", () => {
+test("suggests NOPASSWD for a host on which sudo requires a password", () => {
   const [finding] = checkAppHost({ host: HOST, unreachable: "sudo: a password is required" });
   assert.match(finding!.mend, /NOPASSWD/);
 });

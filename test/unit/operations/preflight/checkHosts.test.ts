@@ -71,7 +71,7 @@ function changed(change: Partial<HostFacts>): HostInspection {
   return { ...look, facts: { ...look.facts!, ...change } };
 }
 
-/** As if these packets had not come through. */
+/** Returns a healthy host's inspection, except that the test packets matching `lost` did not arrive. */
 function deaf(number: number, lost: (packet: (typeof SENT)[number]) => boolean): HostInspection {
   const look = healthy(number);
   const gone = new Set(SENT.filter(lost).map(({ word }) => word));
@@ -171,12 +171,12 @@ const MACHINE: [Partial<HostFacts>, RegExp][] = [
 ];
 
 for (const [change, expected] of MACHINE) {
-  test(`a host with ${JSON.stringify(change)}`, () => {
+  test(`reports a host with ${JSON.stringify(change)}`, () => {
     assert.match(findings(changed(change)).join("\n"), expected);
   });
 }
 
-test("a backend that does not answer", () => {
+test("reports an unreachable backend", () => {
   const look = { ...healthy(1), silent: ["198.51.100.40:8000"] };
   assert.deepEqual(findings(look), ["problem lb1: cannot connect to the backend 198.51.100.40:8000"]);
 });
@@ -188,7 +188,7 @@ test("VRRP dropped in one direction is reported with both addresses, without fol
   ]);
 });
 
-test("a VIP that the hypervisor does not let a host use", () => {
+test("reports a VIP that the hypervisor does not let a host use", () => {
   const second = deaf(2, ({ source }) => source === "203.0.113.100");
   assert.deepEqual(findings(healthy(1), second), [
     "problem lb1: is not allowed to send from 203.0.113.100 (external IPv4), so the VIP would not work on this host",
@@ -202,7 +202,7 @@ test("accepts a firewall that allows VRRP from the hosts but not from VIPs", () 
   assert.deepEqual(findings(healthy(1), { ...second, heard: { ...second.heard!, passed } }), []);
 });
 
-test("a VRID used by a foreign router", () => {
+test("reports a VRID that a router outside the cluster uses", () => {
   const look = healthy(1);
   const heard = { ...look.heard!, adverts: [{ interface: "eth0", source: "203.0.113.77", routerId: 52 }] };
   assert.deepEqual(findings({ ...look, heard }), [

@@ -10,7 +10,7 @@ import { temporaryFolder } from "../../../support/folder";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-/** This machine in place of a host, with paths in a folder of the test; in UTF-8, as most hosts are. */
+/** The scripts run locally on files in a temporary folder, in a UTF-8 locale as on most hosts. */
 const env = { ...process.env, LC_ALL: "C.UTF-8" };
 const here: HostScriptRunner = (script, input = "") => execOrThrow("sh", ["-c", script], { input, env });
 
@@ -31,14 +31,14 @@ test("diffs an existing file, shows a new one, and only names a secret one", asy
   ];
   const text = await collectFileDiffs(here, files, [absent, pem]);
   const [rights, ...rest] = text.split("\n");
-  assert.match(rights!, /keepalived\.conf \(found\): 640 \S+:\S+, becomes 644 root:root$/);
+  assert.match(rights!, /keepalived\.conf \(existing\): 640 \S+:\S+, becomes 644 root:root$/);
   assert.deepEqual(rest, [
-    `--- ${changed} (found)`,
+    `--- ${changed} (existing)`,
     `+++ ${changed}`,
     ...["@@ -1,3 +1,3 @@", " vrrp_instance EXTERN {", "-     state EQUAL", "+    state BACKUP", " }"],
     ...["--- /dev/null", `+++ ${added}`, "@@ -0,0 +1 @@", "+eth0 203.0.113.100/24"],
     `${absent} (secret): new`,
-    `${pem} (secret): takes the place of the one found`,
+    `${pem} (secret): replaces the existing file`,
     "",
   ]);
   assert.equal(readFileSync(changed, "utf8"), "vrrp_instance EXTERN {\n     state EQUAL\n}\n");
@@ -55,7 +55,7 @@ test("passwords in existing files are never shown", async () => {
     "    http-check send hdr Authorization Basic\\ hunter2",
     "    # password: hunter2",
   ];
-  // A byte that is no UTF-8, as an editor of that time wrote it.
+  // Old files may contain Latin-1 bytes, which are invalid in UTF-8.
   const path = found("old.cfg", Buffer.from(`${lines.join("\n")}\n auth_pass h\xe9 hunter2\n`, "latin1"));
   const text = await collectFileDiffs(here, [file(path, "")], []);
   assert.equal(text.match(/^-.*\*\*\*$/gm)?.length, lines.length + 1);
@@ -68,7 +68,7 @@ test("a link is reported as a link, and a failed comparison is an error", async 
   symlinkSync(target, link);
   assert.equal(
     await collectFileDiffs(here, [file(link, "global\n")], []),
-    `${link} (found): a link to ${target}, becomes a file\n`,
+    `${link} (existing): a link to ${target}, becomes a file\n`,
   );
   await assert.rejects(collectFileDiffs(here, [file(folder.path, "global\n")], []), /directory/);
 });

@@ -14,12 +14,12 @@ const LISTS: Record<string, (cloud: CloudInventory) => object> = {
   "/os-server-groups": ({ serverGroups }) => ({ server_groups: serverGroups }),
 };
 
-/** Keystone, Nova and Neutron, as far as `npm run recover` asks them, with what they were told to change. */
+/** Fakes the parts of Keystone, Nova and Neutron that `ha-cluster recover` uses, and records write requests. */
 export class FakeCloud {
   inventory = nothingThere();
-  /** Methods and paths of all that was no question, and in which status the server was. */
+  /** "METHOD PATH SERVER_STATUS" for each write request. */
   readonly told: string[] = [];
-  /** What becomes of a server that is asked for. */
+  /** Called for each server after it was listed, so that a test can change its status. */
   becomes: (server: InventoryServer) => void = () => undefined;
   private readonly http: Http;
 
@@ -37,7 +37,7 @@ export class FakeCloud {
       else if (request.method === "GET" && list && mine) {
         say(200, list(this.inventory));
         if (path === "/servers/detail") this.inventory.servers.forEach(this.becomes);
-      } else if (request.method === "GET") say(403, { forbidden: { message: "not for you, as key pairs" } });
+      } else if (request.method === "GET") say(403, { forbidden: { message: "policy does not allow this request" } });
       else {
         const status = this.inventory.servers.find((each) => each.id === id)?.status;
         this.told.push(`${request.method!} ${path} ${status ?? "gone"}`);
@@ -50,7 +50,7 @@ export class FakeCloud {
 
   static async start(): Promise<FakeCloud> {
     const cloud = new FakeCloud();
-    // On a busy machine it would close a connection just as it is used again.
+    // Otherwise, on a busy machine, the server may close an idle connection just as the client reuses it.
     cloud.http.keepAliveTimeout = 0;
     await new Promise<void>((resolve) => cloud.http.listen(0, "127.0.0.1", resolve));
     return cloud;

@@ -6,14 +6,14 @@ import { Nova } from "../../../../clients/openstack/nova";
 import { draws, fc } from "../../../support/randomCases";
 
 interface World {
-  /** What each says; a number is an exit code. */
+  /** Each server's response: a string is its output, and a number is its exit code. */
   says: (string | number)[];
-  /** Nova's; none where the server is gone. */
+  /** Each server's Nova status, or undefined if it was deleted. */
   cloud?: (string | undefined)[] | Error;
   named?: string[];
   engine?: string;
   agrees?: boolean;
-  /** The place of one that is no database. */
+  /** The index of the server that is a witness. */
   witness?: number;
 }
 
@@ -53,7 +53,7 @@ async function run({ says, cloud = [], named = [], engine = "galera", agrees = t
 
 const SILENT = 255;
 
-test("a server is gone where Nova knows neither its id nor its name, and not where it can't say", async () => {
+test("a server counts as deleted only if Nova finds neither its ID nor its name, and not after an API error", async () => {
   const statusWhere = (code: number, servers: object[]) => {
     const read = (_: string, path: string) =>
       path === "servers/detail"
@@ -67,7 +67,7 @@ test("a server is gone where Nova knows neither its id nor its name, and not whe
 });
 
 describe("recover database", () => {
-  test("a witness of etcd is stopped meanwhile; one that is silent has to be off, or named", async () => {
+  test("stops an etcd witness during the recovery, and requires an unreachable one to be off or listed in --lost", async () => {
     const goesOn = "acme-db-dc1 192.0.2.20";
     assert.deepEqual((await run({ says: [SILENT, "has u", ""], witness: 2, engine: "postgresql" })).told, [
       "acme-db-dc2 stop votes.service",
@@ -87,7 +87,7 @@ describe("recover database", () => {
     assert.deepEqual([(await silent("SHUTOFF")).told, (await silent("ACTIVE", ["db-dc2"])).told], [[goesOn], [goesOn]]);
   });
 
-  test("goes on with whoever has the most: of the last founding, then by number, then the first, as the nodes would by themselves", async () => {
+  test("recovers from the node with the latest bootstrap, then the highest sequence number, then the first in order", async () => {
     for (const [says, told] of [
       [[SILENT, "has u 0 99", "has u 0 100"], "acme-db-dc2 192.0.2.20"],
       [["has u 0 105", "has u 7 103", "nothing"], "acme-db-dc1 192.0.2.22"],
@@ -99,37 +99,53 @@ describe("recover database", () => {
 
   const one = [SILENT, "has u 0 9"];
   for (const [title, world, words] of [
-    ["one serves", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 accepts writes, so no recovery is needed/],
-    ["the silent one runs", { says: one, cloud: ["ACTIVE"] }, /acme-db-dc0: ACTIVE\nPower them off.*--lost/],
+    ["a node accepts writes", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 accepts writes, so no recovery is needed/],
     [
-      "the cloud knows none of them",
+      "an unreachable server is still running",
+      { says: one, cloud: ["ACTIVE"] },
+      /acme-db-dc0: ACTIVE\nPower them off.*--lost/,
+    ],
+    [
+      "OpenStack finds none of the servers",
       { says: one, cloud: [undefined, undefined] },
       /acme-db-dc1 is reachable, but OpenStack cannot find it/,
     ],
     [
-      "those that are off are a majority",
+      "the powered-off servers could form a quorum",
       { says: [SILENT, ...one], cloud: ["SHUTOFF", "SHUTOFF"] },
       /together they could form a quorum. Delete one/,
     ],
-    ["the cloud is away", { says: one, cloud: new Error("no answer") }, /acme-db-dc0: no answer\n/],
-    ["off is not enough", { says: one, cloud: ["SHUTOFF"], engine: "postgresql" }, /dc0: SHUTOFF\nDelete them/],
+    ["the OpenStack API is unreachable", { says: one, cloud: new Error("no answer") }, /acme-db-dc0: no answer\n/],
     [
-      "one that answers is named",
+      "a lost PostgreSQL server is powered off but not deleted",
+      { says: one, cloud: ["SHUTOFF"], engine: "postgresql" },
+      /dc0: SHUTOFF\nDelete them/,
+    ],
+    [
+      "--lost names a reachable server",
       { says: one, named: ["db-dc1"] },
       /--lost db-dc1 is not one of the unreachable database servers/,
     ],
-    ["one can't say", { says: [1, "has u 0 9"] }, /acme-db-dc0 is reachable, but cannot report the state of its data/],
-    ["there are two clusters", { says: ["has u 0 9", "has v 0 1"] }, /data from different clusters/],
-    ["nobody has data", { says: [SILENT, "nothing"] }, /no reachable database server has data/],
-    ["the operator says no", { says: one, agrees: false }, /Nothing was changed: .*not confirmed.*--yes/],
+    [
+      "a server cannot report the state of its data",
+      { says: [1, "has u 0 9"] },
+      /acme-db-dc0 is reachable, but cannot report the state of its data/,
+    ],
+    [
+      "the servers have data from different clusters",
+      { says: ["has u 0 9", "has v 0 1"] },
+      /data from different clusters/,
+    ],
+    ["no reachable server has data", { says: [SILENT, "nothing"] }, /no reachable database server has data/],
+    ["the operator does not confirm", { says: one, agrees: false }, /Nothing was changed: .*not confirmed.*--yes/],
   ] as [string, World, RegExp][])
-    test(`touches nothing where ${title}`, async () => {
+    test(`changes nothing if ${title}`, async () => {
       const { said, told } = await run(world);
       assert.match(said, words);
       assert.deepEqual(told, []);
     });
 
-  test("goes on exactly where each silent one is off by the cloud's word, or the operator's", async () => {
+  test("proceeds only if each unreachable server is off, deleted or listed in --lost, and they cannot form a quorum", async () => {
     const status = fc.constantFrom(undefined, "ACTIVE", "ERROR", "PAUSED", "SUSPENDED", "UNKNOWN", "SHUTOFF");
     const lost = fc.record({ status, name: fc.constantFrom("", "db-dc", "acme-db-dc") });
     await fc.assert(

@@ -16,12 +16,12 @@ import {
 const SAID = `error: the stack is currently locked by 1 lock(s). Either wait for the other process(es) to end or delete the lock file with \`pulumi cancel\`.
   file:///srv/state/.pulumi/locks/organization/ha-cluster/acme/6ab.json?no_tmp_dir=true: created by ann@admin1 (pid 19871) at 2026-11-27T22:16:07Z`;
 
-/** When the lock of {@link SAID} was taken, in seconds. */
+/** When the lock in the error message above was taken, in Unix seconds. */
 const TAKEN = Date.parse("2026-11-27T22:16:07Z") / 1000;
 
 const engine = (...numbers: number[]): LocalProcesses["engines"][number] => ({ numbers, began: TAKEN - 1 });
 
-test("whose lock it is, as Pulumi tells it", () => {
+test("parses Pulumi's lock error, and determines whether the lock holder is still running", () => {
   const lock = { user: "ann", host: "admin1", pid: 19871, since: "2026-11-27T22:16:07Z" };
   assert.deepEqual(parseStackLocks(SAID), [lock]);
   assert.deepEqual(parseStackLocks("error: no stack named 'acme' found"), []);
@@ -30,7 +30,7 @@ test("whose lock it is, as Pulumi tells it", () => {
   assert.equal(
     checkLockHolder(lock, { ...here, engines: [engine(31, 19871)] }),
     "works",
-    "also by its number in a container",
+    "the PID inside a container also matches",
   );
   const later = { numbers: [19871], began: TAKEN + 5 };
   assert.equal(checkLockHolder(lock, { ...here, engines: [later] }), "another");
@@ -38,7 +38,7 @@ test("whose lock it is, as Pulumi tells it", () => {
   assert.equal(
     checkLockHolder(lock, { ...here, engines: [{ ...later, began: NaN }] }),
     "works",
-    "nobody knows since when",
+    "a process with an unknown start time may hold the lock",
   );
   for (const blind of [{ host: "admin2" }, { user: "bob" }, { all: false }])
     assert.equal(checkLockHolder(lock, { ...here, ...blind }), "unseen", JSON.stringify(blind));
@@ -59,7 +59,7 @@ test("whose lock it is, as Pulumi tells it", () => {
     assert.match(describeStackLock(lock, holder, true), /Removing the lock because of --unlock/);
 });
 
-test("who is at work on this machine is asked of it", async () => {
+test("finds the lock holder among this machine's real processes", async () => {
   const folder = temporaryFolder();
   const engine = join(folder.path, "pulumi");
   copyFileSync("/bin/sleep", engine);
@@ -68,12 +68,12 @@ test("who is at work on this machine is asked of it", async () => {
     const now = new Date(Date.now() + 1000).toISOString();
     const mine = { user: userInfo().username, host: hostname(), since: now, pid: child.pid! };
     await until(
-      "it to run",
+      "the fake Pulumi process to start",
       () => Promise.resolve(checkLockHolder(mine)),
       (holder) => holder === "works",
     );
     assert.equal(checkLockHolder({ ...mine, since: new Date(Date.now() - 3_600_000).toISOString() }), "another");
-    assert.notEqual(checkLockHolder({ ...mine, pid: process.pid }), "works", "it is no pulumi");
+    assert.notEqual(checkLockHolder({ ...mine, pid: process.pid }), "works", "only a Pulumi process can hold the lock");
     assert.equal(checkLockHolder({ ...mine, host: "elsewhere" }), "unseen");
   } finally {
     child.kill("SIGKILL");

@@ -2,21 +2,21 @@ import type { CloudInventory, InventoryServer } from "../../../../operations/rec
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
 import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
 
-/** How far a run came with a resource before it was cut, and what became of it since. */
+/** The condition in which an interrupted run left a resource. */
 export type Fate =
   | "done"
-  /** The cloud has it, and nobody has told the state. */
+  /** Exists in the cloud, but is still a pending operation in the state. */
   | "made"
-  /** The cloud was asked, and has not made it. */
+  /** Is a pending operation in the state, but was never created. */
   | "asked"
-  /** In the state under the id of an earlier one: somebody made it anew, and then the state was put back. */
+  /** Has an outdated ID in the state: it was recreated, and then an older state was restored. */
   | "remade"
   | "not begun";
 
 interface Wanted {
   name: string;
   type: string;
-  /** By the names of those that it names, with their ids. */
+  /** Builds the Pulumi inputs. `id` returns the ID of a dependency, given its name. */
   inputs: (id: (name: string) => string) => Record<string, unknown>;
   needs: string[];
   cloud: (inputs: Record<string, unknown>, id: string) => (cloud: CloudInventory) => void;
@@ -29,7 +29,7 @@ export function urnOf(type: string, name: string): string {
   return `urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster$${type}::${name}`;
 }
 
-/** A cluster in small: what servers are made of, in an order in which each comes after what it needs. */
+/** Lists the cloud resources of a minimal cluster, in dependency order. */
 export function wanted(servers: number): Wanted[] {
   const [network, subnet, port] = ["network:Network", "subnet:Subnet", "port:Port"].map(
     (each) => `openstack:networking/${each}`,
@@ -140,7 +140,7 @@ function serverOf(index: number): Wanted {
   };
 }
 
-/** State and cloud after a run that was cut, and whatever came after it; what can't be without what it needs is not begun. */
+/** Builds the state and cloud after an interrupted run. A resource is "not begun" if the state lacks a dependency. */
 export function cutShort(
   servers: number,
   fateOf: (name: string, index: number) => Fate,
@@ -188,7 +188,7 @@ export function nothingThere(): CloudInventory {
   };
 }
 
-/** All ids that a cloud has. */
+/** Lists the IDs of all resources in the cloud, sorted. */
 export function idsIn(cloud: CloudInventory): string[] {
   return Object.values(RESOURCE_MATCHERS)
     .flatMap(({ ids }) => ids(cloud) ?? [])

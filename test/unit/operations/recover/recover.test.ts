@@ -24,11 +24,11 @@ const INSTANCE = "openstack:compute/instance:Instance";
 const fates = (servers: number, ...of: Fate[]): fc.Arbitrary<Fate[]> =>
   fc.array(fc.constantFrom(...of), { minLength: wanted(servers).length, maxLength: wanted(servers).length });
 
-/** What Pulumi asks of a state before it takes it, and what the next run needs. */
+/** Asserts what Pulumi requires of a state: unique URNs, and each resource after those that it refers to. */
 function isSound({ resources = [] }: ExportedDeployment): void {
   const seen = new Set<string>();
   for (const { urn, parent, provider, dependencies = [] } of resources) {
-    assert.ok(!seen.has(urn), `${urn} stands there twice`);
+    assert.ok(!seen.has(urn), `${urn} is in the state twice`);
     for (const each of [parent, provider?.replace(/::id-of-provider$/, ""), ...dependencies])
       assert.ok(each === undefined || seen.has(each), `${urn} comes before ${each}`);
     seen.add(urn);
@@ -43,8 +43,8 @@ function cloudIds({ resources = [] }: ExportedDeployment): string[] {
   return resources.flatMap(({ type, id }) => (type in RESOURCE_MATCHERS && id !== undefined ? [id] : [])).sort();
 }
 
-describe("a run that was cut", () => {
-  test("wherever it was: the state has what the cloud has, once, and nothing is deleted", () => {
+describe("recovering from an interrupted run", () => {
+  test("after an interruption at any point, the state has each cloud resource exactly once and nothing is deleted", () => {
     fc.assert(
       fc.property(fates(3, "done", "made", "asked", "not begun", "remade"), (drawn) => {
         const { deployment, cloud, ids } = cutShort(3, (_, index) => drawn[index]!);
@@ -68,7 +68,7 @@ describe("a run that was cut", () => {
     );
   });
 
-  test("is told in words, also of what it had only asked for", () => {
+  test("the summary lists imported, replaced and never-created resources", () => {
     const fate: Record<string, Fate> = { "app-1-internal": "made", "app-443": "asked", "group-app": "remade" };
     const { deployment, cloud } = cutShort(1, (name) => fate[name] ?? "done");
     assert.deepEqual(describeRecoveryDecision(adoptFromCloud(deployment, cloud).decision), [
@@ -78,7 +78,7 @@ describe("a run that was cut", () => {
     ]);
   });
 
-  test("of a server nothing is deleted but one that Nova gave up before it ran, and that says whose it is", () => {
+  test("a server may be deleted only if it is in ERROR, never booted and has the cluster's metadata", () => {
     const { cloud } = cutShort(1, () => "done");
     const server = { ...cloud.servers[0]!, status: "ERROR", "OS-SRV-USG:launched_at": null };
     assert.ok(hasNeverBooted(server));
@@ -86,7 +86,7 @@ describe("a run that was cut", () => {
       assert.ok(!hasNeverBooted({ ...server, ...other }), JSON.stringify(other));
   });
 
-  test("of two servers of a name it takes the one with the ports, and of two without it takes none", () => {
+  test("of two servers with the same name, imports the one with the expected ports, or neither if both have none", () => {
     const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "made" : "done"));
     const other = { ...cloud.servers[0]!, id: "other" };
     cloud.servers.unshift(other);
@@ -94,19 +94,19 @@ describe("a run that was cut", () => {
     cloud.ports[0]!.device_id = "";
     const { adopted, unclear } = reconcileStateWithCloud(deployment, cloud);
     assert.deepEqual([adopted, unclear[0]!.ids], [[], ["other", "app-1-id"]]);
-    // One that says that it is another's, or says nothing, is not meant.
+    // A server with another customer's metadata, or with none, does not match.
     for (const metadata of [{ "ha-cluster-customer": "dev (two)" }, {} as Record<string, string>]) {
       cloud.servers[0] = { ...other, metadata };
       assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "app-1-id");
     }
     cloud.servers[0] = other;
-    // Nor one that has other ports.
+    // A server with different ports does not match either.
     cloud.ports.push({ ...cloud.ports[0]!, id: "theirs", device_id: "other" });
     cloud.servers.pop();
     assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
   });
 
-  test("what is others' is nobody's: another name, network, address, key or rule", () => {
+  test("does not import a resource with a different description, name, network or address", () => {
     const { deployment, cloud } = cutShort(1, () => "made");
     const found = (): string[] => reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id);
     assert.deepEqual(found(), ["internal-id", "app-id", "group-app-id"]);
@@ -130,7 +130,7 @@ describe("a run that was cut", () => {
     }
   });
 
-  test("a subnet of that range in somebody else's network is not its own", () => {
+  test("does not import a subnet with the same range in a different network", () => {
     const { deployment, cloud } = cutShort(0, (name) => (name === "internal-ipv4" ? "made" : "done"));
     cloud.subnets.unshift({ ...cloud.subnets[0]!, id: "theirs", network_id: "another" });
     assert.deepEqual(
@@ -141,7 +141,7 @@ describe("a run that was cut", () => {
     assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
   });
 
-  test("what one resource has no other one gets", () => {
+  test("does not import an ID that another resource in the state already has", () => {
     const { deployment, cloud } = cutShort(1, () => "done");
     const server = deployment.resources!.find(({ type }) => type === INSTANCE)!;
     const resource: ExportedResource = { ...server, urn: urnOf(INSTANCE, "web-1") };
@@ -151,7 +151,7 @@ describe("a run that was cut", () => {
     assert.deepEqual([adopted, forgotten], [[], [resource.urn]]);
   });
 
-  test("a server between its delete and its create is whole again, and one that is about to be deleted is not looked for", () => {
+  test("completes an interrupted server replacement, and ignores a server that is pending deletion", () => {
     const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "remade" : "done"));
     const server = deployment.resources!.find(({ type }) => type === INSTANCE)!;
     server.pendingReplacement = true;
@@ -162,12 +162,12 @@ describe("a run that was cut", () => {
     assert.deepEqual([whole!.id, "pendingReplacement" in whole!, old!.id], ["app-1-id", false, "yet-another"]);
     assert.equal(decision.adopted.length, 1);
     assert.deepEqual([decision.missing, decision.forgotten], [[], []]);
-    // Nobody has begun to make it anew yet: the next run does, and has to know what of.
+    // If the replacement does not exist yet, the state must keep the entry, so that the next run can create it.
     cloud.servers = [];
     assert.deepEqual(adoptFromCloud(deployment, cloud).decision, { ...emptyRecoveryDecision(), adopted: [] });
   });
 
-  test("rules are known again by all that they say, however Neutron writes it", () => {
+  test("matches security group rules on all fields, however Neutron formats the prefix", () => {
     const { deployment, cloud } = cutShort(0, (name) => (name === "app-80" ? "made" : "done"));
     const found = (): string[] => reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id);
     assert.deepEqual(found(), ["app-80-id"]);
@@ -190,7 +190,7 @@ describe("a run that was cut", () => {
     }
   });
 
-  test("key pairs by name and key", () => {
+  test("matches key pairs by name and public key", () => {
     const resource: ExportedResource = {
       ...{ urn: urnOf("openstack:compute/keypair:Keypair", "keypair"), type: "openstack:compute/keypair:Keypair" },
       inputs: { name: "dev", publicKey: "ssh-ed25519 AAAA" },
@@ -200,7 +200,7 @@ describe("a run that was cut", () => {
     assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "dev");
     cloud.keyPairs[0]!.public_key = "ssh-ed25519 BBBB";
     assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
-    // What another operator made is not seen here, and not gone.
+    // Another operator's key pair is invisible to this user, so it must not count as deleted.
     const made = { resources: [{ ...resource, id: "dev" }] };
     assert.deepEqual(reconcileStateWithCloud(made, nothingThere()), {
       adopted: [],
@@ -210,7 +210,7 @@ describe("a run that was cut", () => {
     });
   });
 
-  test("pushes that were begun, and updates, are none of the cloud's", () => {
+  test("ignores pending pushes, updates, reads and creates that have since completed", () => {
     const { deployment, cloud } = cutShort(1, () => "done");
     const command: ExportedResource = {
       urn: urnOf("command:remote:Command", "app-1-config"),
@@ -220,7 +220,7 @@ describe("a run that was cut", () => {
     deployment.pending_operations = [
       { type: "creating", resource: command },
       { type: "updating", resource: server! },
-      // Of a creation that a later run has done all the same.
+      // A pending create that a later run has completed.
       { type: "creating", resource: server! },
       { type: "reading", resource: { ...server!, urn: urnOf(INSTANCE, "read") } },
     ];
@@ -232,7 +232,7 @@ describe("a run that was cut", () => {
   });
 });
 
-test("a run knows what was begun before it, and not what is there by now or was a push", () => {
+test("the deployed state lists pending creates, except pushes and resources that now exist", () => {
   const fate: Record<string, Fate> = { "app-1-internal": "made", "group-app": "asked" };
   const { deployment } = cutShort(1, (name) => fate[name] ?? "done");
   const pending = deployment.pending_operations!;
@@ -255,7 +255,7 @@ test("a run knows what was begun before it, and not what is there by now or was 
 });
 
 describe("a state that is older than the cloud", () => {
-  test("learns of what it never had from what the next run would make, with the parents that it lacks", () => {
+  test("imports the missing resources that the preview would create, together with their parents", () => {
     fc.assert(
       fc.property(fates(2, "done", "made"), (drawn) => {
         const { deployment, cloud, resources } = cutShort(2, (_, index) => drawn[index]!);
@@ -266,7 +266,7 @@ describe("a state that is older than the cloud", () => {
         };
         let after: ExportedDeployment = { ...deployment, pending_operations: [] };
         const last = after.resources!.at(-1)!;
-        // Somebody there depends on all that is planned, as what stands last does.
+        // Add a resource that depends on all planned ones, like the final resource of a real stack.
         const all = resources.filter((_, index) => index < wanted(2).length).map(({ urn }) => urn);
         const there = new Set(after.resources!.map(({ urn }) => urn));
         const made = all.filter((urn) => !there.has(urn) && cloudHas(cloud, urn));
@@ -288,7 +288,7 @@ describe("a state that is older than the cloud", () => {
     );
   });
 
-  test("keeps what its pushes say of the server that they went to: the new one gets them anew", () => {
+  test("keeps the old server ID in the push triggers, so that the recreated server gets a new push", () => {
     const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "remade" : "done"));
     const command: ExportedResource = {
       ...{ urn: urnOf("command:remote:Command", "app-1-config"), type: "command:remote:Command", id: "c" },
@@ -300,7 +300,7 @@ describe("a state that is older than the cloud", () => {
     assert.equal(after.resources!.find(({ type }) => type === INSTANCE)!.id, "app-1-id");
   });
 
-  test("names what is gone for good, and what carries the customer's mark and no state explains", () => {
+  test("reports deleted resources, and resources tagged for this customer that are not in the state", () => {
     const { deployment, cloud } = cutShort(2, () => "done");
     cloud.servers.shift();
     const stranger = { description: "ha-cluster dev", network_id: "n", device_id: "", fixed_ips: [] };

@@ -15,8 +15,8 @@ import { cutShort, type Fate, idsIn } from "./project";
 import { INSTANCE, State } from "./stack";
 
 /*
- * In which order state and cloud are touched, and what is left when it doesn't come to its end. A real engine and a real cloud are
- * in test/lab/6-recover.test.ts.
+ * Tests the order in which a recovery changes the state and the cloud, and what an interrupted recovery leaves behind.
+ * test/lab/6-recover.test.ts covers a real Pulumi engine and a real cloud.
  */
 
 const lockedBy = (who: string, pid: number): string =>
@@ -46,7 +46,7 @@ beforeEach(() => {
   cloud.becomes = () => undefined;
 });
 
-test("what was made is taken in, read, and marked as found; servers that are being made are waited for", async () => {
+test("waits for servers that Nova is building, then imports, refreshes and tags them", async () => {
   const state = cut(serversMade);
   for (const each of cloud.inventory.servers) each.status = "BUILD";
   let asked = 0;
@@ -65,7 +65,7 @@ test("what was made is taken in, read, and marked as found; servers that are bei
 const serversIn = ({ deployment }: State): (string | undefined)[] =>
   deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id);
 
-test("what Nova still deletes is waited for, and leaves the state with what is gone; what is merely not listed stays", async () => {
+test("waits for a server's deletion and removes it from the state, but keeps a server that is only unlisted", async () => {
   const state = cut(() => "done");
   const [leaving, unlisted] = cloud.inventory.servers;
   leaving!["OS-EXT-STS:task_state"] = "deleting";
@@ -85,7 +85,7 @@ test("what Nova still deletes is waited for, and leaves the state with what is g
   ]);
 });
 
-test("a server that Nova does not get rid of holds nothing else up", async (t) => {
+test("a server that is stuck deleting does not block the recovery", async (t) => {
   const state = cut(() => "done");
   cloud.inventory.servers[0]!["OS-EXT-STS:task_state"] = "deleting";
   const now = Date.now();
@@ -105,7 +105,7 @@ test("a server that Nova does not get rid of holds nothing else up", async (t) =
   );
 });
 
-test("while somebody is at work, neither state nor cloud is touched; what never ran goes only after that", async () => {
+test("changes nothing while the stack is locked, and deletes a never-booted server only after unlocking", async () => {
   const state = cut(serversMade);
   Object.assign(cloud.inventory.servers[0]!, { status: "ERROR", "OS-SRV-USG:launched_at": null });
   state.locked = LOCKED;
@@ -123,7 +123,7 @@ test("while somebody is at work, neither state nor cloud is touched; what never 
   );
 });
 
-test("of two at once the second ends before it touches a lock, which may be the first one's", async () => {
+test("a second concurrent recovery fails before it can remove the first one's lock", async () => {
   const state = cut(serversMade);
   state.locked = LOCKED;
   const [first, second] = await Promise.allSettled([state.run(true), state.run(true)]);
@@ -136,7 +136,7 @@ test("of two at once the second ends before it touches a lock, which may be the 
   await state.run();
 });
 
-test("the lock of a run that lives is no --unlock's, and a state that changes meanwhile is left alone", async () => {
+test("--unlock keeps the lock of a running process, and a concurrently changed state is not overwritten", async () => {
   const state = cut(serversMade);
   const folder = temporaryFolder();
   const engine = join(folder.path, "pulumi");
@@ -145,7 +145,7 @@ test("the lock of a run that lives is no --unlock's, and a state that changes me
   try {
     const lock = { user: userInfo().username, host: hostname(), pid: child.pid!, since: "" };
     await until(
-      "it to run",
+      "the fake Pulumi process to start",
       () => Promise.resolve(checkLockHolder(lock)),
       (holder) => holder === "works",
     );
@@ -162,7 +162,7 @@ test("the lock of a run that lives is no --unlock's, and a state that changes me
   assert.deepEqual([state.ran, cloud.told], [[], []]);
 });
 
-test("where something is unclear, what was begun stays noted", async () => {
+test("keeps the pending operations if a match is ambiguous", async () => {
   const state = cut(serversMade);
   for (const port of cloud.inventory.ports) port.device_id = "";
   cloud.inventory.servers.push({ ...cloud.inventory.servers[0]!, id: "other" });
@@ -172,7 +172,7 @@ test("where something is unclear, what was begun stays noted", async () => {
   assert.match(said.join("\n"), /^server app-1: several cloud resources match \(app-1-id, other\)/m);
 });
 
-test("cut before it has read what it took in, it does so the next time", async () => {
+test("a recovery that failed before refreshing the imported resources completes on the next run", async () => {
   const state = cut(serversMade);
   state.refreshes = false;
   await assert.rejects(state.run(), /does not answer/);
@@ -182,14 +182,14 @@ test("cut before it has read what it took in, it does so the next time", async (
   assert.equal(halves(state), 0);
 });
 
-test("what only the next run would make is found by its preview, without its secrets; without one somebody has to look", async () => {
+test("finds unrecorded resources through a preview, omits masked secrets, and reports a failed preview", async () => {
   const state = cut((name) => (name === "app-2" ? "made" : "done"));
   const { resource } = state.deployment.pending_operations![0]!;
   state.deployment.pending_operations = [];
   state.wanted = undefined;
   const blind = await state.run();
   assert.deepEqual([blind.unclear, blind.said.length], [true, 1]);
-  assert.match(blind.said[0]!, /the file is no stack file/);
+  assert.match(blind.said[0]!, /the stack file is invalid/);
 
   state.wanted = [{ ...resource, inputs: { ...resource.inputs, userData: "[secret]" } }];
   const { older } = await state.run();
@@ -199,7 +199,7 @@ test("what only the next run would make is found by its preview, without its sec
   assert.deepEqual(cloud.told, ["POST /servers/app-2-id/metadata ACTIVE"]);
 });
 
-test("of two that the next run would make one of, none is taken", async () => {
+test("imports neither of two servers that match the same planned resource", async () => {
   const state = cut((name) => (name === "app-2" ? "made" : "done"));
   state.wanted = [state.deployment.pending_operations![0]!.resource];
   state.deployment.pending_operations = [];
@@ -208,7 +208,7 @@ test("of two that the next run would make one of, none is taken", async () => {
   assert.equal((await state.run()).unclear, true);
 });
 
-test("in another cloud nothing is changed", async () => {
+test("changes nothing if the credentials are for a different cloud", async () => {
   const state = cut(() => "done");
   cloud.inventory = cutShort(0, () => "not begun").cloud;
   await assert.rejects(state.run(), /Check OS_CLOUD, the region and the project/);
@@ -216,7 +216,7 @@ test("in another cloud nothing is changed", async () => {
   assert.deepEqual([state.ran, cloud.told], [[], []]);
 });
 
-test("a state that was lost gets the provider, and by it all that the cloud has of the stack file's cluster", async () => {
+test("rebuilds a lost state by creating the provider and importing all of the cluster's cloud resources", async () => {
   const { cloud: inventory, resources } = cutShort(2, () => "done");
   cloud.inventory = inventory;
   const state = new State({ resources: [], pending_operations: [] }, cloud);
@@ -235,18 +235,22 @@ test("a state that was lost gets the provider, and by it all that the cloud has 
 
   const provider = { urn: "urn:provider", type: "pulumi:providers:openstack", id: "real" };
   state.deployment.resources = [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }, provider];
-  assert.equal((await state.run()).older, true, "cut after it had made the provider, it goes on");
+  assert.equal((await state.run()).older, true, "resumes after an interruption that left only the provider");
   const pushed = [{ urn: "urn:host", type: "command:remote:Command", id: "real" }];
   state.deployment.resources = pushed;
   await state.run();
-  assert.deepEqual(state.deployment.resources, pushed, "hosts that exist were pushed to, and have no cloud");
+  assert.deepEqual(
+    state.deployment.resources,
+    pushed,
+    "the state of existing hosts has only pushes, and must stay unchanged",
+  );
 
   state.deployment.resources = [];
   state.wanted = [];
-  assert.equal((await state.run()).older, false, "hosts that exist are no cloud's");
+  assert.equal((await state.run()).older, false, "existing hosts have no cloud resources to import");
 });
 
-test("a server of which the preview leaves something open waits for the preview after its ports are known", async () => {
+test("does not import a server until the preview knows all of its ports", async () => {
   const { cloud: inventory, resources } = cutShort(2, () => "done");
   cloud.inventory = inventory;
   const state = new State({ resources: [], pending_operations: [] }, cloud);
@@ -261,7 +265,7 @@ test("a server of which the preview leaves something open waits for the preview 
   assert.deepEqual(known, ["app-2-id"]);
 });
 
-test("nothing of any kind is taken in with an input that the preview leaves open", async () => {
+test("imports no resource that has an unknown input in the preview", async () => {
   const { cloud: inventory, resources } = cutShort(2, () => "done");
   cloud.inventory = inventory;
   const ids = ["04da6b54-80e4-46f7-96ec-b56ff0331ba9"];
@@ -269,12 +273,12 @@ test("nothing of any kind is taken in with an input that the preview leaves open
     const state = new State({ resources: [], pending_operations: [] }, cloud);
     state.lost = true;
     state.wanted = resources.map((each) => (each === open ? { ...each, inputs: { ...each.inputs, ids } } : each));
-    assert.equal((await state.run()).older, true, "others are");
+    assert.equal((await state.run()).older, true, "the other resources are imported");
     assert.ok(!state.deployment.resources!.some(({ urn }) => urn === open.urn), open.urn);
   }
 });
 
-test("a cloud that does not answer is named, with why", async () => {
+test("reports the URL and the cause if the OpenStack API is unreachable", async () => {
   const state = cut(() => "done");
   const away = { ...cloud.environment, OS_AUTH_URL: "http://127.0.0.1:2" };
   await assert.rejects(
@@ -283,7 +287,7 @@ test("a cloud that does not answer is named, with why", async () => {
   );
 });
 
-test("of a stack without a cloud only the lock goes", async () => {
+test("only removes the lock if the stack has no cloud resources", async () => {
   for (const resources of [[], [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }]]) {
     const state = new State({ resources, pending_operations: [] }, cloud);
     state.locked = LOCKED;

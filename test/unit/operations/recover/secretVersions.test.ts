@@ -22,7 +22,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 const secrets = new DerivedSecrets(SECRETS.root);
 const planned = (secretVersions: SecretVersions) => createPlan(specOf(dualStack({ secretVersions })));
 
-/** As a run left it that came to its end with these. */
+/** Builds the state after a completed run with these secret versions. */
 function stateWith(versions: SecretVersions): StateResource[] {
   const built = planned(versions);
   const noted = Object.fromEntries(Object.entries(versions).map(([kind, version]) => [kind, [version]]));
@@ -41,7 +41,7 @@ function stateWith(versions: SecretVersions): StateResource[] {
   ];
 }
 
-/** What all servers say that have these. */
+/** Builds each server's secret files for these versions. */
 function answers(versions: SecretVersions, user = "debian"): Map<string, ServerSecretFiles> {
   const text = [
     secrets.clientKey(versions.sshKey).publicKey,
@@ -51,7 +51,7 @@ function answers(versions: SecretVersions, user = "debian"): Map<string, ServerS
   return new Map(parseDeployedState(stateWith(versions)).servers.map(({ id }) => [id, { user, text }]));
 }
 
-describe("a state of before secrets were turned over", () => {
+describe("a state that predates a secret rotation", () => {
   const versions = fc.record({
     databasePassword: fc.integer({ min: 1, max: 4 }),
     vrrpPassword: fc.integer({ min: 1, max: 4 }),
@@ -59,7 +59,7 @@ describe("a state of before secrets were turned over", () => {
     hostKeys: fc.constant(1),
   });
 
-  test("whatever it says, the next run gets in by the key that servers have, and locks no application out", () => {
+  test("the next run uses the SSH key that the servers accept, and keeps the applications' current password valid", () => {
     fc.assert(
       fc.property(versions, versions, versions, (before, truth, wanted) => {
         const now = planned(wanted);
@@ -80,14 +80,14 @@ describe("a state of before secrets were turned over", () => {
         assert.deepEqual(about.vrrpPassword, [...new Set([truth.vrrpPassword, wanted.vrrpPassword])]);
         const both = [...new Set([truth.databasePassword, wanted.databasePassword])];
         assert.deepEqual(password?.due === true ? password.versions : [wanted.databasePassword], both);
-        // Their files may be others than the state says, also where it says what the stack file wants.
+        // The servers' files may differ from the state, even if the state matches the stack file.
         assert.equal(standing.rollout.ended, learnt === undefined);
       }),
       { numRuns: 25 },
     );
   });
 
-  test("servers that let another user in are reached as that one", () => {
+  test("records a different SSH user if the servers accept that one", () => {
     const learnt = detectSecretVersions(
       parseDeployedState(stateWith(INITIAL_SECRET_VERSIONS)),
       planned(INITIAL_SECRET_VERSIONS),
@@ -97,7 +97,7 @@ describe("a state of before secrets were turned over", () => {
     assert.equal(learnt?.logins["db-dc2"], "ops");
   });
 
-  test("of who gives no answer, and of passwords that the stack file gives, nothing is learnt", () => {
+  test("detects no versions from unreachable servers, or from passwords set in the stack file", () => {
     const standing = parseDeployedState(stateWith(INITIAL_SECRET_VERSIONS));
     assert.equal(detectSecretVersions(standing, planned(INITIAL_SECRET_VERSIONS), secrets, new Map()), undefined);
     const text = `${secrets.clientKey(1).publicKey}\n${renderVrrpPassword("theirs")}`;

@@ -6,16 +6,16 @@ import type { FakeCloud } from "./cloud";
 
 export const INSTANCE = "openstack:compute/instance:Instance";
 
-/** What pulumi does to a state, as far as it is asked. */
+/** Simulates how the Pulumi commands that a recovery runs affect the state. */
 export class State {
   readonly ran: string[] = [];
   locked: string | undefined;
-  /** How often the state is read before somebody else changes it. */
+  /** The number of exports after which a concurrent run changes the state. */
   quiet = Infinity;
   wanted: ExportedResource[] | undefined = [];
   refreshes = true;
   lost = false;
-  /** Ids of servers that the cloud knows when asked, and does not list. */
+  /** IDs of servers that exist, but that the cloud omits from its server list. */
   readonly unlisted = new Set<string | undefined>();
 
   constructor(
@@ -31,7 +31,7 @@ export class State {
       return stdout;
     };
     const stack = {
-      // Other checkouts may run this very test.
+      // Use a unique name, because other checkouts may run this test at the same time.
       options: { name: `dev-${process.pid}`, environment },
       env: {},
       runOrThrow,
@@ -56,7 +56,7 @@ export class State {
     if (verb === "preview")
       return this.wanted
         ? done(JSON.stringify({ steps: this.wanted.map((each) => ({ op: "create", urn: each.urn, newState: each })) }))
-        : failed("the file is no stack file");
+        : failed("the stack file is invalid");
     if (verb === "cancel") this.locked = undefined;
     else if (this.locked !== undefined) return failed(this.locked);
     else if (what === "import")
@@ -72,7 +72,7 @@ export class State {
     return done();
   }
 
-  /** @returns whether the cloud has it */
+  /** Refreshes the resource if `args` targets it. @returns whether it stays in the state */
   private read(args: readonly string[], each: ExportedResource): boolean {
     if (!args.includes(each.urn)) return true;
     delete each.initErrors;

@@ -10,7 +10,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
-test("another cloud, which has none of the ids, is not taken for the one that the state is of; one that lost most is the same", () => {
+test("rejects a cloud that has none of the state's resources, but accepts one that lost most of them", () => {
   const { deployment, cloud } = cutShort(2, () => "done");
   const resources = deployment.resources!;
   assertStateMatchesCloud(deployment, { ...nothingThere(), groups: cloud.groups });
@@ -18,14 +18,14 @@ test("another cloud, which has none of the ids, is not taken for the one that th
     () => assertStateMatchesCloud(deployment, nothingThere()),
     /^Error: Nothing was changed: none of the 10 resources .*Check OS_CLOUD/,
   );
-  // What a destroy leaves that was cut near its end.
+  // An almost finished `pulumi destroy` leaves states like these.
   assertStateMatchesCloud({ resources: resources.slice(0, 5) }, nothingThere());
   const pending = resources.slice(5).map((resource) => ({ type: "deleting", resource }));
   assertStateMatchesCloud({ resources, pending_operations: pending }, nothingThere());
   assert.throws(() => assertStateMatchesCloud({ resources, pending_operations: pending.slice(1) }, nothingThere()));
 });
 
-test("what is taken into the state is marked until it was read: a run before that is refused, and a server kept as it is", () => {
+test("an imported server counts as pending, not failed, until it is refreshed, and is then recognized as adopted", () => {
   const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "made" : "done"));
   const { deployment: after } = adoptFromCloud(deployment, cloud);
   const server = after.resources!.find(({ type }) => type === INSTANCE)!;
@@ -44,7 +44,7 @@ test("what is taken into the state is marked until it was read: a run before tha
   assert.deepEqual(standing({ outputs: { allMetadata: { "ha-cluster-adopted": "yes" } } }), [undefined, true]);
 });
 
-describe("what stands in the state until the first refresh", () => {
+describe("an imported resource's outputs before the first refresh", () => {
   const userData = {
     "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270",
     plaintext: '"#cloud-config"',
@@ -52,7 +52,7 @@ describe("what stands in the state until the first refresh", () => {
   const inputs = { __defaults: [], name: "dev-app-1", networks: [{ __defaults: [], port: "p" }], userData };
   const server: ExportedResource = { urn: urnOf(INSTANCE, "app-1"), type: INSTANCE, inputs };
 
-  test("are its inputs, as the provider has them: user data as its SHA-1, and secret", () => {
+  test("are copied from its inputs, with the user data as a secret SHA-1 hash as the provider stores it", () => {
     const [made] = withAdoptedResources({ resources: [] }, [{ resource: server, id: "s" }]).resources!;
     assert.deepEqual(made!.inputs, inputs);
     const { userData: hash, ...outputs } = made!.outputs!;
@@ -61,7 +61,7 @@ describe("what stands in the state until the first refresh", () => {
     assert.deepEqual(hash, { ...userData, plaintext: JSON.stringify(sha1) });
   });
 
-  test("are the outputs that it had, where it had some", () => {
+  test("keep their previous values, except for the ID", () => {
     const before = { ...server, id: "old", outputs: { name: "dev-app-1", created: "then", id: "old" } };
     const [made] = withAdoptedResources({ resources: [before] }, [
       { resource: before, id: "s", instead: "old" },

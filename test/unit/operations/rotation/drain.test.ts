@@ -15,19 +15,19 @@ const HEADER =
   "# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,lastchg,check_status,check_code,last_chk,";
 const BALANCERS = ["lb-1", "lb-2", "lb-3"];
 const WISH: DrainRecord = { server: "app-1", since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "one" };
-/** Looks once. */
+/** Checks for open connections once, without waiting. */
 const ONCE = { seconds: 0, force: false };
 
-/** haproxies that do as core/scripts/balancer/rotation.sh tells them. */
+/** Simulates core/scripts/balancer/rotation.sh and HAProxy on each load balancer. */
 class Fake {
   readonly said: string[] = [];
   readonly notes = new Map(BALANCERS.map((name) => [name, new Map<string, string>()]));
   readonly down = new Set<string>();
   readonly away = new Set<string>();
-  /** Of each server, by way of each load balancer. */
+  /** The number of open connections from each load balancer to each server. */
   open = 0;
   earlier = 0;
-  /** Told before each answer. */
+  /** Called before each command is handled. */
   before: (balancer: string, words: string) => void = () => undefined;
   readonly controller = new AbortController();
 
@@ -72,7 +72,7 @@ class Fake {
 }
 
 describe("ha-cluster server drain", () => {
-  test("tells every load balancer, waits for what is under way, and says how it ends", async () => {
+  test("drains on every load balancer, waits for open connections and reports the result", async () => {
     const fake = new Fake();
     fake.open = 2;
     let shown = 0;
@@ -86,7 +86,7 @@ describe("ha-cluster server drain", () => {
     assert.match(fake.said.join("\n"), /^app-2 is now the only healthy server/m);
   });
 
-  test("says who is still connected when the time is up, also to workers from before a reload", async () => {
+  test("reports the connections that are open at the timeout, including those of old HAProxy workers", async () => {
     const fake = new Fake();
     fake.earlier = 3;
     assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
@@ -94,7 +94,7 @@ describe("ha-cluster server drain", () => {
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
-  test("leaves the last one that is up, everywhere, unless it is forced", async () => {
+  test("refuses to drain the last healthy server unless forced", async () => {
     const fake = new Fake();
     fake.down.add("app-2");
     assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
@@ -107,7 +107,7 @@ describe("ha-cluster server drain", () => {
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
-  test("leaves somebody who answers, or nothing as it was, whoever goes and in whatever order", async () => {
+  test("any sequence of drains leaves a healthy server, and a refused drain changes nothing", async () => {
     const all = ["app-1", "app-2", "app-3"];
     const some = fc.subarray(all, { minLength: 1 });
     await fc.assert(
@@ -129,7 +129,7 @@ describe("ha-cluster server drain", () => {
     );
   });
 
-  test("takes it back where it was told already when a later load balancer refuses", async () => {
+  test("rolls back on the earlier load balancers if a later one refuses", async () => {
     const fake = new Fake();
     fake.before = (balancer, words) => {
       if (balancer === "lb-2" && words.startsWith("drain")) fake.down.add("app-2");
@@ -138,7 +138,7 @@ describe("ha-cluster server drain", () => {
     assert.deepEqual(fake.drained(), []);
   });
 
-  test("names a load balancer out of reach and what follows; the same again tells it what the others know", async () => {
+  test("reports an unreachable load balancer, and a retry gives it the original drain record", async () => {
     const fake = new Fake();
     fake.away.add("lb-3");
     assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
@@ -153,7 +153,7 @@ describe("ha-cluster server drain", () => {
     );
   });
 
-  test("an interruption ends the wait, never the change", async () => {
+  test("Ctrl-C skips the wait, but still drains on all load balancers", async () => {
     const fake = new Fake();
     fake.open = 1;
     fake.before = (balancer, words) => {
@@ -169,7 +169,7 @@ describe("ha-cluster server drain", () => {
 });
 
 describe("ha-cluster server ready", () => {
-  test("has all send it requests again, and says why one does not find it up", async () => {
+  test("returns the server to rotation on all load balancers, and reports a failing health check", async () => {
     const fake = new Fake();
     await drainServers([WISH], ONCE, fake.hands);
     assert.equal(await returnToRotation(["app-1"], 0, fake.hands), true);
@@ -179,7 +179,7 @@ describe("ha-cluster server ready", () => {
     assert.match(fake.said.join("\n"), /^app-1: DOWN on lb-2 \(web\) for 4 min: L7STS 500 wrong status, "500"$/m);
   });
 
-  test("names who was not told", async () => {
+  test("reports a load balancer that could not be updated", async () => {
     const fake = new Fake();
     await drainServers([WISH], ONCE, fake.hands);
     fake.away.add("lb-1");
@@ -189,7 +189,7 @@ describe("ha-cluster server ready", () => {
   });
 });
 
-test("ha-cluster server status: one line a server, then what is out of the ordinary", async () => {
+test("ha-cluster server status prints one row per server, followed by drained and unhealthy servers", async () => {
   const fake = new Fake();
   await drainServers([WISH], ONCE, fake.hands);
   fake.notes.get("lb-2")!.clear();
@@ -211,8 +211,8 @@ Cannot query lb-3: No route to host`,
   );
 });
 
-describe("a server that was made anew", () => {
-  test("learns who is drained, if it is a load balancer", async () => {
+describe("drain records after a server is replaced", () => {
+  test("a new load balancer receives the list of drained servers", async () => {
     const fake = new Fake();
     await drainServers([WISH], ONCE, fake.hands);
     fake.notes.get("lb-2")!.clear();
@@ -220,7 +220,7 @@ describe("a server that was made anew", () => {
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
-  test("is in rotation, if it took the place of one that was drained", async () => {
+  test("the replacement of a drained server is back in rotation", async () => {
     const fake = new Fake();
     await drainServers([WISH], ONCE, fake.hands);
     await syncRotationAfterReplace({ name: "app-2", role: "app-server" }, fake.hands);

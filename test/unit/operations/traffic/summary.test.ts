@@ -7,12 +7,12 @@ function attempt(at: number, milliseconds: number, error?: string): RequestAttem
   return { url: "http://192.0.2.1/", at, late: 0, milliseconds, ok: error === undefined, ...(error ? { error } : {}) };
 }
 
-test("an answer that came after a packet was sent again is no failure, but is counted", () => {
+test("a response delayed by a retransmission counts as retransmitted, not as failed", () => {
   const attempts = [attempt(0, 5), attempt(10, 1005), attempt(20, 3000, "read ECONNRESET"), attempt(30, 7)];
   assert.deepEqual(summarizeAttempts(attempts), { sent: 4, failed: 1, longest: 20, slowest: 1005, retransmitted: 1 });
 });
 
-test("failures are told apart by their words and by a second without one", () => {
+test("groups failures by message, and starts a new group after a pause of one second", () => {
   const [reset, refused] = ["read ECONNRESET", "connect ECONNREFUSED"];
   const attempts = [attempt(0, 1, reset), attempt(10, 1, reset), attempt(20, 1, refused), attempt(1500, 1, reset)];
   assert.deepEqual(

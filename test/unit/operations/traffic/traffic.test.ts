@@ -18,7 +18,7 @@ describe("a gap", () => {
     assert.deepEqual(measureGap([]), { sent: 0, failed: 0, longest: 0 });
   });
 
-  test("is one for each URL", () => {
+  test("is measured separately for each URL", () => {
     const other = { ...attempt(50), url: "http://192.0.2.2/" };
     assert.deepEqual(
       [...measureGapsByUrl([attempt(0), other, attempt(100)])].map(([url, { longest }]) => [url, longest]),
@@ -53,7 +53,7 @@ describe("traffic", () => {
 
   const url = (path: string): string => `http://127.0.0.1:${port}${path}`;
 
-  test("opens a new connection for every request, at the pace that was asked for", async () => {
+  test("opens a new connection for every request, at the configured rate", async () => {
     const before = connections;
     const traffic = Traffic.start([{ url: url("/"), contains: "served" }], { perSecond: 100 });
     await until("100 answers", () => Promise.resolve(traffic.isSteady(100)), Boolean);
@@ -65,7 +65,7 @@ describe("traffic", () => {
     assert.ok(traffic.cpu > 0);
   });
 
-  test("says why a request failed", async () => {
+  test("records why a request failed", async () => {
     const targets = [
       { url: url("/missing") },
       { url: url("/"), contains: "else" },
@@ -73,7 +73,7 @@ describe("traffic", () => {
       { url: url("/missing"), status: 404 },
     ];
     const traffic = Traffic.start(targets, { perSecond: 50 });
-    await until("answers", () => Promise.resolve(traffic.attempts.length >= 40), Boolean);
+    await until("40 completed requests", () => Promise.resolve(traffic.attempts.length >= 40), Boolean);
     assert.equal(traffic.isSteady(1), false);
     const attempts = await traffic.stop();
     assert.deepEqual(
@@ -85,13 +85,13 @@ describe("traffic", () => {
   test("gives up after its timeout, and never waits for one request to send the next", async () => {
     silent = true;
     const traffic = Traffic.start([{ url: url("/") }], { perSecond: 50, timeout: 300 });
-    await until("failures", () => Promise.resolve(traffic.attempts.length >= 30), Boolean);
+    await until("30 timed-out requests", () => Promise.resolve(traffic.attempts.length >= 30), Boolean);
     const attempts = await traffic.stop();
     assert.deepEqual(new Set(attempts.map(({ error }) => error)), new Set(["no answer within 300 ms"]));
     for (const [index, { at }] of attempts.entries()) assert.ok(Math.abs(at - attempts[0]!.at - index * 20) < 1);
   });
 
-  test("a client that can't start says so", async () => {
+  test("reports a traffic client that fails to start", async () => {
     const traffic = Traffic.start([{ url: url("/") }], { perSecond: 1, via: () => ["false", []] });
     await assert.rejects(traffic.stop(), /The traffic client exited unexpectedly with 1/);
   });

@@ -7,7 +7,7 @@ import { checkBackups } from "../../../../operations/verify/checks/backups";
 
 const HOUR = 3600;
 
-/** @param said by the first database, beside what is well; by all, where `all` */
+/** Overrides the healthy backup status of the first database server, or of `all`, and returns the findings. */
 function found(said: Record<string, string | number>, all = false): string[] {
   const cluster = deployed();
   const seen = healthy(cluster);

@@ -155,7 +155,7 @@ describe("certificates", () => {
   }
   const same = (pem: string): string => pem;
 
-  test("warn three weeks before the end, and fail a week before", () => {
+  test("cause a warning three weeks before expiry, and a failure one week before", () => {
     assert.deepEqual(found(same, new Date("2126-10-08T19:00:00Z")), []);
     assert.deepEqual(found(same, new Date("2126-10-09T20:00:00Z")), [["warning", "expires on 2126-10-29, in 19 days"]]);
     assert.deepEqual(found(same, new Date("2126-10-23T20:00:00Z")), [["drift", "expires on 2126-10-29, in 5 days"]]);

@@ -148,7 +148,7 @@ describe("an incomplete server", () => {
 describe("one finding per cause", () => {
   function wipe(seen: ClusterObservations, name: string): void {
     const { facts } = seen.looks.find(({ machine }) => machine.name === name)!;
-    // An image has files of its own.
+    // A fresh image has its own version of some files.
     const own: FileFacts = { state: "present", mode: "755", owner: "root:root", changed: 0, same: false, text: "" };
     for (const path of facts.files.keys()) {
       facts.files.set(path, path === "/etc/nftables.conf" ? own : { state: "absent" });
@@ -165,7 +165,7 @@ describe("one finding per cause", () => {
   }
 
   for (const name of ["dev-lb-dc2", APP, DATABASE]) {
-    test(`an empty disk of ${name}`, () => {
+    test(`an empty disk on ${name} causes a single finding`, () => {
       const all = deployed();
       const findings = found(all, (seen) => {
         wipe(seen, name);
@@ -264,7 +264,7 @@ describe("one finding per cause", () => {
     );
   });
 
-  test("an unreachable cloud", () => {
+  test("an unreachable cloud causes a single finding", () => {
     const error = new Error("no route to it");
     const findings = found(deployed(), (seen) => Object.assign(seen, { rules: error, servers: error, ports: error }));
     assert.deepEqual(

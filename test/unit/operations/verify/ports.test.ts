@@ -11,7 +11,7 @@ import { deployed, healthy, NOW, state } from "./fixtures/cluster";
 const APP = "dev-app-dc1-1";
 const ALL = deployed();
 
-/** As the cloud is when somebody deleted ports; with those that he made instead. */
+/** Returns the findings after the ports in `ids` were deleted and those in `instead` were created manually. */
 function without(
   ids: readonly string[],
   instead: readonly Partial<NeutronPort>[] = [],
@@ -58,7 +58,7 @@ describe("a missing port", () => {
   ] as const) {
     test(`the ${port} port of ${id} causes one finding, and the server keeps its disk`, () => {
       const seen = seenWithout([`port-${id}-${port}`]);
-      // A load balancer is still reached, and nearly everything on it is wrong.
+      // A load balancer is still reachable, but most of its checks would fail.
       for (const { machine, facts } of seen.looks) if (machine.id === id) facts.addresses.clear();
       const findings = evaluateObservations(ALL, seen, NOW);
       assert.deepEqual(brief(findings), [
@@ -116,12 +116,12 @@ describe("a missing port", () => {
 describe("a substitute port created by hand", () => {
   for (const [kind, instead, way] of [
     [
-      "at the server",
+      "a port attached to the server",
       { device_id: "server-app-dc1-1", network_id: "network-internal" },
       /^openstack server remove port dev-app-dc1-1 new; openstack port delete new; then ha-cluster verify --repair recreates/,
     ],
     [
-      "with its address, at no server",
+      "an unattached port with the same address",
       { network_id: "network-internal", fixed_ips: [{ ip_address: "198.51.100.31" }] },
       /^openstack port delete new; then ha-cluster verify --repair recreates the original port$/,
     ],
@@ -136,8 +136,8 @@ describe("a substitute port created by hand", () => {
   }
 
   for (const [what, other] of [
-    ["with the same address", { fixed_ips: [{ ip_address: "198.51.100.31" }] }],
-    ["at the server", { device_id: "server-app-dc1-1" }],
+    ["a port with the same address", { fixed_ips: [{ ip_address: "198.51.100.31" }] }],
+    ["a port attached to the server", { device_id: "server-app-dc1-1" }],
   ] as [string, Partial<NeutronPort>][]) {
     test(`${what}, in another network, is ignored`, () => {
       assert.deepEqual(
@@ -205,7 +205,7 @@ test("with pending changes, only ports are created, because deployments would fa
   const first = planRepairs(found, ALL);
   assert.deepEqual(new Set(first.up), new Set(["--refresh", "--target", urn, ...all]));
   assert.deepEqual(first.attach, ["dev-lb-dc1", "dev-db-dc2", APP]);
-  // Who waits for others does until those have theirs: a refresh takes no target that the state has forgotten.
+  // Ports missing from the state are created first, on their own, because a refresh cannot target them.
   const forgotten = deployed(state().filter((each) => each.urn !== urn));
   assert.deepEqual(planRepairs(found, forgotten), {
     ...{ rules: [], marked: [], attach: ["dev-db-dc2", APP] },

@@ -4,12 +4,12 @@ import { reattachPorts } from "../../../../operations/verify/reattach";
 
 class Cut extends Error {}
 
-/** A server as Nova has it: ports come behind those that are there, and only an orderly start makes what it has its interfaces. */
+/** Simulates a Nova server. A newly attached port comes last, and ports become interfaces only at the next start. */
 class World {
   status: string;
   interfaces: string[] = [];
   readonly calls: string[] = [];
-  /** After how many calls the caller is killed. */
+  /** The number of calls that succeed before the caller is interrupted. */
   life = Infinity;
   refuses?: string;
 
@@ -50,13 +50,13 @@ const give = (world: World, ports = WANTED): Promise<void> =>
 
 describe("reattaching ports", () => {
   for (const [what, had, calls] of [
-    ["the last one", ["external"], ["stop", "attach internal", "start"]],
+    ["attaches a missing last port", ["external"], ["stop", "attach internal", "start"]],
     [
-      "the first one, and those behind it once more",
+      "attaches a missing first port and reattaches the later ones",
       ["internal"],
       ["stop", "detach internal", "attach external", "attach internal", "start"],
     ],
-    ["all", [], ["stop", "attach external", "attach internal", "start"]],
+    ["attaches all ports", [], ["stop", "attach external", "attach internal", "start"]],
   ] as const) {
     test(`${what}, while the server is off, so that the interface names are kept`, async () => {
       const world = new World([...had]);
@@ -71,7 +71,7 @@ describe("reattaching ports", () => {
         await give(world).catch((error: unknown) => assert.ok(error instanceof Cut));
         world.life = Infinity;
         await give(world);
-        assert.deepEqual([world.interfaces, world.status], [WANTED, "ACTIVE"], `cut after ${life}`);
+        assert.deepEqual([world.interfaces, world.status], [WANTED, "ACTIVE"], `interrupted after ${life} calls`);
       }
     });
   }

@@ -21,7 +21,7 @@ const ASKED = { replaceServers: true };
 const NOT_ASKED = { replaceServers: false };
 const ALL = deployed();
 
-/** As `pulumi preview --refresh --json` says it of a server whose port is gone. */
+/** The steps that `pulumi preview --refresh --json` reports for a server whose port was deleted. */
 function replaced(id: string): PreviewStep[] {
   const { server, ports, commands } = ALL.machines.find((machine) => machine.id === id)!;
   return [
@@ -145,21 +145,21 @@ describe("before --repair acts", () => {
 
 describe("unclear authoritative data", () => {
   const CASES: [string, (seen: ClusterObservations) => void, RegExp | undefined][] = [
-    ["not where all are synced", () => undefined, undefined],
-    ["not where one is stopped", (seen) => galera(seen, ["dev-db-dc1"], UNSYNCED), undefined],
-    ["where none is synced", (seen) => galera(seen, DATABASES, UNSYNCED), /no database is synced/],
+    ["no data risk if all nodes are synced", () => undefined, undefined],
+    ["no data risk if one node is stopped", (seen) => galera(seen, ["dev-db-dc1"], UNSYNCED), undefined],
+    ["reports a data risk if no node is synced", (seen) => galera(seen, DATABASES, UNSYNCED), /no database is synced/],
     [
-      "where none could be asked",
+      "reports a data risk if no node is reachable",
       (seen) => (seen.looks = seen.looks.filter(({ machine }) => machine.role !== "database")),
       /no database is reachable/,
     ],
     [
-      "in two clusters",
+      "reports a data risk if the nodes form two clusters",
       (seen) => galera(seen, ["dev-db-dc3"], { wsrep_cluster_state_uuid: "b-1", wsrep_cluster_size: "1" }),
       /2 clusters: dev-db-dc1, dev-db-dc2 in 6b7a.*; dev-db-dc3 in b-1/,
     ],
     [
-      "not by one that never joined any",
+      "no data risk from a node that never joined a cluster",
       (seen) =>
         galera(seen, ["dev-db-dc3"], {
           ...UNSYNCED,
@@ -168,7 +168,7 @@ describe("unclear authoritative data", () => {
       undefined,
     ],
     [
-      "where two parts of one cluster both write",
+      "reports a split brain if two partitions both accept writes",
       (seen) => {
         galera(seen, DATABASES, { wsrep_cluster_size: "2" });
         galera(seen, ["dev-db-dc3"], { wsrep_cluster_size: "1" });
@@ -176,7 +176,7 @@ describe("unclear authoritative data", () => {
       /split brain/,
     ],
     [
-      "not while one joins, whom not all have counted yet",
+      "no data risk while some nodes do not count a joining node yet",
       (seen) => galera(seen, ["dev-db-dc1"], { wsrep_cluster_size: "2" }),
       undefined,
     ],
@@ -259,8 +259,8 @@ describe("repair rounds", () => {
   test("a refused repair is a failure", async () => {
     const ahead = { check: "stack", severity: "warning", found: "" } as Finding;
     const { failed } = await repairInRounds(timed([DRIFT, ahead]), {
-      look: () => Promise.reject(new Error("not needed")),
-      repair: () => Promise.reject(new Error("not wanted")),
+      look: () => Promise.reject(new Error("unexpected verification")),
+      repair: () => Promise.reject(new Error("unexpected repair")),
       say: () => undefined,
     });
     assert.ok(failed);
@@ -271,8 +271,8 @@ describe("repair rounds", () => {
     galera(seen, DATABASES, UNSYNCED);
     const said: string[] = [];
     const { failed } = await repairInRounds(timed([], ALL, seen), {
-      look: () => Promise.reject(new Error("not needed")),
-      repair: () => Promise.reject(new Error("not wanted")),
+      look: () => Promise.reject(new Error("unexpected verification")),
+      repair: () => Promise.reject(new Error("unexpected repair")),
       say: (text) => said.push(text),
     });
     assert.ok(failed);

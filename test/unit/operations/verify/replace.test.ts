@@ -126,7 +126,7 @@ describe("ha-cluster replace", () => {
         if (machine.name === "dev-db-dc2") facts.database.set("wsrep_cluster_state_uuid", "another");
     };
     assert.match(why("db-dc1", [], apart)!, /the databases are in 2 clusters/);
-    assert.equal(why("db-dc2", [], apart), undefined, "the one that is apart is the one that goes");
+    assert.equal(why("db-dc2", [], apart), undefined, "the diverged node itself may be replaced");
   });
 
   test("is refused for the last healthy server of its kind", () => {
@@ -141,9 +141,17 @@ describe("ha-cluster replace", () => {
     );
     assert.match(why("app-dc1-1", away("dev-app-dc2-1", "dev-app-dc3-1"))!, /^no other server of its group is healthy/);
     const warned = [{ check: "daemons", where: "dev-lb-dc2", severity: "warning" }] as const;
-    assert.equal(why("lb-dc1", [...warned, ...away("dev-lb-dc3")]), undefined, "a warning is no reason");
+    assert.equal(
+      why("lb-dc1", [...warned, ...away("dev-lb-dc3")]),
+      undefined,
+      "a warning does not make a server unhealthy",
+    );
     const edited = [{ check: "files", where: "dev-lb-dc2" }] as const;
-    assert.equal(why("lb-dc1", [...edited, ...away("dev-lb-dc3")]), undefined, "nor is a file that somebody edited");
+    assert.equal(
+      why("lb-dc1", [...edited, ...away("dev-lb-dc3")]),
+      undefined,
+      "an edited file does not make a server unhealthy",
+    );
   });
 
   test("does not count servers as healthy if they get no requests or were never configured", () => {

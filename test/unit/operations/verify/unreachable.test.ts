@@ -14,7 +14,7 @@ import { temporaryFolder } from "../../../support/folder";
 import { ANSWER } from "./fixtures/answer";
 import { deployed } from "./fixtures/cluster";
 
-/** A client that reaches nobody by way of 203.0.113.11, and notes how it was called. */
+/** Uses a fake `ssh` that records its arguments and cannot connect through 203.0.113.11. */
 describe("an unreachable jump host", () => {
   const folder = temporaryFolder();
   const calls = join(folder.path, "calls");
@@ -72,7 +72,7 @@ exit 255
   });
 });
 
-describe("the cloud", () => {
+describe("the OpenStack client", () => {
   const asked: string[] = [];
   const server = createServer((request, response) => {
     const url = request.url!;
