@@ -16,12 +16,17 @@ import {
   requireNodeWithRole,
 } from "../../operations/backup/nodes";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { addStackOptions, type StackSelection } from "../options";
+import { formatBackupsJson } from "../jsonOutput";
+import { addStackOptions, jsonOption, type StackSelection } from "../options";
 import { errorMessage, finish } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withBackupServers } from "../withBackupServers";
 
-export const subcommand: Subcommand<StackSelection> = {
+interface BackupOptions extends StackSelection {
+  json?: boolean;
+}
+
+export const subcommand: Subcommand<BackupOptions> = {
   define: (command) =>
     addStackOptions(command)
       .description(
@@ -34,20 +39,23 @@ export const subcommand: Subcommand<StackSelection> = {
 \`check\` restores a backup into a scratch instance and compares a checksum of every table. Without an ID, it checks the newest backup of each database and store, and replays the newest transaction log.`,
       )
       .addArgument(new Argument("<action>", "what to do").choices(["now", "list", "check"]))
-      .argument("[id]", "for `check`: the backup to test"),
+      .argument("[id]", "for `check`: the backup to test")
+      .addOption(jsonOption("the result of `list`")),
   exitCodes: { 0: "success", 1: "the action failed", 2: "invalid usage" },
   errorExitCode: 1,
   run: backup,
 };
 
-async function backup(options: StackSelection, [action, id]: string[]): Promise<number> {
+async function backup(options: BackupOptions, [action, id]: string[]): Promise<number> {
   if (id !== undefined && action !== "check") throw new UsageError(`\`backup ${action!}\` takes no backup ID`);
+  if (options.json && action !== "list") throw new UsageError("--json works only with `backup list`");
   return withBackupServers(options, async ({ databaseNodes, engine, stores, findNodes }) => {
     // `undefined` stands for the databases. They go first because they create the repository.
     const targets = [undefined, ...stores];
     if (action === "now") return runForEach(targets, async (store) => runBackupScript(await findNodes(store), "now"));
     const entries = await unlessInterrupted(fetchSnapshotsJson(databaseNodes));
     const [snapshots, logChains] = [parseBackups(entries), parseLogChains(entries)];
+    if (options.json) return finish(formatBackupsJson(snapshots, logChains), 0);
     if (action === "list")
       return finish([formatBackupTable(snapshots), ...describeRecoveryWindows(logChains)].join("\n"), 0);
     const checkBackup = async (backupId: string): Promise<void> => {

@@ -8,13 +8,15 @@ import {
   planReleaseSwitch,
 } from "../../core/tiers/app/runningRelease";
 import { type DeployedMachine, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
-import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
+import { formatReleasesJson } from "../jsonOutput";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { finish } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 interface ReleaseOptions extends StackSelection {
   group?: string;
   to?: string;
+  json?: boolean;
 }
 
 /** Long enough for a drain, a start and the health checks. */
@@ -29,7 +31,8 @@ export const subcommand: Subcommand<ReleaseOptions> = {
 Servers switch one at a time. Each is drained, starts the release, and must pass its health check. A server that fails keeps its current release and stops the run. \`pulumi up\` keeps your choice until the content of \`release\` in the stack file changes.`,
       )
       .option("--group <name>", "the application server group; required with --to if there are several")
-      .option("--to <release>", "switch to this release: a name from the list, or `previous`"),
+      .option("--to <release>", "switch to this release: a name from the list, or `previous`")
+      .addOption(jsonOption("the list").conflicts("to")),
   exitCodes: {
     0: "success",
     1: "a server did not switch to the release",
@@ -56,7 +59,8 @@ async function release(options: ReleaseOptions): Promise<number> {
     const errors = results.filter((result) => typeof result === "string");
     const servers = results.filter((result) => typeof result !== "string");
     if (options.to !== undefined && servers.length > 0) return await switchRelease(fleet, servers, errors, options.to);
-    if (servers.length > 0) console.log(formatReleases(servers));
+    if (options.json) console.log(formatReleasesJson(servers, errors));
+    else if (servers.length > 0) console.log(formatReleases(servers));
     return errors.length === 0 ? 0 : finish(`Cannot list the releases of these servers:\n${errors.join("\n")}`, 2);
   } finally {
     await fleet.close();

@@ -12,13 +12,15 @@ import {
   formatRotationTable,
 } from "../../operations/rotation/messages";
 import { readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
-import { addStackOptions, numberAtLeast, openSelectedStack, type StackSelection } from "../options";
+import { formatRotationJson } from "../jsonOutput";
+import { addStackOptions, jsonOption, numberAtLeast, openSelectedStack, type StackSelection } from "../options";
 import { finish, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface ServerOptions extends StackSelection {
   seconds: number;
   force?: boolean;
+  json?: boolean;
 }
 
 export const subcommand: Subcommand<ServerOptions> = {
@@ -36,7 +38,8 @@ export const subcommand: Subcommand<ServerOptions> = {
       .addArgument(new Argument("<action>", "what to do").choices(["drain", "ready", "status"]))
       .argument("[servers...]", "host names or IDs, such as app-dc1-1")
       .option("--seconds <number>", "how long to wait", numberAtLeast(0), 60)
-      .option("--force", "drain even the last healthy server of a backend, which takes its service down"),
+      .option("--force", "drain even the last healthy server of a backend, which takes its service down")
+      .addOption(jsonOption("the result of `status`")),
   exitCodes: {
     0: "success",
     1: "the action failed on a load balancer, or timed out",
@@ -50,6 +53,7 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   const { seconds, force = false } = options;
   if (action !== "status" && names.length === 0)
     throw new UsageError(`name the servers for \`${action!}\`. List them with: ha-cluster server status`);
+  if (options.json && action !== "status") throw new UsageError("--json works only with `server status`");
   const stack = await openSelectedStack(options);
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return finish(notDeployedMessage(stack.options.name), 2);
@@ -67,7 +71,8 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
     if (refusals.length > 0) return finish(refusals.join("\n"), 2);
     const servers = targets.map(({ server }) => server);
     if (action === "status") {
-      console.log(formatRotationTable(rotations, servers.length === 0 ? listBackendServers(rotations) : servers));
+      const format = options.json ? formatRotationJson : formatRotationTable;
+      console.log(format(rotations, servers.length === 0 ? listBackendServers(rotations) : servers));
       return describeUnreachableBalancers(rotations).length === 0 ? 0 : 1;
     }
     interruption.throwIfAborted();

@@ -35,15 +35,22 @@ export function parseLogChains(json: string): LogChain[] {
     .sort((a, b) => a.from - b.from);
 }
 
-/** Returns one line for each continuous period that is available for point-in-time recovery. */
-export function describeRecoveryWindows(chains: readonly LogChain[]): string[] {
-  const windows: LogChain[] = [];
+/** A continuous period that is available for point-in-time recovery. */
+type RecoveryWindow = Pick<LogChain, "cluster" | "data" | "from" | "until">;
+
+export function listRecoveryWindows(chains: readonly LogChain[]): RecoveryWindow[] {
+  const windows: RecoveryWindow[] = [];
   for (const chain of chains) {
     const last = windows.findLast(({ data }) => data === chain.data);
     if (last && chain.from <= last.until + 1) last.until = Math.max(last.until, chain.until);
     else windows.push({ ...chain });
   }
-  return windows.map(
+  return windows;
+}
+
+/** Returns one line for each recovery window. */
+export function describeRecoveryWindows(chains: readonly LogChain[]): string[] {
+  return listRecoveryWindows(chains).map(
     ({ cluster, data, from, until }) =>
       `any time from ${formatEpochSeconds(from)} to ${formatEpochSeconds(until)} of cluster ${cluster} (data ${data})`,
   );

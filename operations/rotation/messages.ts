@@ -72,7 +72,7 @@ function formatStatusCell(rotation: RotationState | string, server: string): str
   return `${states.join(", ") || "not configured"}${open === 0 ? "" : `, ${open} open`}`;
 }
 
-function isDrained({ places, drained }: RotationState, server: string): boolean {
+export function isDrained({ places, drained }: RotationState, server: string): boolean {
   return (
     drained.some((each) => each.server === server) ||
     places.some((each) => each.server === server && each.status === "DRAIN")

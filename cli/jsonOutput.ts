@@ -1,0 +1,69 @@
+import type { ServerReleases } from "../core/tiers/app/runningRelease";
+import { type BackupSnapshot, storeOfBackup } from "../operations/backup/list";
+import { listRecoveryWindows, type LogChain } from "../operations/backup/pointInTime";
+import {
+  countOpenConnections,
+  describeUnreachableBalancers,
+  isDrained,
+  listReachableBalancers,
+  type RotationStates,
+} from "../operations/rotation/messages";
+
+// The `--json` output of the listing commands. Users' scripts read these fields: add new ones, but never rename any.
+
+function formatJson(fields: object): string {
+  return JSON.stringify({ version: 1, ...fields }, undefined, 2);
+}
+
+/** The output of `ha-cluster backup list --json`. */
+export function formatBackupsJson(backups: readonly BackupSnapshot[], logChains: readonly LogChain[]): string {
+  return formatJson({
+    backups: backups.map((backup) => ({
+      id: backup.id,
+      time: backup.time,
+      cluster: backup.cluster,
+      dataId: backup.data,
+      engine: backup.engine,
+      database: storeOfBackup(backup) === undefined ? backup.database : null,
+      reason: backup.why,
+    })),
+    recoveryWindows: listRecoveryWindows(logChains).map(({ cluster, data, from, until }) => ({
+      cluster,
+      dataId: data,
+      from: new Date(from * 1000),
+      until: new Date(until * 1000),
+    })),
+  });
+}
+
+/** The output of `ha-cluster release --json`. */
+export function formatReleasesJson(servers: readonly ServerReleases[], errors: readonly string[]): string {
+  return formatJson({
+    servers: servers.map((server) => ({
+      name: server.name,
+      running: server.runs,
+      previous: server.previous ?? null,
+      inStackFile: server.file ?? null,
+      installed: server.has,
+    })),
+    errors,
+  });
+}
+
+/** The output of `ha-cluster server status --json`. */
+export function formatRotationJson(statesByBalancer: RotationStates, servers: readonly string[]): string {
+  return formatJson({
+    servers: servers.map((server) => ({
+      name: server,
+      loadBalancers: listReachableBalancers(statesByBalancer).map(([name, state]) => ({
+        name,
+        drained: isDrained(state, server),
+        connections: countOpenConnections(state, server),
+        backends: state.places
+          .filter((entry) => entry.server === server)
+          .map(({ backend, status }) => ({ name: backend, status })),
+      })),
+    })),
+    errors: describeUnreachableBalancers(statesByBalancer),
+  });
+}
