@@ -70,6 +70,7 @@ export function defaultSuite(): Part[] {
     ...unitSuite(),
     inBackground({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
     inBackground({ name: "lab: lint", command: [LAB_TESTS, "lint", join(ROOT, "core", "tiers")], count: "exit" }),
+    inBackground({ name: "new Python and Go", command: [join(ROOT, "test", "check-new-code.sh")], count: "exit" }),
     build,
     clusterPart("ipv6-rollout", { needs: build.name, needsIdleMachine: true }),
     clusterPart("failover", { needs: build.name, cleanUp: removeLeftovers }),
