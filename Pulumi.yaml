@@ -5,13 +5,13 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
-    # Most of what Pulumi's library makes is dropped at once: in a young generation this large it is never copied.
+    # Pulumi's library allocates many short-lived objects. A large young generation avoids copying them.
     nodeargs: --max-semi-space-size=64
 main: main.js
-# An older one goes on for minutes after a delete that failed, and with many servers for ever, holding the lock.
+# Older versions hold the stack's lock for minutes after a failed delete, or indefinitely with many servers.
 requiredPulumiVersion: ">=3.274.0"
-# Of the keys that a stack sets (docs/configuration.md), only the one that the engine itself has to guard is declared here:
-# a declared key has to be there, and the engine's word for a missing one doesn't say what to write.
+# Only the key that Pulumi must keep secret is declared here; docs/configuration.md lists all keys.
+# Pulumi requires every declared key, and its error for a missing key does not explain the expected value.
 config:
   ha-cluster:rootSecret:
     type: string

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# The embedded cloud by hand: `lab.sh help` lists the commands; README.md explains them.
+# Controls the lab cloud. `lab.sh help` lists the commands, and README.md explains them.
 set -euo pipefail
 
 here=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)
 
 if [ "$(id -u)" != 0 ]; then
-  echo "lab: the embedded cloud needs root (namespaces, mounts, cgroups). Run it as root." >&2
+  echo "lab: the lab cloud needs root (namespaces, mounts, cgroups). Run it as root." >&2
   exit 1
 fi
 
-# The system's Python first: a version manager's shim may be absent for the services.
+# Uses the system's Python, because a version manager's shim may not be available to the services.
 python=/usr/bin/python3
 if ! [ -x "$python" ]; then
   apt-get update -qq || true
@@ -17,7 +17,7 @@ if ! [ -x "$python" ]; then
 fi
 
 if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-  echo "lab: $python is $("$python" -V); the embedded cloud needs Python 3.11 or newer (Debian 12 has it)." >&2
+  echo "lab: $python is $("$python" -V); the lab cloud needs Python 3.11 or newer (Debian 12 has it)." >&2
   exit 1
 fi
 

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# The lab's own tests: test.sh lint [further folders with Python] | unit | cloud [pytest options].
-# lint, unit: seconds, no root needed once the environment is there. cloud: on a running lab, in project "test".
+# Tests the lab: test.sh lint [MORE_PYTHON_FOLDERS] | unit | cloud [PYTEST_OPTIONS].
+# `lint` and `unit` take seconds, and need root only to install the Python environment. `cloud` needs a running lab, and
+# uses its project "test".
 set -euo pipefail
 
 here=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)
-what=${1:-unit}
+suite=${1:-unit}
 [ $# = 0 ] || shift
 cd "$here"
 
 export PYTHONPATH=$here PYTHONWARNINGS=ignore
 bin=$(/usr/bin/python3 -m cloudlab.install tests)/bin
 
-case $what in
+case $suite in
   lint)
     "$bin/ruff" check .
     [ $# = 0 ] || "$bin/ruff" check --config pyproject.toml --ignore E501,SIM105 "$@"

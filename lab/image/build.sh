@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Builds the machines' image: build.sh TARGET SUITE. Run in a mount namespace of its own.
-# HA_CLUSTER_DEBIAN_MIRROR: where to take Debian from, when the official mirrors can't be reached.
+# build.sh TARGET SUITE: builds the server image. Run it in a separate mount namespace.
+# Set HA_CLUSTER_DEBIAN_MIRROR if the official Debian mirrors are unreachable.
 set -euo pipefail
 
 target=$1 suite=$2
 here=$(cd "$(dirname "$0")" && pwd)
 
-# shellcheck disable=SC2016 # mmdebstrap's own
-manuals='mkdir -p "$1/usr/share/man/man1"' # Java's package links one there
+# shellcheck disable=SC2016 # mmdebstrap sets $1
+create_man_folder='mkdir -p "$1/usr/share/man/man1"' # Java's package fails to install without this folder
 packages=$(grep -v '^#' "$here/packages.txt" | paste -sd,)
-# Machines live for hours: no documentation, and no fsync while the image is built.
+# Lab servers are disposable, so the build skips documentation and fsync.
 mmdebstrap --quiet --mode=root --variant=minbase \
   --aptopt='Acquire::Check-Valid-Until "false"' \
   --aptopt='APT::Install-Recommends "false"' \
@@ -17,16 +17,16 @@ mmdebstrap --quiet --mode=root --variant=minbase \
   --dpkgopt='path-exclude=/usr/share/doc/*' \
   --dpkgopt='path-exclude=/usr/share/man/*' \
   --dpkgopt='path-exclude=/usr/share/locale/*' \
-  --extract-hook="$manuals" \
+  --extract-hook="$create_man_folder" \
   --include="$packages" \
   "$suite" "$target" ${HA_CLUSTER_DEBIAN_MIRROR:+"$HA_CLUSTER_DEBIAN_MIRROR"}
 
-# Installed, but started only by whoever configures them.
+# These services stay disabled until a push configures them.
 for unit in keepalived haproxy mariadb nftables garb rsync gunicorn php8.2-fpm php8.4-fpm tomcat10 redis-server memcached \
   postgresql patroni etcd; do
   chroot "$target" systemctl disable --quiet "$unit.service" 2>/dev/null || true
 done
-# What only takes time in a container, or never ends there.
+# These units only slow down the boot of a container, or never finish in one.
 for unit in systemd-udevd.service systemd-modules-load.service systemd-timesyncd.service systemd-resolved.service \
   systemd-networkd-wait-online.service getty@tty1.service console-getty.service cloud-init-hotplugd.socket \
   e2scrub_reap.service e2scrub_all.timer fstrim.timer apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer \
@@ -34,10 +34,10 @@ for unit in systemd-udevd.service systemd-modules-load.service systemd-timesyncd
   ln -sfn /dev/null "$target/etc/systemd/system/$unit"
 done
 
-# Identity belongs to the machine, not to the image.
+# Each server generates its own host keys, host name and machine ID.
 rm -f "$target"/etc/ssh/ssh_host_* "$target/etc/hostname" "$target/etc/network/interfaces"
 : >"$target/etc/machine-id"
-rm -f "$target/etc/resolv.conf" # a link of systemd-resolved's
+rm -f "$target/etc/resolv.conf" # a symlink created by systemd-resolved
 : >"$target/etc/resolv.conf"
 mkdir -p "$target/etc/network/interfaces.d"
 

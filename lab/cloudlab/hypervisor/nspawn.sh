@@ -1,5 +1,5 @@
 #!/bin/sh
-# nspawn.sh ROOT NETNS HOSTNAME [ARGUMENT…]: boots a machine, of the cloud or of test/node, and becomes its systemd-nspawn.
+# nspawn.sh ROOT NETNS HOSTNAME [ARGUMENT…]: executes systemd-nspawn to boot a server for the lab or for test/node.
 set -eu
 
 root=$1 netns=$2 hostname=$3

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs one machine until it powers off: supervise.sh UUID FOLDER ROOT NETNS HOSTNAME. Lives outside Nova.
-# In the environment: LAB_CGROUPS (cgroup.procs files to join), LAB_WIRE (the command that lays the machine's cables).
+# supervise.sh UUID FOLDER ROOT NETNS HOSTNAME: runs one server until it powers off, independently of Nova's process.
+# Environment: LAB_CGROUPS (the cgroup.procs files to join), LAB_WIRE (the command that creates the network interfaces).
 set -u
 
 uuid=$1 folder=$2 root=$3 netns=$4 hostname=$5
@@ -10,12 +10,12 @@ for procs in $LAB_CGROUPS; do
 done
 
 status=133
-while [ "$status" = 133 ]; do # what nspawn says when the machine reboots
+while [ "$status" = 133 ]; do # systemd-nspawn exits with 133 when the server reboots
   $LAB_WIRE "$uuid" || exit 1
   "${0%/*}/nspawn.sh" "$root" "$netns" "$hostname" --machine="lab-${uuid%%-*}" --uuid="$uuid" \
     --console=read-only systemd.show_status=1 </dev/null
   status=$?
 done
 
-# Powered off from inside: it is not to be started by the next `lab up`.
+# The server shut itself down, so the next `lab.sh up` must not start it.
 rm -f "$folder/on"
