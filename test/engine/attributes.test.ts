@@ -10,7 +10,7 @@ const folder = temporaryFolder();
 after(() => folder.remove());
 
 for (const zstd of ["true", ""])
-  test(`a state whose attributes a kill has left empty is read again${zstd === "" ? ", uncompressed too" : ""}`, async () => {
+  test(`a state whose attributes file was left empty by a killed run is readable${zstd === "" ? " (uncompressed)" : ""}`, async () => {
     const state = join(folder.path, `state-${zstd}`);
     mkdirSync(state);
     const stack = await Stack.open({

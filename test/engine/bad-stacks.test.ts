@@ -17,7 +17,10 @@ function read(path: string): StackYaml {
   return parse(readFileSync(path, "utf8")) as StackYaml;
 }
 
-/** The good stack with the bad one's keys, or a file that is no YAML as it is; what stands for a secret becomes one that the engine can decrypt. */
+/**
+ * Merges a bad stack file into the valid one, or returns it unchanged if it is not valid YAML. Secret placeholders are
+ * replaced with values that Pulumi can decrypt.
+ */
 function merged(name: string): string {
   const dev = read(join(__dirname, "..", "..", "Pulumi.dev.yaml"));
   const path = join(FOLDER, name);
@@ -29,7 +32,7 @@ function merged(name: string): string {
   return text.replaceAll(/secure: v1:A+:A+/g, `secure: ${secure}`);
 }
 
-/** What the engine itself refuses, in words of its own, before our program starts. */
+/** Errors that Pulumi itself reports before the program starts. */
 const ENGINE_REFUSES = /must be encrypted as it's secret|missing configuration value|could not unmarshal|yaml: /;
 
 const folder = temporaryFolder();
@@ -42,9 +45,9 @@ before(async () => {
 });
 after(() => folder.remove());
 
-describe("`pulumi preview` answers bad stack files", { concurrency: 2 }, () => {
+describe("`pulumi preview` rejects invalid stack files", { concurrency: 2 }, () => {
   const bad = badStacks();
-  // Those are read by the engine in its own way; what it hands on of the others, the unit tests have seen.
+  // Run all YAML cases, because Pulumi has its own parser. The unit tests cover the others, so a sample is enough.
   const ofYaml = bad.filter(({ name }) => name.startsWith("yaml-"));
   for (const { name, expected } of [...ofYaml, ...tenth(bad.filter((each) => !ofYaml.includes(each)))]) {
     test(name, async () => {
@@ -68,7 +71,7 @@ describe("`pulumi preview` answers bad stack files", { concurrency: 2 }, () => {
   }
 });
 
-test("and one that has the addresses of another stack's file beside it", async () => {
+test("`pulumi preview` rejects addresses that another stack file in the same folder uses", async () => {
   const configFile = join(folder.path, "Pulumi.copy.yaml");
   copyFileSync(join(__dirname, "..", "..", "Pulumi.dev.yaml"), configFile);
   const { code, stdout, stderr } = await stack.preview(["--config-file", configFile]);
@@ -79,7 +82,7 @@ test("and one that has the addresses of another stack's file beside it", async (
   );
 });
 
-test("nothing was created", async () => {
+test("the rejected previews created no resources", async () => {
   const { deployment } = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", "bad"])) as {
     deployment: { resources?: unknown[] };
   };

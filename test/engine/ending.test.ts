@@ -6,7 +6,7 @@ import { ROOT } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 
-/** What it is told to wait for never comes. */
+/** A Pulumi program with a dependency that never resolves if WAITS is set. */
 const PROGRAM = `const pulumi = require("@pulumi/pulumi");
 const dependsOn = process.env.WAITS ? new Promise(() => undefined) : [];
 new pulumi.ComponentResource("test:index:Server", "server", {}, { dependsOn });
@@ -15,7 +15,7 @@ new pulumi.ComponentResource("test:index:Server", "server", {}, { dependsOn });
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-test("a program that ends while it waits for something fails, and what it has not told of stays", async () => {
+test("a program that exits with an unresolved dependency fails, and its unregistered resources are not deleted", async () => {
   const checkout = folder.path;
   for (const name of ["node_modules", "program"]) symlinkSync(join(ROOT, name), join(checkout, name));
   writeFileSync(join(checkout, "Pulumi.yaml"), readFileSync(join(ROOT, "Pulumi.yaml"), "utf8").split("\nconfig:")[0]!);

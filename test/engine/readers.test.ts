@@ -7,7 +7,7 @@ import { Stack } from "../../clients/pulumi/stack";
 import { draws, fc } from "../support/randomCases";
 import { temporaryFolder } from "../support/folder";
 
-/* `npm run plan` reads a stack file by itself, `pulumi up` has the engine read it: what both take must mean the same. */
+/* `ha-cluster plan` parses the stack file itself, while `pulumi up` uses Pulumi's parser. The two must agree. */
 
 const folder = temporaryFolder();
 let stack: Stack;
@@ -20,7 +20,7 @@ before(async () => {
 });
 after(() => folder.remove());
 
-/** Of what numbers, dates and their kin are made of in any version of YAML. */
+/** Fragments of numbers, dates and similar scalars, from all YAML versions. */
 const number = fc.tuple(
   fc.constantFrom("", "", "", "-", "+", "."),
   fc.constantFrom("", "", "0", "00", "0x", "0o", "0b", "0B", "1_", "0_"),
@@ -46,7 +46,7 @@ const words = [
   "x",
 ];
 const plain = fc.oneof(
-  // What begins with a colon is no YAML to the engine, which says so.
+  // Pulumi rejects a scalar that starts with a colon as invalid YAML.
   number.map((parts) => parts.join("").replace(/^:+/, "")),
   fc.constantFrom(...words, "2026-11-22", "2026-1-2T03:04:05Z"),
 );
@@ -65,15 +65,19 @@ const lines = (text: string, index: number): string[] => [
 ];
 const file = (all: readonly string[]): string => `config:\n${all.flatMap(lines).join("\n")}\n`;
 
-test("what both take means the same", { timeout: 300_000 }, async () => {
-  await fc.assert(
-    fc.asyncProperty(fc.array(scalar, { minLength: 150, maxLength: 150 }), async (scalars) => {
-      const text = file(scalars.filter((each) => parseStackFile(file([each])).problems.length === 0));
-      const { raw, problems } = parseStackFile(text);
-      assert.deepEqual(problems, []);
-      writeFileSync(stack.options.configFile!, text);
-      assert.deepEqual(await stack.config(), raw);
-    }),
-    { numRuns: draws(8), endOnFailure: true },
-  );
-});
+test(
+  "a YAML scalar that both ha-cluster and Pulumi accept has the same value in both",
+  { timeout: 300_000 },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(scalar, { minLength: 150, maxLength: 150 }), async (scalars) => {
+        const text = file(scalars.filter((each) => parseStackFile(file([each])).problems.length === 0));
+        const { raw, problems } = parseStackFile(text);
+        assert.deepEqual(problems, []);
+        writeFileSync(stack.options.configFile!, text);
+        assert.deepEqual(await stack.config(), raw);
+      }),
+      { numRuns: draws(8), endOnFailure: true },
+    );
+  },
+);

@@ -20,11 +20,12 @@ after(() => site.close());
 
 everyday(() => world);
 
-test("another user's database has, at the second before a mistake, the rows that it had then", async () => {
+test("point-in-time recovery restores an additional database to the second before an accidental DELETE", async () => {
   world.has(["blog"], { author: { writes: ["blog"] } });
   await world.wants({ logDays: 1 });
-  // It has the turn, and users are the whole cluster's. The long tests have the rest.
-  assertDone(await world.push([0]));
+  // Pushing to the backup node is enough, because users replicate to the others. The long tests cover a full rollout.
+  const backupNode = world.machine(requireNodeWithRole("taker", await world.nodes()));
+  assertDone(await world.push([world.cluster.servers.indexOf(backupNode)]));
   await world.serves();
   assert.equal(await world.tick(), "");
   const write = async (statements: string) => assert.equal(await world.askAs("author", "blog", statements), "");

@@ -6,10 +6,10 @@ import type { Site } from "../harness/site";
 export const KEEPER = "198.51.100.240";
 export const REPOSITORY = "/home/acme/backups";
 export const PASSWORD = "the password of the tests' backups";
-/** No backup falls due in the midst of the tests. */
+/** Twelve hours from now, so that no scheduled backup becomes due during the tests. */
 const HOUR = (new Date().getUTCHours() + 12) % 24;
 
-/** With a host that keeps backups. */
+/** A test fixture with an SSH host that stores the backup repository. */
 export class Kept {
   keeper!: Machine;
 
@@ -21,19 +21,19 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
     await this.allow('restrict,command="internal-sftp"');
   }
 
-  /** @param options of the key in authorized_keys */
+  /** Writes the backup key to authorized_keys, with these key options. */
   async allow(options: string): Promise<void> {
     await this.keeper.run('echo "$(cat) $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys', options);
   }
 
-  /** `backup` of a stack file. */
+  /** The stack file's `backup` settings for this host. */
   async keys() {
     const hostKey = await this.keeper.output("cat /etc/ssh/ssh_host_ed25519_key.pub");
     const privateKey = await this.keeper.output("cat /root/key");
     return { host: KEEPER, user: "acme", hostKey, path: REPOSITORY, hour: HOUR, password: PASSWORD, privateKey };
   }
 
-  /** On the host itself. */
+  /** Runs restic directly on the backup host. */
   restic(words: string, input = ""): Promise<Result> {
     return this.keeper.run(
       `RESTIC_PASSWORD="${PASSWORD}" runuser -u acme -- restic --no-cache -r ${REPOSITORY} ${words}`,
@@ -41,7 +41,7 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
     );
   }
 
-  /** Meanwhile one bit of the largest file there is another. */
+  /** Runs `action` while one bit of the repository's largest pack file is flipped. */
   async damaged(meanwhile: () => Promise<void>): Promise<void> {
     const pack = await this.keeper.output(`ls -S ${REPOSITORY}/data/*/* | head -n 1`);
     const flip = `perl -e 'open F, "+<", shift or die; seek F, 100, 0; read F, $b, 1; seek F, 100, 0; print F $b ^ "\\1"' ${pack}`;
@@ -50,7 +50,7 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
   }
 }
 
-/** Takes a backup there: no secret of the machine is among the arguments of any program that this starts, in its words, or in the journal. */
+/** Takes a backup, and asserts that no secret appears in any command line, in the output or in the journal. */
 export async function assertTakenInSecret(taker: Machine): Promise<void> {
   const secrets = await taker.output(
     "cd /etc/ha-cluster/secrets; sed -n 's/^[A-Z_]*PASSWORD=//p' *; sed -n 4p $(grep -l 'PRIVATE KEY' backup*)",

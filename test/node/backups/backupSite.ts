@@ -12,7 +12,7 @@ import { Kept, PASSWORD } from "./backupHost";
 
 const ALL = [0, 1, 2];
 
-/** Databases, and a host that keeps their backups. */
+/** A database cluster together with its backup host. */
 export class World extends Kept {
   readonly cluster: RenderedDatabases;
   readonly dialect: Dialect;
@@ -26,7 +26,7 @@ export class World extends Kept {
     this.dialect = DIALECTS[engine]!;
   }
 
-  /** Without backups yet. */
+  /** Boots the backup host and bootstraps the cluster. Backups are not enabled yet. */
   async build(): Promise<void> {
     await Promise.all([this.bootKeeper(this.site), this.cluster.found()]);
     await this.serves();
@@ -39,7 +39,7 @@ export class World extends Kept {
     this.cluster.rest = { backup };
   }
 
-  /** Secrets and files, as the program brings them. @returns the first that fails, else all that was said */
+  /** Pushes secrets and then files, as `pulumi up` does. @returns the first failed result, or the combined output */
   async push(servers = ALL): Promise<Result> {
     let stdout = "";
     for (const at of servers)
@@ -52,12 +52,12 @@ export class World extends Kept {
     return { code: 0, stdout, stderr: "", text: stdout };
   }
 
-  /** The clock would have them take backups in the midst of a test. */
+  /** Prevents the timers from starting a backup in the middle of a test. */
   async stopTimers(): Promise<void> {
     for (const server of this.cluster.servers) await server.run("systemctl stop 'ha-cluster-backup.*'");
   }
 
-  /** As the verbs find them; on a busy machine a node may be out of its cluster for a moment. */
+  /** Queries the nodes as the CLI does. Retries, because on a busy machine a node may briefly leave its cluster. */
   nodes(): Promise<BackupNodes> {
     const { servers } = this.cluster;
     const files = [{ path: BACKUP_SETTINGS_FILE, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
@@ -68,7 +68,7 @@ export class World extends Kept {
       );
     const hasBoth = ({ answered }: BackupNodes) =>
       ["writer", "taker"].every((part) => answered.some(({ is }) => is.includes(part)));
-    return until("a writer and a taker", find, hasBoth, { seconds: 90 });
+    return until("a writer and a backup node", find, hasBoth, { seconds: 90 });
   }
 
   machine({ name }: Pick<BackupNode, "name">): Machine {
@@ -79,7 +79,7 @@ export class World extends Kept {
     return listBackups(await this.nodes());
   }
 
-  /** @returns what it has said */
+  /** Restores a backup. @returns the restore's output */
   async restore(id: string, { untried = true, discard = false, database = "app" } = {}): Promise<string> {
     const said: string[] = [];
     await restoreFromBackup(scopeToDatabase(database, await this.nodes()), id, {
@@ -91,24 +91,24 @@ export class World extends Kept {
     return said.join("\n");
   }
 
-  /** What the timers do, all at once. @returns why those failed that did */
+  /** Runs the backup service on all servers at once, as their timers would. @returns the errors, or "" */
   async tick(servers = this.cluster.servers): Promise<string> {
     const start = "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed";
     return (await Promise.all(servers.map((server) => server.output(start)))).join("");
   }
 
-  /** As an application; its words, also of an error. */
+  /** Runs SQL as the application's user. @returns the client's output, including errors */
   ask(statements: string, database = "app"): Promise<string> {
     return this.cluster.client(`${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
   }
 
-  /** The same as a user of the stack file. */
+  /** Like `query`, but as one of the stack file's `database.users`. */
   askAs(user: string, database: string, statements: string, password = passwordOf(user)): Promise<string> {
     const who = `DATABASE_USER=${user} DATABASE_PASSWORD='${password}'`;
     return this.cluster.client(`${who}\n${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
   }
 
-  /** Writes them into the stack file; nothing is pushed. */
+  /** Writes additional databases and users into the stack file; nothing is pushed. */
   has(databases: string[], rights: Record<string, { reads?: string[]; writes?: string[]; password?: string }>): void {
     const users = Object.entries(rights).map(
       ([name, keys]) => [name, { password: passwordOf(name), ...keys }] as const,
@@ -120,14 +120,14 @@ export class World extends Kept {
   async serves(): Promise<void> {
     await this.cluster.writer();
     await until(
-      "the database",
+      "the database to answer a query",
       () => this.ask("SELECT 1"),
       (said) => said === "1",
       { seconds: 60 },
     );
   }
 
-  /** A backup that nobody took. @returns its id */
+  /** Stores the given text in the repository as if it were a scheduled backup. @returns the snapshot ID */
   async forge(dump: string, data: string, time = ""): Promise<string> {
     const tags = `ha-cluster,engine=${this.cluster.engine},data=${data},why=schedule`;
     const { text } = await this.restic(
@@ -138,12 +138,12 @@ export class World extends Kept {
   }
 }
 
-/** With every kind of character that one may have. */
+/** A password for the user that contains every allowed special character. */
 export const passwordOf = (user: string): string => `-${user}+/=.,:@%^*~!?#Hidden9`;
 
 export const idIn = (said: string): string => /backup (\w{8}): taken/.exec(said)![1]!;
 
-/** For restic's `--time`. */
+/** Formats a past time for restic's `--time` option. */
 export function daysAgo(days: number): string {
   return new Date(Date.now() - days * 86_400_000).toISOString().slice(0, 19).replace("T", " ");
 }

@@ -1,24 +1,24 @@
-/** What the tests say to an engine. */
+/** The engine-specific commands and SQL of the backup tests. */
 export interface Dialect {
-  /** Shell command with an application's variables that runs its standard input in this database. */
+  /** A shell command that runs its standard input in the database, using the application's environment variables. */
   client: (database: string) => string;
-  /** The same as the operator, on a database server. */
+  /** A shell command that runs its standard input as the administrator, on a database server. */
   operator: string;
-  /** Tables whose rows are awkward in a dump, and what else a database has. */
+  /** Creates tables with values that are hard to dump correctly, a view, a function and a database setting. */
   schema: string;
-  /** What an application may not add to that. */
+  /** Creates further objects that need administrator privileges. */
   added: string;
-  /** Prints every row of them, and what the view and the function make of them. */
+  /** Prints every row of the schema's tables, and the results of its view and function. */
   everything: string;
-  /** For the operator: creates a table `local`, whose rows are not replicated. */
+  /** Creates a table `local`, whose rows are not replicated. Needs administrator privileges. */
   local: string;
-  /** A session that stays for minutes. */
+  /** A query that keeps its session open for minutes. */
   stays: string;
-  /** The program that dumps, as pgrep knows it. */
+  /** The process name of the dump program. */
   dumper: string;
-  /** What a client is told who is shut out. */
+  /** The error that a client gets during a lockout. */
   shut: RegExp;
-  /** A dump that comes back without its one row. */
+  /** A dump that deletes its only row while loading, so that the restored table differs from the dump. */
   treacherous: string;
 }
 

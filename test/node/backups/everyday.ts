@@ -7,12 +7,12 @@ import { ROWS } from "./dialects";
 import { KEEPER, REPOSITORY } from "./backupHost";
 import { idIn, type World } from "./backupSite";
 
-/** Backups come to a cluster that runs, and bring back what was lost. One story: each test goes on from the one before. */
+/** Tests enabling backups on a running cluster, and restoring lost data. Each test builds on the previous one. */
 export function everyday(world: () => World): void {
   let id: string;
   let everything: string;
 
-  test("a host that is not the one of the stack file is refused; the right one gets a repository, and no database restarts", async () => {
+  test("a backup host with the wrong host key is refused; with the right key, the repository is created without a database restart", async () => {
     const { cluster, dialect, keeper } = world();
     assert.equal(await world().ask(dialect.schema), "");
     assertDone(await cluster.servers[await cluster.writer()]!.run(dialect.operator, dialect.added));
@@ -23,14 +23,14 @@ export function everyday(world: () => World): void {
     await world().wants({ hostKey: await keeper.output("cat /root/key.pub") });
     assertRefused(
       await world().push(),
-      new RegExp(`can't go to acme@${KEEPER}:${REPOSITORY}: Host key verification failed`),
+      new RegExp(`Cannot back up to acme@${KEEPER}:${REPOSITORY}: Host key verification failed`),
     );
     await world().wants();
-    assert.match(assertDone(await world().push()).stdout, /had no repository, and has a new one/);
+    assert.match(assertDone(await world().push()).stdout, /created a new repository/);
     assert.deepEqual(await pids(), before);
   });
 
-  test("of three timers one takes a backup, on a node that does not write; then none is due", async () => {
+  test("the three timers take exactly one backup, on a node other than the writer", async () => {
     const nodes = await world().nodes();
     assert.notEqual(requireNodeWithRole("taker", nodes), requireNodeWithRole("writer", nodes));
     for (let round = 0; round < 2; round++) {
@@ -43,7 +43,7 @@ export function everyday(world: () => World): void {
     assert.equal(await world().keeper.output(`grep -rl -e Zoë -e 'line items' ${REPOSITORY} || :`), "");
   });
 
-  test("check restores it into a scratch instance, counts the rows of every table, and leaves nothing", async () => {
+  test("`check` restores a backup into a scratch instance, counts the rows of every table, and cleans up", async () => {
     const taker = requireNodeWithRole("taker", await world().nodes());
     const said = await runBackupCommand(taker, `check ${id}`);
     assert.match(said, new RegExp(`^ +${ROWS} rows +\\w{16} +\\S*orders$`, "m"));
@@ -54,14 +54,17 @@ export function everyday(world: () => World): void {
     assert.equal(await world().machine(taker).output(left), "");
   });
 
-  test("a backup with one flipped byte is refused, and applications notice nothing", async () => {
+  test("a backup with a flipped bit is refused without affecting applications", async () => {
     await world().damaged(async () => {
-      await assert.rejects(world().restore(id), /can't be read: .*verification failed[^]*\nNothing was changed/);
+      await assert.rejects(
+        world().restore(id),
+        /Cannot read backup \w+: .*verification failed[^]*\nNothing was changed/,
+      );
       assert.equal(await world().ask("SELECT COUNT(*) FROM orders"), `${ROWS}`);
     });
   });
 
-  test("a restore ends the sessions of applications, keeps what was there, and brings back every row", async () => {
+  test("a restore closes application sessions, backs up the current data, and restores every row", async () => {
     const { dialect } = world();
     assert.equal(
       await world().ask(
@@ -72,7 +75,7 @@ export function everyday(world: () => World): void {
     const session = world().ask(dialect.stays);
     const writer = requireNodeWithRole("writer", await world().nodes());
     await until(
-      "a session",
+      "the application's session to open",
       () =>
         world()
           .machine(writer)
@@ -91,7 +94,7 @@ export function everyday(world: () => World): void {
     const before = idIn(said);
     await runBackupCommand(writer, `beside ${before}`);
     assert.equal(await world().ask("SELECT id FROM later", `app_${before}`), "7");
-    await assert.rejects(runBackupCommand(writer, `beside ${before}`), /there is a database app_\w+ already/);
+    await assert.rejects(runBackupCommand(writer, `beside ${before}`), /Database app_\w+ already exists/);
     assert.equal(await world().ask("SELECT COUNT(*) FROM orders"), `${ROWS + 1}`);
   });
 }

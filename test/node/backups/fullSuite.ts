@@ -11,7 +11,7 @@ import { Site } from "../harness/site";
 
 const WHOLE = "-- ha-cluster: this dump is whole\n";
 
-/** Those of every day, and all that can go wrong with them; on a cluster of its own. */
+/** Registers the basic backup tests and the failure cases, on a dedicated cluster. */
 export function whole(engine: string): void {
   const dialect = DIALECTS[engine]!;
   let site: Site;
@@ -30,46 +30,46 @@ export function whole(engine: string): void {
 
   everyday(() => world);
 
-  test("a backup shows no secret", async () => assertTakenInSecret(world.machine(await taker())));
+  test("taking a backup leaks no secret", async () => assertTakenInSecret(world.machine(await taker())));
 
-  test("known-bad: a dump that comes back with other rows, and one that ends early", async () => {
+  test("a dump is rejected if it restores to different rows or is truncated", async () => {
     const other = await world.forge(`${dialect.treacherous}\n${WHOLE}`, "other");
     await assert.rejects(
       runBackupCommand(await taker(), `check ${other}`),
-      /other rows than it has[^]*in the backup 1 [^]*restored +0 /,
+      /restored rows differ from backup[^]*in the backup 1 [^]*restored +0 /,
     );
-    await assert.rejects(runBackupCommand(await writer(), `beside ${other}`), /other rows than it has/);
+    await assert.rejects(runBackupCommand(await writer(), `beside ${other}`), /restored rows differ from backup/);
     assert.match(await world.ask("SELECT 1", `app_${other}`), /Unknown database|does not exist/);
     await assert.rejects(
       world.restore(await world.forge(dialect.treacherous, "other")),
-      /is not whole[^]*Nothing was changed/,
+      /is incomplete[^]*Nothing was changed/,
     );
   });
 
-  test("a dump that dies in its midst is no backup", async () => {
+  test("no backup is saved if the dump program is killed", async () => {
     const [node, there] = [await taker(), await ids()];
     const taking = node.ask("now");
     await world.machine(node).output(`timeout 30 sh -c 'until pkill -KILL -x ${dialect.dumper}; do :; done'`);
     const { code, stderr } = await taking;
     assert.equal(code, 1);
-    assert.match(stderr, /no backup was taken/);
+    assert.match(stderr, /Cannot back up app:/);
     assert.deepEqual(await ids(), there);
     assert.equal(await world.keeper.output(`ls ${REPOSITORY}/locks`), "");
   });
 
-  test("a backup that does not load is refused; untried it leaves applications shut out and no backup is taken of it, until another restore", async () => {
+  test("an unloadable backup fails the test restore; if that is skipped, the lockout blocks applications and backups until the next restore", async () => {
     const everything = await world.ask(dialect.everything);
     const bad = await world.forge(`CREATE TABLE half (id INT PRIMARY KEY);\nNONSENSE;\n${WHOLE}`, "other");
-    await assert.rejects(world.restore(bad, { untried: false }), /does not load[^]*Nothing was changed/);
+    await assert.rejects(world.restore(bad, { untried: false }), /Cannot load backup[^]*Nothing was changed/);
     const said = await world.restore(bad).then(String, String);
-    assert.match(said, /does not load: .*NONSENSE[^]*applications stay locked out/);
+    assert.match(said, /Cannot load backup \w+: .*NONSENSE[^]*applications stay locked out/);
     assert.match(await world.ask("SELECT 1"), dialect.shut);
     assert.match(await runBackupCommand(await taker(), "look"), /^shut app$/m);
-    await assert.rejects(now(), /a restore has not come to its end/);
-    // As a second operator's verb does, which began before the first one's and has touched nothing.
+    await assert.rejects(now(), /a restore is running or did not finish/);
+    // Simulate a second operator's restore, which started earlier and now aborts without having changed anything.
     await assert.rejects(
       runBackupCommand(requireNodeWithRole("writer", await world.nodes()), "resume"),
-      /another restore has left database app half/,
+      /Another restore left database app partly loaded/,
     );
     assertDone(await world.push());
     assert.match(await world.ask("SELECT 1"), dialect.shut);
@@ -79,7 +79,7 @@ export function whole(engine: string): void {
     assert.equal(await world.ask(dialect.everything), everything);
   });
 
-  test("a table that is not replicated is told of", async () => {
+  test("a backup warns about a table that is not replicated", async () => {
     // Galera's other nodes refuse the table, so it is created on the node that takes the backup.
     const node = engine === "galera" ? await taker() : requireNodeWithRole("writer", await world.nodes());
     assertDone(await world.machine(node).run(dialect.operator, dialect.local));
@@ -89,7 +89,7 @@ export function whole(engine: string): void {
   });
 
   if (engine === "postgresql")
-    test("a dump that the standby gives up for the writer's sake is read from the writer the next time", async () => {
+    test("after a recovery conflict cancels a dump on the standby, the next dump reads from the writer", async () => {
       const node = await taker();
       const standby = world.machine(node);
       assertDone(
@@ -105,18 +105,20 @@ export function whole(engine: string): void {
       try {
         assert.equal(await world.ask("ALTER TABLE orders ALTER price SET DEFAULT 0"), "");
         const wanted = () => standby.run(dialect.operator, "SELECT mode FROM pg_locks WHERE relation IS NOT NULL");
-        await until("the standby to want that table", wanted, ({ stdout }) => stdout.includes("AccessExclusiveLock"));
+        await until("the standby to request an exclusive table lock", wanted, ({ stdout }) =>
+          stdout.includes("AccessExclusiveLock"),
+        );
       } finally {
         await standby.output("pkill -CONT -x pg_dump");
       }
-      assert.match((await taking).stderr, /the next tries read from the writer/);
+      assert.match((await taking).stderr, /the next attempts read from the writer/);
       await runBackupCommand(node, `check ${await now()}`);
     });
 
-  test("a repository that is gone is told of, and no timer makes another", async () => {
+  test("a missing repository is reported, and the timer does not recreate it", async () => {
     await world.keeper.output(`mv ${REPOSITORY} ${REPOSITORY}-aside`);
     try {
-      assert.match(await world.tick(), /can't go to .*unable to open config file/);
+      assert.match(await world.tick(), /Cannot back up to .*unable to open config file/);
       assert.match(await runBackupCommand(await writer(), "look"), /^trouble /m);
     } finally {
       await world.keeper.output(`mv -T ${REPOSITORY}-aside ${REPOSITORY}`);
@@ -124,12 +126,12 @@ export function whole(engine: string): void {
     assert.equal(await world.tick(), "");
   });
 
-  test("the next one falls due at the hour of the schedule, and not before", async () => {
+  test("a backup is due only if the newest one predates the last scheduled time", async () => {
     await world.keeper.output(`mv ${REPOSITORY} ${REPOSITORY}-aside`);
     try {
       await now();
       const { data } = (await world.snapshots())[0]!;
-      // That hour was a little more than twelve ago.
+      // The last scheduled time was just over twelve hours ago.
       for (const [hours, count] of [
         [11, 1],
         [15, 2],
@@ -137,27 +139,27 @@ export function whole(engine: string): void {
         assertDone(await world.restic(`forget ${(await ids()).join(" ")}`));
         await world.forge(WHOLE, data, daysAgo(hours / 24));
         assert.equal(await world.tick(), "");
-        assert.equal((await ids()).length, count, `the newest is ${hours} h old`);
+        assert.equal((await ids()).length, count, `the newest backup is ${hours} h old`);
       }
     } finally {
       await world.keeper.output(`rm -rf ${REPOSITORY} && mv ${REPOSITORY}-aside ${REPOSITORY}`);
     }
   });
 
-  test("a database that was dropped comes back", async () => {
+  test("a dropped database can be restored", async () => {
     const [everything, id] = [await world.ask(dialect.everything), await now()];
     assertDone(await world.machine(await writer()).run(dialect.operator, "DROP DATABASE app"));
     await world.restore(id);
     assert.equal(await world.ask(dialect.everything), everything);
   });
 
-  test("where the host takes nothing more a restore lets applications in again, and goes on when told to discard", async () => {
+  test("if the repository is not writable, a restore aborts and ends the lockout, but succeeds with --discard", async () => {
     const [id] = (await ids()).slice(0, 1) as [string];
     await world.keeper.output(`chmod -R a-w ${REPOSITORY}`);
     try {
       await assert.rejects(
         world.restore(id),
-        /no backup was taken[^]*--discard\nThe database is unchanged. Applications can connect again/,
+        /Cannot back up app:[^]*--discard\nThe database is unchanged. Applications can connect again/,
       );
       assert.equal(await world.ask("SELECT COUNT(*) FROM orders WHERE words IN ('after', 'AFTER')"), "1");
       await world.restore(id, { discard: true });
@@ -167,7 +169,7 @@ export function whole(engine: string): void {
     }
   });
 
-  test("backups are removed when they are older than keepDays, but for those of other data", async () => {
+  test("backups older than keepDays are removed, except those of other clusters", async () => {
     const { data } = (await world.snapshots()).find((each) => each.data !== "other")!;
     const old = await world.forge(WHOLE, data, daysAgo(31));
     const kept = [await world.forge(WHOLE, data, daysAgo(29)), await world.forge(WHOLE, "other", daysAgo(400))];
@@ -177,12 +179,12 @@ export function whole(engine: string): void {
     assert.deepEqual(await ids(), [...there.filter((each) => each !== old), id]);
   });
 
-  test("one that is due fails while the host is away, says why, and is taken by another node when its own is away too", async () => {
+  test("a scheduled backup reports an unreachable backup host, and moves to another node if the backup node is down", async () => {
     await world.wants({ path: `${REPOSITORY}-2` });
     assertDone(await world.push());
     const node = await taker();
     await world.keeper.output("systemctl stop ssh");
-    assert.match(await world.tick(), /can't go to .*Connection refused/);
+    assert.match(await world.tick(), /Cannot back up to .*Connection refused/);
     assert.match(
       await runBackupCommand(node, "look"),
       /^failed .*Connection refused[^]*^trouble .*Connection refused/m,
@@ -197,10 +199,10 @@ export function whole(engine: string): void {
     assertDone(await world.push());
   });
 
-  test("another password opens the backups from before; one that nobody knows is refused", async () => {
+  test("existing backups stay readable after a password rotation, and a repository with an unknown password is refused", async () => {
     const there = await ids();
     await world.wants({}, `${PASSWORD}, but another`);
-    assert.match(assertDone(await world.push()).stdout, /opens by the new password/);
+    assert.match(assertDone(await world.push()).stdout, /added the new password to the repository/);
     assert.deepEqual(await ids(), there);
     await world.wants({ path: `${REPOSITORY}-2` }, `${PASSWORD}, but a third`);
     assertRefused(await world.push(), /wrong password/);
@@ -208,22 +210,22 @@ export function whole(engine: string): void {
     assertDone(await world.push());
   });
 
-  test("a host that only adds is shown to; one that deletes, or gives a shell, is told of", async () => {
+  test("`check` confirms an append-only host, and fails if the key can delete backups or run commands", async () => {
     const rclone = (how: string) => world.allow(`restrict,command="rclone serve restic --stdio ${how} ${REPOSITORY}"`);
     await rclone("--append-only");
-    // With another password at once, which the secrets alone can't try.
+    // Change the password in the same run. The secrets push cannot test it before the new settings arrive.
     await world.wants({ appendOnly: true }, `${PASSWORD}, but a fourth`);
     assertDone(await world.push());
     const check = `check ${await now()}`;
-    assert.match(await runBackupCommand(await taker(), check), /lets these servers delete nothing/);
+    assert.match(await runBackupCommand(await taker(), check), /the backup key cannot delete backups/);
     await now();
     await rclone("");
-    await assert.rejects(runBackupCommand(await taker(), check), /lets these servers delete backups/);
+    await assert.rejects(runBackupCommand(await taker(), check), /the backup key can delete backups/);
     await world.allow("restrict");
-    await assert.rejects(runBackupCommand(await taker(), check), /runs whatever these servers ask/);
+    await assert.rejects(runBackupCommand(await taker(), check), /the backup key can run any command/);
   });
 
-  test("all machines are lost: a cluster that is built anew keeps the backups of the old one, and gets every row", async (t) => {
+  test("after all servers are lost, a rebuilt cluster keeps the old backups and restores every row", async (t) => {
     const [everything, id] = [await world.ask(dialect.everything), await now()];
     await world.wants({ keepDays: 1 });
     world.cluster.password = "ThePasswordOfAnotherRootSecret";
@@ -237,17 +239,17 @@ export function whole(engine: string): void {
     assert.ok(there.every((each) => all.includes(each)));
     t.diagnostic(await world.restore(id));
     assert.equal(await world.ask(dialect.everything), everything);
-    // From another node.
+    // Stop the writer, to check that another node has the rows too.
     await world.machine(await writer()).output("systemctl stop mariadb patroni 2>/dev/null || :");
     await until(
-      "all rows",
+      "the new writer to return all rows",
       () => world.ask(dialect.everything),
       (said) => said === everything,
       { seconds: 60 },
     );
   });
 
-  test("without `backup` nothing of it is left on a machine", async () => {
+  test("removing `backup` from the stack file removes its files and units from the server", async () => {
     const at = world.cluster.servers.indexOf(world.machine(await writer()));
     const machine = world.cluster.servers[at]!;
     await machine.output("systemctl start ha-cluster-backup.timer");

@@ -17,14 +17,14 @@ import { moment } from "../../support/nextSecond";
 
 const CHAIN = "/var/lib/ha-cluster/backup/chain";
 
-/** Takes the part of the log away with which a chain goes on. */
+/** For each engine, a command that makes the next part of the log chain unavailable. */
 const LOSES: Record<string, string> = {
   galera: "mariadb -e 'FLUSH LOCAL BINARY LOGS' && rm $(ls /var/lib/mysql/ha-cluster-log.0* | tail -n 2 | head -n 1)",
-  // The first there is has the number 1.
+  // WAL segments are numbered from 1, so segment 0 never exists.
   postgresql: `sed -i 's/ [0-9]*$/ 0/' ${CHAIN}`,
 };
 
-/** A cluster that runs begins to keep its log, and is brought back to moments of it. One story. */
+/** Tests enabling log archiving on a running cluster, and point-in-time recovery. The tests build on each other. */
 export function moments(engine: string): void {
   let site: Site;
   let world: World;
@@ -50,7 +50,7 @@ export function moments(engine: string): void {
   }
   const { common, lostBy } = faultsOf(() => world.cluster, "");
 
-  test("it begins while clients write, and so does the first base", async (t) => {
+  test("enabling log archiving and taking the first base backup loses no concurrent write", async (t) => {
     await world.wants({ logDays: 2 });
     const lost = await lostWrites(t, engine, world.cluster.client, async () => {
       assertDone(await world.push());
@@ -62,14 +62,14 @@ export function moments(engine: string): void {
     assert.match(await runBackupCommand(await taker(), "look"), /^log \d{10}$/m);
   });
 
-  test("the second before a mistake comes back row by row, though no timer has sent it yet", async (t) => {
+  test("the second before an accidental DELETE is restored exactly, even if the timer has not uploaded that log yet", async (t) => {
     const { schema, everything } = world.dialect;
     assert.equal(await world.ask(schema), "");
     assert.equal(await world.tick(), "");
     assert.equal(await world.ask("UPDATE orders SET words = 'the last' WHERE id = 7"), "");
     if (engine === "galera") {
       assert.match(await world.ask("SET timestamp = 2000000000"), /denied/);
-      // It names no database, and the log was last in the other.
+      // This statement names no database, and the previous log entry belongs to a different one.
       assert.equal(await world.askAs("author", "blog", "ALTER DATABASE COLLATE utf8mb4_danish_ci"), "");
     }
     good = { everything: await world.ask(everything), second: await moment() };
@@ -79,7 +79,7 @@ export function moments(engine: string): void {
     assert.equal(await world.machine(await taker()).output("ls /var/lib | grep scratch || :"), "");
   });
 
-  test("a moment after that restore, in the midst of a transaction, has none of the transaction", async () => {
+  test("recovery to a time after an earlier restore excludes a transaction that was still open", async () => {
     assert.equal(await world.askAs("author", "blog", "CREATE TABLE posts (id INT PRIMARY KEY)"), "");
     await post(1);
     await world.cluster.client("echo 'touch /run/is-open; while [ -e /run/is-open ]; do sleep 0.1; done' >/run/waits");
@@ -89,7 +89,7 @@ export function moments(engine: string): void {
       "BEGIN; INSERT INTO posts VALUES (2);\n\\! sh /run/waits\nINSERT INTO posts VALUES (3); COMMIT;",
     );
     await until(
-      "the transaction",
+      "the transaction to open",
       () => world.cluster.client("ls /run"),
       (said) => said.includes("is-open"),
     );
@@ -99,7 +99,7 @@ export function moments(engine: string): void {
     assert.equal(await postsAt(second), "1");
   });
 
-  test("a moment that no log has is refused, with those that there are; so is a log with a flipped byte", async () => {
+  test("a time outside the log is refused with the available periods, and a corrupted log is refused", async () => {
     const { from } = (await chains())[0]!;
     await assert.rejects(at(from - 1), /No log covers .*\nany time from/);
     const second = await moment();
@@ -111,10 +111,10 @@ export function moments(engine: string): void {
       );
     const packs = await world.keeper.output(`find ${REPOSITORY}/data -type f -newer /run/before | xargs`);
     await flip(packs);
-    await assert.rejects(at(second), /logs.tar of \w+ can't be read/).finally(() => flip(packs));
+    await assert.rejects(at(second), /Cannot read logs.tar of snapshot \w+/).finally(() => flip(packs));
   });
 
-  test("the base of the next day follows without a gap; logs run out, and backups stay", async () => {
+  test("the next day's base backup leaves no gap, and expired logs are removed while backups are kept", async () => {
     const { data } = (await chains())[0]!;
     const forge = async (days: number) =>
       /snapshot (\w+) saved/.exec(
@@ -138,7 +138,7 @@ export function moments(engine: string): void {
     );
   });
 
-  test("where a part of the log is gone before it was sent, the chain ends and another begins", async () => {
+  test("a new log chain starts if a log file is lost before its upload", async () => {
     await post(4);
     const missed = await moment();
     await world.machine(await taker()).output(LOSES[engine]!);
@@ -147,7 +147,7 @@ export function moments(engine: string): void {
     await assert.rejects(at(missed), /No log covers/);
   });
 
-  test("so it does where the repository has lost a part", async () => {
+  test("a new log chain starts if the repository has lost a log part", async () => {
     for (let parts = 1; parts < 3; parts++) assert.equal(await world.tick(), "");
     const { base, parts } = (await chains()).at(-1)!;
     assertDone(await world.restic(`forget ${parts[1]!.id}`));
@@ -155,21 +155,21 @@ export function moments(engine: string): void {
     assert.notEqual((await chains()).at(-1)!.base, base);
   });
 
-  test("a base that has failed twice waits, although the chain before it goes on", async () => {
+  test("a base backup is postponed after two failures, even while the previous chain continues", async () => {
     const machine = world.machine(await taker());
     await machine.output(`cd $(dirname ${CHAIN})
 awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf '\\n\\n' >bases`);
-    assert.match(await world.tick(), /two bases in a row came to nothing/);
+    assert.match(await world.tick(), /two base backups in a row failed/);
     await machine.output(`rm $(dirname ${CHAIN})/bases`);
   });
 
-  test("a restore of a database that the stack file does not have shuts nobody out", async () => {
+  test("restoring a database that is not in the stack file is refused before any lockout", async () => {
     const { id } = (await world.snapshots())[0]!;
     await assert.rejects(world.restore(id, { database: "shop" }), /has no database shop.*\nNothing was changed/);
   });
 
-  for (const [index, name] of ["the writer loses its power", "all lose their power"].entries())
-    test(`${name}: no write is lost, and the log goes on`, async (t) => {
+  for (const [index, name] of ["the writer loses power", "all nodes lose power"].entries())
+    test(`${name}: no write is lost, and log archiving continues`, async (t) => {
       assert.equal(await lostBy(t, common[name]!), 0);
       await world.stopTimers();
       assert.equal(await world.tick(), "");
@@ -177,7 +177,7 @@ awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf 
       assert.equal(await postsAt(await moment()), ["1 2 3 4 5", "1 2 3 4 5 6"][index]);
     });
 
-  test("all machines are lost: a cluster that is built anew gets that second, row by row", async () => {
+  test("after all servers are lost, a rebuilt cluster recovers to a point in time from the old cluster's log", async () => {
     world.cluster.password = "ThePasswordOfAnotherRootSecret";
     await world.cluster.foundAnew();
     await world.stopTimers();
@@ -189,7 +189,7 @@ awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf 
   });
 
   if (engine === "galera")
-    test("without `logDays` no binary log is left", async () => {
+    test("removing `logDays` deletes the binary logs", async () => {
       const logs = () => world.cluster.servers[0]!.output("ls /var/lib/mysql | grep ha-cluster-log || :");
       assert.notEqual(await logs(), "");
       await world.wants();

@@ -17,21 +17,25 @@ import { ALL, type StoreServers } from "../harness/stores";
 import { assertTakenInSecret, Kept, PASSWORD, REPOSITORY } from "./backupHost";
 import { daysAgo, idIn } from "./backupSite";
 
-/** What an application does with a store. */
+/** The store-specific test data and expectations. */
 interface Contents {
   fill: () => Promise<void>;
-  /** Changes, deletes and adds. */
+  /** Modifies, deletes and adds data. */
   spoil: () => Promise<void>;
   everything: () => Promise<string>;
-  /** Asserts that the copy beside the data has what `spoil` took away, and deletes it. */
+  /** Asserts that the restored copy has the data that `modifyData` deleted, and then deletes the copy. */
   useCopy: (id: string) => Promise<void>;
-  /** What `check` has to say. */
+  /** The counts that `backup.sh check` must print. */
   counted: RegExp;
-  /** A command of sed after which backup-NAME.py loads something else than the backup has. */
+  /** A sed command that makes backup-NAME.py corrupt the data as it loads them. */
   careless: string;
 }
 
-/** Backups come to a store that runs, and bring back what was lost. One story. @returns for tests of that store alone, which follow */
+/**
+ * Tests enabling backups on a running store, and restoring lost data. Each test builds on the previous one.
+ *
+ * @returns helpers for further, store-specific tests
+ */
 export function isBackedUp(
   store: () => StoreServers,
   { fill, spoil, everything, useCopy, counted, careless }: Contents,
@@ -53,7 +57,7 @@ export function isBackedUp(
     const find = () => queryBackupNodes({ run: (name, script) => machine({ name }).run(script) }, all, store().name);
     const hasBoth = ({ answered }: BackupNodes) =>
       answered.filter(({ is }) => /writer|taker/.test(is.join())).length === 2;
-    return until("a writer, and another that has the turn", find, hasBoth, { seconds: 180 });
+    return until("a writer and a separate backup node", find, hasBoth, { seconds: 180 });
   }
 
   async function restored(from: string, { untried = true, discard = true, servers = store().servers } = {}) {
@@ -82,7 +86,7 @@ export function isBackedUp(
     }
   }
 
-  test("backups come without a restart; another host is refused, and the repository is left to the databases", async () => {
+  test("enabling store backups restarts nothing, refuses a wrong host key, and leaves creating the repository to the databases", async () => {
     await Promise.all([kept.bootKeeper(store().site), store().writer().then(fill)]);
     whole = await everything();
     const pids = () => onAll(`systemctl show -p MainPID ${storeOf(store().name).daemons[0]!.unit}`);
@@ -97,7 +101,7 @@ export function isBackedUp(
     assertDone(await kept.restic("init"));
   });
 
-  test("of three timers one takes a backup; then none is due", async () => {
+  test("the three timers take exactly one backup", async () => {
     const found = await nodes();
     assert.match(await runBackupCommand(requireNodeWithRole("writer", found), "look"), /^newest 0$/m);
     for (let round = 0; round < 2; round++) assert.equal(await tick(), "");
@@ -107,7 +111,7 @@ export function isBackedUp(
     assert.match(await runBackupCommand(requireNodeWithRole("writer", found), "look"), /^newest \d{10}$/m);
   });
 
-  test("check loads it into a scratch instance, and leaves nothing", async (t) => {
+  test("`check` loads a backup into a scratch instance, and cleans up", async (t) => {
     const said = await runBackupCommand(requireNodeWithRole("taker", await nodes()), `check ${id}`);
     t.diagnostic(said);
     assert.match(said, counted);
@@ -115,22 +119,22 @@ export function isBackedUp(
     assert.deepEqual(await onAll(left), ["", "", ""]);
   });
 
-  test("one with a flipped bit is refused, and so is half of one", async () => {
+  test("a corrupted or truncated backup is refused", async () => {
     await kept.damaged(() => assert.rejects(restored(id), /verification failed[^]*\nNothing was changed/));
     const [file] = /^\/.*/m.exec((await kept.restic(`ls ${id}`)).stdout)!;
     await kept.restic(`dump ${id} ${file} >/tmp/half && truncate -s $(($(stat -c %s /tmp/half) / 2)) /tmp/half`);
     const { text } = await kept.restic(`backup --stdin --stdin-filename ${file} </tmp/half`);
     await assert.rejects(
       restored(/snapshot (\w+) saved/.exec(text)![1]!),
-      /can't be restored: .*(its end|EOF)[^]*\nNothing was changed/,
+      /Cannot restore backup \w+: .*(its end|EOF)[^]*\nNothing was changed/,
     );
     assert.equal(await everything(), whole);
   });
 
-  test("a backup shows no secret", async () =>
+  test("taking a backup leaks no secret", async () =>
     assertTakenInSecret(machine(requireNodeWithRole("taker", await nodes()))));
 
-  test("a restore brings everything back, and keeps what was there", async (t) => {
+  test("a restore backs up the current data and restores all of the backup", async (t) => {
     await spoil();
     const spoilt = await everything();
     assert.notEqual(spoilt, whole);
@@ -142,20 +146,20 @@ export function isBackedUp(
     assert.equal(await served(), spoilt);
   });
 
-  test("it comes beside the data, once, which stay as they are; a copy that differs is taken away", async (t) => {
+  test("restoring as a copy leaves the live data unchanged, refuses an existing copy, and removes a copy that fails verification", async (t) => {
     const spoilt = await served();
     const beside = async () => runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`);
     await assert.rejects(carelessly(beside), /comes back with (an)?other /);
     assert.equal(await everything(), spoilt);
     const said = await beside();
     t.diagnostic(said);
-    assert.match(said, new RegExp(`restored as .*${id}.*; all else is as it was`));
+    assert.match(said, new RegExp(`restored as .*${id}.*; the live data is unchanged`));
     await assert.rejects(beside(), /there is a copy already/);
     await useCopy(id);
     assert.equal(await everything(), spoilt);
   });
 
-  test("one that brings something else is found out; applications stay out of every server, one that boots and a new one too, until they are let in", async () => {
+  test("a restore that fails verification keeps applications locked out of all servers, including rebooted and new ones, until reopened", async () => {
     await assert.rejects(
       carelessly(() => restored(id)),
       /comes back with (an)?other [^]*stay locked out/,
@@ -164,7 +168,7 @@ export function isBackedUp(
     writer.powerOff();
     await writer.powerOn();
     await until(
-      "it to serve",
+      "the rebooted store server to be healthy",
       () => writer.patch("store", "serves"),
       ({ text }) => text === "",
       { seconds: 180 },
@@ -185,7 +189,7 @@ export function isBackedUp(
     assert.deepEqual(await letIn(), [false, false, false]);
     await assert.rejects(
       runBackupCommand(requireNodeWithRole("taker", await nodes()), "now"),
-      /a restore has not come to its end/,
+      /a restore is running or did not finish/,
     );
     const { keys } = store();
     store().keys = { ...keys, backup: false };
@@ -205,9 +209,9 @@ export function isBackedUp(
     assert.deepEqual(await letIn(), [true, true, true]);
   });
 
-  test("all servers are lost: two new ones of three get everything, and leave the old backups alone", async () => {
+  test("after all servers are lost, two of three new servers can restore all data, and get a new dataset ID", async () => {
     for (const each of store().servers) each.powerOff();
-    await Promise.all(ALL.map((at) => store().make(at, `store-anew${at}`)));
+    await Promise.all(ALL.map((at) => store().make(at, `store-new${at}`)));
     await store().servers[0]!.output("/opt/ha-cluster/store-founding.sh");
     await pushAll();
     const [first, second, away] = store().servers;
@@ -222,7 +226,7 @@ export function isBackedUp(
     );
   });
 
-  test("old ones are removed when nobody else uses the repository", async () => {
+  test("expired backups are removed once no other process is using the repository", async () => {
     const found = await nodes();
     const [file] = /^\/.*/m.exec((await kept.restic(`ls ${id}`)).stdout)!;
     const tags = `ha-cluster,why=schedule,data=${await runBackupCommand(requireNodeWithRole("taker", found), "data")}`;
@@ -234,7 +238,7 @@ export function isBackedUp(
       `systemd-run -q --unit other --uid acme -E "RESTIC_PASSWORD=${PASSWORD}" -p KillSignal=INT sh -c 'tail -f /dev/null | restic --no-cache -r ${REPOSITORY} backup --stdin'`,
     );
     const locks = () => kept.keeper.output(`ls ${REPOSITORY}/locks`);
-    await until("its lock", locks, Boolean);
+    await until("the other restic process to lock the repository", locks, Boolean);
     assert.match(await runBackupCommand(requireNodeWithRole("taker", found), "now"), /taken[^]*removed later/);
     await kept.keeper.output("systemctl stop other");
     await kept.restic("unlock");

@@ -14,18 +14,18 @@ const DENIED = /denied|must be owner/;
 const LOCKED = /account is locked|not permitted to log in/;
 const WRONG = /Access denied for user|password authentication failed/;
 
-/** `order` and `user` are words of SQL, and to MariaDB's GRANT `a_p` is `app` as well. */
+/** Awkward names: `order` and `user` are SQL keywords, and in MariaDB's GRANT the pattern `a_p` also matches `app`. */
 const DATABASES = ["a_p", "order"];
 const USERS = { user: { writes: DATABASES }, reports: { reads: ["app", "order"] } };
 
-/** What an operator may do by hand, and what verify says of it. */
+/** For each engine, manual changes to a user that `verify` must report. */
 const DRIFT: Record<string, string> = {
   galera:
     "GRANT INSERT ON app.* TO reports; ALTER USER reports IDENTIFIED BY 'other' ACCOUNT LOCK; REVOKE ALL ON `order`.* FROM reports",
   postgresql: "GRANT app TO reports; ALTER ROLE reports NOLOGIN PASSWORD 'other'; REVOKE order_reader FROM reports",
 };
 
-/** Databases and users of the stack file come to a cluster that runs, are backed up, and go. One story. */
+/** Tests adding, backing up and removing databases and users on a running cluster. The tests build on each other. */
 export function users(engine: string): void {
   let site: Site;
   let world: World;
@@ -45,26 +45,26 @@ export function users(engine: string): void {
     const pairs = said.split("\n").map((line) => /^(\S*) ?(.*)$/.exec(line)!.slice(1) as [string, string]);
     return engineOf({ engine }).parseStatus(new Map(pairs))!.astray[0]?.found;
   }
-  /** @returns when it is connected */
+  /** Starts a long query, and resolves once it is running. */
   async function session(user: string, database: string): Promise<{ ended: Promise<string> }> {
     const ended = world.askAs(user, database, world.dialect.stays);
     const sessions = engine === "galera" ? "SHOW PROCESSLIST" : "SELECT query FROM pg_stat_activity";
     const machine = await writer();
     await until(
-      "a session",
+      "the user's query to start",
       () => machine.run(world.dialect.operator, sessions),
       ({ stdout }) => stdout.includes(world.dialect.stays),
     );
     return { ended };
   }
-  /** What the first node has done for all, no push of another undoes, not for a moment. */
+  /** Pushes to all nodes. Asserts that only the first push changes users, so that no later one briefly reverts them. */
   async function rollOut(): Promise<void> {
     assert.match(assertDone(await world.push([0])).stdout, /^users: /m);
     assert.doesNotMatch(assertDone(await world.push([1, 2])).stdout, /^users: /m);
     assert.equal(await astray(), undefined);
   }
 
-  test("they come without a restart; each may do what the file says, and nothing else", async () => {
+  test("databases and users are added without a restart, with exactly the configured privileges", async () => {
     assert.equal(await world.ask(table("early")), "");
     const pids = () => Promise.all(world.cluster.servers.map((each) => each.output("pgrep -o -x 'mariadbd|postgres'")));
     const running = await pids();
@@ -85,11 +85,11 @@ export function users(engine: string): void {
     assert.match(await world.askAs("user", "order", "SELECT 1", passwordOf("reports")), WRONG);
   });
 
-  test("what was changed by hand is told of, and a push of any node mends it", async () => {
+  test("manual changes to a user are reported, and a push to any node reverts them", async () => {
     assertDone(await (await writer()).run(world.dialect.operator, DRIFT[engine]));
     assert.equal(
       await astray(),
-      "reports has another password; reports may not read order; reports is locked; reports may change app",
+      "reports has a different password; reports cannot read order; reports is locked; reports can change app but should not",
     );
     assertDone(await world.cluster.push(2));
     assert.equal(await astray(), undefined);
@@ -97,7 +97,7 @@ export function users(engine: string): void {
     assert.match(await world.askAs("reports", "app", "INSERT INTO early VALUES (2)"), DENIED);
   });
 
-  test("each database has backups of its own, and is restored alone", async () => {
+  test("each database is backed up and restored separately", async () => {
     for (let round = 0; round < 2; round++) assert.equal(await world.tick(), "");
     assert.deepEqual(
       (await world.snapshots()).map(({ database }) => database),
@@ -116,7 +116,7 @@ export function users(engine: string): void {
     assert.equal(await world.askAs("user", `a_p_${id}`, "SELECT * FROM v"), "1");
   });
 
-  test("one that a restore has left shut stays so through a push, and keeps no other from its applications or its backup", async () => {
+  test("the lockout of one database survives a push, and does not affect access to or backups of the others", async () => {
     const nodes = scopeToDatabase("a_p", await world.nodes());
     await runBackupCommand(requireNodeWithRole("writer", nodes), "shut");
     assertDone(await world.push([1]));
@@ -129,14 +129,14 @@ export function users(engine: string): void {
     );
     await assert.rejects(
       runBackupCommand(requireNodeWithRole("taker", nodes), "now"),
-      /SQL of app\n.*SQL of order\nno backup was taken of a_p: a restore/,
+      /SQL of app\n.*SQL of order\nCannot back up a_p: a restore/,
     );
     await runBackupCommand(requireNodeWithRole("writer", nodes), "open");
     assert.equal(await world.askAs("user", "a_p", "SELECT 1"), "1");
   });
 
   if (engine === "postgresql")
-    test("an owner's operators and functions don't run as the superuser", async () => {
+    test("a database owner's operators and functions never run as the superuser", async () => {
       const rises = "LANGUAGE plpgsql AS 'BEGIN RAISE EXCEPTION ''as %'', current_user; END'";
       const trap = `CREATE FUNCTION same(oid, regrole) RETURNS bool ${rises}; CREATE FUNCTION format(text, name) RETURNS text ${rises};
         CREATE OPERATOR public.= (LEFTARG = oid, RIGHTARG = regrole, FUNCTION = same);`;
@@ -150,17 +150,17 @@ export function users(engine: string): void {
       );
     });
   else
-    test("a restore is refused while an account that was made by hand may write", async () => {
+    test("a restore is refused while a manually created account has write access", async () => {
       const machine = await writer();
       assertDone(await machine.run("mariadb", "GRANT INSERT ON `order`.* TO byhand IDENTIFIED BY 'x'"));
       await assert.rejects(
         world.restore(await newest("order"), { database: "order" }),
-        /byhand may write order[^]*can connect again/,
+        /byhand can write to order[^]*can connect again/,
       );
       assertDone(await machine.run("mariadb", "DROP USER byhand"));
     });
 
-  test("rights by which something would cease to work are refused, and the file from before finds all as it was", async () => {
+  test("a privilege change that would break existing objects is refused, and leaves the users unchanged", async () => {
     const machine = await writer();
     if (engine === "galera") {
       assert.equal(
@@ -176,14 +176,14 @@ export function users(engine: string): void {
     }
     assert.match(
       (await world.push()).stderr,
-      /(would fail for everybody|REASSIGN OWNED BY reports TO app).*\nThe previous files are back/,
+      /(would stop working|REASSIGN OWNED BY reports TO app).*\nThe previous files were restored and applied/,
     );
     assert.equal(await world.askAs("user", "a_p", "INSERT INTO t VALUES (5)"), "");
     world.has(DATABASES, USERS);
     assert.doesNotMatch(assertDone(await world.push([0])).stdout, /^users: /m);
   });
 
-  test("a user takes another's place, which is locked; its views go on", async () => {
+  test("a user removed from the stack file is locked, and its views keep working for its replacement", async () => {
     const { ended } = await session("user", "order");
     world.has(DATABASES, { second: USERS.user, reports: { writes: ["order"] } });
     await rollOut();
@@ -194,7 +194,7 @@ export function users(engine: string): void {
     assert.match(await world.askAs("reports", "app", "SELECT * FROM early"), DENIED);
   });
 
-  test("fewer rights, and another password, which is in no log", async () => {
+  test("privileges can be reduced and a password changed, and no password is logged", async () => {
     const password = passwordOf("another");
     world.has(DATABASES, { second: { ...USERS.user, password }, reports: { reads: ["order"] } });
     await rollOut();
@@ -208,7 +208,7 @@ export function users(engine: string): void {
       assert.equal(await machine.output("journalctl -q | grep -rl Hidden9 - /var/log || :"), "");
   });
 
-  test("all leave the file and come back, and no row is lost", async () => {
+  test("removing all databases and users from the stack file and adding them again loses no rows", async () => {
     world.has([], {});
     await rollOut();
     assert.match(await world.askAs("reports", "order", "SELECT 1"), LOCKED);
@@ -218,7 +218,7 @@ export function users(engine: string): void {
     assert.equal(await world.askAs("second", "order", "SELECT COUNT(*) FROM t"), "2");
   });
 
-  test("a cluster that is built anew has them at once, and takes a backup with the view of a user that it never had", async () => {
+  test("a rebuilt cluster creates the databases and users, and restores a view whose definer is no longer in the stack file", async () => {
     const id = await newest("order");
     await world.cluster.foundAnew();
     await world.stopTimers();

@@ -1,11 +1,11 @@
-/** A standalone database server on which the real dump program runs, and what the tests expect of an import from it. */
+/** A standalone database server that runs the real dump program, and the expected results of importing its dumps. */
 export interface Source {
   /** Starts the server with an empty database `shop`. */
   start: string;
-  /** Runs its standard input there as the administrator. */
+  /** Runs its standard input in `shop` as the administrator. */
   client: string;
   dump: string;
-  /** Other options of the dump program that must import too. */
+  /** Dump commands with other options, whose output must also be importable. */
   variants: string[];
   schema: string;
   /** Prints every row. */

@@ -54,7 +54,7 @@ const { kept, restored, now } = isBackedUp(store, {
   careless: 's/b"".join(batch)/&.replace(b"1.10", b"1.1")/',
 });
 
-test("what can't be made anew of its documents is named, and a restore leaves it", async () => {
+test("a backup reports indices that cannot be rebuilt from their documents, and a restore leaves them unchanged", async () => {
   await does("PUT /partial", { mappings: { _source: { excludes: ["words"] } } });
   await does("POST /none/_close");
   const said = await now();

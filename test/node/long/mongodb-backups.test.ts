@@ -42,7 +42,7 @@ const { restored, now } = isBackedUp(store, {
   careless: 's/"bypassEmptyTsReplacement": True//',
 });
 
-test("a backup is of one moment, while transactions go on over the first collection and the last", async () => {
+test("a backup is consistent while transactions update the first and the last collection", async () => {
   const both = `lambda session: [db[name].update_one({}, {"$inc": {"n": 1}}, session=session) for name in "az"]`;
   await does(`db.a.insert_one({"n": 0})`, `db.z.insert_one({"n": 0})`);
   const writing = does(

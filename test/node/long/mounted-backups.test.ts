@@ -28,22 +28,25 @@ after(() => {
   shared.remove();
 });
 
-test("a folder that a server does not see, or has on its own disk, is refused", async () => {
-  assertRefused(await world.push(), /can't go to \/mnt\/backups\/acme: this server does not see that folder/);
+test("a backup folder that is missing or on the server's own disk is refused", async () => {
+  assertRefused(
+    await world.push(),
+    /Cannot back up to \/mnt\/backups\/acme: the folder is not accessible on this server/,
+  );
   for (const server of world.cluster.servers) await server.output(`mkdir -p ${PATH}`);
   assertRefused(await world.push(), /on this server's own disk/);
   assert.match(
     await world.cluster.servers[0]!.output("/opt/ha-cluster/backup.sh look"),
     /^newest/m,
-    "by SSH as before",
+    "the previous SSH repository is still in use",
   );
 });
 
-test("what one server has put into a shared folder another one restores", async () => {
+test("a backup that one server wrote to the shared folder can be restored by another", async () => {
   const { cluster, dialect } = world;
   mkdirSync(join(shared.path, "acme"));
   for (const server of cluster.servers) await server.mount(shared.path, MOUNT);
-  assert.equal(assertDone(await world.push()).stdout.match(/had no repository/g)?.length, 1);
+  assert.equal(assertDone(await world.push()).stdout.match(/created a new repository/g)?.length, 1);
   await cluster.servers[0]!.output("! ls /etc/ha-cluster/backup-host-key && ! ls /etc/ha-cluster/secrets/backup-key");
   assert.equal(await world.ask(dialect.schema), "");
   const rows = await world.ask("SELECT * FROM orders ORDER BY id");
@@ -55,7 +58,7 @@ test("what one server has put into a shared folder another one restores", async 
   assert.equal(await world.ask("SELECT * FROM orders ORDER BY id"), rows);
 });
 
-test("a server that has lost the mount says so, and writes nothing to its own disk", async () => {
+test("a server that has lost the backup mount reports it, and writes nothing to its own disk", async () => {
   const taker = requireNodeWithRole("taker", await world.nodes());
   await world.machine(taker).output(`umount ${MOUNT}`);
   assert.match(await runBackupCommand(taker, "look"), /^trouble .*own disk/m);

@@ -52,14 +52,14 @@ print(r.get("restored-${id}:session").decode(), r.unlink(*keys[0]), other.unlink
   careless: 's/, value, absttl/, source.dump("set") or source.dump("hash") or value, absttl/',
 });
 
-test("keys that end in the midst of a restore fail none, and a client that waited for a list gets nothing of it", async () => {
+test("keys that expire during a restore do not fail it, and a client blocked on a list consumes no restored item", async () => {
   await python(`p = r.pipeline()
 for n in range(20000): p.set(f"brief {n}", n, px=1 + n * 6)
 p.execute()`);
   const id = idIn(await now());
   const waiting = assert.rejects(python(`r.delete("list"); r.blpop("list", 300)`), /Connection/);
   await until(
-    "it to wait",
+    "the client to block on the list",
     () => python(`print(r.info("clients")["blocked_clients"])`),
     (said) => said === "1",
   );
@@ -69,12 +69,16 @@ p.execute()`);
   assert.equal(await python(`print(r.llen("list"))`), "3000");
 });
 
-test("a backup waits for whoever has the repository alone", async () => {
+test("a backup waits for an exclusive repository lock to be released", async () => {
   const taker = machine(requireNodeWithRole("taker", await nodes()));
-  // It has its lock, and waits for a file that never comes.
+  // `restic key passwd` holds an exclusive lock while it waits to read the password from the FIFO.
   await kept.keeper.output("mkfifo -m 666 /tmp/password");
   const other = kept.restic("key passwd --new-password-file /tmp/password");
-  await until("its lock", () => kept.keeper.output(`ls ${REPOSITORY}/locks`), Boolean);
+  await until(
+    "the other restic process to lock the repository",
+    () => kept.keeper.output(`ls ${REPOSITORY}/locks`),
+    Boolean,
+  );
   const taken = now();
   await until("the backup to wait", () => taker.output("pgrep -fx 'sleep 3' || :"), Boolean, { seconds: 120 });
   await kept.keeper.run("cat >/tmp/password", (await kept.keys()).password);
@@ -82,7 +86,7 @@ test("a backup waits for whoever has the repository alone", async () => {
   assert.match(await taken, /taken on/);
 });
 
-test("a key that would hold the writer up does not come beside the data, nor does any other then", async () => {
+test("restoring as a copy fails and leaves no keys if one key is large enough to block the writer", async () => {
   await python(`r.setrange("large", 33 << 20, "x")`);
   const id = idIn(await now());
   await assert.rejects(
@@ -92,7 +96,7 @@ test("a key that would hold the writer up does not come beside the data, nor doe
   assert.equal(await python(`print(r.delete("large"), r.keys("restored-*"))`), "1 []");
 });
 
-test("one that does not fit into memory twice is refused, and so is one that does not fit beside the data", async () => {
+test("a restore is refused if the backup does not fit in memory twice, and a copy if it does not fit next to the live data", async () => {
   const id = idIn(await now());
   const writer = requireNodeWithRole("writer", await nodes());
   const limit = (bytes: string) =>

@@ -31,7 +31,7 @@ const stack = (...names: string[]) =>
     ),
   );
 
-describe("resource graph of applications on hosts that somebody else built", () => {
+describe("resource graph of applications on existing hosts", () => {
   const inputs = new Map<string, Record<string, unknown>>();
   const waits = new Map<string, string[]>();
 
@@ -45,7 +45,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
     });
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
-      // Mocks do not see options.
+      // Pulumi's mocks do not receive resource options, so record them here.
       pulumi.runtime.registerStackTransformation(({ name, opts }) => {
         waits.set(
           name,
@@ -75,7 +75,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
     await pulumi.runtime.disconnect();
   });
 
-  test("each has the way back as load balancers have it, before anything else is brought", () => {
+  test("each host gets an adoption resource, which releases it on delete, before any secret or release is uploaded", () => {
     for (const id of ["app-web1", "app-web2", "app-web3"]) {
       assert.match(String(inputs.get(`${id}-adoption`)!["delete"]), /leave\.sh$/);
       for (const what of ["secrets", "release-room"]) assert.ok(waits.get(`${id}-${what}`)!.includes(`${id}-adoption`));
@@ -83,7 +83,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
     }
   });
 
-  test("a newcomer comes when those that stand know it, and load balancers when all of them answer", () => {
+  test("deployed hosts are updated first, then a new host, then the load balancers", () => {
     assert.deepEqual(waits.get("app-web2-copy"), []);
     assert.deepEqual(waits.get("app-web1-copy"), ["app-web2-config"]);
     assert.deepEqual(waits.get("app-web3-copy"), ["app-web1-config"]);
@@ -91,7 +91,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
     assert.deepEqual(waits.get("lb-dc2-copy"), ["lb-dc3-config"]);
   });
 
-  test("nothing of the rest of a host is ours, and every path that is pushed is kept before", () => {
+  test("only application files are pushed, and adoption saves the original of every pushed path", () => {
     const paths = [...String(inputs.get("app-web1-config")!["stdin"]).matchAll(/^==> (\/\S+) /gm)].map(
       ([, path]) => path!,
     );
@@ -104,7 +104,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
     assert.match(facts, /^ROLE=app-server\nRELEASE=debian-12\nADDRESS=198\.51\.100\.31\nPORTS=8080 9201 920\n/);
   });
 
-  test("of a database that is somebody else's it is told nothing", () => {
+  test("application hosts get no DATABASE_ variables when the stack does not manage the database", () => {
     for (const [name, its] of inputs) {
       if (name.startsWith("app-")) assert.doesNotMatch(JSON.stringify({ ...its, connection: undefined }), /DATABASE_/);
     }

@@ -20,7 +20,7 @@ before(async () => {
   });
   const { Cluster } = await import("../../../components/cluster");
   await pulumi.runtime.runInPulumiStack(() => {
-    // Mocks do not see options.
+    // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ name, opts }) => {
       if (name.endsWith("-founding")) ignored[name] = opts.ignoreChanges;
       return undefined;
@@ -39,7 +39,7 @@ before(async () => {
   await pulumi.runtime.disconnect();
 });
 
-test("in a stack whose servers were pushed to before its state knew of their founding, no machine may found", () => {
+test("no server may bootstrap in a deployed stack whose state predates the bootstrap resources", () => {
   const founding = seen.filter(({ name }) => name.endsWith("-founding"));
   assert.deepEqual(Object.fromEntries(founding.map(({ name, inputs }) => [name, inputs.create])), {
     "database-founding": "echo the cluster exists",

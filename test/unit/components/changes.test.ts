@@ -14,8 +14,8 @@ interface Connection {
   proxy?: { user: string };
 }
 
-/** Mocks stand for the engine only to see who is asked for what, and when. */
-describe("another user and another port of the applications, in one run", () => {
+/** Pulumi is mocked: these tests check only which commands are declared, and in which order. */
+describe("changing the SSH user and the application port in one run", () => {
   const seen: { name: string; inputs: Record<string, unknown> }[] = [];
   const at = (name: string): number => {
     const found = seen.findIndex((each) => each.name === name);
@@ -30,7 +30,7 @@ describe("another user and another port of the applications, in one run", () => 
   before(async () => {
     await pulumi.runtime.setMocks({
       newResource: ({ type, name, inputs }) => {
-        // A server's component is called like it.
+        // A server's component has the same name as its instance.
         const server = type === "openstack:compute/instance:Instance" ? `server ${name}` : name;
         seen.push({ name: server, inputs: inputs as Record<string, unknown> });
         return { id: `id-of-${name}`, state: { ...(inputs as object), name } };
@@ -55,14 +55,14 @@ describe("another user and another port of the applications, in one run", () => 
     await pulumi.runtime.disconnect();
   });
 
-  test("the old user lets the new one in, who does all the rest", () => {
+  test("the old SSH user authorizes the new one, which runs all later commands", () => {
     assert.deepEqual(users("lb-dc1-login"), ["debian", undefined]);
     assert.deepEqual(users("lb-dc1-scripts"), ["ops", undefined]);
-    // By then the load balancer knows both.
+    // By this point the jump host accepts both users.
     assert.deepEqual(users("db-dc1-login"), ["debian", "ops"]);
     assert.deepEqual(users("db-dc1-config"), ["ops", "ops"]);
     for (const id of ["lb-dc1", "db-dc1", "app-dc1-1"]) {
-      assert.ok(at(`${id}-login`) < at(`server ${id}`), "before anything stops the machine");
+      assert.ok(at(`${id}-login`) < at(`server ${id}`), "the user is authorized before the server can be stopped");
       assert.ok(at(`server ${id}`) < at(`${id}-scripts`));
     }
     const { create, stdin } = seen[at("lb-dc1-login")]!.inputs as Record<string, string>;
@@ -74,8 +74,8 @@ describe("another user and another port of the applications, in one run", () => 
     );
   });
 
-  test("applications answer on both ports before any load balancer is told, and on one when the last has been", () => {
-    // Nobody has been let in yet.
+  test("applications serve both ports before the first load balancer is updated, and only the new port after the last", () => {
+    // The new SSH user is not authorized yet.
     assert.deepEqual(users("app-dc1-1-between"), ["debian", "debian"]);
     const text = (name: string): string => String(seen[at(name)]!.inputs["stdin"]);
     assert.match(text("app-dc1-1-between"), /LISTEN_PORT=9000\n[^]*tcp dport 8080 redirect to :9000\n/);
@@ -89,10 +89,10 @@ describe("another user and another port of the applications, in one run", () => 
       order,
       [...order].sort((a, b) => a - b),
     );
-    assert.ok(at("app-ipv4-tcp-9000-from-198.51.100.11/32") < order[0]!, "the cloud lets it in");
+    assert.ok(at("app-ipv4-tcp-9000-from-198.51.100.11/32") < order[0]!, "the security group opens the new port first");
   });
 
-  test("a new machine is made with the user", () => {
+  test("a new server is created with the new SSH user", () => {
     const { metadata, userData } = seen[at("server app-dc1-1")]!.inputs;
     const { value } = userData as { value: string };
     const first = sshFingerprint(/"ed25519_public":"([^"]+)"/.exec(value)![1]!);
@@ -101,7 +101,7 @@ describe("another user and another port of the applications, in one run", () => 
       users: [string, { name: string; ssh_authorized_keys: string[] }];
       bootcmd: [string[]];
     };
-    // Neutron's subnet may still name the gateway that it was made with.
+    // The Neutron subnet may still have the gateway that it was created with.
     assert.equal(cloudConfig.bootcmd[0].at(-1), "ip route replace default via 198.51.100.1");
     assert.deepEqual([cloudConfig.users[0], cloudConfig.users[1].name], ["default", "ops"]);
     assert.match(cloudConfig.users[1].ssh_authorized_keys.join(), /^ssh-ed25519 \S+ ha-cluster$/);

@@ -20,13 +20,13 @@ interface Seen {
   inputs: Record<string, unknown>;
 }
 
-/** Of all commands those that are no push, by who may found. */
+/** The bootstrap commands, each with the server that runs it. All other commands are pushes. */
 const FOUNDINGS: Record<string, string> = { "database-founding": "db-dc3", "app-founding": "app-dc3-1" };
 
 const ROOT_SECRET = "a root secret of the tests, 32 long";
 const CERTIFICATE_KEY = "-----BEGIN PRIVATE KEY-----\nof the tests\n-----END PRIVATE KEY-----\n";
 
-/** Mocks stand for the engine only to see the resource graph; what the resources do is shown on the embedded cloud. */
+/** Pulumi is mocked: these tests check only the resource graph. The lab tests cover what the resources do. */
 describe("resource graph of a dual-stack cluster", () => {
   const seen: Seen[] = [];
   const ignored = new Map<string, string[]>();
@@ -42,7 +42,7 @@ describe("resource graph of a dual-stack cluster", () => {
     });
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
-      // Mocks do not see options.
+      // Pulumi's mocks do not receive resource options, so record them here.
       pulumi.runtime.registerStackTransformation(({ name, opts }) => {
         if (opts.ignoreChanges) ignored.set(name, opts.ignoreChanges);
         return undefined;
@@ -58,7 +58,7 @@ describe("resource graph of a dual-stack cluster", () => {
       });
       return Promise.resolve({});
     });
-    // Registrations go on after the program has run; this waits for the last.
+    // Resources are still being registered after the program returns, so wait for the last one.
     await pulumi.runtime.disconnect();
   });
 
@@ -79,12 +79,12 @@ describe("resource graph of a dual-stack cluster", () => {
     ]);
   });
 
-  test("nothing belongs to the operator whose `up` made it", () => {
+  test("no server uses a Nova key pair, which would belong to one operator", () => {
     assert.deepEqual(of("openstack:compute/keypair:Keypair"), []);
     for (const { inputs } of of("openstack:compute/instance:Instance")) assert.ok(!("keyPair" in inputs));
   });
 
-  test("external ports have both families and the VIPs as pairs", () => {
+  test("external ports have IPv4 and IPv6 addresses, and the VIPs as allowed address pairs", () => {
     const ports = of("openstack:networking/port:Port").filter(({ name }) => name.endsWith("-external"));
     assert.equal(ports.length, 3);
     for (const { inputs } of ports) {
@@ -96,14 +96,14 @@ describe("resource graph of a dual-stack cluster", () => {
     }
   });
 
-  test("as many rules of the cloud are made as its quota was asked for", () => {
+  test("the number of security group rules matches the number that the quota check assumes", () => {
     const { cloudFlows } = createPlan(specOf(dualStack())).firewall;
     const rules = of("openstack:networking/secGroupRule:SecGroupRule");
     assert.equal(rules.length, Object.values(cloudFlows).flat().flatMap(listRuleSources).length);
     assert.equal(new Set(rules.map(({ name }) => name)).size, rules.length);
   });
 
-  test("each VIP is held by a port at no server, under a name that follows from its address", () => {
+  test("each VIP is reserved by an unattached port that is named after its address", () => {
     const ports = of("openstack:networking/port:Port").filter(({ name }) => name.startsWith("vip-"));
     assert.deepEqual(
       ports.map(({ name, inputs }) => [name, inputs.name, inputs.adminStateUp, inputs.noSecurityGroups]).sort(),
@@ -118,7 +118,7 @@ describe("resource graph of a dual-stack cluster", () => {
     );
   });
 
-  test("texts that all machines have are named, and none of them in vain", () => {
+  test("bundles refer to shared files by name, and every shared file is used", () => {
     const { scripts, samples } = readNodeFiles();
     const pushed = of("command:remote:Command").filter(({ name }) => name.endsWith("-config"));
     const elsewhere = [
@@ -141,7 +141,7 @@ describe("resource graph of a dual-stack cluster", () => {
     for (const { inputs } of pushed) assert.ok(!String(inputs.stdin).includes(samples["python/sample/wsgi.py"]!));
   });
 
-  test("every connection verifies the host key, on the way too", () => {
+  test("every SSH connection verifies the host key, including that of the jump host", () => {
     const secrets = new DerivedSecrets(ROOT_SECRET);
     const commands = of("command:remote:Command");
     assert.equal(commands.length, 29);
@@ -153,7 +153,7 @@ describe("resource graph of a dual-stack cluster", () => {
     }
   });
 
-  test("the texts of scripts stand in the state once; each server has a hash of them, and installs what it was copied", async () => {
+  test("the state stores the scripts once; each server records their hash and installs the uploaded copy", async () => {
     const [shown, ...more] = of("ha-cluster:index:Cluster");
     assert.match(String(shown?.inputs["texts"]), /^==> \/opt\/ha-cluster\/push\.sh 0755 root:root\n#!\/bin\/sh\n/m);
     assert.deepEqual(more, []);
@@ -162,7 +162,7 @@ describe("resource graph of a dual-stack cluster", () => {
     const sources = await Promise.all(
       copies.map(async ({ inputs }) => basename(await (inputs["source"] as pulumi.asset.FileAsset).path)),
     );
-    assert.equal(new Set(sources).size, 3, "one file for all of a role whom the same user logs in to");
+    assert.equal(new Set(sources).size, 3, "servers with the same role and SSH user share one file");
     for (const { name, inputs } of of("command:remote:Command")) {
       assert.doesNotMatch(String(inputs["stdin"]), /^#!\/bin\/sh/m, name);
       if (name.endsWith("-scripts"))
@@ -175,12 +175,12 @@ describe("resource graph of a dual-stack cluster", () => {
     }
   });
 
-  test("a change runs the same script as the first time", () => {
+  test("updating a command resource runs the same script as creating it", () => {
     const pushes = of("command:remote:Command").filter(({ name }) => !(name in FOUNDINGS));
     for (const { inputs } of pushes) assert.equal(inputs.update, inputs.create);
   });
 
-  test("only the first build lets a machine found, or serve the sample, by a command that nothing runs again", () => {
+  test("database bootstrap and the sample application are enabled only on the first deployment, by commands that never rerun", () => {
     const registered = (name: string): number => seen.findIndex((each) => each.name === name);
     for (const [name, id] of Object.entries(FOUNDINGS)) {
       const script = name === "app-founding" ? "app-founding.sh" : "galera-founding.sh";
@@ -192,7 +192,7 @@ describe("resource graph of a dual-stack cluster", () => {
         [founding!.inputs.update, founding!.inputs.delete, founding!.inputs.triggers],
         ["true", undefined, [`${id}-id`]],
       );
-      // Until one was pushed to, another machine may be the first.
+      // Until the first push succeeds, the choice of the bootstrap server may still change.
       assert.equal(ignored.get(name), undefined);
       assert.ok(registered(`${id}-scripts`) < registered(name));
       assert.ok(registered(name) < registered(`${id}-config`));
@@ -200,7 +200,7 @@ describe("resource graph of a dual-stack cluster", () => {
     for (const { inputs } of of("command:remote:Command")) assert.doesNotMatch(String(inputs.stdin), /^BOOTSTRAP=/m);
   });
 
-  test("secrets travel in their own commands, and nowhere else", () => {
+  test("secrets appear only in their dedicated commands", () => {
     const secrets = new DerivedSecrets(ROOT_SECRET);
     const words = [secrets.vrrpPassword(), secrets.databasePassword("app"), "of the tests", ROOT_SECRET];
     for (const { name, inputs } of of("command:remote:Command")) {
@@ -211,7 +211,7 @@ describe("resource graph of a dual-stack cluster", () => {
   });
 });
 
-/** Unwraps what was marked secret; mocks see the wire format. */
+/** Unwraps secret values, which mocks receive in Pulumi's wire format. */
 function plain(value: unknown): unknown {
   return value !== null && typeof value === "object" && "value" in value ? value.value : value;
 }

@@ -14,7 +14,7 @@ interface Seen {
   inputs: Record<string, unknown>;
 }
 
-describe("resource graph on load balancers that somebody else built", () => {
+describe("resource graph of load balancers on existing hosts", () => {
   const seen: Seen[] = [];
 
   before(async () => {
@@ -44,14 +44,14 @@ describe("resource graph on load balancers that somebody else built", () => {
   const commands = (suffix: string): Seen[] =>
     seen.filter(({ type, name }) => type === "command:remote:Command" && name.endsWith(suffix));
 
-  test("nothing is made in a cloud, nor is one asked", () => {
+  test("no cloud resource is created or queried", () => {
     assert.deepEqual(
       seen.filter(({ type }) => type.includes("openstack")),
       [],
     );
   });
 
-  test("the way back is a resource of its own, which nothing replaces, and no other has one", () => {
+  test("only the adoption resource has a delete command, and nothing triggers its replacement", () => {
     assert.equal(commands("-adoption").length, 3);
     for (const { inputs } of commands("-adoption")) {
       assert.match(String(inputs.delete), /leave\.sh$/);
@@ -63,7 +63,7 @@ describe("resource graph on load balancers that somebody else built", () => {
     }
   });
 
-  test("no file but ours is pushed, and each is kept before", () => {
+  test("only the managed files are pushed, and adoption saves the original of each", () => {
     const paths = (text: string): string[] => [...text.matchAll(/^==> (\/\S+) /gm)].map(([, path]) => path!);
     const { inputs } = commands("-config")[0]!;
     const pushed = paths(String(inputs.stdin));
@@ -82,7 +82,7 @@ describe("resource graph on load balancers that somebody else built", () => {
       assert.ok(kept.includes(`OURS=${path}\n`), path);
   });
 
-  test("the password of the hand-made files travels as a secret alone", () => {
+  test("the existing VRRP password is sent only as a secret", () => {
     for (const { name, inputs } of seen.filter(({ type }) => type === "command:remote:Command")) {
       const open = JSON.stringify({ ...inputs, connection: undefined });
       assert.equal(open.includes("hunter2"), name.endsWith("-secrets"), name);

@@ -47,7 +47,7 @@ describe("load balancers that move to another external network", () => {
     await pulumi.runtime.disconnect();
   });
 
-  test("all have both before any gives its old ones back, each in its turn: first in Neutron, then on the machine", () => {
+  test("all get their new addresses before any releases its old ones, one server at a time and in Neutron first", () => {
     const turns = registered.filter((name) => /^lb-dc\d-(between|external|config)$/.test(name));
     const balancers = ["lb-dc3", "lb-dc2", "lb-dc1"];
     assert.deepEqual(turns, [
@@ -60,9 +60,9 @@ describe("load balancers that move to another external network", () => {
     );
   });
 
-  test("are reached by the old address until they have both, and by the new one from then on", () => {
+  test("SSH uses the old address until a server has both, and the new address afterwards", () => {
     const way = (name: string): string[] => {
-      // Mocks see a secret as what the engine is sent.
+      // Mocks receive secrets in Pulumi's wire format.
       const { value } = seen.get(name)!.connection as { value: Connection };
       const hosts = [];
       for (let at: Connection | undefined = value; at; at = at.proxy) hosts.push(at.host);
@@ -76,7 +76,7 @@ describe("load balancers that move to another external network", () => {
     ]);
   });
 
-  test("have the old ones without a route meanwhile, and look for their neighbours by both", () => {
+  test("during the move, the old addresses have no route, and peers are probed at both addresses", () => {
     const text = seen.get("lb-dc1-between")!.stdin as string;
     assert.match(text, /^eth0 192\.0\.2\.11\/24 192\.0\.2\.1$/m);
     assert.match(text, /^eth0 2001:db8:46:b::1\/48 2001:db8:46::1$/m);

@@ -27,7 +27,7 @@ function onHosts(release: string, healthCheck: HealthCheck): Plan {
   return withRelease(createPlan(specOf(existing("debian-12", { appServers, services }))), release);
 }
 
-describe("a transition is planned", () => {
+describe("a health check transition is planned", () => {
   const relaxed = (from: Plan, to: Plan): string[] =>
     planHealthTransition(to, parseDeployedState(stateOf(from)))?.backends ?? [];
 
@@ -50,7 +50,7 @@ describe("a transition is planned", () => {
   });
 });
 
-describe("resource graph of a transition", () => {
+describe("resource graph of a health check transition", () => {
   const inputs = new Map<string, Record<string, unknown>>();
   const options = new Map<string, pulumi.ResourceOptions>();
   const next = inCloud("two", "/new");
@@ -73,7 +73,7 @@ describe("resource graph of a transition", () => {
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
       let graph = new Map<string, string[]>();
-      // Mocks do not see options.
+      // Pulumi's mocks do not receive resource options, so record them here.
       pulumi.runtime.registerStackTransformation(({ name, opts }) => {
         options.set(name, opts);
         const edges = graph;

@@ -22,7 +22,7 @@ before(async () => {
     newResource: ({ type, name, inputs }) => {
       const given = inputs as Record<string, unknown>;
       seen.push({ urn: `urn:pulumi:dev::ha-cluster::x$${type}::${name}`, type, inputs: given });
-      // As in stateOf: machines stay the same.
+      // Use the same IDs as stateOf, so that no server appears to be replaced.
       return { id: `id-of-${name}`, state: { ...given, name } };
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
@@ -31,7 +31,7 @@ before(async () => {
 
 const COPY = "command:remote:CopyToRemote";
 
-/** What one run brings to machines, in its order, on what the state has. */
+/** Runs the program against `state`, and returns the resources that push to servers, in order. */
 async function run(planned: Plan, state: StateResource[]): Promise<StateResource[]> {
   const standing = parseDeployedState(state);
   const nodeFiles = readNodeFiles();
@@ -68,7 +68,7 @@ const texts = (all: StateResource[]): Record<string, string> =>
     all.filter(({ type }) => type === COMMAND_TYPE).map((each) => [resourceName(each), String(each.inputs!["create"])]),
   );
 
-/** Names of the files that are copied, which follow from their texts. */
+/** The names of the uploaded files, which are derived from their contents. */
 const copied = (all: StateResource[]): Promise<string[]> =>
   Promise.all(
     all
@@ -78,14 +78,14 @@ const copied = (all: StateResource[]): Promise<string[]> =>
 
 for (const [who, planned, machines, pushes] of [
   [
-    "servers that we made",
+    "on cloud servers",
     createPlan(specOf(dualStack())),
     stateOf(createPlan(specOf(dualStack()))),
     ["scripts", "secrets"],
   ],
-  ["hosts that somebody else built", createPlan(specOf(existing())), [], ["scripts", "adoption", "secrets"]],
+  ["on existing hosts", createPlan(specOf(existing())), [], ["scripts", "adoption", "secrets"]],
 ] as const) {
-  describe(`after a run that was cut, ${who}`, () => {
+  describe(`after an interrupted run, ${who}`, () => {
     const others = machines.filter(({ type }) => type !== COMMAND_TYPE);
     let whole: StateResource[], built: StateResource[], cut: StateResource[], through: StateResource[];
 
@@ -97,7 +97,7 @@ for (const [who, planned, machines, pushes] of [
       through = await run(planned, [...state(cut), ...noted(8, 8)]);
     });
 
-    test("everything is pushed to everybody once more, the files last", () => {
+    test("every push is repeated on every server, with the configuration files last", () => {
       const [before, now] = [texts(built), texts(cut)];
       assert.deepEqual(Object.keys(now).sort(), Object.keys(before).sort());
       const ids = Object.keys(now).flatMap((name) => /^(.*)-config$/.exec(name)?.[1] ?? []);
@@ -109,7 +109,7 @@ for (const [who, planned, machines, pushes] of [
             ? / # after: rollout 7 was cut # as \w+$/
             : / # after: rollout 7 was cut$/;
           assert.match(now[name]!, said, name);
-          assert.equal(now[name]!.replace(" # after: rollout 7 was cut", ""), before[name], "and nothing else of it");
+          assert.equal(now[name]!.replace(" # after: rollout 7 was cut", ""), before[name], "only the comment differs");
         }
         assert.deepEqual(
           Object.keys(now).filter((name) => names.includes(name)),
@@ -118,7 +118,7 @@ for (const [who, planned, machines, pushes] of [
       }
     });
 
-    test("scripts are copied once more as well: nobody knows what has arrived", async () => {
+    test("the scripts are uploaded again, because the earlier upload may be incomplete", async () => {
       const [first, again, after, last] = await Promise.all([whole, built, cut, through].map(copied));
       assert.ok(first!.length > 0);
       assert.deepEqual(again, first);
@@ -126,12 +126,12 @@ for (const [who, planned, machines, pushes] of [
       assert.deepEqual(last, after);
     });
 
-    test("without a cut there is nothing to do", () => {
+    test("nothing is repeated if the previous run completed", () => {
       const pushed = ([name]: [string, string]): boolean => !name.endsWith("-founding");
       assert.deepEqual(Object.entries(texts(built)).filter(pushed), Object.entries(texts(whole)).filter(pushed));
       for (const [name, text] of Object.entries(texts(built))) assert.doesNotMatch(text, /# after/, name);
     });
 
-    test("the next one has nothing to do", () => assert.deepEqual(texts(through), texts(cut)));
+    test("the run after the recovery changes nothing", () => assert.deepEqual(texts(through), texts(cut)));
   });
 }

@@ -13,7 +13,7 @@ interface Resource {
   inputs: Record<string, unknown>;
 }
 
-describe("an internal network that was built as its upper half", () => {
+describe("an internal network that was enlarged from its upper half", () => {
   const seen = new Map<string, Resource>();
   const inputs = (name: string): Record<string, unknown> => seen.get(name)!.inputs;
 
@@ -43,7 +43,7 @@ describe("an internal network that was built as its upper half", () => {
     await pulumi.runtime.disconnect();
   });
 
-  test("is two subnets without a gateway, which load balancers would take for theirs", () => {
+  test("consists of two subnets without a gateway, which load balancers would use as their default route", () => {
     const subnets = [...seen.values()].filter(({ type }) => type === "openstack:networking/subnet:Subnet");
     assert.deepEqual(
       subnets.map(({ name, inputs: { cidr, gatewayIp, noGateway } }) => [name, cidr, gatewayIp, noGateway]),
@@ -54,7 +54,7 @@ describe("an internal network that was built as its upper half", () => {
     );
   });
 
-  test("has each server in the subnet that its address is in", () => {
+  test("places each server in the subnet that contains its address", () => {
     assert.deepEqual(inputs("db-dc1-internal").fixedIps, [
       { subnetId: "internal-ipv4-id", ipAddress: "198.51.100.149" },
     ]);
@@ -63,9 +63,9 @@ describe("an internal network that was built as its upper half", () => {
     ]);
   });
 
-  test("is whole for each server from its first boot, once", () => {
+  test("configures the prefix of the whole network once, at each server's first boot", () => {
     const commands = (name: string): string => {
-      // Mocks see a secret as what the engine is sent.
+      // Mocks receive secrets in Pulumi's wire format.
       const { value } = inputs(name).userData as { value: string };
       const [, json] = /^#cloud-config\n(.*)\n$/.exec(value)!;
       const { bootcmd } = JSON.parse(json!) as { bootcmd: string[][] };

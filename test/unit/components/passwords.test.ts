@@ -12,8 +12,8 @@ import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
-/** Mocks stand for the engine only to see who is told what, and when. */
-describe("another password of the databases, another key of the program, and other host keys", () => {
+/** Pulumi is mocked: these tests check only which commands are declared, and in which order. */
+describe("rotating the database password, the SSH client key and the host keys", () => {
   const seen: { name: string; inputs: Record<string, unknown> }[] = [];
   const at = (name: string): number => {
     const found = seen.findIndex((each) => each.name === name);
@@ -32,7 +32,7 @@ describe("another password of the databases, another key of the program, and oth
       newResource: async ({ name, inputs }) => {
         seen.push({ name, inputs: inputs as Record<string, unknown> });
         if (name === "database-passwords") {
-          // Whoever does not wait for it comes before its end.
+          // Delay completion, so that a resource that lacks this dependency is recorded too early.
           await setTimeout(500);
           seen.push({ name: "databases accept both", inputs: {} });
         }
@@ -59,17 +59,20 @@ describe("another password of the databases, another key of the program, and oth
     await pulumi.runtime.disconnect();
   });
 
-  test("databases accept both before anybody is told, and one when everybody has been", () => {
+  test("databases accept both passwords before the first push, and drop the old one after all clients are updated", () => {
     const pushes = seen.map(({ name }) => name).filter((name) => name.endsWith("-config"));
     assert.equal(pushes.length, 12);
     for (const name of pushes) {
       assert.ok(at("databases accept both") < at(name.replace("-config", "-scripts")), name);
       if (!name.startsWith("lb-")) assert.ok(at(name) < at("database-password"), name);
     }
-    assert.ok(at("database-password") < at("cluster-protection"), "a run that was cut before has not ended");
+    assert.ok(
+      at("database-password") < at("cluster-protection"),
+      "the run completes only after the old password is dropped",
+    );
   });
 
-  test("the servers of a store are told in turn, as they may restart for it", () => {
+  test("store servers change their passwords one at a time, because they may restart", () => {
     for (const step of ["passwords", "password"]) {
       const told = seen.map(({ name }) => name).filter((name) => new RegExp(`^redis-dc.-${step}\\b`).test(name));
       assert.deepEqual(
@@ -79,7 +82,7 @@ describe("another password of the databases, another key of the program, and oth
     }
   });
 
-  test("each database has certificates for both before an application trusts the new ones, and in the end those that were pushed", () => {
+  test("databases have old and new certificates before applications trust the new CA, and only the new ones at the end", () => {
     const secret = (name: string): string => (seen[at(name)]!.inputs["stdin"] as { value: string }).value;
     const of = (...versions: number[]): string => derived.databaseCertificates(planned.internal.vip, versions);
     for (const { id } of planned.databases) {
@@ -93,7 +96,7 @@ describe("another password of the databases, another key of the program, and oth
     }
   });
 
-  test("passwords travel as secrets alone", () => {
+  test("passwords are sent only as secrets", () => {
     for (const [name, passwords] of [
       ["database-passwords", `${old}\n${other}`],
       ["database-password", other],
@@ -106,7 +109,7 @@ describe("another password of the databases, another key of the program, and oth
     }
   });
 
-  test("who is recognised by the old host key comes to show the new one beside it, and then alone", () => {
+  test("a server first offers the new host key in addition to the old one, and then only the new key", () => {
     const shown = (name: string): (string | undefined)[] => {
       const { value } = seen[at(name)]!.inputs["connection"] as {
         value: { hostKey: string; proxy?: { hostKey: string } };
@@ -137,7 +140,7 @@ describe("another password of the databases, another key of the program, and oth
     }
   });
 
-  test("the old key lets the new one in, which does all the rest; then it goes", () => {
+  test("the old client key authorizes the new one, which runs all later commands; then the old key is removed", () => {
     const [former, now] = [1, 2].map((version) => derived.clientKey(version)) as [KeyPair, KeyPair];
     const keys = (name: string): (string | undefined)[] => {
       const { value } = seen[at(name)]!.inputs["connection"] as {
@@ -145,7 +148,7 @@ describe("another password of the databases, another key of the program, and oth
       };
       return [value.privateKey, value.proxy?.privateKey];
     };
-    // Nobody has been let in yet.
+    // The new key is not authorized yet.
     assert.deepEqual(keys("database-passwords"), [former.pkcs8, former.pkcs8]);
     assert.deepEqual(keys("lb-dc1-login"), [former.pkcs8, undefined]);
     assert.ok(String(seen[at("lb-dc1-login")]!.inputs["create"]).includes(` debian '${now.publicKey}' # debian lets`));

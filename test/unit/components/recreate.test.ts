@@ -10,8 +10,8 @@ import { stateOf } from "../../support/state";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
 /*
- * Which servers the engine may make anew, and for what. Who is resized by Nova, and who rebuilt in place, which must never be,
- * is decided by these options; what comes of them is shown on the embedded cloud.
+ * Tests the resource options that determine when Pulumi recreates or resizes a server. Nova must never rebuild a server
+ * in place. The lab tests cover the effect of these options.
  */
 
 const NEWER = "debian-12-next";
@@ -26,7 +26,7 @@ interface Server {
 
 const servers = new Map<string, Server>();
 
-/** db-dc3 was never finished; lb-dc1 may be replaced by a repair; the file wants another image for all, and names app-dc1-1. */
+/** The stack has a new image, and app-dc1-1 in mayReplace. A repair may replace lb-dc1. db-dc3 may be unfinished. */
 function change(finished: boolean, adopted: boolean): { change: Change; planned: ReturnType<typeof createPlan> } {
   const state = (all: StateResource[]): StateResource[] =>
     all
@@ -57,7 +57,7 @@ async function build(finished: boolean, { adopted = false } = {}): Promise<void>
   });
   const { Cluster } = await import("../../../components/cluster");
   await pulumi.runtime.runInPulumiStack(() => {
-    // Mocks do not see options.
+    // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ type, name, opts }) => {
       const { ignoreChanges = [], replaceOnChanges = [] } = opts as pulumi.CustomResourceOptions;
       if (type === "openstack:compute/instance:Instance")
@@ -80,31 +80,31 @@ async function build(finished: boolean, { adopted = false } = {}): Promise<void>
 
 before(() => build(true));
 
-test("who stays is not touched for an image, and resized alone", () => {
+test("a server that may not be replaced ignores a new image, and is only resized", () => {
   const { ignored, replacing, inputs } = servers.get("db-dc2")!;
   assert.deepEqual([ignored, replacing], [[...KEPT, "networks"], []]);
   assert.equal(inputs.flavorName, "m1.medium");
 });
 
-test("who is brought to another image is made anew for it, with the ports that there are, and not rebuilt in place", () => {
+test("a server that gets a new image is recreated with its existing ports, not rebuilt in place", () => {
   const { ignored, replacing, inputs } = servers.get("app-dc1-1")!;
   assert.deepEqual([ignored, replacing], [[], ["imageName", "imageId"]]);
   assert.deepEqual([inputs.imageId, inputs.imageName], ["id-of-the-newer", undefined]);
 });
 
-test("who may be replaced by a repair gets what the file says too", () => {
+test("a server that a repair may replace also gets the stack file's image", () => {
   const { ignored, replacing } = servers.get("lb-dc1")!;
   assert.deepEqual([ignored, replacing], [[], ["imageName", "imageId"]]);
 });
 
-test("while another was never finished, that one follows the file, and the others keep image and flavor", async () => {
+test("an unfinished server follows the stack file, while the others keep their image and flavor", async () => {
   await build(false);
   assert.deepEqual(servers.get("db-dc3")!.replacing, ["imageName", "imageId"]);
   assert.deepEqual(servers.get("app-dc1-1")!.ignored, [...KEPT, "networks", "flavorName"]);
   assert.deepEqual(servers.get("db-dc2")!.ignored, [...KEPT, "networks", "flavorName"]);
 });
 
-test("one that was found in the cloud may have data: it stays as it is, whatever the file says by now", async () => {
+test("a server adopted from the cloud is not recreated for stack file changes, because it may have data", async () => {
   await build(false, { adopted: true });
   const { ignored, replacing } = servers.get("db-dc3")!;
   assert.deepEqual(replacing, []);

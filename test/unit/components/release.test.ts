@@ -26,7 +26,7 @@ before(async () => {
   });
   const { Cluster } = await import("../../../components/cluster");
   await pulumi.runtime.runInPulumiStack(() => {
-    // Mocks do not see options.
+    // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ name, opts }) => {
       ignored[name] = opts.ignoreChanges;
       const all = [opts.dependsOn ?? []].flat() as { __name?: string }[];
@@ -60,7 +60,7 @@ before(async () => {
   await pulumi.runtime.disconnect();
 });
 
-test("a server is brought its release before the configuration that names it", () => {
+test("a release is uploaded before the configuration that refers to it", () => {
   assert.equal(seen["shop-dc2-1-release-copy"]!["remotePath"], ".ha-cluster-release");
   const words = "/opt/ha-cluster/bring-release.sh shop-0123456789ab tar 5ha 12 .ha-cluster-release";
   assert.ok(String(seen["shop-dc2-1-release"]!["create"]).endsWith(words));
@@ -72,14 +72,14 @@ test("a server is brought its release before the configuration that names it", (
   assert.ok(waits["shop-dc2-1-config"]!.includes("shop-dc2-1-release"));
 });
 
-test("whether there is room for it is asked before it is copied", () => {
+test("free disk space is checked before a release is uploaded", () => {
   const words = "/opt/ha-cluster/release-room.sh shop-0123456789ab 5 12 .ha-cluster-release";
   assert.ok(String(seen["shop-dc2-1-release-room"]!["create"]).endsWith(words));
   assert.deepEqual(waits["shop-dc2-1-release-copy"], ["shop-dc2-1-release-room"]);
   assert.ok(waits["shop-dc2-1-release-room"]!.includes("shop-dc2-1-scripts"));
 });
 
-test("who has it is brought nothing, whatever becomes of the way to it", () => {
+test("a release is not uploaded again to a server that has it, even if the SSH connection changes", () => {
   for (const id of ["shop-dc1-1", "api-dc1-1"]) {
     assert.deepEqual(ignored[`${id}-release-copy`], ["connection", "source", "remotePath", "triggers"]);
     const all = ["connection", "create", "update", "addPreviousOutputInEnv", "triggers"];
@@ -90,7 +90,7 @@ test("who has it is brought nothing, whatever becomes of the way to it", () => {
   assert.equal(packings, 2);
 });
 
-test("what is not on this machine is brought to nobody: new servers take it from the others", () => {
+test("a release that is missing locally is not uploaded; new servers fetch it from their peers", () => {
   assert.deepEqual(
     Object.keys(seen).filter((name) => name.startsWith("api-") && name.includes("release")),
     ["api-dc1-1-release-room", "api-dc1-1-release-copy", "api-dc1-1-release"],
@@ -98,7 +98,7 @@ test("what is not on this machine is brought to nobody: new servers take it from
   assert.match(String(seen["api-dc2-1-config"]!["stdin"]), new RegExp(`^${API}$`, "m"));
 });
 
-test("the state has what is in each, for previews", () => {
+test("the state records the contents of each release, for previews", () => {
   assert.deepEqual(seen["cluster"]!["releases"], {
     shop: { from: "shop", path: SHOP, files: "1 a\n" },
     api: { from: "api", path: API, files: "1 b\n" },

@@ -14,7 +14,7 @@ import { parseDeployedState } from "../../../core/diff/parseState";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
-/** Who has to be done before each server is touched, by id; the way to it included. */
+/** The direct dependencies of each server's update, by server ID. They include the server's jump host. */
 function order(
   before: Raw,
   now: Raw,
@@ -40,7 +40,7 @@ function order(
   return waits;
 }
 
-/** Everybody whom a server waits for, at whatever distance. */
+/** The direct and transitive dependencies of a server. */
 function allBefore(waits: Map<string, string[]>, id: string): Set<string> {
   const found = new Set<string>();
   const visit = (each: string): void => {
@@ -54,8 +54,8 @@ function allBefore(waits: Map<string, string[]>, id: string): Set<string> {
   return found;
 }
 
-describe("the order of a change", () => {
-  test("of each kind, whoever does not serve comes before all that do", () => {
+describe("rollout order", () => {
+  test("within each role, unhealthy servers are updated before healthy ones", () => {
     const raw = dualStack({ stores: { redis: {} } });
     const servers = listServers(createPlan(specOf(raw)));
     assert.equal(new Set(servers.map(({ role }) => role)).size, 4);
@@ -73,7 +73,7 @@ describe("the order of a change", () => {
     fc.assert(property, { numRuns: draws(15) });
   });
 
-  test("a witness, and the servers beside it, come when all their peers know them", () => {
+  test("a new witness and the other servers of its datacenter are added after all their peers are updated", () => {
     const stores = { redis: {} };
     const waits = order(dualStack({ ...AT_RISK, stores }), dualStack({ ...WITH_WITNESS, stores }));
     for (const id of ["db-dc1", "db-dc2", "redis-dc1", "redis-dc2", "lb-dc2"])
@@ -81,7 +81,7 @@ describe("the order of a change", () => {
     for (const id of ["redis-dc1", "redis-dc2"]) assert.ok(allBefore(waits, "redis-dc3").has(id), id);
   });
 
-  test("a witness that is lost or does not vote comes before the databases, unless one of these is unwell", () => {
+  test("a lost or non-voting witness is updated before the databases, unless a database is unhealthy", () => {
     const raw = dualStack(WITH_WITNESS);
     const isFirst = (unwell: string[], state?: (all: StateResource[]) => StateResource[]): boolean =>
       allBefore(order(raw, raw, state, unwell), "db-dc2").has("witness-dc3");
@@ -93,12 +93,12 @@ describe("the order of a change", () => {
     assert.ok(isFirst([], (all) => all.filter(({ urn }) => !urn.endsWith("Instance::witness-dc3"))));
   });
 
-  test("applications wait for the databases where the file has others than their own, or users", () => {
+  test("application servers wait for the databases if the stack has additional databases or users", () => {
     const waitsFor = (now: Raw): boolean => allBefore(order(dualStack(), now), "app-dc3-1").has("db-dc1");
     assert.deepEqual([dualStack(), dualStack({ database: { databases: ["blog"] } })].map(waitsFor), [false, true]);
   });
 
-  test("a first build waits for nothing but the way to each server and the one before it of its role", () => {
+  test("on the first deployment, a server waits only for its jump host and for the preceding server of its role", () => {
     const waits = order(dualStack(), dualStack(), () => []);
     assert.deepEqual(Object.fromEntries(waits), {
       "lb-dc3": ["gone"],
@@ -113,7 +113,7 @@ describe("the order of a change", () => {
     });
   });
 
-  test("applications that are made come datacenter beside datacenter, after all that serve and the first of every group", () => {
+  test("new application servers are created in parallel across datacenters, after the existing ones and the first of each group", () => {
     const now = dualStack({ appServers: { app: { perDatacenter: 3 }, more: { perDatacenter: 2 } } });
     const waits = order(dualStack(), now);
     const apps = [...waits.keys()].filter((id) => /^(app|more)-/.test(id));
@@ -134,12 +134,12 @@ describe("the order of a change", () => {
     for (const id of leaders) assert.ok(apps.indexOf(id) < new Set(leaders).size, id);
   });
 
-  test("applications that may serve although the state knows none of their files come one after the other", () => {
+  test("application servers whose configuration is missing from the state are updated one at a time, because they may be serving", () => {
     const waits = order(dualStack(), dualStack(), (all) => all.filter(({ urn }) => !/::app-dc\d-1-config$/.test(urn)));
     assert.ok(allBefore(waits, "app-dc1-1").has("app-dc2-1"));
   });
 
-  test("a new datacenter comes when all that stand know of it", () => {
+  test("a new datacenter is added after the existing load balancers and databases are updated", () => {
     const two = dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK });
     const waits = order(two, dualStack());
     const known = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"];
@@ -147,7 +147,7 @@ describe("the order of a change", () => {
     for (const id of [...known, "lb-dc3"]) assert.ok(allBefore(waits, "db-dc3").has(id), id);
   });
 
-  test("a store serves through every load balancer before an application is told, and its lost server comes first", () => {
+  test("a new store is available through every load balancer before applications are updated, and a lost store server goes first", () => {
     const stores = { redis: {} };
     const comes = allBefore(order(dualStack(), dualStack({ stores })), "app-dc3-1");
     for (const at of [1, 2, 3]) assert.ok(comes.has(`redis-dc${at}`) && comes.has(`lb-dc${at}`));
@@ -159,7 +159,7 @@ describe("the order of a change", () => {
     assert.ok(allBefore(resized, "redis-dc3").has("db-dc1"));
   });
 
-  test("nobody waits in a circle, whichever load balancer was lost", () => {
+  test("there is no dependency cycle, whichever load balancer was lost", () => {
     for (const lost of ["dc1", "dc2", "dc3"]) {
       const waits = order(dualStack(), dualStack(), (all) =>
         all.filter(({ urn }) => !urn.endsWith(`::lb-${lost}`) && !urn.includes(`::lb-${lost}-`)),
@@ -169,7 +169,7 @@ describe("the order of a change", () => {
     }
   });
 
-  test("while servers are stopped no two are changed side by side, of whatever role", () => {
+  test("a change that stops servers updates one server at a time, across all roles", () => {
     for (const now of [
       { loadBalancers: { flavor: "m1.medium" } },
       { image: "debian-12-next", mayReplace: ["lb-dc2", "app-dc1-1"] },
@@ -183,7 +183,7 @@ describe("the order of a change", () => {
     }
   });
 
-  test("while the internal network gets another length, so that whoever is in what is new finds all others there", () => {
+  test("when the internal network grows, all existing servers are updated before any is created in the new range", () => {
     const internal = (cidr: string): Raw => ({ internal: { cidr, vip: "198.51.100.129" } });
     const before = dualStack(internal("198.51.100.128/25"));
     const now = dualStack({ ...internal("198.51.100.0/24"), appServers: { app: {}, more: { slots: [5] } } });
@@ -194,7 +194,7 @@ describe("the order of a change", () => {
     assert.ok(!allBefore(order(now, now), "db-dc3").has("lb-dc1"));
   });
 
-  test("who moves to another zone waits for the one that leaves it, and no circle comes of it", () => {
+  test("a server that moves to another zone waits for the server that leaves that zone, without a dependency cycle", () => {
     const datacenters = {
       dc1: { availabilityZone: "dc4" },
       dc2: { availabilityZone: "dc1" },
@@ -211,18 +211,18 @@ describe("the order of a change", () => {
     for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
   });
 
-  test("while applications move to another port, they come last, after a pause", () => {
+  test("when the application port changes, application servers are updated last, after a pause", () => {
     const waits = order(dualStack(), dualStack({ appServers: { app: { port: 9000 } } }));
     assert.deepEqual(waits.get("app-dc3-1"), ["db-dc1", "lb-dc1", "lb-dc3", "pause"]);
     assert.deepEqual(order(dualStack(), dualStack()).get("app-dc3-1"), ["gone", "lb-dc3"]);
   });
 
-  test("whoever leaves for good has stopped serving before anybody forgets it", () => {
+  test("removed servers are decommissioned before any other server is updated", () => {
     const waits = order(dualStack(), dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }));
     for (const id of waits.keys()) assert.ok(allBefore(waits, id).has("gone"), id);
   });
 
-  test("who was sent away by a run that was cut comes back when all others know of it", () => {
+  test("a server that an interrupted run decommissioned rejoins after all its peers are updated", () => {
     for (const gone of ["dc1", "dc2", "dc3"]) {
       const said = (all: StateResource[]): StateResource[] => [
         ...all,

@@ -10,7 +10,7 @@ before(mocked);
 
 const planned = createPlan(specOf(dualStack()));
 
-test("a range is warned of when one of its addresses is in an allocation pool", () => {
+test("a VIP range that overlaps an allocation pool causes a warning", () => {
   const edge = fc.constantFrom(2, 95, 96, 111, 112, 254);
   return fc.assert(
     fc.asyncProperty(edge, edge, async (a, b) => {
@@ -24,7 +24,7 @@ test("a range is warned of when one of its addresses is in an allocation pool", 
   );
 });
 
-test("so is one of IPv6, by both their names", async () => {
+test("the warning for an IPv6 range names both the range and the allocation pool", async () => {
   cloud.pools = { "2001:db8:45::/48": [{ start: "2001:db8:45::2", end: "2001:db8:45:ffff::" }] };
   const [warning, ...others] = await warnAllocationPoolOverlap(planned);
   assert.match(warning!.cause, /^2001:db8:45:67bb::\/64 overlaps .* 2001:db8:45::2-2001:db8:45:ffff::/);

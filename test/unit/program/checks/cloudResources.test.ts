@@ -20,12 +20,12 @@ import { stateOf } from "../../../support/state";
 
 before(mocked);
 
-test("nothing is said against a file that changes nothing", async () => {
+test("an unchanged stack file passes the cloud checks", async () => {
   images(BOOKWORM, TRIXIE);
   assert.deepEqual(await said({}), []);
 });
 
-test("a database skips no release, where images say what they hold", async () => {
+test("a database cannot skip an OS release, if the image metadata names the release", async () => {
   images(BOOKWORM, { ...TRIXIE, os_version: "14" });
   const [problem, ...others] = await said({ image: "next", mayReplace: ["db-dc3", "app-dc1-1", "lb-dc1"] });
   assert.deepEqual(others, []);
@@ -47,12 +47,12 @@ test("a database skips no release, where images say what they hold", async () =>
   }
 });
 
-test("only what Debian calls one release is one: 12 and 12.7, not Ubuntu's 22.04 and 22.10", async () => {
+test("only Debian's minor versions count as one OS release: Ubuntu 22.04 and 22.10 are different releases", async () => {
   images({ os_distro: "ubuntu", os_version: "22.10" }, { os_distro: "ubuntu", os_version: "22.04" });
   assert.deepEqual(paths(await said({ image: "next", mayReplace: ["db-dc3"] })), ["database.image"]);
 });
 
-test("one that was lost begins no upgrade, and a first build is free", async () => {
+test("recreating a lost database cannot start an OS upgrade, but a first deployment can use any image", async () => {
   images(BOOKWORM, TRIXIE);
   const lost = standing().filter(({ urn }) => !/::db-dc2(-config|-scripts)?$/.test(urn));
   assert.deepEqual(paths(await said({ image: "next" }, lost)), ["database.image"]);
@@ -60,7 +60,7 @@ test("one that was lost begins no upgrade, and a first build is free", async () 
   assert.deepEqual(await said({ image: "next" }, []), []);
 });
 
-test("one that is of another release than the others may come back to theirs", async () => {
+test("a database on a different OS release than its peers can return to their release", async () => {
   images(BOOKWORM, TRIXIE);
   const astray = standing().map((each) =>
     each.urn.endsWith(":Instance::db-dc3") ? { ...each, outputs: { ...each.outputs, imageId: "id-of-next" } } : each,
@@ -68,7 +68,7 @@ test("one that is of another release than the others may come back to theirs", a
   assert.deepEqual(await said({ mayReplace: ["db-dc3"] }, astray), []);
 });
 
-test("a load balancer goes to another release only without the versions of the old one", async () => {
+test("a load balancer cannot change its OS release while package versions of the old release are pinned", async () => {
   images(BOOKWORM, TRIXIE);
   const packages = { haproxy: "2.6.12-1", keepalived: "1:2.2.7-1" };
   const pinned = stateOf(createPlan(specOf(dualStack({ loadBalancers: { packages } }))));
@@ -81,15 +81,15 @@ test("a load balancer goes to another release only without the versions of the o
     problem!.cause,
     /^next is debian 13, but `haproxy 2\.6\.12-1` and `keepalived 1:2\.2\.7-1` came from the release that dev-lb-dc3 runs$/,
   );
-  assert.deepEqual(await asked({ packages }, []), [], "it stays on its own");
+  assert.deepEqual(await asked({ packages }, []), [], "no load balancer is recreated");
   assert.deepEqual(await asked({}), []);
   assert.deepEqual(await asked({ packages: { haproxy: "3.0.11-1", keepalived: "1:2.3.3-1" } }), []);
-  assert.deepEqual(await asked({ packages: { haproxy: "2.6.12" } }), [], "no version that they have begins so");
+  assert.deepEqual(await asked({ packages: { haproxy: "2.6.12" } }), [], "this pin is not the deployed version");
   images(BOOKWORM, BOOKWORM);
   assert.deepEqual(await asked({ packages }), []);
 });
 
-test("an image that isn't there stops only what would be made of it", async () => {
+test("a missing image is refused only if a server would be created from it", async () => {
   images(BOOKWORM, TRIXIE);
   assert.deepEqual(await said({ image: "gone" }), []);
   const [problem, ...others] = await said({ image: "gone", mayReplace: ["lb-dc1"] });
@@ -99,7 +99,7 @@ test("an image that isn't there stops only what would be made of it", async () =
   assert.deepEqual(paths(await said({ database: { image: "gone" }, mayReplace: ["db-dc1"] })), ["database.image"]);
 });
 
-test("a zone that isn't there is said, unless zones may not be asked for", async () => {
+test("a missing availability zone is reported, unless listing zones is forbidden", async () => {
   images(BOOKWORM, TRIXIE);
   const datacenters = { dc1: {}, dc2: {}, dc3: { availabilityZone: "nowhere" } };
   const mayReplace = ["lb-dc3", "db-dc3", "app-dc3-1"];
@@ -117,7 +117,7 @@ test("a zone that isn't there is said, unless zones may not be asked for", async
   assert.match(unasked[0]!.cause, /querying Nova for the zone of dev-\S+ failed/);
 });
 
-test("a flavor with a smaller disk, or that isn't there, is refused before anybody says farewell", async () => {
+test("a flavor that is missing or has a smaller disk is refused before any server is decommissioned", async () => {
   images(BOOKWORM, TRIXIE);
   const [smaller] = await said({ database: { flavor: "m1.tiny" } });
   assert.equal(smaller!.path, "database.flavor");
@@ -127,15 +127,19 @@ test("a flavor with a smaller disk, or that isn't there, is refused before anybo
   assert.deepEqual(await said({ database: { flavor: "m1.medium" } }), []);
 });
 
-test("who is deleted by `npm run replace` can be made again of what the cloud still has", async () => {
+test("`ha-cluster replace` checks that the server can be recreated with the available images and flavors", async () => {
   images(BOOKWORM, TRIXIE);
   const repaired = (changes: Parameters<typeof said>[0], state = standing()): Promise<Problem[]> =>
     said(changes, state, undefined, ["dev-db-dc1"]);
   assert.deepEqual(await repaired({}), []);
-  assert.deepEqual(paths(await repaired({ image: "next" })), ["database.image"], "of another release than its peers");
+  assert.deepEqual(
+    paths(await repaired({ image: "next" })),
+    ["database.image"],
+    "its OS release would differ from its peers",
+  );
   const old = { database: { flavor: "retired" } };
   const built = stateOf(createPlan(specOf(dualStack(old))));
-  assert.deepEqual(await said(old, built), [], "nobody goes");
+  assert.deepEqual(await said(old, built), [], "no server is replaced");
   const [gone, ...others] = await repaired(old, built);
   assert.deepEqual(others, []);
   assert.match(gone!.cause, /^flavor retired was not found in this cloud/);
@@ -148,7 +152,7 @@ test("who is deleted by `npm run replace` can be made again of what the cloud st
   cloud.zones = ["dc1", "dc2", "dc3", "dc4"];
 });
 
-test("an external network or subnet that isn't there is refused", async () => {
+test("a missing external network or subnet is refused", async () => {
   images(BOOKWORM, TRIXIE);
   const external = {
     ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" },
@@ -178,7 +182,7 @@ test("an external network or subnet that isn't there is refused", async () => {
   );
 });
 
-test("a cloud that lets nobody in, or isn't there, is said once, and not of an image", async () => {
+test("a failed login or an unreachable cloud is reported once, and not as an image problem", async () => {
   images(BOOKWORM, TRIXIE);
   try {
     for (const why of ["Authentication failed", 'Post "http://x/v3": connection refused']) {
@@ -194,7 +198,7 @@ test("a cloud that lets nobody in, or isn't there, is said once, and not of an i
   }
 });
 
-test("addresses that somebody has are named, each with its port, unless they are the cluster's", async () => {
+test("addresses that are in use are reported with their ports, unless the cluster owns them", async () => {
   images(BOOKWORM, BOOKWORM);
   const [vip, vip6, own, later] = ["203.0.113.100", "2001:db8:45:67bb::1", "203.0.113.13", "203.0.113.110"];
   cloud.ports = {
@@ -227,11 +231,11 @@ test("addresses that somebody has are named, each with its port, unless they are
     ]);
     const more = { vips: { www: { ipv4: vip, ipv6: vip6, primary: true }, api: { ipv4: later } } };
     assert.deepEqual(paths(await said(more, reserved)), ["vips.api.ipv4"]);
-    // Its port is in the state, its server is not made yet.
+    // The load balancer's port is in the state, but its server has not been created yet.
     const cut = reserved.filter(({ urn }) => !/Instance::lb-dc3|::lb-dc3-config/.test(urn));
     assert.deepEqual(await said({}, cut), []);
 
-    // Those that stay, and what a run that was cut gave them already.
+    // Existing servers may already have new addresses from an interrupted run.
     cloud.ports["203.0.113.14"] = { id: "p5", name: "", deviceId: "another" };
     cloud.ports["203.0.113.15"] = { id: "p6", name: "", deviceId: "id-of-lb-dc2" };
     const { ipv4 } = external as { ipv4: object };

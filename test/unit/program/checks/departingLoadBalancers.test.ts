@@ -13,14 +13,14 @@ import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** What comes of it that dc3 leaves. */
+/** The change that results from removing dc3. */
 function changeWith(unheard: string[]): Change {
   const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
   const planned = createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK })));
   return computeChange(planned, standing, { ...NO_INTENT, unheard });
 }
 
-/** Who says farewell, and the way to each. */
+/** The servers that are decommissioned, each with its SSH route. */
 async function told(change: Change): Promise<Record<string, string>> {
   const ways: Record<string, string> = {};
   await pulumi.runtime.setMocks({
@@ -42,10 +42,10 @@ async function told(change: Change): Promise<Record<string, string>> {
   return ways;
 }
 
-describe("a datacenter that leaves", () => {
+describe("removing a datacenter", () => {
   const [balancer, database] = ["203.0.113.13", "198.51.100.23"];
 
-  test("says farewell, but for those of its servers that are lost", async () => {
+  test("decommissions its servers, except those declared lost", async () => {
     const all = { "lb-dc3-farewell": balancer, "db-dc3-farewell": `${database} by way of ${balancer}` };
     assert.deepEqual(await told(changeWith([])), all);
     assert.deepEqual(await told(changeWith(["db-dc3"])), { "lb-dc3-farewell": balancer });
@@ -53,7 +53,7 @@ describe("a datacenter that leaves", () => {
     assert.deepEqual(await told(changeWith(["lb-dc3", "db-dc3"])), {});
   });
 
-  test("is told apart in the words of the change; who stays is not lost by a word", () => {
+  test("marks lost servers in the summary, and ignores a remaining server that is declared lost", () => {
     const change = changeWith(["db-dc3", "lb-dc1"]);
     assert.deepEqual(change.away, ["db-dc3"]);
     const lines = summarizeDiff(change, parseDeployedState(stateOf(createPlan(specOf(dualStack())))), {});
@@ -64,7 +64,7 @@ describe("a datacenter that leaves", () => {
     );
   });
 
-  test("is refused while its load balancer is silent and nobody said that it is lost, or said so and it runs", async () => {
+  test("is refused if its load balancer is unreachable but not declared lost, or declared lost but running", async () => {
     const lost = ["lb-dc3", "db-dc3"];
     const problems = async (unheard: string[], answers: "open" | "refused" | "none"): Promise<string[]> =>
       (await checkDepartingLoadBalancers(changeWith(unheard), () => Promise.resolve(answers))).map(
@@ -81,7 +81,7 @@ describe("a datacenter that leaves", () => {
       assert.match((await problems(lost, answers))[0]!, /dev-lb-dc3 is running .*`openstack server stop dev-lb-dc3`$/);
   });
 
-  test("a machine lets in, or refuses", async () => {
+  test("probePort distinguishes an open port from a refused connection", async () => {
     const server = createServer().listen(0, "127.0.0.1");
     await new Promise((resolve) => server.once("listening", resolve));
     const { port } = server.address() as AddressInfo;

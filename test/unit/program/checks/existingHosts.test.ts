@@ -9,7 +9,7 @@ import { existing, existingIpv4, type Raw, specOf } from "../../../support/specs
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** Of hosts that were pushed to with this file. */
+/** The problems found on hosts that have these facts and were deployed with this stack file. */
 function paths(raw: Raw, ...said: Partial<ExistingHostFacts>[]): string[] {
   const planned = createPlan(specOf(raw));
   const pushed = Object.entries(renderBundles(planned, SAMPLES)).map(([id, stdin]) => ({
@@ -25,7 +25,7 @@ function paths(raw: Raw, ...said: Partial<ExistingHostFacts>[]): string[] {
 
 const [OLD, NEW] = [{ vrrpPassword: "before" }, { vrrpPassword: ALL_SECRETS.vrrpPassword }];
 
-test("another VRRP password is refused where nobody would be heard without it, until all hosts have it", () => {
+test("if every VRRP instance uses the password, a new password is refused until all hosts have it", () => {
   assert.match(
     paths(existingIpv4(), NEW, OLD, OLD).join("\n"),
     /^vrrp\.password differs from the password on `lb2` and `lb3`\. /,
@@ -34,7 +34,7 @@ test("another VRRP password is refused where nobody would be heard without it, u
   assert.deepEqual(paths(existing(), OLD, OLD, OLD), [], "IPv6 has an instance without a password");
 });
 
-test("a host that takes no files is told before anything is touched", () => {
+test("a host without SFTP is reported before anything is changed", () => {
   const [said, ...more] = paths(existing(), NEW, { ...NEW, refusesFiles: true });
   assert.match(said!, /^machines\.loadBalancers `lb2`: sshd does not offer sftp/);
   assert.deepEqual(more, []);

@@ -20,7 +20,7 @@ const upgraded = (ids: readonly string[]): StateResource[] =>
       : each,
   );
 
-test("however far an upgrade has come, a lost database can be made anew: never older than another, nor the first newer one unasked", async () => {
+test("a lost database can be recreated at any stage of an OS upgrade, but never older than a peer, nor as the first upgrade without mayReplace", async () => {
   images({ ...BOOKWORM, os_version: "12.7" }, { ...TRIXIE, os_version: "13.1" });
   for (const newer of [[], ["db-dc3"], ["db-dc1", "db-dc3"]])
     for (const mayReplace of [[], ["db-dc2"]]) {
@@ -34,7 +34,7 @@ test("however far an upgrade has come, a lost database can be made anew: never o
     }
 });
 
-test("Galera goes to Debian 13, and two don't come back; PostgreSQL and stores stay", async () => {
+test("Galera can upgrade to Debian 13 but not downgrade once two nodes have; PostgreSQL and stores cannot upgrade", async () => {
   images(BOOKWORM, TRIXIE);
   assert.deepEqual(await said({ image: "next", mayReplace: ALL }), []);
   assert.deepEqual(paths(await said({ mayReplace: ALL }, upgraded(ALL.slice(1)))), ["database.image"]);
@@ -47,7 +47,7 @@ test("Galera goes to Debian 13, and two don't come back; PostgreSQL and stores s
   }
 });
 
-test("an upgrade is said to go one way; a newer build is not", async () => {
+test("an OS upgrade warns that it is irreversible, and a newer image of the same release does not", async () => {
   const planned = createPlan(specOf(dualStack({ image: "next" })));
   const change = computeChange(planned, parseDeployedState(standing()), { ...NO_INTENT, mayReplace: ALL });
   images(BOOKWORM, TRIXIE);

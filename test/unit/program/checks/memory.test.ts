@@ -4,7 +4,7 @@ import { BOOKWORM, images, mocked, said, TRIXIE } from "../../../support/mockClo
 
 before(mocked);
 
-test("processes that can't fit into the flavor are refused, with as many as can", async () => {
+test("a process count that exceeds the flavor's memory is refused, and the error gives the maximum", async () => {
   images(BOOKWORM, TRIXIE);
   const problems = (runtime: string, capacity: object): ReturnType<typeof said> =>
     said({ appServers: { app: { runtime, port: 8080, ...capacity } } }, []);

@@ -14,7 +14,7 @@ import {
 
 before(mocked);
 
-/** What a first build of `dualStack` needs, and the words of its key. */
+/** For each quota: the amount that a first deployment of `dualStack` needs, and the stack key that the error names. */
 const FIRST_BUILD: Record<string, [count: number, path: string]> = {
   maxTotalInstances: [9, "(quota of instances)"],
   maxTotalCores: [18, "(quota of cores)"],
@@ -27,7 +27,7 @@ const FIRST_BUILD: Record<string, [count: number, path: string]> = {
   security_group_rule: [45, "(quota of security group rules)"],
 };
 
-test("what the project has no room for is said before anything is made, and to the last one there is room", async () => {
+test("an insufficient quota is reported before anything is created, and an exactly sufficient quota passes", async () => {
   images(BOOKWORM, TRIXIE);
   try {
     cloud.left = Object.fromEntries(Object.entries(FIRST_BUILD).map(([what, [count]]) => [what, count]));
@@ -42,21 +42,21 @@ test("what the project has no room for is said before anything is made, and to t
       );
     }
     cloud.left = Object.fromEntries(Object.keys(FIRST_BUILD).map((what) => [what, 0]));
-    assert.deepEqual(await said({}), [], "nothing is made");
+    assert.deepEqual(await said({}), [], "an unchanged cluster needs no quota");
     delete cloud.left["maxServerGroups"];
     const lost = standing().filter(({ urn }) => !/Instance::db-dc2|::db-dc2-config/.test(urn));
     const held = ["203.0.113.100", "2001:db8:45:67bb::1"].map(reservation);
     assert.deepEqual(
       paths(await said({}, [...lost, ...held])),
       ["instances", "cores", "MiB of memory"].map((what) => `(quota of ${what})`),
-      "its port is there still",
+      "the server's port still exists",
     );
   } finally {
     cloud.left = {};
   }
 });
 
-test("a store that comes to a cluster needs a security group of its own", async () => {
+test("adding a store needs quota for one more security group", async () => {
   images(BOOKWORM, TRIXIE);
   try {
     cloud.left = { security_group: 0, network: 0 };
@@ -66,7 +66,7 @@ test("a store that comes to a cluster needs a security group of its own", async 
   }
 });
 
-test("a server group takes no more servers than its quota says, however many are there already", async () => {
+test("the quota of members per server group applies regardless of how many servers already exist", async () => {
   images(BOOKWORM, TRIXIE);
   const with11 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 4, dc3: 3 } } } };
   const with10 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 3, dc3: 3 } } } };
@@ -77,7 +77,7 @@ test("a server group takes no more servers than its quota says, however many are
   assert.match(problem!.cause, /^11 servers would be in one server group, but the project's limit is 10 per group$/);
 });
 
-test("quotas that can't be asked for are no reason against anything, and a flavor that isn't there is", async () => {
+test("unreadable quotas do not block a run, but a missing flavor does", async () => {
   images(BOOKWORM, TRIXIE);
   assert.deepEqual(await said({}, [], () => Promise.reject(new Error("no way in"))), []);
   assert.deepEqual(paths(await said({ appServers: { app: { runtime: "python", port: 8080, flavor: "m9" } } }, [])), [

@@ -13,7 +13,7 @@ import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /*
- * What Neutron is asked for before servers move to another external network. A real one answers in
+ * Tests the Neutron requests that precede a move to another external network. For a real Neutron, see
  * test/long/external-network.test.ts.
  */
 
@@ -28,7 +28,7 @@ const SUBNETS = [
   { id: "new", cidr: "2001:db8:46::/48" },
 ];
 
-/** Neutron and Keystone, as far as they are asked. */
+/** The state of a minimal fake Neutron and Keystone. */
 const neutron = {
   ports: new Map<string, Port>(),
   subnets: SUBNETS,
@@ -115,8 +115,8 @@ async function asked(
   return { problems: await addPortAddresses(planned, computeChange(planned, standing), open), opened };
 }
 
-describe("the ports of load balancers that move", () => {
-  test("get what is planned beside what they have", async () => {
+describe("the ports of load balancers that move to another external network", () => {
+  test("get the planned addresses in addition to their current ones", async () => {
     assert.deepEqual((await asked(moved)).problems, []);
     assert.deepEqual(neutron.ports.get(PORT), {
       fixed_ips: [...BEFORE.fixed_ips, { subnet_id: "new", ip_address: "2001:db8:46:b::1" }],
@@ -127,7 +127,7 @@ describe("the ports of load balancers that move", () => {
     assert.deepEqual(neutron.ports.get(PORT), once);
   });
 
-  test("give single VIPs up for the range that has them, as Neutron takes ten pairs", async () => {
+  test("replace single VIPs with the range that contains them, because Neutron allows only ten address pairs", async () => {
     const pairs = Array.from({ length: 10 }, (_, index) => ({ ip_address: `2001:db8:46:67bb::${index + 1}` }));
     neutron.ports.set(PORT, { ...BEFORE, allowed_address_pairs: pairs });
     const vips = pairs.map(({ ip_address: ipv6 }, index): [string, object] => [
@@ -142,32 +142,32 @@ describe("the ports of load balancers that move", () => {
     );
   });
 
-  test("lose what no server may have: a run to elsewhere was cut, or gone back from", async () => {
+  test("lose stray addresses from an interrupted or reverted move", async () => {
     const stray = { subnet_id: "other", ip_address: "2001:db8:47:b::1" };
     neutron.ports.set(PORT, { ...BEFORE, fixed_ips: [...BEFORE.fixed_ips, stray] });
     await asked(moved);
     assert.ok(!neutron.ports.get(PORT)!.fixed_ips.some(({ subnet_id }) => subnet_id === "other"));
   });
 
-  test("get back what the state says that they have, as a killed run may have given it back already", async () => {
+  test("regain addresses that the state records but a killed run has already released", async () => {
     const now = { subnet_id: "new", ip_address: "2001:db8:46:b::1" };
     neutron.ports.set(PORT, { ...BEFORE, fixed_ips: [BEFORE.fixed_ips[0]!, now] });
     await asked(moved);
     assert.deepEqual(neutron.ports.get(PORT)!.fixed_ips, [BEFORE.fixed_ips[0], now, BEFORE.fixed_ips[1]]);
-    // Of a subnet that the provider has taken away nothing can be had.
+    // An address cannot be regained if the provider has deleted its subnet.
     neutron.ports.set(PORT, { ...BEFORE, fixed_ips: [BEFORE.fixed_ips[0]!, now] });
     neutron.subnets = SUBNETS.filter(({ id }) => id !== "old");
     assert.deepEqual((await asked(moved)).problems, []);
     assert.deepEqual(neutron.ports.get(PORT)!.fixed_ips, [BEFORE.fixed_ips[0], now]);
   });
 
-  test("are not asked for where nobody moves", async () => {
+  test("are not queried if no load balancer moves", async () => {
     assert.deepEqual(await asked(dualStack({ database: { port: 3307 } })), { problems: [], opened: 0 });
   });
 
   for (const [title, order, words] of [
     [
-      "what Neutron refuses",
+      "a request that Neutron refuses",
       () => {
         neutron.refusal = "IP address in use";
         neutron.refused = PORT;
@@ -175,12 +175,12 @@ describe("the ports of load balancers that move", () => {
       /^cannot add the new addresses to the port of lb-dc1: .*failed with HTTP 409: IP address in use$/,
     ],
     [
-      "that there is no such subnet",
+      "a missing subnet",
       () => (neutron.subnets = SUBNETS.slice(0, 2)),
       /^cannot .* of lb-dc3: no subnet of the network contains 2001:db8:46:d::1$/,
     ],
   ] as const) {
-    test(`${title}, is said with the key that asks for it, and all ports are as they were`, async () => {
+    test(`${title} is reported with the stack key that caused it, and leaves all ports unchanged`, async () => {
       order();
       const { problems } = await asked(moved);
       assert.deepEqual(

@@ -12,15 +12,15 @@ import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /*
- * Addresses of a network that other projects share, of which Neutron tells nothing but a refusal. A real one answers in
+ * On a shared network, Neutron reveals another project's addresses only by refusing them. For a real Neutron, see
  * test/long/neighbours.test.ts.
  */
 
-/** The addresses of each port that this project sees, by its id. */
+/** The addresses of each port that is visible to this project, by port ID. */
 let ports: Record<string, string[]>;
 let asked: { addresses: string[]; pairs: string[] }[];
 let takesAnyGroup: boolean;
-/** By address, what Neutron says against it. */
+/** Neutron's error message for each address that it refuses. */
 let against: Record<string, string>;
 
 before(() =>
@@ -86,7 +86,7 @@ async function said(
 const VIPS = ["203.0.113.100", "2001:db8:45:67bb::1"];
 const OWN = [11, 12, 13].flatMap((host) => [`203.0.113.${host}`, `2001:db8:45:${host.toString(16)}::1`]);
 
-test("a first build asks once for all its addresses, as the ports will have them, and nothing stays", async () => {
+test("a first deployment probes all its addresses in one request, as its ports will use them, and leaves no port behind", async () => {
   for (takesAnyGroup of [false, true]) {
     asked = [];
     assert.deepEqual(await said({}, []), []);
@@ -98,7 +98,7 @@ test("a first build asks once for all its addresses, as the ports will have them
   }
 });
 
-test("every address that somebody has is told at once, by its key, and so is what the provider doesn't allow", async () => {
+test("all addresses that are in use or forbidden by the provider are reported together, each with its stack key", async () => {
   against = {
     "203.0.113.100": "/v2.0/ports of the cloud answers 409: IP address 203.0.113.100 already allocated in subnet x",
     "203.0.113.12": "/v2.0/ports of the cloud answers 403: disallowed by policy",
@@ -118,7 +118,7 @@ test("every address that somebody has is told at once, by its key, and so is wha
   assert.deepEqual(ports, {});
 });
 
-test("what is the same at every address is said once, with its own mend; addresses that are taken are all named", async () => {
+test("an error common to all addresses is reported once with its own hint, while addresses in use are each listed", async () => {
   const mends = async (why: string): Promise<string[]> => {
     against = Object.fromEntries([...VIPS, ...OWN].map((address) => [address, why]));
     return (await said({}, [])).map(({ mend }) => mend);
@@ -131,20 +131,20 @@ test("what is the same at every address is said once, with its own mend; address
   assert.equal((await mends("already allocated")).length, 8);
 });
 
-test("an address of a port that this project sees is no stranger's", async () => {
+test("an address on a port that this project can see is not attributed to another project", async () => {
   ports = { own: ["203.0.113.100"] };
   assert.deepEqual(await said({}, []), []);
   assert.deepEqual(Object.keys(ports), ["own"]);
 });
 
-test("nobody asks for what the cluster has, nor where the cloud can't be asked", async () => {
+test("the probe is skipped for the cluster's own addresses, and when the cloud cannot be queried", async () => {
   const none = (): Promise<CloudSession> => Promise.reject(new Error("no way in"));
   assert.deepEqual(await said({ external: { ...(dualStack()["external"] as object), reserveVips: false } }), []);
   assert.deepEqual(asked, []);
   assert.deepEqual(await said({}, [], none), []);
 });
 
-test("who may only read is told so, though Neutron would give them ports", async () => {
+test("read-only credentials are reported, even though Neutron would let them create ports", async () => {
   const reader = Object.create(session, { roles: { value: ["reader"] } }) as CloudSession;
   const addresses = [{ path: "vips.www.ipv4", address: VIPS[0]! }];
   assert.deepEqual(await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
@@ -152,7 +152,7 @@ test("who may only read is told so, though Neutron would give them ports", async
   assert.match(`${problem!.cause}; ${problem!.mend}`, /only the role reader; .*role member/);
 });
 
-test("another address of a server that stands may be taken, but needs no room for a port", async () => {
+test("a new address for an existing server must be free, but needs no port quota", async () => {
   const moves = [{ path: "external.ipv4.loadBalancers", address: "203.0.113.50", machine: "stands" }];
   for (const [why, problems] of Object.entries({ "answers 409: Quota exceeded": 0, "already allocated": 1 })) {
     against = { "203.0.113.50": why };
@@ -163,7 +163,7 @@ test("another address of a server that stands may be taken, but needs no room fo
   }
 });
 
-test("a port that was made after all, and stays, ends the run and is named", async () => {
+test("a probe port that cannot be deleted fails the run, and the error names it", async () => {
   takesAnyGroup = true;
   const call: CloudSession["call"] = (...args) =>
     args[2] === "DELETE" ? Promise.reject(new Error("answers 503")) : session.call(...args);

@@ -13,7 +13,7 @@ import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /*
- * What is asked of Nova to find out whether a zone has room, and what is left of it: nothing. A real one answers in
+ * Tests the Nova requests that probe a zone's capacity, and that no probe server remains. For a real Nova, see
  * test/long/zones.test.ts.
  */
 
@@ -30,16 +30,16 @@ interface Probe {
   group?: string;
 }
 
-/** Nova and Keystone, as far as they are asked. */
+/** The state of a minimal fake Nova and Keystone. */
 const nova = {
   servers: new Map<string, Probe>(),
   made: [] as Probe[],
-  /** What becomes of a server that is made in a zone; ACTIVE after a while, if nothing else. */
+  /** The outcome of creating a server in each zone. By default, it becomes ACTIVE after a while. */
   fates: {} as Record<string, string>,
-  /** How many servers find a place in a zone; any number, if nothing else. */
+  /** How many servers fit in each zone. Unlimited by default. */
   places: {} as Record<string, number>,
   refusal: undefined as string | undefined,
-  /** How often a server is listed after its deletion. */
+  /** How many more times a server is listed after its deletion. */
   lingering: 0,
 };
 
@@ -146,8 +146,8 @@ function ask(changeWith = exchange) {
   return probeZoneCapacity({ serverGroups }, "dev", changeWith, open, 1);
 }
 
-describe("whether a zone has room", () => {
-  test("is found out by a server like the one that is to move, of its group and without a port, which goes again", async () => {
+describe("the zone capacity probe", () => {
+  test("creates and deletes a server like the one that will move, in the same server group and without a port", async () => {
     nova.lingering = 3;
     const { rooms, problems } = await ask();
     assert.deepEqual(problems, []);
@@ -165,10 +165,10 @@ describe("whether a zone has room", () => {
       group: "group-of-balancers",
     });
     assert.equal(nova.servers.has(id), false);
-    assert.equal(nova.lingering, 0, "its place is free only when it is gone");
+    assert.equal(nova.lingering, 0, "the probe waits until its server is gone and the capacity is free again");
   });
 
-  test("is asked of one zone after the other, until one has it, or none", async () => {
+  test("tries one zone after another until one has capacity", async () => {
     nova.fates = { dc1: NONE };
     assert.deepEqual((await ask()).rooms, { "load-balancer dc1": false, "load-balancer dc2": true });
     nova.fates = {
@@ -186,7 +186,7 @@ describe("whether a zone has room", () => {
     assert.equal(nova.servers.size, 0);
   });
 
-  test("is asked for both kinds at once: what takes one of them may not take two", async () => {
+  test("tests load balancers and databases together, because a zone may have capacity for only one", async () => {
     const both = (rooms: ZoneCapacity): Change => exchange(rooms, ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"]);
     nova.places = { dc1: 2, dc2: 0 };
     assert.deepEqual((await ask(both)).rooms, { "load-balancer dc1": true, "database dc1": true });
@@ -205,7 +205,7 @@ describe("whether a zone has room", () => {
     assert.equal(nova.servers.size, 0);
   });
 
-  test("is not known where Nova makes no server for another reason: that is said in its words", async () => {
+  test("reports Nova's error if creating the server fails for a reason other than capacity", async () => {
     nova.refusal = "Quota exceeded for instances: Requested 1, but already used 9 of 9 instances";
     const [problem] = (await ask()).problems;
     assert.equal(problem!.path, "datacenters.dc2.availabilityZone");
@@ -222,7 +222,7 @@ describe("whether a zone has room", () => {
     assert.equal(nova.servers.size, 0);
   });
 
-  test("is not asked while what a killed run left is there, and nobody else's server is touched", async () => {
+  test("first deletes the probe servers of a killed run, and leaves other servers alone", async () => {
     const server = (id: string, name: string, metadata = {}): Probe => ({ id, name, status: "ACTIVE", metadata });
     nova.servers.set("left", server("left", "dev-lb-dc1-room", { "ha-cluster-room": "dev" }));
     nova.servers.set("other", server("other", "acme-lb-dc1-room", { "ha-cluster-room": "acme" }));
@@ -231,7 +231,7 @@ describe("whether a zone has room", () => {
     assert.deepEqual([...nova.servers.keys()], ["other", "theirs"]);
   });
 
-  test("is given up at Ctrl-C, and nothing is left", async () => {
+  test("stops on Ctrl-C and leaves no server behind", async () => {
     const asking = ask();
     while (nova.made.length === 0) await new Promise((resolve) => setImmediate(resolve));
     process.emit("SIGINT");
@@ -240,7 +240,7 @@ describe("whether a zone has room", () => {
     assert.equal(process.listenerCount("SIGINT"), 0);
   });
 
-  test("is nobody's question where every move goes to a zone that is free", async () => {
+  test("is skipped if every server moves to an unoccupied zone", async () => {
     const before = logins;
     const asked = await ask((rooms) => ({ ...exchange(rooms), route: { steps: [], unasked: [], stuck: [] } }));
     assert.deepEqual(asked, { rooms: {}, problems: [] });

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { RunNotes } from "../../../../program/cloud/runNotes";
 import type { CloudSession } from "../../../../clients/openstack/session";
 
-/** Nova with servers by id, of which some can't be changed. */
+/** A fake Nova with these server descriptions by ID. Servers in `locked` reject updates. */
 function nova(descriptions: Record<string, string | null>, locked: readonly string[] = []) {
   const call = (_: string, path: string, method: string, { body }: { body?: { server: { description: string } } }) => {
     const id = path.slice("servers/".length);
@@ -19,8 +19,8 @@ function nova(descriptions: Record<string, string | null>, locked: readonly stri
   return { descriptions, session: { call } as unknown as CloudSession };
 }
 
-describe("what a run notes in the cloud", () => {
-  test("stands on its servers, but where somebody else has written something", async () => {
+describe("the note that records a run in the cloud", () => {
+  test("is written to each server's description, unless someone else has set that description", async () => {
     const { descriptions, session } = nova({ a: "acme-a", b: null, c: "do not touch", d: "ha-cluster: up 1" });
     const notes = await RunNotes.read(session, ["a", "b", "c", "d", "gone"]);
     assert.deepEqual(notes.texts, ["up 1"]);
@@ -29,7 +29,7 @@ describe("what a run notes in the cloud", () => {
     assert.deepEqual(descriptions, { a: all, b: all, c: "do not touch", d: all });
   });
 
-  test("is known where one server at least has it, and otherwise isn't", async () => {
+  test("counts as written if at least one server accepts it", async () => {
     const some = nova({ a: "ha-cluster: up 1", b: "ha-cluster: up 1" }, ["a"]);
     assert.equal(await (await RunNotes.read(some.session, ["a", "b"])).write("up 2"), true);
     assert.deepEqual((await RunNotes.read(some.session, ["a", "b"])).texts, ["up 1", "up 2"]);

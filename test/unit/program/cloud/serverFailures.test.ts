@@ -8,8 +8,8 @@ import { type CloudSession, CloudHttpError } from "../../../../clients/openstack
 import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 
-test("Nova is asked on after a bad answer, tells of a server once, and is left alone when the login is refused", async (t) => {
-  // The watch keeps no program from its end.
+test("the failure watcher keeps polling Nova after an error, reports each server once, and stops if the login is refused", async (t) => {
+  // The watcher does not keep the process alive by itself.
   const deadline = setTimeout(() => undefined, 60_000);
   t.after(() => clearTimeout(deadline));
   const servers = ["dev-lb-dc1", "other"].map((name) => ({

@@ -28,7 +28,7 @@ function host(haproxy: string, keepalived = "", name = "lb1"): TakeoverHost {
   };
 }
 
-/** A site that the plan keeps completely, with additional lines in its sections. */
+/** An HAProxy configuration that the plan fully preserves, plus the given lines in each section. */
 function site({ global = "", defaults = "", frontend = "", backend = "" } = {}): string {
   return `global
   ${global}
@@ -126,7 +126,7 @@ describe("HAProxy", () => {
 });
 
 describe("keepalived", () => {
-  test("the hand-made files of the other tests are kept completely", () => {
+  test("the sample configurations of the other tests lose no rules", () => {
     const files = { vip: "203.0.113.100", internalVip: PLAN.internal.vip, password: "x", certificate: "/a.pem" };
     const handMade = { ...files, backends: ["198.51.100.31:8080"] };
     const planned = planWith({ vrrp: { routerIds: { ipv4: 12, ipv6: 14, internal: 13 }, transport: "multicast" } });
@@ -199,7 +199,7 @@ describe("passwords", () => {
   });
 });
 
-describe("acceptance", () => {
+describe("accepting lost rules", () => {
   const common = site({ frontend: "bind :9000" });
   const hosts = [host(common), host(common, "", "lb2"), host(common, instance("nopreempt"), "lb3")];
   const refusal = checkTakeover(PLAN, hosts)!;
@@ -231,7 +231,7 @@ describe("acceptance", () => {
   });
 });
 
-test("truncated output of the host is not taken for a configuration", () => {
+test("truncated output from a host is not parsed as a configuration", () => {
   const output = `haproxy\t${HAPROXY}\t3\t\tbind :80\n`;
   assert.equal(parseHostConfig(output), undefined);
   assert.deepEqual(parseHostConfig(`${output}end\n`)?.haproxy, [{ file: HAPROXY, line: 3, text: "\tbind :80" }]);
