@@ -168,7 +168,7 @@ awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf 
     await assert.rejects(world.restore(id, { database: "shop" }), /has no database shop.*\nNothing was changed/);
   });
 
-  for (const [index, name] of ["the writer loses power", "all nodes lose power"].entries())
+  for (const [index, name] of ["the writer loses its power", "all lose their power"].entries())
     test(`${name}: no write is lost, and log archiving continues`, async (t) => {
       assert.equal(await lostBy(t, common[name]!), 0);
       await world.stopTimers();
