@@ -9,6 +9,7 @@ CHANGE_IN_PROGRESS= # "yes" from the first rename until the push finishes or sta
 # shellcheck disable=SC2034 # used by push.sh
 GOES_ON=75 # exit code of a step whose work continues in the background and must not be rolled back
 UNFIT= # "yes" if a failure left the server unhealthy, even with the previous files
+STEP_FAILED= # exit code of the last settle_step, or empty if it succeeded
 
 # settle_step FUNCTION ARGUMENT…: runs the function in a subshell with `set -e`, and sets STEP_FAILED to its exit code,
 # or to "" on success. Do not call this inside a condition, which would disable `set -e`.
