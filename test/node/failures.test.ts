@@ -19,7 +19,7 @@ import {
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
-/** What can go wrong in a push, while a client asks all the time: it must see nothing of it. */
+/* Tests failing pushes while a client sends requests continuously. None of its requests may fail. */
 let site: Site;
 let lb1: Machine, lb2: Machine;
 let client: Client;
@@ -33,7 +33,7 @@ after(() => site.close());
 
 const asking = new Asking(() => client);
 
-test("a listener that closes every connection is found out, and taken back", async () => {
+test("a push is rolled back if a listener closes every connection", async () => {
   const mute = edit(files.lb1, "frontend http-in\n", "frontend http-in\n    tcp-request connection reject\n");
   await failsWith(
     lb1,
@@ -41,11 +41,11 @@ test("a listener that closes every connection is found out, and taken back", asy
     mute.replace("first", "second"),
     /203\.0\.113\.48 port 80 \(IPv4, http\): no HTTP answer.*; before the push: 200/,
     /2001:db8:40::80 port 80 \(IPv6, http\)/,
-    /previous files are back and applied/,
+    /previous files were restored and applied/,
   );
 });
 
-test("a service without any server is taken back where there was an answer", async () => {
+test("a push is rolled back if it leaves a working service without backend servers", async () => {
   const empty = files.lb1.replace(/ {4}http-request return status 200 .*\n/, "    default_backend none\n");
   await failsWith(
     lb1,
@@ -55,7 +55,7 @@ test("a service without any server is taken back where there was an answer", asy
   );
 });
 
-test("a listener that serves another certificate than its file is found out", async () => {
+test("a push fails if a listener serves the wrong certificate", async () => {
   const other = edit(
     files.lb1,
     "443 transparent ssl crt /etc/haproxy/certs/www.pem",
@@ -71,7 +71,7 @@ test("a listener that serves another certificate than its file is found out", as
   );
 });
 
-test("a listener without TLS where there was to be some is found out", async () => {
+test("a push fails if an HTTPS listener does not speak TLS", async () => {
   const plain = files.lb1.replaceAll(/443 transparent ssl .*/g, "443 transparent");
   await failsWith(lb1, "files", plain, /2001:db8:40::80 port 443 \(IPv6, https\): no TLS handshake/);
 });
@@ -80,25 +80,30 @@ test("a certificate that does not match its key is refused", async () => {
   const [one, other] = await Promise.all([certificate(lb1, "one"), certificate(lb1, "two")]);
   const end = "-----END CERTIFICATE-----\n";
   const mixed = one.slice(0, one.indexOf(end) + end.length) + other.slice(other.indexOf(end) + end.length);
-  await failsWith(lb1, "secrets", secretsWith(mixed), /haproxy refuses.*www\.pem/s);
+  await failsWith(lb1, "secrets", secretsWith(mixed), /haproxy rejected.*www\.pem/s);
 });
 
 test("a bad haproxy file and a bad keepalived file are refused", async () => {
-  await failsWith(lb1, "files", edit(files.lb1, "mode http", "mode htpp"), /haproxy refuses/);
+  await failsWith(lb1, "files", edit(files.lb1, "mode http", "mode htpp"), /haproxy rejected/);
   await failsWith(lb1, "files", edit(files.lb1, "priority 128", "priorty 128"), /Unknown keyword 'priorty'/);
 });
 
-/** A small disk of its own over `folder`, with nothing but what is in it, and next to no room. */
+/** Mounts a small, nearly full tmpfs over `folder`, with a copy of the folder's content. */
 async function fill(folder: string): Promise<void> {
   await lb1.output(`rm -rf /root/kept; cp -a ${folder} /root/kept; mount -t tmpfs -o size=6m,mode=0700 tmpfs ${folder}
     cp -a /root/kept/. ${folder}; dd if=/dev/zero of=${folder}/filler bs=1k count=5000 status=none`);
 }
 
 for (const folder of ["/var/lib/ha-cluster", "/etc/haproxy"]) {
-  test(`with a full disk below ${folder} a push is refused, and says so`, async () => {
+  test(`a push is refused with a disk space error if ${folder} is full`, async () => {
     await fill(folder);
     try {
-      await failsWith(lb1, "files", files.lb1.replaceAll("first", "second"), /no room: .*(.*\n)*.*KiB are left/);
+      await failsWith(
+        lb1,
+        "files",
+        files.lb1.replaceAll("first", "second"),
+        /Not enough disk space: .*(.*\n)*.*KiB are left/,
+      );
     } finally {
       await lb1.output(`umount -l ${folder}`);
     }
@@ -107,7 +112,7 @@ for (const folder of ["/var/lib/ha-cluster", "/etc/haproxy"]) {
   });
 }
 
-test("an operator's maintenance mark outlives every push", async () => {
+test("a push keeps a maintenance marker that an operator created", async () => {
   await lb1.output("touch /run/ha-cluster/maintenance");
   assertDone(await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second")));
   assertDone(await lb1.push("load-balancer", "files", files.lb1));
@@ -121,12 +126,12 @@ async function bringVipsToLb1(): Promise<void> {
   await lb2.output("rm /run/ha-cluster/maintenance");
 }
 
-test("an operator's mark in mid-push outlives that push", async () => {
+test("a push keeps a maintenance marker that an operator touched during the push", async () => {
   await bringVipsToLb1();
   const pushing = lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second"));
   const mark = "/run/ha-cluster/maintenance";
   await until(
-    "the push's mark",
+    "the push to create the maintenance marker",
     () => lb1.run(`cat ${mark}`),
     ({ stdout }) => stdout === "set by a push\n",
     { every: 10 },
@@ -134,20 +139,23 @@ test("an operator's mark in mid-push outlives that push", async () => {
   await lb1.output(`touch ${mark}`);
   const result = await pushing;
   assertDone(result);
-  assert.match(result.stdout, /somebody touched .*so it stays/);
+  assert.match(result.stdout, /keeping .*, because an operator touched it/);
   assertDone(await lb1.push("load-balancer", "files", files.lb1));
   assert.equal(await lb1.output(`stat -c %s ${mark}`), "0");
   await lb1.output(`rm ${mark}`);
 });
 
-test("where the way back fails too, the machine stays marked until a push succeeds", async () => {
+test("if the rollback also fails, the server stays in maintenance mode until a push succeeds", async () => {
   await bringVipsToLb1();
   const folder = "/run/systemd/system/haproxy.service.d";
   const text = "[Service]\nExecReload=\nExecReload=/bin/false\n";
   await lb1.output(`mkdir ${folder}; printf '${text}' >${folder}/zz.conf; systemctl daemon-reload`);
   try {
     const failed = await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second"));
-    assertRefused(failed, /does not serve with them either(.*\n)*.*keeps the maintenance mark/);
+    assertRefused(
+      failed,
+      /previous files were restored, but this server is still unhealthy(.*\n)*.*keeps the maintenance marker/,
+    );
     await untilMaster(lb2);
     assert.equal(await lb1.output("cat /run/ha-cluster/maintenance"), "set by a push");
   } finally {
@@ -157,18 +165,18 @@ test("where the way back fails too, the machine stays marked until a push succee
   assert.equal(await lb1.output("ls /run/ha-cluster/maintenance /var/lib/ha-cluster/journal 2>/dev/null || :"), "");
 });
 
-/** Pushes other files to lb1, which has the VIPs, and pulls its plug once `ready`. */
+/** Pushes changed files to lb1 while it holds the VIPs, and powers it off as soon as `ready` returns true. */
 async function cutInMidPush(ready: () => Promise<boolean>): Promise<void> {
   await bringVipsToLb1();
   const pushing = lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "half"));
-  await until("the moment to cut", ready, Boolean, { every: 10 });
+  await until("the push to reach the point for the power failure", ready, Boolean, { every: 10 });
   lb1.powerOff();
-  assert.notEqual((await pushing).code, 0, "the push was over before the cut");
+  assert.notEqual((await pushing).code, 0, "the push finished before the power failure");
 }
 
 const isSwapped = async (): Promise<boolean> => (await lb1.run("grep -qs half /etc/haproxy/haproxy.cfg")).code === 0;
 
-/** The new files are in place, and nobody asks lb1 any more. */
+/** Whether the new files are installed, lb2 holds the VIPs, and lb1 has no client connections left. */
 const hasHandedOver = async (): Promise<boolean> => {
   const connections = "ss -Htn state established '( sport = :80 or sport = :443 )'";
   return (await isSwapped()) && (await vips(lb2)).length === VIPS.length && (await lb1.output(connections)) === "";
@@ -177,7 +185,7 @@ const hasHandedOver = async (): Promise<boolean> => {
 async function comesUpAsBefore(): Promise<void> {
   await lb1.powerOn();
   await until(
-    "lb1 stands by",
+    "lb1 to be a healthy VRRP backup",
     () => lb1.run("cat /run/ha-cluster/group-VG_1; systemctl is-active ha-cluster-relay nftables haproxy"),
     ({ stdout }) => stdout === "BACKUP\nactive\nactive\nactive\n",
   );
@@ -185,18 +193,18 @@ async function comesUpAsBefore(): Promise<void> {
     await lb1.output("grep -c half /etc/haproxy/haproxy.cfg || :; ls /var/lib/ha-cluster/journal 2>/dev/null || :"),
     "0",
   );
-  assert.match(await lb1.output("journalctl -q -b -o cat -u ha-cluster-recover"), /did not come to its end/);
+  assert.match(await lb1.output("journalctl -q -b -o cat -u ha-cluster-recover"), /rolled back an interrupted push/);
   assert.match((await lb1.push("load-balancer", "files", files.lb1)).stdout, /nothing to change/);
   await bringVipsToLb1();
   assert.equal(await client.get("http://203.0.113.48/", 10), "lb1: first");
 }
 
-test("a power cut in mid-push, after the handover: the machine comes up with the files from before", async () => {
+test("after a power failure during a push, following the handover, the server boots with the previous files", async () => {
   await cutInMidPush(hasHandedOver);
   await comesUpAsBefore();
 });
 
-test("a power cut in mid-push, before the handover, is felt as any other, and no longer", async () => {
+test("a power failure during a push, before the handover, affects clients only until the failover", async () => {
   await cutInMidPush(isSwapped);
   const cut = Date.now();
   await untilMaster(lb2);
@@ -205,7 +213,7 @@ test("a power cut in mid-push, before the handover, is felt as any other, and no
   await comesUpAsBefore();
 });
 
-test("one that boots, and has one network long before the others, takes nothing from the last one left", async () => {
+test("a booting load balancer whose networks come up at different times does not disturb the only active one", async () => {
   const hook = "/etc/network/if-pre-up.d/slow";
   await lb2.output(`printf '#!/bin/sh\\n[ $ADDRFAM != inet6 ] || sleep 5\\n' >${hook}; chmod +x ${hook}`);
   const said = (): Promise<string> =>
@@ -215,13 +223,13 @@ test("one that boots, and has one network long before the others, takes nothing 
   await lb1.output("rm -f /run/ha-cluster/last-one");
   lb2.powerOff();
   await until(
-    "lb1 to miss it",
+    "lb1 to detect that it is the last load balancer",
     () => lb1.run("test -e /run/ha-cluster/last-one"),
     ({ code }) => code === 0,
   );
   await lb2.powerOn();
   await until(
-    "lb2 to find its networks well",
+    "lb2's network check to pass",
     () => lb2.run("journalctl -q -b -o cat -u keepalived | grep -F 'VRRP_Script(network) succeeded'"),
     ({ code }) => code === 0,
     { seconds: 60 },

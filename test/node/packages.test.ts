@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a missing package is installed, and its daemon does not start with the package's own file", async () => {
+test("a missing package is installed without starting its daemon on the default configuration", async () => {
   const result = await machine.push("load-balancer", "secrets", secretsWith(await certificate(machine, "www")));
   assertDone(result);
   assert.match(result.stdout, /installed haproxy \(/);
@@ -27,7 +27,7 @@ test("a missing package is installed, and its daemon does not start with the pac
   assert.match(await footprint(machine), /haproxy\.cfg/);
 });
 
-/** Holds a lock as apt and dpkg do, which is not flock(1)'s; returns what lets go of it. */
+/** Takes an fcntl lock, as apt and dpkg do (flock(1) would not block them). Returns a function that releases it. */
 async function hold(lock: string): Promise<() => Promise<string>> {
   const unit = `holder-of-${lock.replaceAll("/", "-")}`;
   const program = `import fcntl, signal
@@ -44,7 +44,7 @@ signal.pause()`;
   return () => machine.output(`systemctl stop ${unit}`);
 }
 
-test("a push waits while others hold the locks of apt and dpkg, and says so", async () => {
+test("a push waits for the apt and dpkg locks, and reports that it is waiting", async () => {
   const locks = [
     { path: "/var/lib/apt/lists/lock", words: /Could not get lock \/var\/lib\/apt\/lists\/lock/ },
     { path: "/var/lib/dpkg/lock-frontend", words: /dpkg frontend lock/ },
@@ -55,7 +55,7 @@ test("a push waits while others hold the locks of apt and dpkg, and says so", as
   const pushing = machine.push("load-balancer", "files", files.lb2).finally(() => (ended = true));
   for (const { words, release } of held) {
     await until(
-      `the push meets ${String(words)}`,
+      `the push's apt log to match ${String(words)}`,
       async () => ended || words.test((await machine.run("cat /var/lib/ha-cluster/apt.log")).stdout),
       Boolean,
     );
@@ -68,14 +68,14 @@ test("a push waits while others hold the locks of apt and dpkg, and says so", as
   assert.equal(await machine.output("systemctl is-active haproxy"), "active");
 });
 
-test("a package that apt cannot get is a refusal in apt's words, and somebody else's policy-rc.d stays", async () => {
+test("an unavailable package fails the push with apt's error, and an existing policy-rc.d is kept", async () => {
   await machine.output(
     "dpkg --purge --force-depends nftables >/dev/null 2>&1; printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d",
   );
   const result = await machine.push("load-balancer", "files", files.lb2.replaceAll("lb2", "lb9"));
   assert.notEqual(result.code, 0);
   assert.match(result.stderr, /Unable to locate package nftables|no installation candidate/);
-  assert.match(result.stderr, /mend apt on this machine/);
+  assert.match(result.stderr, /fix apt on this server/);
   assert.equal(
     await machine.output("cat /usr/sbin/policy-rc.d; grep -c lb9 /etc/haproxy/haproxy.cfg || :"),
     "#!/bin/sh\nexit 101\n0",

@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** A push of `text` to lb2 must be refused with `words`, and leave everything as it was. */
+/** Asserts that pushing `text` to lb2 is refused with a matching message, and changes nothing. */
 async function refusedUntouched(bundle: "files" | "secrets", text: string, words: RegExp): Promise<void> {
   const before = await footprint(lb2);
   assertRefused(await lb2.push("load-balancer", bundle, text), words);
@@ -31,17 +31,17 @@ async function refusedUntouched(bundle: "files" | "secrets", text: string, words
   );
 }
 
-test("a bad haproxy.cfg is refused with haproxy's words and the real path", async () => {
+test("an invalid haproxy.cfg is refused with HAProxy's error and the file's real path", async () => {
   const bad = edit(files.lb2, "bind 203.0.113.48:80 transparent", "bind 203.0.113.48:80 transparant");
   await refusedUntouched("files", bad, /\[\/etc\/haproxy\/haproxy\.cfg:16\].*transparant/s);
   assert.match(await lb2.output("cat /var/lib/ha-cluster/refused/files/files/etc/haproxy/haproxy.cfg"), /transparant/);
 });
 
-test("a haproxy.cfg that only earns a warning is refused", async () => {
+test("a haproxy.cfg that only causes a warning is refused", async () => {
   await refusedUntouched("files", edit(files.lb2, "    timeout client 10s\n", ""), /missing timeouts for frontend/);
 });
 
-test("a bad keepalived.conf is refused with keepalived's words", async () => {
+test("an invalid keepalived.conf is refused with keepalived's error", async () => {
   await refusedUntouched(
     "files",
     edit(files.lb2, "priority 114", "priorty 114"),
@@ -55,11 +55,11 @@ test("an include that is missing is refused, though keepalived -t exits with 0",
 });
 
 test("bad nftables rules, interfaces and units are refused", async () => {
-  await refusedUntouched("files", edit(files.lb2, "policy drop", "policy dorp"), /nft refuses.*dorp/s);
+  await refusedUntouched("files", edit(files.lb2, "policy drop", "policy dorp"), /nft rejected.*dorp/s);
   await refusedUntouched(
     "files",
     edit(files.lb2, "iface eth1 inet static", "iface eth1 inet statick"),
-    /ifquery refuses.*interfaces/s,
+    /ifquery rejected.*interfaces/s,
   );
   await refusedUntouched(
     "files",
@@ -72,20 +72,24 @@ test("a certificate that does not match its key is refused", async () => {
   const [one, other] = await Promise.all([certificate(lb2, "one"), certificate(lb2, "other")]);
   const end = "-----END CERTIFICATE-----\n";
   const mixed = one.slice(0, one.indexOf(end) + end.length) + other.slice(other.indexOf(end) + end.length);
-  await refusedUntouched("secrets", secretsWith(mixed), /haproxy refuses.*www\.pem/s);
+  await refusedUntouched("secrets", secretsWith(mixed), /haproxy rejected.*www\.pem/s);
 });
 
-test("a daemon that quotes a secret is not quoted in turn", async () => {
-  // assertRefused looks for the password.
+test("a secret in a daemon's error message is redacted", async () => {
+  // assertRefused checks that the output does not contain the password.
   const bad = edit(secretsWith(await certificate(lb2, "www")), "auth_pass s3cr3tPW", "s3cr3tPW auth_pass");
   await refusedUntouched("secrets", bad, /Unknown keyword '\*\*\*'/);
   assert.doesNotMatch(await lb2.output("cat /var/lib/ha-cluster/refused/secrets/reason"), /s3cr3tPW/);
 });
 
-test("a bundle that was cut on its way is refused", async () => {
+test("a truncated bundle is refused", async () => {
   const { length } = files.lb2;
   for (const end of [0, 1, Math.floor(length / 2), length - "==> end\n".length, length - 3]) {
-    await refusedUntouched("files", files.lb2.slice(0, end), /cut on its way|want|==> end/);
+    await refusedUntouched(
+      "files",
+      files.lb2.slice(0, end),
+      /upload was truncated|expected|first line must be|==> end/,
+    );
   }
 });
 
@@ -98,9 +102,9 @@ test("bad paths, modes and owners are refused", async () => {
     ["/usr/bin/x 0644 root:root", /bad path/],
     ["/etc/x 644 root:root", /bad mode/],
     ["/etc/x 0644 root", /bad owner/],
-    ["/etc/x 0644 nobody-here:root", /no such owner/],
+    ["/etc/x 0644 nobody-here:root", /owner nobody-here:root does not exist/],
     ["/etc/x", /PATH MODE OWNER/],
-    ["/etc/keepalived/password.conf 0600 root:root", /bundle secrets already/],
+    ["/etc/keepalived/password.conf 0600 root:root", /already belongs to the secrets bundle/],
   ] as const) {
     await refusedUntouched("files", one(header), words);
   }

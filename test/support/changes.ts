@@ -13,7 +13,7 @@ import { stateOf } from "./state";
 import { parseDeployedState } from "../../core/diff/parseState";
 
 export const SECRETS = { root: "fGh2-of-the-tests-9xQ7-32-long-Lm4P", certificateKeys: {} };
-/** The same with all that a cluster may need, on machines of either source. */
+/** Every secret that a cluster may need, on OpenStack or on existing hosts. */
 export const ALL_SECRETS = {
   ...SECRETS,
   certificateKeys: { www: "key" },
@@ -23,16 +23,16 @@ export const ALL_SECRETS = {
 export const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
 export interface Case {
-  /** What the file says now; what stands was built from the plain dual stack. */
+  /** The new stack file. The deployed state is built from `before`, which defaults to `dualStack()`. */
   now: Raw;
   stack?: string;
   before?: Raw;
   state?: (resources: StateResource[]) => StateResource[];
-  /** What a killed run had begun, of what stood before. */
+  /** The pending operations that an interrupted run left in the state. */
   pending?: (resources: StateResource[]) => PendingOperation[];
 }
 
-/** Somebody deleted it, and the state was refreshed. */
+/** Removes a port from the state, as a refresh does after the port was deleted manually. */
 export const withoutPort =
   (name: string) =>
   (all: StateResource[]): StateResource[] =>
@@ -54,7 +54,7 @@ export function found({
   return checkDiff(planned, intent, SECRETS, standing, computeChange(planned, standing, intent));
 }
 
-/** One problem, with that path. */
+/** Declares a test that expects the change to be refused with exactly one problem, at `path`. */
 export function refuses(title: string, changed: Case, path: string, cause: RegExp, mend: RegExp): void {
   test(title, () => {
     const problems = found(changed);

@@ -1,10 +1,10 @@
-/** What three load balancers have whose files somebody else wrote, in the way of the article. */
+/** Settings for three manually configured load balancers, like those in the article that the project is based on. */
 export interface HandMade {
   vip: string;
   internalVip: string;
-  /** VRRP's, in the clear in the file, as everybody has it. */
+  /** The VRRP password, stored in plain text in keepalived.conf, as is common. */
   password: string;
-  /** `address:port` of the servers behind. */
+  /** The `address:port` of each backend server. */
   backends: readonly string[];
   /** PEM file with the key, for HTTPS. */
   certificate?: string;
@@ -24,7 +24,7 @@ export function digestsIn(output: string): string[] {
   return list.split(", ");
 }
 
-/** One password, one number per network, EQUAL, multicast. */
+/** Renders a keepalived.conf with a shared password, one router ID per network, `state EQUAL` and multicast. */
 export function theirKeepalived({ vip, internalVip, password }: HandMade): string {
   const instance = (name: string, device: string, id: number, address: string): string => `
 vrrp_instance ${name} {
@@ -75,8 +75,8 @@ ${servers}`;
 }
 
 /**
- * A script that prints all that somebody else may call theirs on a host: files with modes, owners and sums, what units are, kernel
- * settings, and addresses but for the VIPs.
+ * Returns a script that prints the host state that ha-cluster must restore when it releases the host: files with their
+ * modes, owners and checksums, unit states, kernel settings, and all addresses except the VIPs.
  */
 export function footprint(vips: readonly string[]): string {
   const places = "etc opt var/lib/ha-cluster";

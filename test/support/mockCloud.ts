@@ -10,8 +10,8 @@ import { stateOf } from "./state";
 import { parseDeployedState } from "../../core/diff/parseState";
 
 /*
- * A cloud that answers what is asked of it before anything is made, and what is said of its answers. The lab shows that a real one answers so
- * (test/lab/6-refusals.test.ts).
+ * A mock OpenStack cloud for the checks that run before any resource is created.
+ * test/lab/6-refusals.test.ts confirms that a real cloud responds in the same way.
  */
 
 interface Image {
@@ -29,18 +29,18 @@ export const cloud = {
   images: {} as Record<string, Image>,
   zones: ["dc1", "dc2", "dc3", "dc4"] as string[] | undefined,
   subnets: SUBNETS,
-  /** By subnet. */
+  /** Allocation pools, by subnet CIDR. */
   pools: {} as Record<string, { start: string; end: string }[]>,
-  /** What the provider says to every question, as long as it says so. */
+  /** If set, every provider call fails with this message. */
   shut: undefined as string | undefined,
   servers: {} as Record<string, { availabilityZone: string; flavorName: string }>,
-  /** By address, the port that has it. */
+  /** Existing ports, by IP address. */
   ports: {} as Record<string, { id: string; name: string; deviceId: string }>,
-  /** What the project's quotas leave, by Nova's and Neutron's own words; without end unless given. */
+  /** The remaining quota, by Nova or Neutron quota name. Quotas that are not listed are unlimited. */
   left: {} as Record<string, number>,
 };
 
-/** Each with 5 used. */
+/** A mock API session that reports the quotas, each with a usage of 5. */
 export const session = {
   projectId: "p",
   read: (service: string, path: string): Promise<object> => {
@@ -64,7 +64,7 @@ export const session = {
   },
 } as unknown as CloudSession;
 
-/** An error as the engine hands it on, in as many words as the provider takes. */
+/** Wraps a message in the verbose format in which the Pulumi engine reports provider errors. */
 export function asProvider(why: string): Error {
   const details = `invocation of openstack:x/y:z returned an error: invoking openstack:x/y:z: 1 error occurred:\n\t* ${why}\n\n`;
   return Object.assign(new Error(details), { details });
@@ -110,20 +110,20 @@ export function answerInvoke(token: string, inputs: Record<string, unknown>): ob
       if (name === "nowhere") throw asProvider("Your query returned no results.");
       return { id: `id-of-${name}` };
     default:
-      throw new Error(`nobody asks for ${token}`);
+      throw new Error(`The mock cloud does not implement ${token}`);
   }
 }
 
-/** Has the engine answer by {@link cloud}. */
+/** Makes the Pulumi runtime answer provider calls from {@link cloud}. */
 export const mocked = (): Promise<void> =>
   pulumi.runtime.setMocks({
     newResource: () => {
-      throw new Error("nothing is made");
+      throw new Error("The cloud checks must not create resources");
     },
     call: ({ token, inputs }) => answerInvoke(token, inputs as Record<string, unknown>),
   });
 
-/** All that is said against a change of the cluster that a stack file made. */
+/** Runs the cloud checks for a change to the stack file, and returns all problems. */
 export async function said(
   changes: Parameters<typeof dualStack>[0],
   state: StateResource[] = standing(),
@@ -146,7 +146,7 @@ export function standing(): StateResource[] {
   return stateOf(createPlan(specOf(dualStack())));
 }
 
-/** Each image has what these properties say. */
+/** Defines the images "debian-12" and "next" with the given properties. */
 export function images(debian12: Image["properties"], next: Image["properties"]): void {
   cloud.images = {
     "debian-12": { id: "id-of-debian-12", ...(debian12 && { properties: debian12 }) },

@@ -1,10 +1,10 @@
 import { until } from "../../clients/poll";
 
-/** The next whole second, when it has begun: all that was done is before it, and all that follows is not. */
+/** Waits for the next whole second and returns it, as a timestamp that separates earlier events from later ones. */
 export async function moment(): Promise<number> {
   const second = Math.floor(Date.now() / 1000) + 1;
   await until(
-    "that second",
+    "the next second to begin",
     () => Promise.resolve(Date.now()),
     (now) => now > second * 1000,
     { every: 50 },

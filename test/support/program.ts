@@ -42,7 +42,7 @@ export interface Outcome<T> {
 export const FOREIGN_ADDRESS = "203.0.113.109";
 
 /**
- * Runs a Pulumi program in this process, against a mock engine and a mock OpenStack API on loopback that records every request.
+ * Runs a Pulumi program in this process, against a mock engine and a loopback OpenStack mock that records all requests.
  * The provider's functions answer from `cloud` in mockCloud.ts. No server is reachable.
  */
 export async function runProgram<T>(program: () => Promise<T>, scenario: Scenario): Promise<Outcome<T>> {

@@ -3,18 +3,18 @@ import fc from "fast-check";
 const factor = process.env["HA_CLUSTER_DRAWS"];
 
 /**
- * Every run of `npm test` draws the same, so that what it says of a tree doesn't change with luck; `npm run test:long -- draws`
- * draws anew each time, and ten times as often.
+ * `npm test` uses a fixed seed, so that its results are reproducible.
+ * `npm run test:long -- draws` uses a random seed and ten times as many cases.
  */
 fc.configureGlobal(factor === undefined ? { seed: 2017 } : { numRuns: draws(100) });
 export { fc };
 
-/** How often a slow property is tried; `npm run test:long -- draws` tries each ten times as often. */
+/** The number of random cases for a slow property test. `npm run test:long -- draws` multiplies it by ten. */
 export function draws(count: number): number {
   return count * Number(factor ?? 1);
 }
 
-/** Every tenth, where each is slow; all of them when properties are tried ten times as often. */
+/** Selects every tenth of a list of slow cases, or all of them under `npm run test:long -- draws`. */
 export function tenth<T>(all: readonly T[]): T[] {
   return all.filter((_, index) => index % 10 < draws(1));
 }

@@ -1,20 +1,20 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** What an application of the tests does with a request: to `/slow` it answers some seconds later. */
+/** How a test application responds to requests. */
 export interface Manner {
   word: string;
-  /** Of its answers; 200 unless given. */
+  /** The HTTP status of every response. Defaults to 200. */
   status?: number;
-  /** Before each answer. */
+  /** The response delay for every path except `/slow`. */
   seconds?: number;
-  /** Before an answer to `/slow`. */
+  /** The response delay for `/slow`, in seconds. */
   slow?: number;
 }
 
 type Files = Record<string, string>;
 
-/** For each runtime a release that answers everything with one word, and one that does not load. */
+/** For each runtime, a release that returns a fixed word for every request, and a release that fails to load. */
 export const RELEASES: Record<string, { says: (manner: Manner) => Files; broken: Files }> = {
   python: {
     says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
@@ -66,7 +66,7 @@ response.setStatus(${status});
   },
 };
 
-/** Writes a release anew. */
+/** Replaces the folder's content with the files of a release. */
 export function writeRelease(folder: string, files: Files): void {
   rmSync(folder, { recursive: true, force: true });
   for (const [path, text] of Object.entries(files)) {

@@ -7,10 +7,10 @@ import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
 import { parseDeployedState } from "../../core/diff/parseState";
 
-/** Of the plain dual stack: who there is. */
+/** The IDs of all servers in the default dual-stack cluster. */
 export const ALL = managedServers(createPlan(specOf(dualStack()))).map(({ id }) => id);
 
-/** What is to happen to it with this file, and what is refused. */
+/** Compares a stack file with the deployed default cluster, and returns the change and its problems. */
 export function look(
   now: Raw,
   cloud: CloudFacts = NO_CLOUD_FACTS,
@@ -28,7 +28,7 @@ export function ids(change: Pick<Change, "replaced">): string[] {
   return change.replaced.map(({ planned }) => planned.id);
 }
 
-/** Datacenters in other zones. */
+/** A stack file that moves datacenters to the given availability zones. */
 export const moved = (zones: Record<string, string>, mayReplace: string[]): Raw =>
   dualStack({
     datacenters: Object.fromEntries(

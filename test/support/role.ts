@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Role } from "../../core/plan/servers";
 import { readScripts } from "../node/harness/bundles";
 
-/** Lays a role's scripts into a folder, as a machine has them; returns the shell's words that take in all its functions. */
+/** Writes a role's scripts into a folder, as on a server. Returns shell code that sources all of their functions. */
 export function sourcedRole(role: Role, folder: string): string {
   for (const [name, text] of Object.entries(readScripts(role))) writeFileSync(join(folder, name), text);
   return `HERE=${folder}; . "$HERE/common.sh"; STATE=${folder} INCOMING=${folder}; . "$HERE/roles.sh"`;

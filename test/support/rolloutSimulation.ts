@@ -17,13 +17,13 @@ import { stateOf } from "./state";
 import { SAMPLES } from "./samples";
 import { parseDeployedState } from "../../core/diff/parseState";
 
-/** A Command's text; what is compared is all of it. */
+/** The inputs of a Pulumi Command. A change to any of them reruns the command. */
 interface Said {
   create: string;
   stdin?: string;
 }
 
-/** What Neutron lets a load balancer's port send from, and what of that the state says. */
+/** A load balancer's port: its addresses in the Pulumi state, and the source addresses that Neutron allows. */
 interface Port {
   says: string[];
   allows: Set<string>;
@@ -31,28 +31,28 @@ interface Port {
 
 interface Step {
   name: string;
-  /** Of the server that is told something by way of this address. */
+  /** The ID of the server that runs the command. `host` is the address used to reach it. */
   id?: string;
   host?: string | undefined;
   said?: Said;
-  /** Of the load balancer whose port gets what is planned. */
+  /** The load balancer whose port this step updates to the planned addresses. */
   port?: PlannedLoadBalancer;
 }
 
-/** Whether the machine has what was sent when a run is cut: it was killed, or lost its connection. */
+/** Whether a run is killed or disconnected after ("late") or before ("early") the server applied the last step. */
 export type Cut = "late" | "early";
 
-/** Thousands of runs come by the same few states. */
+/** Hashes of the cluster states already checked. Thousands of simulated runs pass through the same few states. */
 const judged = new Set<string>();
 
-/** The state of the stack, and what is on the machines: the scripts and files that were last pushed to each. */
+/** Simulates the Pulumi state, and the scripts and files that were last pushed to each server. */
 export class World {
   private readonly others: StateResource[];
   private readonly commands = new Map<string, Said>();
   private readonly machines = new Map<string, string>();
   private readonly scripts = new Map<string, string>();
   private readonly ports = new Map<string, Port>();
-  /** What runs noted of themselves. */
+  /** The rollout record that the latest run saved in the state. */
   private begun: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
   private ended = 1;
 
@@ -68,7 +68,7 @@ export class World {
     for (const node of built.loadBalancers) {
       this.ports.set(node.id, { says: ownAddresses(node), allows: new Set(allowed(node)) });
     }
-    this.everybodyIsAnswered("when it is built");
+    this.everybodyIsAnswered("after the first deployment");
   }
 
   change(now: Plan): Change {
@@ -91,10 +91,10 @@ export class World {
   }
 
   /**
-   * As components/ do it; see the order in turns.test.ts. It ends after so many steps; if it is cut, in the last one, of which
-   * the state knows nothing, and whose push the machine may have brought to its end or not.
+   * Simulates `pulumi up` in the order that components/ declares. The run stops after `steps` steps. With `cut`, it is
+   * interrupted during the last step: the state does not record that step, although the server may have applied it.
    *
-   * @returns how many steps there were, or nothing where it was refused
+   * @returns the number of steps that were due, or undefined if the change was refused
    */
   up(setting: Setting, { steps: most = Infinity, cut }: { steps?: number; cut?: Cut } = {}): number | undefined {
     const { plan: now, texts } = renderedFor(setting);
@@ -133,7 +133,7 @@ export class World {
     );
     for (const [index, step] of due.entries()) {
       const last = index + 1 >= most;
-      const when = `on the way to ${JSON.stringify(setting)}, ${step.name}`;
+      const when = `while deploying ${JSON.stringify(setting)}, at step ${step.name}`;
       if (step.host !== undefined) this.isReached(step.id!, step.host, when);
       if (step.name.endsWith("-config")) assert.equal(this.scripts.get(step.id!), scriptsOf(setting), when);
       if (!(last && cut === "early")) this.takes(step);
@@ -145,7 +145,7 @@ export class World {
     return due.length;
   }
 
-  /** As program/cloud/portAddresses.ts does it. */
+  /** Simulates program/cloud/portAddresses.ts. */
   private addAddresses(node: PlannedLoadBalancer): void {
     const { says, allows } = this.ports.get(node.id)!;
     for (const each of [...allowed(node), ...says]) allows.add(each);
@@ -162,10 +162,10 @@ export class World {
   }
 
   private isReached(id: string, host: string, when: string): void {
-    assert.ok(this.uses(id, host), `${when}: ${id} is reached at ${host}`);
+    assert.ok(this.uses(id, host), `${when}: ${id} must be reachable at ${host}`);
   }
 
-  /** Whether it has this external address, and may send from it. */
+  /** Whether the server has this external address, and its port allows it as a source. */
   private uses(id: string, address: string): boolean {
     const has = new RegExp(`^eth0 ${address.replaceAll(".", "\\.")}/\\d+ `, "m").test(this.machines.get(id)!);
     return has && this.ports.get(id)!.allows.has(address);
@@ -190,27 +190,34 @@ export class World {
       for (const { id: server } of [...this.built.databases, ...this.built.appServers]) {
         const own = this.machines.get(server)!;
         const [, gateway] = /^eth0 [0-9./]+ ([0-9.]+)$/m.exec(own)!;
-        assert.ok(vips.includes(gateway), `${when}: ${id} is ${server}'s gateway ${gateway!}, not ${vips.join(" ")}`);
+        assert.ok(
+          vips.includes(gateway),
+          `${when}: ${id} must serve ${server}'s gateway ${gateway!}, but has ${vips.join(" ")}`,
+        );
         const [host, port, readPort = port] = ["HOST", "PORT", "READ_PORT"].map(
           (key) => new RegExp(`^DATABASE_${key}=(.*)$`, "m").exec(own)?.[1],
         );
         if (host === undefined) continue;
         assert.ok(
           listens.includes(`${host}:${port!}`),
-          `${when}: ${id} has the database at ${host}:${port!} for ${server}`,
+          `${when}: ${id} must listen on ${server}'s database address ${host}:${port!}`,
         );
-        assert.ok([...listens, ...reads].includes(`${host}:${readPort!}`), `${when}: ${id} has ${server}'s readers`);
+        assert.ok(
+          [...listens, ...reads].includes(`${host}:${readPort!}`),
+          `${when}: ${id} must listen on ${server}'s read port`,
+        );
         assert.ok(vips.includes(host), when);
       }
     }
     for (const a of balancers) {
-      for (const b of balancers) assert.ok(a === b || this.hears(a.id, b.id), `${when}: ${a.id} hears ${b.id}`);
+      for (const b of balancers)
+        assert.ok(a === b || this.hears(a.id, b.id), `${when}: ${a.id} must receive VRRP adverts from ${b.id}`);
       this.seesItsNeighbours(a.id, when);
     }
     judged.add(state);
   }
 
-  /** Some instance of both has the same id and the same addresses in its adverts, and these get through. */
+  /** Whether both servers have a VRRP instance with the same router ID and VIPs, and b's adverts reach a. */
   private hears(a: string, b: string): boolean {
     const [own, other] = [a, b].map((id) => instancesIn(this.machines.get(id)!)) as [Instance[], Instance[]];
     const [, senders] = /iifname "eth0" ip saddr \{([^}]*)\} meta l4proto vrrp/.exec(this.machines.get(a)!)!;
@@ -226,7 +233,7 @@ export class World {
     });
   }
 
-  /** By each network, whatever the gateway: else it would hand its VIPs over as one that is cut off. */
+  /** A load balancer must reach a peer on each network, gateway aside. Otherwise it would give up its VIPs. */
   private seesItsNeighbours(id: string, when: string): void {
     const text = this.machines.get(id)!;
     const lines = [...text.matchAll(/^(external-ipv[46]) (\S+) \S+ (.+)$/gm)];
@@ -237,11 +244,11 @@ export class World {
           this.uses(id, source!) &&
           peers!.split(" ").some((peer) => this.built.loadBalancers.some((each) => this.uses(each.id, peer))),
       );
-      assert.ok(answered, `${when}: somebody answers ${id} by ${network}`);
+      assert.ok(answered, `${when}: ${id} must reach a peer on ${network}`);
     }
   }
 
-  /** Whatever port a load balancer asks an application at, somebody answers there. */
+  /** Asserts that each application listens on the port that the load balancer uses, and has enough capacity. */
   private applicationsAnswer(id: string, text: string, when: string): void {
     for (const [, address, port] of text.matchAll(/^ +server \S+-app-\S+ ([0-9.]+):(\d+)/gm)) {
       const app = this.built.appServers.find(({ internal }) => internal === address)!;
@@ -250,13 +257,16 @@ export class World {
       const redirected = [...own.matchAll(/tcp dport (\d+) redirect to :(\d+)/g)]
         .filter(([, , to]) => to === listens)
         .map(([, from]) => from);
-      assert.ok([listens, ...redirected].includes(port), `${when}: ${id} asks ${app.id} at ${port!}`);
+      assert.ok(
+        [listens, ...redirected].includes(port),
+        `${when}: ${id} uses port ${port!}, on which ${app.id} does not listen`,
+      );
       const [answered] = parseRequestCapacities(app, [own]);
       const most = [...text.matchAll(new RegExp(`^ +server \\S+ ${address!}:.* maxconn (\\d+)`, "gm"))];
       const sent = CONCURRENT_BALANCERS * most.reduce((sum, [, share]) => sum + Number(share), 0);
       assert.ok(
         sent + HEALTH_CHECK_SLOTS <= answered!,
-        `${when}: ${id} may send ${sent} to ${app.id}, which answers ${answered!}`,
+        `${when}: ${id} may send ${sent} concurrent requests to ${app.id}, which handles ${answered!}`,
       );
     }
   }

@@ -4,5 +4,5 @@ export function samplesOf(text: string): Samples {
   return Object.fromEntries(samplePaths().map((path) => [path, text]));
 }
 
-/** The application's own text is the application's business. */
+/** Placeholder content for the sample applications, so that tests do not depend on their source code. */
 export const SAMPLES = samplesOf("# the sample application\n");

@@ -3,10 +3,10 @@ import { createPlan, type Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
 
-/** What both sides have to change for, and whose scripts are brought. */
+/** The settings that need a coordinated change on several servers, and the version of the scripts. */
 export interface Setting {
   port: number;
-  /** Of an application. */
+  /** The number of processes per application server. */
   processes: number;
   threads: number;
   databasePort: number;
@@ -14,12 +14,12 @@ export interface Setting {
   internalVip: string;
   routerIds: { ipv4: number; ipv6: number; internal: number };
   primary: "www" | "api";
-  /** Which network the provider gives; its VIPs are in it. */
+  /** The provider's external network, which also contains the VIPs. */
   network4: "203.0.113.0" | "203.0.113.128";
   network6: "2001:db8:45" | "2001:db8:46" | "2001:db8:47";
-  /** Which places in them it gave the load balancers: how far from the network's first; none that we take by ourselves. */
+  /** The offset of the load balancers' provider-assigned addresses in those networks. Unset selects the defaults. */
   given?: number;
-  /** Of ha-cluster. */
+  /** The ha-cluster release, which determines the server scripts. */
   release: number;
 }
 
@@ -36,7 +36,7 @@ export const BUILT: Setting = {
   release: 1,
 };
 
-/** What every machine gets of a release. */
+/** A stand-in for the script installer that every server receives from this release. */
 export function scriptsOf({ release }: Setting): string {
   return `install_script farewell.sh # of release ${release}`;
 }
@@ -81,7 +81,7 @@ export function planned(setting: Setting): Plan {
 
 const rendered = new Map<string, { plan: Plan; texts: Record<string, string> }>();
 
-/** Its plan and each server's bundle; made once, so nobody may change them. */
+/** Returns the plan and each server's bundle. The result is cached, so callers must not modify it. */
 export function renderedFor(setting: Setting): { plan: Plan; texts: Record<string, string> } {
   const key = JSON.stringify(setting);
   if (!rendered.has(key)) {

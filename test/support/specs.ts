@@ -4,7 +4,7 @@ import { formatProblems } from "../../core/config/problems";
 import type { Spec } from "../../core/config/spec";
 import { Encrypted } from "../../core/base/encrypted";
 
-/** What a stack file says, as plain data. */
+/** The unvalidated content of a stack file. */
 export type Raw = Record<string, unknown>;
 
 export const CERTIFICATE = `-----BEGIN CERTIFICATE-----
@@ -20,7 +20,7 @@ mRySvnEX3QIgRHBXt7KVzV/8fe/3P+uZjnMxH2j3M33yYRO67vCByik=
 -----END CERTIFICATE-----
 `;
 
-/** The cluster of the seed: three datacenters, one VIP in both families. */
+/** The default test cluster: three datacenters, and one VIP with an IPv4 and an IPv6 address. */
 export function dualStack(changes: Raw = {}): Raw {
   return {
     datacenters: { dc1: {}, dc2: {}, dc3: {} },
@@ -40,7 +40,7 @@ export function dualStack(changes: Raw = {}): Raw {
   };
 }
 
-/** The same before the IPv6 rollout. */
+/** The default test cluster without IPv6. */
 export function ipv4Only(changes: Raw = {}): Raw {
   return dualStack({
     external: { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: ["203.0.113.96/28"] },
@@ -51,7 +51,7 @@ export function ipv4Only(changes: Raw = {}): Raw {
 
 const HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
 
-/** The least that `backup` has to say. */
+/** A minimal valid `backup` section. */
 export const BACKUP = {
   host: "backup.example.com",
   user: "acme",
@@ -61,7 +61,7 @@ export const BACKUP = {
   password: new Encrypted(),
 };
 
-/** The dual-stack cluster on hosts that somebody else built, with the VRRP settings of the article. */
+/** The dual-stack cluster on existing hosts, with the VRRP settings of handwrittenConfigs.ts. */
 export function existing(release = "debian-12", changes: Raw = {}): Raw {
   const host = (number: number): object => ({
     hostname: `lb${number}`,
@@ -91,7 +91,7 @@ export function appHost(number: number, changes: Raw = {}): Raw {
   return { datacenter: "dc1", internal: `198.51.100.${number}`, user: "ops", hostKey: HOST_KEY, ...changes };
 }
 
-/** The same with applications of ours on hosts that somebody else built. */
+/** A cluster on existing hosts in which ha-cluster also manages the application hosts. */
 export function existingHosts(changes: Raw = {}): Raw {
   const hosts = {
     web1: appHost(31),
@@ -101,7 +101,7 @@ export function existingHosts(changes: Raw = {}): Raw {
   return existing("debian-12", { appServers: { app: { hosts, ...changes } } });
 }
 
-/** The same with IPv4 alone: every VRRP instance has a password. */
+/** An IPv4-only cluster on existing hosts, in which every VRRP instance has a password. */
 export function existingIpv4(): Raw {
   const raw = existing();
   const { external, vips, machines } = raw as Record<string, Record<string, unknown>>;
@@ -110,7 +110,7 @@ export function existingIpv4(): Raw {
     Object.entries(hosts).map(([name, host]) => [name, { ...host, external: { ipv4: host.external.ipv4 } }]),
   );
   const { ipv6, ...ipv4Alone } = external!;
-  if (ipv6 === undefined) throw new Error("nothing to take away");
+  if (ipv6 === undefined) throw new Error("Expected the base stack to have external.ipv6");
   return {
     ...raw,
     external: { ...ipv4Alone, vipRanges: ["203.0.113.96/28"] },
@@ -119,7 +119,7 @@ export function existingIpv4(): Raw {
   };
 }
 
-/** Everything at once that a stack file can ask for. */
+/** A stack file that combines as many options as possible. */
 export function elaborate(): Raw {
   return dualStack({
     customer: "acme",
@@ -148,14 +148,14 @@ export function elaborate(): Raw {
   });
 }
 
-/** As much as it can be asked on hosts that somebody else built. */
+/** A stack file that combines as many options as existing hosts support. */
 export function existingElaborate(release: string): Raw {
   const { vips, services, monitoring } = elaborate();
   const appServers = { app: { addresses: ["198.51.100.31"] }, backend: { port: 9000, addresses: ["198.51.100.32"] } };
   return existing(release, { vips, services, appServers, monitoring, vrrp: { advertInterval: 0.3 } });
 }
 
-/** Services that share address and port, told apart in every way that there is; on hosts, as that is read by more releases. */
+/** Services that share an address and port, routed by host and path. Uses existing hosts to cover more OS releases. */
 export function routed(release = "debian-12"): Raw {
   const web = { https: 443, http: 80, certificate: "www", servers: "app" };
   return existing(release, {
@@ -177,6 +177,6 @@ export function specOf(raw: Raw, stack = "dev"): Spec {
   return spec;
 }
 
-/** For {@link dualStack}. */
+/** Overrides for {@link dualStack}: two datacenters, with a witness or with an accepted quorum risk. */
 export const WITH_WITNESS = { datacenters: { dc1: {}, dc2: {}, dc3: { witness: true } } };
 export const AT_RISK = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "the tests", on: "2026-11-22" } };

@@ -14,7 +14,7 @@ const COMPONENTS = {
   "app-server": "AppServer",
 };
 
-/** The state of a cluster that was built as planned, as far as anybody reads it; as `pulumi stack export` prints it. */
+/** The state of a cluster deployed from this plan, in `pulumi stack export` format. Unused fields are omitted. */
 export function stateOf(plan: Plan): StateResource[] {
   const bundles = renderBundles(plan, SAMPLES);
   const resource = (path: string, type: string, name: string, outputs: Record<string, unknown>): StateResource => ({
@@ -71,7 +71,7 @@ export function stateOf(plan: Plan): StateResource[] {
   ];
 }
 
-/** Of hosts that somebody else built the state has what was pushed to them, and no machine. */
+/** The state of a cluster on existing hosts, which contains the push commands but no cloud servers. */
 export function stateOfHosts(plan: Plan): StateResource[] {
   return Object.entries(renderBundles(plan, SAMPLES)).flatMap(([id, stdin]) =>
     ["scripts", "adoption", "secrets", "config"].map((what) => ({

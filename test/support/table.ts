@@ -4,27 +4,27 @@ import { ROOT } from "../../clients/lab/paths";
 import type { FailureSeries } from "../../operations/traffic/summary";
 import type { Seen } from "../monitors/lines";
 
-/** One change, and what clients noticed. Times in milliseconds, but for `seconds`. */
+/** The measured effect of one change on clients. Times are in milliseconds, except for `seconds`. */
 export interface Result {
   row: string;
-  /** New connections a second and family. */
+  /** New connections per second and address family. */
   rate: number;
   seconds: number;
   sent: number;
   failed: number;
   slowest: number;
   retransmitted: number;
-  /** The most that the client itself was behind its clock. */
+  /** The longest time that the test client fell behind its own schedule. */
   late: number;
   handovers: number;
   failures: FailureSeries[];
   seen: Seen[];
 }
 
-/** Where they are kept; a row that runs again takes the place of its last result. */
+/** The folder for the results. Repeating a measurement replaces its previous row. */
 const FOLDER = join(ROOT, "test-results");
 
-/** Adds it to `table.json` and `table.md` of the folder `test-results`. @returns what to say of it, line by line */
+/** Adds a result to `table.json` and `table.md` in the folder. @returns summary lines for the test log */
 export function record(result: Result, folder = FOLDER): string[] {
   mkdirSync(folder, { recursive: true });
   const json = join(folder, "table.json");
@@ -41,7 +41,7 @@ export function record(result: Result, folder = FOLDER): string[] {
 
 const COLUMNS = ["download", "socket", "kept", "session"];
 
-/** As docs/rollouts.md has it. */
+/** Formats the results as the Markdown table used in docs/rollouts.md. */
 export function tableOf(results: readonly Result[]): string {
   const head = [
     "change",
@@ -70,7 +70,7 @@ export function tableOf(results: readonly Result[]): string {
   return `${[head, rule, ...rows].map(line).join("")}\nNew connections a second and family: ${rates}.\n`;
 }
 
-/** How often those of a kind broke, all together; the longest that one had nothing open, or heard nothing. */
+/** Formats a table cell with the total number of broken and refused connections of these monitors. */
 function held(seen: readonly Seen[]): string {
   const breaks = seen.flatMap((each) => each.breaks);
   const refused = seen.reduce((sum, each) => sum + each.refused.length, 0);

@@ -1,6 +1,6 @@
 import { STORES } from "../../core/tiers/store/stores";
 
-/** It signs nothing. */
+/** A valid PGP public key that no repository is signed with. */
 export const PUBLIC_KEY = `-----BEGIN PGP PUBLIC KEY BLOCK-----
 
 mDMEay/DihYJKwYBBAHaRw8BAQdAEmCoX8CU7RIvSSm/WGZj9fxg1T0Cf4ymlY64
@@ -12,7 +12,7 @@ EqCSYmoOCVx5BS6A990C
 -----END PGP PUBLIC KEY BLOCK-----
 `;
 
-/** The least that a stack file says of a store. */
+/** The minimal valid stack file section for a store. */
 export function leastOf(name: string): Record<string, string> {
   const { vendor } = STORES[name]!;
   return vendor ? { version: vendor.versions.example, repositoryKey: PUBLIC_KEY } : {};

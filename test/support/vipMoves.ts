@@ -3,29 +3,29 @@ import type { RequestAttempt } from "../../operations/traffic/gap";
 import { groupFailures } from "../../operations/traffic/summary";
 
 /*
- * On load balancers that somebody else built there is no relay (docs/fail-over.md): what is in flight in the moment in which a VIP
- * moves is reset. Nothing else may be.
+ * Load balancers on existing hosts have no relay (docs/fail-over.md), so requests that are in flight when a VIP moves
+ * are reset. No other request may fail.
  */
 
-/** Prints when a host became master, by its own journal. */
+/** A command that prints the journal entries in which the host became VRRP master. */
 export const MASTERS =
   "journalctl --unit=keepalived --output=short-unix --no-pager | grep '(EXTERN) Entering MASTER STATE' || :";
 
-/** Milliseconds since the epoch, of what {@link MASTERS} prints. */
+/** Parses the output of {@link MASTER_TRANSITIONS_COMMAND} into milliseconds since the epoch. */
 export function movesIn(journals: readonly string[]): number[] {
   return journals.flatMap((text) => [...text.matchAll(/^[\d.]+/gm)].map(([seconds]) => Number(seconds) * 1000));
 }
 
-/** Milliseconds between a host's word that it is master and the last client's packet to the one before. */
+/** How long clients may still send packets to the old master after the new one has logged its transition. */
 const SETTLES = 200;
 
-/** The most that some five moves cut of 20 short requests a second; most runs have none. */
+/** The most resets expected from about five VIP moves at 20 short requests per second. Most runs have none. */
 const MOST = 2;
 
-/** Fails if a request failed for another reason than a move of the VIP. @returns how many did for that */
+/** Asserts that requests failed only because a VIP moved. @returns the number of such failures */
 export function assertOnlyCut(attempts: readonly RequestAttempt[], moves: Iterable<number>): number {
   const during = [...moves].filter((moment) => moment > attempts[0]!.at);
-  assert.notEqual(during.length, 0, "the VIP has moved");
+  assert.notEqual(during.length, 0, "the VIP must have moved during the measurement");
   const cut = attempts.filter((attempt) => wasCut(attempt, during));
   assert.deepEqual(groupFailures(attempts.filter((attempt) => !cut.includes(attempt))), []);
   assert.ok(cut.length <= MOST, JSON.stringify(groupFailures(cut)));

@@ -9,7 +9,7 @@ import { bootDatabases, databaseFiles, databaseSecrets, HOSTS, letFound } from "
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
-/* Databases and applications that stop on purpose, for a farewell or an update, and serve again. */
+/* Takes database and application servers out of service, for decommissioning or updates, and back into service. */
 
 let site: Site;
 let databases: Machine[];
@@ -33,14 +33,14 @@ after(() => site.close());
 const status = (host: number): Promise<string> => application.status(host);
 const ask = (path: string): Promise<string> => application.ask(path);
 
-test("who says farewell stops only while the others are synced, and the next push has it serve again", async () => {
+test("a database node leaves service only while its peers are synced, and the next push returns it to service", async () => {
   const [db1, db2] = databases as [Machine, Machine];
   await db2.output("systemctl stop mariadb");
   const refused = await db1.run("/opt/ha-cluster/farewell.sh database");
   assert.notEqual(refused.code, 0);
   assert.match(
     refused.stderr,
-    /this database is about to go, and 198\.51\.100\.212 is not synced: .*Heal 198\.51\.100\.212 first/s,
+    /Cannot take this database out of service, because 198\.51\.100\.212 is not synced: .*Repair 198\.51\.100\.212 first/s,
   );
   assert.match(await status(211), /200 OK/);
   await db2.output("systemctl start mariadb");
@@ -51,36 +51,46 @@ test("who says farewell stops only while the others are synced, and the next pus
     { seconds: 60 },
   );
 
-  assert.match(assertDone(await db1.run("/opt/ha-cluster/farewell.sh database")).stdout, /serves no more/);
+  assert.match(
+    assertDone(await db1.run("/opt/ha-cluster/farewell.sh database")).stdout,
+    /out of service and safe to stop/,
+  );
   assert.equal(await db1.output("systemctl is-active mariadb || :"), "inactive");
   assert.match(await status(211), /503/);
   await db2.output("mkdir -p /run/ha-cluster && touch /run/ha-cluster/leaving");
   const again = await db1.run("/opt/ha-cluster/farewell.sh database");
   await db2.output("rm /run/ha-cluster/leaving");
-  assert.match(again.stderr, /198\.51\.100\.212 is not synced/, "also where MariaDB was stopped before");
+  assert.match(
+    again.stderr,
+    /198\.51\.100\.212 is not synced/,
+    "the peers must be checked even if MariaDB is already stopped",
+  );
   await until(
-    "who may not go after all to serve again",
+    "db1 to return to service after the refusal",
     () => status(211),
     (answer) => answer.includes("200 OK"),
     { seconds: 60 },
   );
-  assert.match(assertDone(await db1.run("/opt/ha-cluster/farewell.sh database")).stdout, /serves no more/);
+  assert.match(
+    assertDone(await db1.run("/opt/ha-cluster/farewell.sh database")).stdout,
+    /out of service and safe to stop/,
+  );
   assert.match(
     assertDone(await db1.push("database", "files", databaseFiles(211))).stdout,
-    /serves again.*in force again/s,
+    /back in service.*configuration reapplied/s,
   );
   assert.match(await status(211), /200 OK/);
 });
 
-test("an application answers as long as one of its threads is free, whichever worker's it is", async () => {
+test("an application responds as long as any worker has a free thread", async () => {
   const peer = databases[1]!;
-  // Each has a thread for itself until its request is whole.
+  // Each connection occupies a thread until its request is complete.
   const last = 10 + concurrentRequestsOf(python.capacity) - 1;
   const open = `for fd in $(seq 11 ${last}); do eval "exec $fd<>/dev/tcp/198.51.100.221/8000"; printf 'GET /healthz HTTP/1.0\\r\\n' >&$fd; sleep 0.2; done
 touch /run/busy; while [ -e /run/busy ]; do sleep 0.1; done`;
   const busy = peer.run(`bash -c "$(cat <<'END'\n${open}\nEND\n)"`);
   await until(
-    "all of its threads but one to be busy",
+    "all application threads but one to be busy",
     () => peer.run("test -e /run/busy"),
     ({ code }) => code === 0,
   );
@@ -90,7 +100,7 @@ touch /run/busy; while [ -e /run/busy ]; do sleep 0.1; done`;
   for (const answer of answers) assert.match(answer, /200$/);
 });
 
-test("an application that says farewell refuses new connections, answers those it has, and comes back", async () => {
+test("a draining application refuses new connections, finishes open ones, and returns to service with the next push", async () => {
   const open = `exec 3<>/dev/tcp/198.51.100.221/8000; touch /run/opened; while [ ! -e /run/ask ]; do sleep 0.1; done
 printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; timeout 10 cat <&3`;
   const peer = databases[1]!;
@@ -109,14 +119,14 @@ printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; timeout 10 cat <&3`;
   assert.equal(await app.output("systemctl is-active app"), "active");
   await peer.output("touch /run/ask");
   assert.match((await held).stdout, /200 OK.*"server":"app1"/s);
-  assert.match(assertDone(await farewell).stdout, /serves no more/);
+  assert.match(assertDone(await farewell).stdout, /out of service and safe to stop/);
   assert.equal(await app.output("systemctl is-active app || :"), "inactive");
-  assert.match(assertDone(await app.push("app-server", "files", appFiles())).stdout, /serves again/);
+  assert.match(assertDone(await app.push("app-server", "files", appFiles())).stdout, /back in service/);
   assert.match(await ask("/healthz"), /200$/);
   assert.equal(await app.output("nft list tables | grep leaving || :"), "");
 });
 
-test("MariaDB is updated only while the others are synced; its package does not start it, and it joins again", async () => {
+test("MariaDB is updated only while its peers are synced, is not started by its package, and rejoins the cluster", async () => {
   const [db1, db2] = databases as [Machine, Machine];
   const version = (): Promise<string> => db1.output("dpkg-query -W -f='${Version}' mariadb-server");
   const [before, process] = [await version(), "systemctl show -p MainPID --value mariadb"];
@@ -139,7 +149,10 @@ test("MariaDB is updated only while the others are synced; its package does not 
 
   const began = await db1.output("date +%s");
   const done = assertDone(await db1.patch("database", "run", "needed"));
-  assert.match(done.stdout, /serves no more.*updated.*mariadb: joined and synced.*3 nodes.*serves again/s);
+  assert.match(
+    done.stdout,
+    /out of service and safe to stop.*updated.*mariadb: joined and synced.*3 nodes.*back in service/s,
+  );
   assert.equal(await version(), `${before}+next`);
   assert.equal(await db1.output(`journalctl -q -o cat -u mariadb --since=@${began} | grep -c '^Starting ' || :`), "1");
   assert.match(await status(211), /200 OK/);
@@ -151,10 +164,10 @@ test("MariaDB is updated only while the others are synced; its package does not 
   assert.match(away.stderr, /MariaDB is inactive, and not synced/);
 });
 
-test("an application server is updated while nobody asks it, and answers again", async () => {
+test("an application server is drained, updated and returned to service", async () => {
   await app.output(localRepositoryScript([{ package: "gunicorn", suffix: "+next" }]));
   const done = assertDone(await app.patch("app-server", "run", "needed"));
-  assert.match(done.stdout, /serves no more.*updated.*app: answers.*serves again/s);
+  assert.match(done.stdout, /out of service and safe to stop.*updated.*app: healthy.*back in service/s);
   assert.match(await app.output("dpkg-query -W -f='${Version}' gunicorn"), /\+next$/);
   assert.match(await ask("/healthz"), /200$/);
   assert.equal((await app.patch("app-server", "serves")).code, 0);

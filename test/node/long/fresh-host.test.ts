@@ -8,7 +8,7 @@ import { Client } from "../harness/load-balancers";
 import { Site } from "../harness/site";
 
 const planned = hostsPlan(false);
-/** Two of the three datacenters do. */
+/** Two of the three load balancers are enough for this test. */
 const nodes = planned.loadBalancers.slice(0, 2);
 
 let site: Site;
@@ -25,7 +25,7 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a fresh host becomes a load balancer, and is given back as it was", async (t) => {
+test("a bare host is adopted as a load balancer, and releasing it restores its original state", async (t) => {
   for (const node of nodes) {
     const said = await hosts.push(planned, node);
     assert.match(said, /installed keepalived haproxy/);

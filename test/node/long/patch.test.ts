@@ -26,7 +26,7 @@ const OWN_FILES = edit(bundleFiles(updateExclusionFiles()), "==> end\n", "");
 let site: Site;
 let client: Client;
 let lb1: Machine, lb2: Machine;
-/** As the image has them. */
+/** The package versions in the server image. */
 let installed: Record<"haproxy" | "keepalived", string>;
 
 before(async () => {
@@ -62,10 +62,10 @@ const pids = (machine: Machine): Promise<string> => machine.output("systemctl sh
 async function serves(machine: Machine): Promise<void> {
   assert.equal((await machine.patch(ROLE, "serves")).code, 0);
   const left = "ls /usr/sbin/policy-rc.d /run/ha-cluster/maintenance /run/ha-cluster/leaving 2>/dev/null || :";
-  assert.equal(await machine.output(left), "", "nothing is left of the farewell");
+  assert.equal(await machine.output(left), "", "no maintenance marker or policy-rc.d may remain");
 }
 
-/** VIPs go to lb1, which is not a server like any other: it is the one that is updated here. */
+/** Moves the VIPs to lb1, the server that these tests update. */
 async function active(): Promise<void> {
   if ((await vips(lb1)).length < VIPS.length) {
     await lb2.output("touch /run/ha-cluster/maintenance");
@@ -78,7 +78,7 @@ function withPin(name: string, wanted: string): string {
   return edit(files.lb1, "==> end\n", `==> /etc/ha-cluster/packages 0644 root:root\n${name} ${wanted}\n==> end\n`);
 }
 
-test("what keeps updates from daemons comes without a handover, and apt reads it", async () => {
+test("the automatic update exclusions are installed without a handover, and apt reads them", async () => {
   const before = await pids(lb1);
   const result = await lb1.push(ROLE, "files", edit(files.lb1, "==> end\n", `${OWN_FILES}==> end\n`));
   assertDone(result);
@@ -90,7 +90,7 @@ test("what keeps updates from daemons comes without a handover, and apt reads it
   for (const name of ["keepalived", "haproxy", "nftables"])
     assert.match(read, new RegExp(`Package-Blacklist:: "\\^${name}`));
   assert.match(read, /Automatic-Reboot "false"/);
-  // As needrestart reads it.
+  // Evaluates the configuration in the same way as needrestart.
   const regular = `perl -e 'our %nrconf; open my $file, "<", "/etc/needrestart/conf.d/ha-cluster.conf"; local $/; eval <$file>;
     die $@ if $@;
     for my $unit (@ARGV) { print "$unit\\n" if grep { $unit =~ $_ } keys %{$nrconf{override_rc}} }' --`;
@@ -102,26 +102,26 @@ test("what keeps updates from daemons comes without a handover, and apt reads it
   );
 });
 
-test("where there is nothing to do, a look says so and touches nothing; a reboot that is due is seen", async () => {
+test("`patch.sh look` changes nothing, lists no updates on a current server, and detects a required reboot", async () => {
   const before = await pids(lb1);
   const { updates, held, half, stale, reboot } = await look(lb1);
   assert.deepEqual({ updates, held, half, stale, reboot }, { updates: [], held: [], half: [], stale: [], reboot: [] });
   await lb1.output("echo linux-image-9.9 >/run/reboot-required.pkgs; touch /run/reboot-required");
-  assert.deepEqual((await look(lb1)).reboot, ["asked for by linux-image-9.9"]);
+  assert.deepEqual((await look(lb1)).reboot, ["required by linux-image-9.9"]);
   await lb1.output("rm /run/reboot-required*");
   assert.equal(await pids(lb1), before);
   assert.deepEqual(await vips(lb1), VIPS);
 });
 
-test("an archive that does not answer is an error, and no update that was overlooked", async () => {
+test("an unreachable repository is reported as an error instead of as having no updates", async () => {
   await lb2.output("mv /etc/apt/sources.list /root/; echo 'deb http://203.0.113.60/none ./' >/etc/apt/sources.list");
   const blind = await lb2.patch(ROLE, "look");
   await lb2.output("mv /root/sources.list /etc/apt/sources.list");
   assert.notEqual(blind.code, 0);
-  assert.match(blind.stderr, /cannot upgrade: mend apt on this machine .* patch again/);
+  assert.match(blind.stderr, /cannot upgrade: fix apt on this server .* patch again/);
 });
 
-test("the active one hands over, is updated but for what the stack file names, and serves again", async () => {
+test("the active load balancer hands over, updates all but the pinned packages, and returns to service", async () => {
   assertDone(await lb1.push(ROLE, "files", withPin("keepalived", installed.keepalived)));
   await lb1.output(
     localRepositoryScript([
@@ -142,18 +142,21 @@ test("the active one hands over, is updated but for what the stack file names, a
   const before = await pids(lb1);
   const result = await lb1.patch(ROLE, "run", "needed");
   assertDone(result);
-  assert.match(result.stdout, /another load balancer took the VIPs.*serves no more.*updated.*serves again/s);
+  assert.match(
+    result.stdout,
+    /another load balancer took the VIPs.*out of service and safe to stop.*updated.*back in service/s,
+  );
   assert.equal(await version("haproxy"), `${installed.haproxy}+next`);
   assert.equal(await version("keepalived"), installed.keepalived);
   for (const line of before.split("\n").filter((each) => each !== ""))
-    assert.ok(!(await pids(lb1)).split("\n").includes(line), "its daemons started afresh");
+    assert.ok(!(await pids(lb1)).split("\n").includes(line), "the daemons must have restarted");
   await serves(lb1);
   assert.deepEqual(await vips(lb2), VIPS);
   assert.notEqual(await client.get("http://203.0.113.48/"), "");
   assert.deepEqual((await look(lb1)).updates, []);
 });
 
-test("a daemon that runs on a file that was replaced is seen; others ask for a reboot", async () => {
+test("a role daemon with a replaced executable is reported as stale, and any other such process requires a reboot", async () => {
   await lb1.output("cp -a /usr/sbin/haproxy /usr/sbin/haproxy.new && mv /usr/sbin/haproxy.new /usr/sbin/haproxy");
   await lb1.output(
     "cp -a /bin/sleep /usr/bin/sleeper && systemd-run -q -p Type=exec --unit=sleeper /usr/bin/sleeper 600 && rm /usr/bin/sleeper",
@@ -161,12 +164,12 @@ test("a daemon that runs on a file that was replaced is seen; others ask for a r
   const { stale, reboot } = await look(lb1);
   await lb1.output("systemctl stop sleeper");
   assert.deepEqual(stale, ["haproxy"]);
-  assert.deepEqual(reboot, ["run on files that were replaced: sleeper"]);
+  assert.deepEqual(reboot, ["processes use outdated executables or libraries: sleeper"]);
   assertDone(await lb1.patch(ROLE, "run", "never"));
   assert.deepEqual((await look(lb1)).stale, []);
 });
 
-test("an update that can't be configured ends in apt's words, and the machine serves; the next one mends it", async () => {
+test("a package that fails to configure reports apt's error, leaves the server in service, and is repaired by the next run", async () => {
   await active();
   assertDone(await lb1.push(ROLE, "files", files.lb1));
   await lb1.output(
@@ -178,8 +181,8 @@ test("an update that can't be configured ends in apt's words, and the machine se
   await lb1.output(`cd /root/repository; mv Packages all; perl -00 -ne 'print if /\\+worse$/m' all >Packages`);
   const failed = await lb1.patch(ROLE, "run", "needed");
   assert.equal(failed.code, 1, failed.text);
-  assert.match(failed.stderr, /the updates failed:.*it can not be configured.*cannot upgrade: mend apt/s);
-  assert.match(failed.stdout, /serves again/);
+  assert.match(failed.stderr, /the updates failed:.*it can not be configured.*cannot upgrade: fix apt/s);
+  assert.match(failed.stdout, /back in service/);
   await serves(lb1);
   assert.equal(await lb1.output("cat /run/ha-cluster/patch-ended"), "1");
   assert.deepEqual((await look(lb1)).half, ["haproxy"]);
@@ -191,7 +194,7 @@ test("an update that can't be configured ends in apt's words, and the machine se
   await serves(lb1);
 });
 
-test("without anybody to hand over to, nothing is touched", async () => {
+test("patching is refused without changes if no other load balancer can take over", async () => {
   await active();
   await lb1.output(localRepositoryScript([{ package: "haproxy", suffix: "+last" }]));
   await lb2.output("systemctl stop keepalived");
@@ -206,7 +209,7 @@ test("without anybody to hand over to, nothing is touched", async () => {
   await serves(lb1);
 });
 
-test("a run that is stopped from outside brings the machine back", async () => {
+test("a patch run that receives SIGTERM returns the server to service", async () => {
   await until(
     "lb2 is ready",
     () => lb2.patch(ROLE, "serves"),
@@ -215,7 +218,7 @@ test("a run that is stopped from outside brings the machine back", async () => {
   await active();
   const run = lb1.patch(ROLE, "run", "needed");
   await until(
-    "its daemons are stopped",
+    "HAProxy to stop on lb1",
     () => lb1.run("systemctl is-active haproxy"),
     ({ code }) => code !== 0,
     { seconds: 60, every: 20 },
@@ -223,7 +226,7 @@ test("a run that is stopped from outside brings the machine back", async () => {
   await lb1.output("kill -TERM $(pgrep -o -f '^/bin/sh /opt/ha-cluster/patch.sh')");
   assert.notEqual((await run).code, 0);
   await until(
-    "it serves again",
+    "lb1 to return to service",
     () => lb1.patch(ROLE, "serves"),
     ({ code }) => code === 0,
     { seconds: 60 },
@@ -231,12 +234,12 @@ test("a run that is stopped from outside brings the machine back", async () => {
   await serves(lb1);
 });
 
-test("a run that nobody listens to any more comes to its end", async () => {
+test("a patch run finishes after its output pipe is closed", async () => {
   const before = await pids(lb1);
   // The pipe is closed after its first line.
   await lb1.run("rm -f /run/ha-cluster/patch-ended; /opt/ha-cluster/patch.sh load-balancer run never 2>&1 | head -n 1");
   await until(
-    "its end",
+    "the patch run to record exit code 0",
     () => lb1.run("cat /run/ha-cluster/patch-ended"),
     ({ stdout }) => stdout === "0\n",
     { seconds: 90 },

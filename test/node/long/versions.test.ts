@@ -16,7 +16,7 @@ import { Site } from "../harness/site";
 let site: Site;
 let client: Client;
 let lb2: Machine;
-/** As the image has them. */
+/** The package versions in the server image. */
 let installed: Record<"haproxy" | "keepalived", string>;
 
 before(async () => {
@@ -68,21 +68,25 @@ test("the versions in the bundle are installed, and the daemons run them", async
   assert.notEqual(await pid("keepalived"), before);
   for (const name of ["haproxy", "keepalived"]) {
     const link = `ls -l /proc/$(systemctl show -p MainPID --value ${name})/exe`;
-    assert.doesNotMatch(await lb2.output(link), /deleted/, "the program is the one on the disk");
+    assert.doesNotMatch(await lb2.output(link), /deleted/, "the daemon must run the newly installed executable");
   }
   assert.equal(await lb2.output("test -e /usr/sbin/policy-rc.d && echo there || echo gone"), "gone");
   await serves();
 });
 
-test("a version whose daemon does not start is taken back", async () => {
+test("a package version whose daemon fails to start is rolled back", async () => {
   const result = await push({ haproxy: `${installed.haproxy}+wrong`, keepalived: `${installed.keepalived}+next` });
-  assertRefused(result, /haproxy does not reload.*The previous files are back and applied/s);
+  assertRefused(result, /haproxy failed to reload.*The previous files were restored and applied/s);
   assert.equal(await version("haproxy"), `${installed.haproxy}+next`);
-  assert.equal(await lb2.output("ls /var/lib/ha-cluster | grep -c packages || :"), "0", "nothing is left");
+  assert.equal(
+    await lb2.output("ls /var/lib/ha-cluster | grep -c packages || :"),
+    "0",
+    "the package rollback data must be deleted",
+  );
   await serves();
 });
 
-test("a version that the archive does not have is refused, and nothing is touched", async () => {
+test("a version that is not in the repository is refused without changes", async () => {
   const before = [await pid("haproxy"), await pid("keepalived")];
   assertRefused(await push({ haproxy: "0.1-1" }), /refused, nothing was touched.*cannot install haproxy=0\.1-1/s);
   assert.equal(await version("haproxy"), `${installed.haproxy}+next`);
@@ -90,7 +94,7 @@ test("a version that the archive does not have is refused, and nothing is touche
   await serves();
 });
 
-test("without the line, what is installed stays; an earlier version is a version like any other", async () => {
+test("removing a pin keeps the installed version, and pinning an older version downgrades", async () => {
   assertDone(await lb2.push("load-balancer", "files", files.lb2));
   assert.equal(await version("haproxy"), `${installed.haproxy}+next`);
   assertDone(await push(installed));
@@ -99,13 +103,13 @@ test("without the line, what is installed stays; an earlier version is a version
   await serves();
 });
 
-/** Stops apt in the midst of haproxy's upgrade, for good. */
+/** Suspends apt and dpkg in the middle of the HAProxy upgrade. */
 const FREEZE = `
 while [ "$(dpkg-query -W -f='\${db:Status-Status}' haproxy)" = installed ]; do :; done
 kill -STOP $(pgrep -x apt-get) $(pgrep -x dpkg)
 dpkg-query -W -f='\${db:Status-Status}' haproxy`;
 
-test("after a power cut in mid-upgrade the same push ends with the versions that it asks for", async () => {
+test("after a power failure during an upgrade, repeating the push installs the pinned versions", async () => {
   const wanted = { haproxy: `${installed.haproxy}+next`, keepalived: `${installed.keepalived}+next` };
   const cut = push(wanted);
   assert.notEqual(await lb2.output(FREEZE), "installed");
@@ -125,7 +129,7 @@ test("after a power cut in mid-upgrade the same push ends with the versions that
 });
 
 for (const state of ["unpacked", "half-installed"]) {
-  test(`a package that dpkg wants to be reinstalled, as after another power cut, is: ${state}`, async () => {
+  test(`a push repairs a package that dpkg flags for reinstallation in the state ${state}`, async () => {
     const wanted = { haproxy: `${installed.haproxy}+next`, keepalived: `${installed.keepalived}+next` };
     await lb2.output(
       `perl -00 -pi -e 's/^Status: .*/Status: install reinstreq ${state}/m if /^Package: haproxy$/m' /var/lib/dpkg/status`,
@@ -138,12 +142,12 @@ for (const state of ["unpacked", "half-installed"]) {
   });
 }
 
-/** Takes all versions that end so from the archive. */
+/** Removes all versions with this suffix from the repository. */
 function drop(suffix: string): Promise<string> {
   return lb2.output(`perl -00 -ni -e 'print unless /^Version: .*\\${suffix}$/m' /root/repository/Packages`);
 }
 
-/** What unattended-upgrades does: other versions than those that were pushed, which the archive drops. */
+/** Simulates unattended-upgrades: installs newer versions, while the repository drops the pinned ones. */
 async function upgradeUnattended(suffix: string, dropped: string): Promise<void> {
   const wanted = `haproxy=${installed.haproxy}${suffix} keepalived=${installed.keepalived}${suffix}`;
   await drop(dropped);
@@ -159,7 +163,7 @@ async function assertUpgraded(): Promise<void> {
   await serves();
 }
 
-test("a certificate is renewed on a machine whose packages got a security fix since, and the fix stays", async () => {
+test("renewing a certificate does not revert a security update of a pinned package", async () => {
   await upgradeUnattended("+security", "+next");
   const renewed = await certificate(lb2, "renewed");
   assertDone(await lb2.push("load-balancer", "secrets", secretsWith(renewed)));
@@ -167,13 +171,13 @@ test("a certificate is renewed on a machine whose packages got a security fix si
   await assertUpgraded();
 });
 
-test("the way back from a version that does not work leads to what was installed, not to what was pushed once", async () => {
+test("a failed upgrade rolls back to the previously installed version, not to the previous pin", async () => {
   const wanted = { haproxy: `${installed.haproxy}+wrong`, keepalived: `${installed.keepalived}+security` };
-  assertRefused(await push(wanted), /haproxy does not reload.*The previous files are back and applied/s);
+  assertRefused(await push(wanted), /haproxy failed to reload.*The previous files were restored and applied/s);
   await assertUpgraded();
 });
 
-test("a certificate is renewed on a machine that lost a package, whose pushed version is gone as well", async () => {
+test("a certificate can be renewed when a package is missing and its pinned version is no longer available", async () => {
   await drop("+wrong");
   await lb2.output("dpkg --remove haproxy >/dev/null 2>&1");
   assertDone(await lb2.push("load-balancer", "secrets", secretsWith(await certificate(lb2, "www"))));

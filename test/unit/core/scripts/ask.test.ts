@@ -12,7 +12,7 @@ const ask = async (...args: (string | number)[]): Promise<[code: number, said: s
   return [code, (stdout + stderr).trim()];
 };
 
-describe("one question over a socket", () => {
+describe("the socket client ask.sh", () => {
   const folder = temporaryFolder();
   const servers: Server[] = [];
   afterEach(() => servers.splice(0).forEach((server) => server.close()));
@@ -28,7 +28,7 @@ describe("one question over a socket", () => {
     return (server.address() as AddressInfo).port;
   }
 
-  /** With who asks, and for what. */
+  /** Responds with the client's address, the request line and the Host header. */
   const answer = (status: string) => (socket: Socket) =>
     socket.once("data", (request) => {
       const [line, host] = request.toString().split("\r\n");
@@ -36,14 +36,14 @@ describe("one question over a socket", () => {
     });
   const LOOPBACK = { host: "127.0.0.1" };
 
-  test("unix: the answer, or why there is none", async () => {
+  test("unix: prints the response or the connection error", async () => {
     const path = join(folder.path, "socket");
     assert.deepEqual(await ask("unix", path, "show info"), [1, `cannot connect to ${path}: No such file or directory`]);
     await listening({ path }, (socket) => socket.once("data", (line) => socket.end(`was asked: ${line.toString()}`)));
     assert.deepEqual(await ask("unix", path, "show info", 30), [0, "was asked: show info"]);
   });
 
-  test("http: the body, by address or by name; any other status than 200 fails", async () => {
+  test("http: prints the body for an address or a host name, and fails unless the status is 200", async () => {
     const port = await listening(LOOPBACK, answer("200 OK"));
     for (const host of ["127.0.0.1", "localhost"])
       assert.deepEqual(await ask("http", host, port, "/a", 30), [0, `127.0.0.1 GET /a HTTP/1.0 Host: ${host}:${port}`]);
@@ -51,7 +51,7 @@ describe("one question over a socket", () => {
     assert.deepEqual([code, said.slice(0, 17)], [1, "HTTP/1.0 503 Away"]);
   });
 
-  test("status: asked from the address that is given, and from no other where that can't be had", async () => {
+  test("status: connects from the given source address, and fails if that address is unavailable", async () => {
     const from: unknown[] = [];
     const port = await listening(LOOPBACK, (socket) => from.push(socket.remoteAddress, answer("404 No")(socket)));
     assert.deepEqual(await ask("status", "127.0.0.1", port, "/", 30, "127.0.0.9"), [0, "404"]);
@@ -60,7 +60,7 @@ describe("one question over a socket", () => {
       assert.match((await ask("status", "127.0.0.1", port, "/", 30, source)).join(" "), /^1 none: cannot connect/);
   });
 
-  test("a port that refuses is told from one that is open, and one that does not greet from one that does", async () => {
+  test("tcp distinguishes open from closed ports, and greets detects whether the server sends a greeting", async () => {
     const [mute, greeting] = [await listening(LOOPBACK, () => 0), await listening(LOOPBACK, (s) => s.end("hello"))];
     assert.deepEqual(await ask("tcp", "127.0.0.1", mute, 30), [0, "open"]);
     assert.deepEqual(await ask("greets", "127.0.0.1", greeting, 30), [0, ""]);

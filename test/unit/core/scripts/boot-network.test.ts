@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../../support/folder";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-test("after a first push that failed a reboot finds networkd, and after others what they have", () => {
+test("rolling back the first push unmasks systemd-networkd, and rolling back a later push does not", () => {
   const unmasked = (ours: boolean): boolean => {
     const script = `STATE=${folder.path}; . ${join(ROOT, "core", "scripts", "system", "boot-network.sh")}
       file_owned() { ${ours}; }
@@ -19,7 +19,7 @@ test("after a first push that failed a reboot finds networkd, and after others w
     assert.deepEqual([status, stderr], [0, ""]);
     return /^-q unmask .*systemd-networkd\.service/.test(stdout);
   };
-  assert.equal(unmasked(false), false, "it was never in charge");
+  assert.equal(unmasked(false), false, "networkd never managed this server");
   writeFileSync(join(folder.path, "networkd"), "");
   assert.deepEqual([unmasked(false), unmasked(true)], [true, false]);
 });

@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../../support/folder";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-test("the kernel has room for more connections on a machine with more memory, and for no fewer than before", () => {
+test("the conntrack table limit grows with the server's memory, and is never lowered", () => {
   writeFileSync(join(folder.path, "meminfo"), "MemTotal:        2030360 kB\nMemFree:          999999 kB\n");
   const script = readFileSync(join(ROOT, "core", "scripts", "system", "connection-table.sh"), "utf8");
   const here = script

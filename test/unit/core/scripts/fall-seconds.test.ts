@@ -13,7 +13,7 @@ function fallSeconds(healthCheck: object): number {
   return Number(execFileSync("sh", ["-c", script], { input: renderHaproxy(haproxy), encoding: "utf8" }));
 }
 
-test("a push waits until a new health check can have marked its servers as down", () => {
+test("a push waits long enough for a new health check to mark servers as down", () => {
   assert.equal(fallSeconds({}), 2 * (1 + 4) + 1);
   assert.equal(fallSeconds({ interval: 5, timeout: 10, fall: 3 }), 3 * (5 + 10) + 1);
 });

@@ -13,19 +13,19 @@ const live = join(folder.path, "live");
 
 function call(...lines: string[]): void {
   const sourced = ["common.sh", "files.sh"].map((name) => `. ${join(ROOT, "core", "scripts", "push", name)}`);
-  // files.sh names its places when it is sourced.
+  // files.sh derives its paths from STATE when it is sourced.
   const script = [sourced[0], `STATE=${state}`, sourced[1], ...lines].join("\n");
   const { status, stderr } = spawnSync("sh", ["-ec", script], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
 }
 
-test("the way back is there wherever the power is cut while it is renewed", () => {
+test("the previous files can be restored even if power fails while the rollback copy is being replaced", () => {
   mkdirSync(dirname(live), { recursive: true });
   mkdirSync(state);
   writeFileSync(live, "before\n");
   const changes = join(folder.path, "changes");
   writeFileSync(changes, `changed ${live}\n`);
-  const keep = `files_keep_current files ${changes}`;
+  const keep = `files_save_current files ${changes}`;
   call(keep);
   writeFileSync(live, "half done\n");
   call("files_restore_previous files");

@@ -47,7 +47,7 @@ function knownServers(header: string, lines: string[]): string[] {
   return servers;
 }
 
-describe("what haproxy knows of its servers, over a reload", () => {
+describe("HAProxy's server state across a reload", () => {
   const told = [
     KNOWN[0]!,
     KNOWN[1]!,
@@ -55,9 +55,10 @@ describe("what haproxy knows of its servers, over a reload", () => {
     "4 web 2 app2 198.51.100.32 0 0 1 1 9 15 2 0 6 0 0 0 - 9000 -",
   ];
 
-  test("who is down stays down, and who comes is", () => assert.deepEqual(knownServers(COLUMNS, KNOWN), told));
+  test("a server that is down stays down, and a new server starts as down", () =>
+    assert.deepEqual(knownServers(COLUMNS, KNOWN), told));
 
-  test("checks ask where the new file says, which a remembered port would hide", () => {
+  test("saved check addresses and ports are cleared, so that they do not override the new configuration", () => {
     const more = (line: string, port: number): string => `${line} 0 ${port} 198.51.100.99 198.51.100.99 ${port}`;
     const known = KNOWN.map((line) => more(line, 9200));
     assert.deepEqual(
@@ -67,13 +68,13 @@ describe("what haproxy knows of its servers, over a reload", () => {
   });
 });
 
-describe("who is drained by an operator", () => {
+describe("a server drained by an operator", () => {
   const [notes, remembered] = ["drained", "haproxy-servers"].map((name) => join(folder.path, name)) as [string, string];
   const servers = (): string[] => readFileSync(remembered, "utf8").trimEnd().split("\n");
   const app1 = "2 web 1 app1 198.51.100.31 2 8 1 1 0 1 0 3 6 0 0 0 - 9000 -";
   after(() => rmSync(notes));
 
-  test("is so in every backend that the file has, whatever haproxy knew; the others are as they were", () => {
+  test("is drained in every configured backend regardless of its saved state, without affecting other servers", () => {
     writeFileSync(notes, "app1 2026-12-22T03:00:00Z ann@admin1 -\ndb2 2026-12-22T03:00:00Z ann@admin1 -\n");
     assert.deepEqual(knownServers(COLUMNS, KNOWN), [
       KNOWN[0],
@@ -83,7 +84,7 @@ describe("who is drained by an operator", () => {
     ]);
   });
 
-  test("is all that a start is told, and nothing where there is no file yet", () => {
+  test("is the only entry in the state file for a fresh start, which has no entries if haproxy.cfg is missing", () => {
     writeFileSync(notes, "app1 2026-12-22T03:00:00Z ann@admin1 -\n");
     sh("haproxy_forget_servers");
     assert.deepEqual(servers(), ["1", app1]);
@@ -91,7 +92,7 @@ describe("who is drained by an operator", () => {
     assert.deepEqual(servers(), ["1"]);
   });
 
-  test("is forgotten when the running haproxy has no such server: who comes by that name is another one", () => {
+  test("is forgotten once HAProxy no longer has the server, so that a new server of that name is not drained", () => {
     const asks = (running: string): string =>
       `HERE=$STATE HAPROXY_STATS=none INCOMING=$STATE; printf '#!/bin/sh\\necho "${running}"' >$STATE/ask.sh; chmod +x $STATE/ask.sh`;
     for (const { running, set = "", left } of [
@@ -105,7 +106,7 @@ describe("who is drained by an operator", () => {
   });
 });
 
-test("new files are judged without what haproxy knows of its servers, and that stays", () => {
+test("validation uses an empty server state file and leaves the real one unchanged", () => {
   const remembered = join(folder.path, "haproxy-servers");
   const judged = join(folder.path, "view", "etc", "haproxy", "haproxy.cfg");
   mkdirSync(dirname(judged), { recursive: true });
@@ -119,7 +120,7 @@ test("new files are judged without what haproxy knows of its servers, and that s
   assert.equal(readFileSync(remembered, "utf8"), known);
 });
 
-test("a backend whose last server is out by the new check is found, and one that nobody served before is not", () => {
+test("a backend that loses its last healthy server is reported, but one that was already down is not", () => {
   const of = (web: string, api: string): string =>
     `web,app1,${"0,".repeat(15)}${web}\\nweb,app2,${"0,".repeat(15)}DOWN\\napi,api1,${"0,".repeat(15)}${api}\\n`;
   const config = `printf 'backend web\\n server app1\\nbackend api\\n' >$STATE/asked; HAPROXY_CONFIG=$STATE/asked INCOMING=$STATE`;

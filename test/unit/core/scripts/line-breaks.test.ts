@@ -6,14 +6,14 @@ import { after, test } from "node:test";
 import { readScripts } from "../../../../core/scripts/readNodeFiles";
 import { temporaryFolder } from "../../../support/folder";
 
-/* keepalived can't run `#!/bin/sh\r`: each of its checks counts as failed, and nobody takes over any more. */
+/* keepalived cannot run a script that starts with `#!/bin/sh\r`. All its checks would fail, which prevents failover. */
 
 const folder = temporaryFolder();
 after(() => folder.remove());
 const SCRIPT = join(folder.path, "check.sh");
 const TEXT = "#!/bin/sh\nexit 0\n";
 
-test("what has line breaks of another system is not sent, and one error names all of it", () => {
+test("scripts with Windows line endings are refused with a single error", () => {
   const others = ["a.sh", "b.sh"].map((name) => join(folder.path, name));
   for (const path of others) writeFileSync(path, TEXT.replaceAll("\n", "\r\n"));
   writeFileSync(SCRIPT, TEXT);
@@ -24,7 +24,7 @@ test("what has line breaks of another system is not sent, and one error names al
   );
 });
 
-test("a checkout has this system's line breaks, whatever the user has told git", () => {
+test("git checks out scripts with LF line endings even with core.autocrlf=true", () => {
   const git = (...args: string[]): unknown =>
     execFileSync("git", ["-c", "core.autocrlf=true", "-c", "user.name=x", "-c", "user.email=x@example.com", ...args], {
       cwd: folder.path,

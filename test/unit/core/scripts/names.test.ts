@@ -4,7 +4,7 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 
 const { scripts } = readNodeFiles();
 
-/** What a script sources, and what that sources; `engine-*.sh` are found by their names. */
+/** Lists a script and everything it sources, recursively. Expands globs such as `engine-*.sh`. */
 function sourced(name: string, found = new Set<string>()): Set<string> {
   if (found.has(name)) return found;
   found.add(name);
@@ -15,7 +15,7 @@ function sourced(name: string, found = new Set<string>()): Set<string> {
   return found;
 }
 
-test("no function takes the place of another one that is sourced beside it", () => {
+test("scripts that are sourced together do not define the same function", () => {
   const twice = Object.keys(scripts).flatMap((name) => {
     const places = new Map<string, string[]>();
     for (const each of sourced(name))
@@ -31,7 +31,7 @@ const FUNCTION = /^(\w+)\(\) \{( .*\}$|$[^]*?^\}$)/gm;
 const SETS =
   /(?:^ *|(?:[;&|!{]|[^\\]\)|\b(?:if|then|else|do)) )(?:([a-z]\w*)=|for ([a-z]\w*) in )|\bread -r ([\w ]+)/gm;
 
-/** Variables in small letters that functions set for their callers too. */
+/** Finds lowercase variables that a function assigns without declaring them local. */
 function leaks(script: string): string[] {
   return [...script.replaceAll(/(^| )# .*/gm, "").matchAll(FUNCTION)].flatMap(([, called, body]) => {
     const own = /^ +local (.*)/m.exec(body!)?.[1]!.split(/\W+/) ?? [];
@@ -40,7 +40,7 @@ function leaks(script: string): string[] {
   });
 }
 
-test("what a function sets is local, or has a name in capitals", () => {
+test("every variable that a function assigns is local or has an uppercase name", () => {
   const bad = "f() {\n    local a\n    a=1; b=2; C=3\n    for d in 1; do read -r _ e; done\n}\ng() { a=1; }\n";
   assert.deepEqual(leaks(bad), ["f: b", "f: d", "f: e", "g: a"]);
   assert.deepEqual(
@@ -49,11 +49,11 @@ test("what a function sets is local, or has a name in capitals", () => {
   );
 });
 
-/** What a file's name stands for, beside its own words. */
+/** Words that a function name may use instead of a word from its file's name. */
 const ALSO: Record<string, string[]> = { galera: ["mariadb"], postgresql: ["pg", "patroni", "etcd"] };
 const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|settle_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
 
-test("a function that another file calls has a word of its own file's name", () => {
+test("the name of a function called from another file contains a word from its own file's name", () => {
   const found = (name: string, pattern: RegExp): string[] =>
     [...scripts[name]!.replaceAll(/(^| )# .*/gm, "").matchAll(pattern)].map(([, word]) => word!);
   const names = Object.keys(scripts).filter((name) => name.endsWith(".sh"));
@@ -63,7 +63,7 @@ test("a function that another file calls has a word of its own file's name", () 
   const shared = defined.filter(
     ({ file, called }) =>
       file !== "common.sh" &&
-      // One that several files have is a hook, and named by who calls it.
+      // A function that several files define is a hook, whose name is chosen by the caller.
       defined.filter((each) => each.called === called).length === 1 &&
       together.some((all) => all.indexOf(file) > 0 && all.some((by) => by !== file && calls.get(by)!.has(called))),
   );

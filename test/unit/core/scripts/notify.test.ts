@@ -13,7 +13,7 @@ after(() => folder.remove());
 const run = join(folder.path, "run");
 const order = join(run, "notify-VG_1");
 
-/** The scripts as they are, but for where they write; `ip` and `logger` are ours. */
+// Copies the real scripts with their paths redirected to the temporary folder. `ip` and `logger` are stubs.
 for (const name of ["notify.sh", "vips.sh"]) {
   const text = readFileSync(join(ROOT, "core", "scripts", "keepalived", name), "utf8");
   const moved = text.replaceAll("/run/ha-cluster", run).replaceAll(/\/(etc|var\/lib)\/ha-cluster/g, folder.path);
@@ -28,7 +28,7 @@ beforeEach(() => {
   mkdirSync(run);
 });
 
-/** Moves the VIPs here, or away. */
+/** Sets whether the `ip` stub reports the VIPs on this server. */
 function hold(held: boolean): void {
   writeFileSync(join(run, "held"), held ? "2: eth0 inet 203.0.113.100/32\n" : "");
 }
@@ -41,18 +41,18 @@ async function notify(state: string): Promise<void> {
   assert.deepEqual(await once(script, "exit"), [0, null]);
 }
 
-/** Which state is kept, and whether as master. */
+/** Reads the recorded VRRP state, and whether the master marker exists. */
 function kept(): [state: string, master: boolean] {
   return [readFileSync(join(run, "group-VG_1"), "utf8").trim(), existsSync(join(run, "master"))];
 }
 
-/** As if the last notify that was kept had been started after those that follow. */
+/** Makes the last recorded notification appear to have started after the ones that follow. */
 function startLater(): void {
   const [ticks, pid] = readFileSync(order, "utf8").trim().split(" ").map(Number);
   writeFileSync(order, `${ticks! + 1_000_000} ${pid!}\n`);
 }
 
-test("a MASTER that comes when the VIPs have left again changes nothing, whichever was started first", async () => {
+test("a MASTER notification is ignored if the VIPs have already left, regardless of start order", async () => {
   hold(false);
   await notify("BACKUP");
   await notify("MASTER");
@@ -62,7 +62,7 @@ test("a MASTER that comes when the VIPs have left again changes nothing, whichev
   assert.deepEqual(kept(), ["BACKUP", false]);
 });
 
-test("a MASTER that was started before the BACKUP that it follows counts, when the VIPs are here", async () => {
+test("an out-of-order MASTER notification is recorded if the server holds the VIPs", async () => {
   hold(false);
   await notify("BACKUP");
   startLater();
@@ -71,16 +71,18 @@ test("a MASTER that was started before the BACKUP that it follows counts, when t
   assert.deepEqual(kept(), ["MASTER", true]);
 });
 
-test("a MASTER whose VIPs are only about to come counts", async () => {
+test("a MASTER notification is recorded if the VIPs arrive shortly afterwards", async () => {
   hold(false);
   const told = notify("MASTER");
-  await until("the first look for them", () => Promise.resolve(existsSync(join(run, "asked"))), Boolean, { every: 10 });
+  await until("notify.sh to check for the VIPs", () => Promise.resolve(existsSync(join(run, "asked"))), Boolean, {
+    every: 10,
+  });
   hold(true);
   await told;
   assert.deepEqual(kept(), ["MASTER", true]);
 });
 
-test("the last 200 states are remembered, and a disk that takes none keeps nobody from serving", async () => {
+test("the history keeps the last 200 states, and a failure to write it does not block a state change", async () => {
   hold(false);
   const history = join(folder.path, "failovers");
   writeFileSync(history, Array.from({ length: 200 }, (_, index) => `${index}\n`).join(""));
@@ -95,7 +97,7 @@ test("the last 200 states are remembered, and a disk that takes none keeps nobod
   rmSync(`${history}.new`, { recursive: true });
 });
 
-test("without VIPs, the state counts whose notify was started last", async () => {
+test("without VIPs, the notification that started last determines the state", async () => {
   hold(false);
   await notify("FAULT");
   await notify("BACKUP");

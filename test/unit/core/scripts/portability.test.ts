@@ -7,7 +7,7 @@ import { ROOT } from "../../../../clients/lab/paths";
 
 const NODE = join(ROOT, "core", "scripts");
 
-/** Run only on machines that the stack made, which have Debian 12 or later. */
+/** Scripts that run only on servers created by the stack, which have Debian 12 or later. */
 const OURS_ALONE = [
   "drain.sh",
   "farewell.sh",
@@ -24,35 +24,35 @@ const scripts = readdirSync(NODE, { recursive: true, encoding: "utf8" })
   .filter((path) => path.endsWith(".sh") && !OURS_ALONE.includes(basename(path)))
   .map((path) => ({ path, text: readFileSync(join(NODE, path), "utf8").replace(/^\s*#.*$/gm, "") }));
 
-/** What hosts as old as Ubuntu 16.04 and 18.04 have no word for. */
+/** Features that are missing on hosts as old as Ubuntu 16.04 and 18.04. */
 const UNKNOWN: { what: string; pattern: RegExp; text?: (script: string) => string }[] = [
   { what: "ss -H (iproute2 4.3)", pattern: /\bss +-[A-Za-z]*H/ },
   { what: "systemctl show --value (systemd 229)", pattern: /systemctl show[^\n]*--value/ },
   { what: "classes like [[:space:]] in awk (mawk 1.3.3)", pattern: /\[\[:/, text: awkPrograms },
   { what: "intervals like {2} in awk (mawk 1.3.3)", pattern: /\{\d+(,\d*)?\}/, text: awkPrograms },
-  { what: "gawk's own functions", pattern: /\b(gensub|strftime|systime|nextfile)\b/, text: awkPrograms },
+  { what: "gawk-only functions", pattern: /\b(gensub|strftime|systime|nextfile)\b/, text: awkPrograms },
 ];
 
 function awkPrograms(script: string): string {
   return [...script.matchAll(/\bawk\b[^'\n]*'([^']*)'/g)].map(([, program]) => program).join("\n");
 }
 
-describe("scripts for hosts that somebody else built", () => {
+describe("portability of the scripts that run on existing hosts", () => {
   for (const { what, pattern, text = (script: string): string => script } of UNKNOWN) {
-    test(`none uses ${what}`, () => {
+    test(`no script uses ${what}`, () => {
       const users = scripts.filter((script) => pattern.test(text(script.text))).map(({ path }) => path);
       assert.deepEqual(users, []);
     });
   }
 
-  test("every awk program is looked at", () => {
+  test("the portability checks cover every awk program", () => {
     const shown = scripts.flatMap(({ text }) => text.match(/\bawk\b/g) ?? []).length;
     const read = scripts.flatMap(({ text }) => [...text.matchAll(/\bawk\b[^'\n]*'[^']*'/g)]).length;
     assert.ok(read > 20);
     assert.equal(read, shown);
   });
 
-  test("each instance of a found keepalived.conf gets the least priority", () => {
+  test("every VRRP instance in a host's original keepalived.conf is lowered to priority 1", () => {
     const found = `vrrp_script check {
 \tpriority_file x
 }

@@ -12,16 +12,16 @@ after(() => folder.remove());
 const CLIENT = "203.0.113.9:50000";
 const [GONE, STAYS] = ["198.51.100.31:8080", "198.51.100.32:8080"];
 
-/** Where a machine has files of haproxy, and what stands for its commands. */
+/** Runs the function under test with HAProxy's files and the stub commands in the working directory. */
 const SCRIPT = `. ${join(ROOT, "core/scripts/push/common.sh")}
 . ${join(ROOT, "core/scripts/balancer/haproxy.sh")}
 HERE=$PWD INCOMING=$PWD HAPROXY_CONFIG=config KEPT_SECONDS=0 DRAIN_SECONDS=1
 haproxy_finish_forgotten`;
 
 /**
- * What a push says that has haproxy ask one server less, and how often it looked.
+ * Simulates a push that removes a backend server. Returns the output and how often the connections were polled.
  *
- * @param moments to whom workers from before the reload are connected when it looks first, and then; the last one stays
+ * @param moments the peers that the old HAProxy workers are connected to at each poll; the last entry repeats
  */
 function pushed(moments: string[][], { former = [GONE, STAYS], wayBack = "" } = {}): { said: string; looks: number } {
   const write = (name: string, text: string): void => writeFileSync(join(folder.path, name), text, { mode: 0o755 });
@@ -55,20 +55,27 @@ cat moment$now
   return { looks: Number(lines.pop()), said: lines.join("\n") };
 }
 
-test("a load balancer is done when nobody is connected any more to a server that it asks no longer", () => {
+test("a push waits until all connections to a removed backend server have closed", () => {
   assert.deepEqual(pushed([[CLIENT, GONE], [CLIENT, GONE], [CLIENT, GONE], [CLIENT]]), { said: "", looks: 4 });
-  assert.deepEqual(pushed([[]]), { said: "", looks: 1 }, "no client is left who could have it asked again");
-  assert.deepEqual(pushed([[CLIENT, STAYS]]), { said: "", looks: 2 }, "the others may take their time");
+  assert.deepEqual(pushed([[]]), { said: "", looks: 1 }, "no client remains that could cause a new connection");
+  assert.deepEqual(
+    pushed([[CLIENT, STAYS]]),
+    { said: "", looks: 2 },
+    "connections to other servers must not delay the push",
+  );
 });
 
-test("what takes too long is told, with whom it concerns", () => {
+test("connections that outlast the drain timeout are reported with their server", () => {
   const { said } = pushed([[CLIENT, GONE, CLIENT, GONE]]);
-  assert.equal(said, "haproxy: connections to servers that get no new ones (198.51.100.31), cut when those go: 2");
+  assert.equal(
+    said,
+    "haproxy: open connections that will break when the removed servers (198.51.100.31) are deleted: 2",
+  );
 });
 
-test("nobody waits where no server went, nor on the way back", () => {
+test("a push does not wait if no server was removed, or during a rollback", () => {
   const open = [[CLIENT, GONE]];
   assert.equal(pushed(open, { former: [STAYS] }).looks, 0);
-  assert.equal(pushed(open, { former: ["198.51.100.32:9000"] }).looks, 0, "another port is no other server");
+  assert.equal(pushed(open, { former: ["198.51.100.32:9000"] }).looks, 0, "a port change does not remove a server");
   assert.equal(pushed(open, { wayBack: "yes" }).looks, 0);
 });

@@ -23,7 +23,7 @@ const KINDS = ROLES.flatMap((role): [Role, string?][] =>
   role === "load-balancer" ? [[role]] : listScriptTiers(ALL, role).map((tier) => [role, tier]),
 );
 
-/** The files of such a machine. */
+/** Renders the files bundle of a server with this role and tier. */
 function bundleOf(role: Role, tier = ""): string {
   const database = { database: { engine: tier } };
   const keys = {
@@ -42,7 +42,7 @@ test("every tier has scripts of its own", () => {
   assert.deepEqual(tiers, new Set(Object.keys({ ...ENGINES, ...RUNTIMES, ...STORES })));
 });
 
-/** Functions and constants. Not functions of a single word, which messages have too. */
+/** Matches function and constant definitions. Skips one-word function names, which also occur in messages. */
 const DEFINED = /^ *(?:sub )?([a-z0-9]+_\w+)(?:\(\)| \{)|^([A-Z_]+)=/gm;
 const USED = /\b([a-z0-9]+_\w+)\b|\$\{?([A-Z_]+)/g;
 
@@ -58,10 +58,10 @@ for (const [role, tier] of KINDS)
     const own = selectScripts(ALL, role, tier);
     const files = bundleOf(role, tier);
 
-    test("use no function and no constant of another's, which would fail on a machine in mid-change", () => {
-      // Units give their scripts the lines of a file as variables.
+    test("use no function or constant that is only installed for another role or tier", () => {
+      // systemd units pass variables to their scripts from environment files in the bundle.
       const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "its bundle.sh": files })];
-      // Hooks that a tier may have.
+      // Optional hooks are only called if they are defined.
       for (const name of found(/command -v (\w+)/g, own)) here.add(name);
       assert.ok(anywhere.size > here.size + 50);
       assert.deepEqual(
@@ -70,9 +70,9 @@ for (const [role, tier] of KINDS)
       );
     });
 
-    test("are all that they and the machine's files name", () => {
+    test("include every script that they or the server's files refer to", () => {
       const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, { ...own, "its bundle.sh": files });
-      // The program and its verbs call these.
+      // The Pulumi program and the CLI commands call these scripts directly.
       for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
       assert.ok(named.size > 20);
       assert.deepEqual(
@@ -81,7 +81,7 @@ for (const [role, tier] of KINDS)
       );
     });
 
-    test("are known from the state", () => {
+    test("can be reconstructed from the manifest in the Pulumi state", () => {
       assert.deepEqual(selectScripts(parseScriptManifest(createScriptManifest(ALL, SCRIPTS)), role, tier), own);
     });
   });

@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../../support/folder";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-test("the start of a process is told to the hundredth of a second, however long the machine runs", () => {
+test("a process's start time keeps its 0.01 s precision after a long uptime", () => {
   const fields = ["S", ...Array<string>(18).fill("0"), "123456789", "0"]; // ticks since boot: two weeks
   writeFileSync(join(folder.path, "stat"), `700 (a) name) ${fields.join(" ")}\n`);
   const running = join(ROOT, "core", "scripts", "push", "running.sh");

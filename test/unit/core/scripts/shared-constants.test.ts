@@ -10,7 +10,7 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { exec, type ExecResult } from "../../../../clients/exec";
 import { temporaryFolder } from "../../../support/folder";
 
-/* Each test feeds the output of one script to the code that acts on it. The commands that the scripts call are stubs. */
+/* Each test feeds the output of one script to the code that acts on it. External commands are stubs. */
 
 const { scripts } = readNodeFiles();
 const folder = temporaryFolder();
@@ -121,6 +121,6 @@ test("the id of a new backup is read from the line that the server prints", asyn
 });
 
 test("the line that announces a reboot begins with the token that `patch` looks for", async () => {
-  const { stdout } = await shell([], `REBOOT_TOKEN=token why=\n${lineUsing("patch.sh", "REBOOT_TOKEN")}`);
+  const { stdout } = await shell([], `REBOOT_TOKEN=token reboot_reasons=\n${lineUsing("patch.sh", "REBOOT_TOKEN")}`);
   assert.match(stdout, /^token/);
 });

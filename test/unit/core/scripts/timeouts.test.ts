@@ -9,7 +9,7 @@ function longest(...lines: string[]): string {
   return spawnSync("sh", ["-c", script], { input: lines.join("\n"), encoding: "utf8" }).stdout;
 }
 
-test("how long a hand-made haproxy.cfg waits, in every unit, and in the words of old releases", () => {
+test("the longest timeouts of a handwritten haproxy.cfg are parsed in every time unit and from legacy keywords", () => {
   assert.equal(
     longest("timeout client 50000", "  timeout server 5m # reports", "timeout server 30s"),
     "server 300\ntunnel 50\n",

@@ -11,33 +11,33 @@ const folder = temporaryFolder();
 after(() => folder.remove());
 const PATH = `${folder.path}:${process.env.PATH}`;
 
-/** What `update` has done, where apt's upgrade ends so. */
+/** Runs `updates_install` with an apt upgrade that succeeds or fails, and returns the calls that it made. */
 function update(upgraded: boolean): string[] {
   writeFileSync(join(folder.path, "apt-get"), '#!/bin/sh\necho "$*"\nexit 1\n', { mode: 0o755 });
   const script = `INCOMING=/nowhere; . ${join(ROOT, "core", "scripts", "push", "updates.sh")}
-    for name in packages_forbid_own_starts make_packages_whole packages_allow_starts; do eval "$name() { :; }"; done
+    for name in packages_forbid_role_starts repair_broken_packages packages_allow_starts; do eval "$name() { :; }"; done
     packages_apt() { echo "$*"; ${upgraded}; }
     packages_fail() { echo failed; exit 1; }
-    update`;
+    updates_install`;
   const { status, stdout } = spawnSync("sh", ["-euc", script], { encoding: "utf8", env: { PATH } });
   assert.equal(status, upgraded ? 0 : 1);
   return stdout.trim().split("\n");
 }
 
-test("downloads go when they are installed, stay for the next try when they are not, and are no reason to fail", () => {
+test("the apt cache is cleaned only after a successful upgrade, and a failure to clean it is ignored", () => {
   const upgrade = "-o Dir::Etc::preferences=/nowhere/preferences upgrade --with-new-pkgs";
   assert.deepEqual(update(true), [upgrade, "clean"]);
   assert.deepEqual(update(false), [upgrade, "failed"]);
 });
 
-/** All as version 1; nftables is held, and mariadb-server gone but for its settings. */
+/** A dpkg-query stub: nftables is on hold, and only the configuration files of mariadb-server remain. */
 const DPKG = `#!/bin/sh
 printf 'install installed %s\\n' keepalived haproxy haproxyctl galera-4 libssl3 libssl-dev
 echo hold installed nftables
 echo deinstall config-files mariadb-server
 `;
 
-/** There is a version 2 of all but galera-4, and somebody wants another libssl3 to be older. */
+/** An apt-cache stub: version 1 is installed. The candidate is 2, except for galera-4 (1) and libssl3 (0). */
 const APT = `#!/bin/sh
 shift
 for name; do
@@ -46,7 +46,7 @@ for name; do
 done
 `;
 
-test("an update waits where apt has a newer version of what unattended-upgrades leaves alone, and nobody says that the old one is meant", () => {
+test("an update is reported as pending if the package is excluded from unattended-upgrades and is neither pinned nor held", () => {
   writeFileSync(join(folder.path, "dpkg-query"), DPKG, { mode: 0o755 });
   writeFileSync(join(folder.path, "apt-cache"), APT, { mode: 0o755 });
   writeFileSync(join(folder.path, "packages"), "keepalived 1\n");

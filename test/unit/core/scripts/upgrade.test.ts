@@ -9,7 +9,7 @@ import { type Folder, temporaryFolder } from "../../../support/folder";
 
 const REAL: Scripts = readNodeFiles().scripts;
 
-/** As few as there can be, so that a test takes no second. */
+/** A minimal set of scripts, which keeps each test under a second. */
 const FEW: Scripts = {
   "upgrade.sh": REAL["upgrade.sh"]!,
   "exchange.pl": REAL["exchange.pl"]!,
@@ -18,7 +18,7 @@ const FEW: Scripts = {
   "check-own.sh": "#!/bin/sh\nexit 0\n",
 };
 
-describe("a new version of the scripts on a machine", () => {
+describe("upgrading the scripts on a server", () => {
   let folder: Folder;
   let live: string;
   let path: string;
@@ -42,7 +42,7 @@ describe("a new version of the scripts on a machine", () => {
     assert.equal(status, 0, stderr);
     return stdout;
   };
-  /** That they run, and nothing else is left of any upgrade. */
+  /** Asserts that exactly these scripts are installed, and that no temporary directory remains. */
   const runs = (scripts: Scripts): void => {
     const found = readdirSync(live).map((name): [string, string] => [name, readFileSync(join(live, name), "utf8")]);
     assert.deepEqual(Object.fromEntries(found), scripts);
@@ -52,7 +52,7 @@ describe("a new version of the scripts on a machine", () => {
       ["ha-cluster"],
     );
   };
-  /** A machine whose kernel or file system knows no exchange of two folders. */
+  /** Simulates a kernel or file system that cannot swap two directories atomically. */
   const withoutExchange = (): void => {
     const bin = join(folder.path, "bin");
     mkdirSync(bin);
@@ -61,73 +61,76 @@ describe("a new version of the scripts on a machine", () => {
     path = `${bin}:${path}`;
   };
 
-  test("a fresh machine gets all of node/, and the next version takes its place", () => {
+  test("a new server receives all scripts, and the next version replaces them", () => {
     assert.match(done(bring(REAL)), /installed/);
     runs(REAL);
     const next: Scripts = { ...REAL, "ask.sh": `${REAL["ask.sh"]!}# new\n`, "more.sh": "#!/bin/sh\n" };
     delete next["leave.sh"];
     assert.match(
       done(bring(next)),
-      new RegExp(`${computeScriptsVersion(next)}: in the place of ${computeScriptsVersion(REAL)}`),
+      new RegExp(`${computeScriptsVersion(next)}: replaced version ${computeScriptsVersion(REAL)}`),
     );
     runs(next);
-    assert.match(done(bring(next)), /they run already/);
+    assert.match(done(bring(next)), /already up to date/);
     runs(next);
   });
 
   const refusals: Record<string, { change: Scripts; words: RegExp }> = {
-    "one that no shell can read": {
+    "a shell syntax error": {
       change: { "work.sh": "#!/bin/sh\nif true; then\n" },
-      words: /work\.sh is no shell/,
+      words: /work\.sh is not a valid shell script/,
     },
-    "one that Perl can't read": {
+    "a Perl script that does not compile": {
       change: { "more.pl": "#!/usr/bin/perl\nuse Nobody::Has;\n" },
-      words: /more\.pl is no script of this machine's Perl: Can't locate Nobody/,
+      words: /more\.pl does not compile with this server's Perl: Can't locate Nobody/,
     },
-    "one that Python can't read": {
+    "a Python syntax error": {
       change: { "more.py": "#!/usr/bin/python3\nif True\n" },
-      words: /more\.py is no script of this machine's python3: [^]*SyntaxError/,
+      words: /more\.py does not compile with this server's python3: [^]*SyntaxError/,
     },
-    "one with the line ends of Windows": {
+    "Windows line endings": {
       change: { "part.sh": "#!/bin/sh\r\nPART=1\r\n" },
       words: /CRLF\) in part\.sh/,
     },
-    "one for another shell": {
+    "a shebang other than /bin/sh": {
       change: { "work.sh": "#!/bin/bash\n" },
       words: /work\.sh does not begin with #!\/bin\/sh/,
     },
-    "a part that ends whoever takes it in": {
+    "a library that exits with an error when sourced": {
       change: { "part.sh": "#!/bin/sh\nexit 1\n" },
-      words: /part\.sh ends work\.sh before it has begun: without a word/,
+      words: /part\.sh exits while work\.sh is loading: no error message/,
     },
-    "a part that does so and calls it well": {
+    "a library that exits with status 0 when sourced": {
       change: { "part.sh": "#!/bin/sh\nexit 0\n" },
-      words: /part\.sh ends work\.sh/,
+      words: /part\.sh exits while work\.sh is loading/,
     },
-    "a part with a word that nobody knows": {
+    "a library that calls an unknown command": {
       change: { "part.sh": "#!/bin/sh\nset -e\nnobody-knows\n" },
-      words: /part\.sh ends work\.sh before it has begun: .*nobody-knows: not found/,
+      words: /part\.sh exits while work\.sh is loading: .*nobody-knows: not found/,
     },
-    "one that ends before it takes its parts in": {
+    "a script that exits before sourcing its libraries": {
       change: { "work.sh": FEW["work.sh"]!.replace("set -eu\n", "exit 1\n") },
-      words: /work\.sh ends work\.sh/,
+      words: /work\.sh exits while work\.sh is loading/,
     },
-    "a check that fails where the one that runs does not": {
+    "a health check that fails while the installed version passes": {
       change: { "check-own.sh": "#!/bin/sh\nexit 1\n" },
-      words: /check-own\.sh fails, and that of the scripts that run \([0-9a-f]{12}\) does not/,
+      words: /check-own\.sh fails on this server, but the installed version \([0-9a-f]{12}\) passes/,
     },
-    "an upgrade that no shell can read": { change: { "upgrade.sh": "#!/bin/sh\n(\n" }, words: /upgrade\.sh: .*yntax/ },
-    "all that end at once": {
+    "a syntax error in upgrade.sh itself": {
+      change: { "upgrade.sh": "#!/bin/sh\n(\n" },
+      words: /upgrade\.sh: .*yntax/,
+    },
+    "every script exits immediately": {
       change: Object.fromEntries(Object.keys(FEW).map((name) => [name, "#!/bin/sh\nexit 1\n"])),
       words: /upgrade\.sh ended before its end \(exit code 1\)/,
     },
-    "an upgrade that does nothing": {
+    "an upgrade.sh that does nothing": {
       change: { "upgrade.sh": "#!/bin/sh\nexit 0\n" },
       words: /upgrade\.sh ended before/,
     },
   };
   for (const [what, { change, words }] of Object.entries(refusals)) {
-    test(`refused by name, and nothing is touched: ${what}`, () => {
+    test(`the upgrade is refused without changes, and the error names the script: ${what}`, () => {
       done(bring(FEW));
       const { status, stderr } = bring({ ...FEW, ...change });
       assert.notEqual(status, 0);
@@ -137,21 +140,21 @@ describe("a new version of the scripts on a machine", () => {
     });
   }
 
-  test("refused: other texts than those that were meant", () => {
+  test("scripts that do not match the expected checksum are refused", () => {
     done(bring(FEW));
     assert.match(bring(FEW, { version: "0123456789ab" }).stderr, /refused, nothing was touched/);
     runs(FEW);
   });
 
-  test("a check that fails with those that run as well is no reason against the new ones", () => {
+  test("a health check that already fails with the installed scripts does not block the upgrade", () => {
     done(bring({ ...FEW, "check-own.sh": "#!/bin/sh\nexit 1\n" }));
     const next = { ...FEW, "check-own.sh": "#!/bin/sh\nexit 2\n" };
     done(bring(next));
     runs(next);
   });
 
-  for (const [kind, exchanges] of Object.entries({ "at once": true, "one by one": false })) {
-    test(`those that fail in their place go back, ${kind}`, () => {
+  for (const [kind, exchanges] of Object.entries({ "with an atomic swap": true, "with a file-by-file swap": false })) {
+    test(`scripts that fail after installation are rolled back, ${kind}`, () => {
       if (!exchanges) withoutExchange();
       const former = { ...FEW, "former.sh": "#!/bin/sh\n" };
       done(bring(former));
@@ -160,12 +163,12 @@ describe("a new version of the scripts on a machine", () => {
       assert.notEqual(status, 0);
       assert.match(
         stderr,
-        new RegExp(`check-own\\.sh failed once .*; scripts ${computeScriptsVersion(former)} are back`),
+        new RegExp(`check-own\\.sh failed after installation; rolled back to scripts ${computeScriptsVersion(former)}`),
       );
       runs(former);
     });
 
-    test(`keepalived finds its checks at every moment, ${kind}`, async () => {
+    test(`keepalived's check scripts stay available throughout an upgrade, ${kind}`, async () => {
       if (!exchanges) withoutExchange();
       done(bring(FEW));
       const before = statSync(live).ino;
@@ -185,28 +188,28 @@ describe("a new version of the scripts on a machine", () => {
     });
   }
 
-  test("one that was cut before it had proved itself is taken back first", () => {
+  test("an upgrade that was interrupted before its checks passed is rolled back by the next one", () => {
     done(bring(FEW));
     renameSync(live, `${live}-former`);
     const unproved = { ...FEW, "check-own.sh": "#!/bin/sh\nexit 1\n" };
     done(bring(unproved));
     renameSync(`${live}-former`, `${live}.former`);
     writeFileSync(join(live, ".unproved"), "");
-    // Otherwise it would fail no worse than those that run.
+    // Without the rollback, the installed check would fail too, and the new one would be accepted.
     assert.match(bring({ ...unproved, "more.sh": "#!/bin/sh\n" }).stderr, /check-own\.sh fails/);
     runs(FEW);
   });
 
-  test("a text that was cut on its way brings nothing, wherever it was cut", () => {
+  test("a truncated installer installs nothing, wherever it was truncated", () => {
     const text = textOf(FEW);
     const complete = text.lastIndexOf("}") + 1;
     for (let length = 1; length < complete; length += 97) {
-      assert.notEqual(bring(FEW, { text: text.slice(0, length) }).status, 0, `cut after ${length} characters`);
+      assert.notEqual(bring(FEW, { text: text.slice(0, length) }).status, 0, `truncated after ${length} characters`);
       assert.deepEqual(readdirSync(folder.path), ["keepalived.conf"]);
     }
   });
 
-  test("a script with the end mark in it is refused", () => {
+  test("a script that contains the installer's end marker is refused", () => {
     assert.throws(() => textOf({ "a.sh": "x\nHA-CLUSTER-END-OF-SCRIPT\n" }), /a\.sh/);
   });
 });

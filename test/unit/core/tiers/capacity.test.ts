@@ -11,7 +11,7 @@ import { RUNTIMES, runtimeFiles } from "../../../../core/tiers/app/runtimes";
 import { fc } from "../../../support/randomCases";
 import { appHost, dualStack, existing, specOf } from "../../../support/specs";
 
-test("however many services lead to a server, its health checks find a thread that is free", () => {
+test("connection limits leave a thread free for health checks, however many services share a server", () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 11 }),
@@ -36,7 +36,7 @@ test("however many services lead to a server, its health checks find a thread th
   );
 });
 
-test("whatever a runtime is told, its settings say it, and it is read from them again", () => {
+test("each runtime's configured capacity can be parsed back from its rendered files", () => {
   for (const [runtime, { fixed }] of Object.entries(RUNTIMES)) {
     for (const most of [4, 24, 400]) {
       const written = fixed === "processes" ? { threads: most } : { processes: most };
@@ -51,7 +51,7 @@ test("whatever a runtime is told, its settings say it, and it is read from them 
   }
 });
 
-test("settings of which the state has the name alone are the usual ones", () => {
+test("a runtime file that the state stores only by name is read as having the default capacity", () => {
   for (const [runtime, { capacity }] of Object.entries(RUNTIMES)) {
     const [node] = createPlan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
     const named = compactBundle(bundleFiles(runtimeFiles(node!)), collectSharedTexts(SAMPLES).scripts);
@@ -60,7 +60,7 @@ test("settings of which the state has the name alone are the usual ones", () => 
   }
 });
 
-test("processes follow the machine unless either number is written", () => {
+test("the process count scales with the server unless `processes` or `threads` is set", () => {
   const follows = (app: object): boolean => {
     const [node] = createPlan(specOf(dualStack({ appServers: { app } }))).appServers;
     return bundleFiles(runtimeFiles(node!)).includes("app-processes.sh");
@@ -70,7 +70,7 @@ test("processes follow the machine unless either number is written", () => {
   assert.equal(follows({ threads: 12 }), false);
 });
 
-test("a group's only server is tried again, and not taken out for refusing", () => {
+test("connection errors do not take a group's only server out of rotation", () => {
   const limits = [{ web1: appHost(221) }, { web1: appHost(221), web2: appHost(222) }].map((hosts) => {
     const { loadBalancers } = createPlan(specOf(existing("debian-12", { appServers: { app: { hosts } } })));
     return loadBalancers[0]!.haproxy.backends[0]!.errorLimit;
@@ -78,12 +78,12 @@ test("a group's only server is tried again, and not taken out for refusing", () 
   assert.deepEqual(limits, [undefined, 2]);
 });
 
-test("a warning says where applications may want more connections than the database takes", () => {
+test("a warning is shown if the applications may open more connections than the database accepts", () => {
   const warnings = (app: object): string[] =>
     validateAndPlan(dualStack({ appServers: { app } }), "dev", new Date("2026-12-22T00:00:00Z")).warnings.map(
       ({ path, cause }) => `${path}: ${cause}`,
     );
-  assert.deepEqual(warnings({ perDatacenter: 20 }), [], "by default nobody is told what nobody changed");
+  assert.deepEqual(warnings({ perDatacenter: 20 }), [], "the default capacity must not cause a warning");
   assert.deepEqual(warnings({ processes: 4 }), []);
   const [warning, ...others] = warnings({ processes: 5 });
   assert.match(

@@ -9,7 +9,7 @@ import { dualStack, specOf } from "../../../support/specs";
 const app = (keys: object): Record<string, unknown> => dualStack({ appServers: { app: keys } });
 
 describe("the customer's environment variables", () => {
-  test("every service of the application reads them, and those that are not there leave no trace", () => {
+  test("every application service loads the variables, and no files are rendered if there are none", () => {
     const paths = (keys: object): string[] =>
       environmentFiles(createPlan(specOf(app(keys))).appServers[0]!).map(({ path }) => path.replace("/etc/", ""));
     assert.deepEqual(paths({}), []);
@@ -21,8 +21,8 @@ describe("the customer's environment variables", () => {
     ]);
   });
 
-  test("what systemd reads is what was written", () => {
-    // As systemd 252 reads what stands between double quotes (src/basic/env-file.c).
+  test("values are escaped so that systemd reads them unchanged", () => {
+    // Parses a double-quoted value like systemd 252 (src/basic/env-file.c).
     const read = (line: string): string => /^A="(.*)"\n$/.exec(line)![1]!.replaceAll(/\\(["\\`$])/g, "$1");
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('"', "\\", "`", "$", "'", " ", "a", "#", ";", "ä") }), (value) => {
@@ -33,7 +33,7 @@ describe("the customer's environment variables", () => {
     );
   });
 
-  test("each that can't be one is a problem, and no secret is shown", () => {
+  test("each invalid variable is reported without revealing secret values", () => {
     const { problems } = validate(
       app({
         environment: { "1ST": "x", LISTEN_PORT: "80", MODE: "x", EMPTY: "" },

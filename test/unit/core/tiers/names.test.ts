@@ -5,7 +5,7 @@ import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { ENGINES } from "../../../../core/tiers/database/engines";
 import { STORES } from "../../../../core/tiers/store/stores";
 
-/** Tests, docs, and examples of stack files. */
+/** Paths that may name a specific runtime, engine or store: tests, docs, tooling and example stack files. */
 const MAY_NAME = [
   "test",
   "docs",
@@ -18,7 +18,7 @@ const MAY_NAME = [
   "package-lock.json",
 ];
 
-test("no file outside core/tiers/ names what an application, a database or a store runs on", () => {
+test("no file outside core/tiers/ names a specific runtime, database engine or store", () => {
   assert.match(named(), /^core\/tiers\//m);
   assert.equal(named("core/tiers"), "");
 });

@@ -24,7 +24,7 @@ const pushed = (raw: Raw, id: string): string => renderBundles(createPlan(specOf
 const keys = fc.record({ strict: fc.boolean(), leaderTtl: fc.integer({ min: 7, max: 120 }) }, { requiredKeys: [] });
 
 describe("PostgreSQL", () => {
-  test("makes a stack without a problem, at its own port unless another is written", () => {
+  test("a PostgreSQL stack is valid, and uses port 5432 unless another port is set", () => {
     assert.deepEqual(validateAndPlan(stack(), "dev", new Date()).problems, []);
     assert.match(pushed(stack(), "app-dc1-1"), /^DATABASE_PORT=5432\nDATABASE_NAME=app\nDATABASE_ENGINE=postgresql$/m);
     const haproxy = pushed(stack({ port: 6000 }), "lb-dc1");
@@ -32,7 +32,7 @@ describe("PostgreSQL", () => {
     assert.match(haproxy, /httpchk OPTIONS \/primary\n[^]*:5432 check port 8008 inter 500ms .*shutdown-sessions/);
   });
 
-  test("no cluster that stands gets another engine", () => {
+  test("changing the database engine of a deployed cluster is refused", () => {
     for (const [before, now, runs] of [
       [dualStack(), stack({ port: 3306 }), "galera"],
       [stack(), dualStack({ database: { port: 5432 } }), "postgresql"],
@@ -43,7 +43,7 @@ describe("PostgreSQL", () => {
     }
   });
 
-  test("a watchdog is nobody's who did not ask for it, and is said to restart the nodes", () => {
+  test("the watchdog is off by default, and enabling it restarts the nodes", () => {
     assert.match(pushed(stack(), "db-dc1"), /^watchdog:\n {2}mode: "off"\n/m);
     assert.equal(pushed(stack({ watchdog: false }), "db-dc1"), pushed(stack(), "db-dc1"));
     const now = pushed(stack({ watchdog: true }), "db-dc1");
@@ -51,7 +51,7 @@ describe("PostgreSQL", () => {
     assert.deepEqual(changedFiles(pushed(stack(), "db-dc1"), now).map(postgresql.restartsFor), [true, true]);
   });
 
-  test("no other key and no datacenter restarts a node, and Patroni can keep whatever times follow", () => {
+  test("changing `strict`, `leaderTtl` or the datacenters restarts no node, and yields valid Patroni timeouts", () => {
     fc.assert(
       fc.property(keys, fc.boolean(), (written, two) => {
         const now = pushed(stack(written, two && written.strict !== true ? TWO : {}), "db-dc1");
@@ -77,7 +77,7 @@ describe("PostgreSQL", () => {
     assert.match(told, /db-dc1: postgresql changed; nothing stops/);
   });
 
-  test("applications are told the login that machines make for a password", () => {
+  test("applications receive the same login name that the database servers derive from the password", () => {
     const planned = createPlan(specOf(stack()));
     const ofMachine = `pg_fact() { echo app; }; . core/tiers/database/postgresql/node/postgresql-account.sh; pg_login "$1"`;
     const logins = ["One1", "Other2"].map((database) => {
@@ -94,7 +94,7 @@ describe("PostgreSQL", () => {
     assert.notEqual(logins[0], logins[1]);
   });
 
-  test("each server has what its own engine needs, and holds back that alone", () => {
+  test("servers get the update exclusions, firewall rules and driver of their own engine only", () => {
     const held = (raw: Raw, id: string): string => fileInBundle(pushed(raw, id), "/etc/apt/apt.conf.d/52ha-cluster");
     assert.match(held(stack(), "db-dc1"), /"\^postgresql";[^]*"\^etcd-";/);
     assert.match(held(dualStack(), "db-dc1"), /"\^mariadb-";/);
@@ -109,7 +109,7 @@ describe("PostgreSQL", () => {
     );
   });
 
-  test("a node lacks what it says that it does", () => {
+  test("the status output of a node is parsed into health problems and drift", () => {
     const read = (said: Record<string, string>) => postgresql.parseStatus(new Map(Object.entries(said)));
     assert.equal(read({}), undefined);
     for (const PostgreSQL of ["primary", "standby"])

@@ -16,7 +16,7 @@ mkdirSync(join(folder.path, "bin"));
 
 const SPARE = 102400;
 
-/** What is said of a release of 1000 KiB, packed 400, where the home of the login and /srv are on disks with so many KiB left. */
+/** Returns the disk space error for a 1000 KiB release (400 KiB packed), given the free KiB in $HOME and /srv. */
 function refusal(home: [disk: string, free: number], srv: [disk: string, free: number]): string {
   const line = ([disk, free]: [string, number]): string => `/dev/vda1 9999999 1 ${free} 1% ${disk}`;
   const df = `#!/bin/sh\necho Filesystem\ncase $2 in /srv* | /) echo '${line(srv)}' ;; *) echo '${line(home)}' ;; esac\n`;
@@ -30,15 +30,24 @@ function refusal(home: [disk: string, free: number], srv: [disk: string, free: n
   return stderr;
 }
 
-test("a release has room packed and unpacked, and some is left, or it is refused with what is missing and where", () => {
+test("a release needs space for its archive, its files and a reserve, and the error names the disk and the shortfall", () => {
   assert.equal(refusal(["/", SPARE + 1400], ["/", SPARE + 1400]), "");
   const whole = refusal(["/", SPARE + 1399], ["/", SPARE + 1399]);
-  assert.match(whole, /^no room for the release: it takes 1000 KiB, 400 more while it is packed/);
-  assert.match(whole, /^ {4}\/: 1 KiB, beside 103799 that are left\nMake some \(du -sk .*then pulumi up again$/m);
+  assert.match(whole, /^not enough disk space for the release: it needs 1000 KiB, plus 400 KiB for its archive/);
+  assert.match(
+    whole,
+    /^ {4}\/: needs 1 KiB more than the 103799 KiB available\nFree some space \(du -sk .*then run pulumi up again$/m,
+  );
 });
 
-test("disks of their own are looked at each", () => {
+test("the home directory and /srv are checked separately if they are on different disks", () => {
   assert.equal(refusal(["/home", 400], ["/", SPARE + 1000]), "");
-  assert.match(refusal(["/home", 399], ["/", SPARE + 1000]), /^ {4}\/home: 1 KiB, beside 399 that are left\nMake/m);
-  assert.match(refusal(["/home", 400], ["/", 5000]), new RegExp(`^ {4}/: ${SPARE - 4000} KiB, .*\nMake`, "m"));
+  assert.match(
+    refusal(["/home", 399], ["/", SPARE + 1000]),
+    /^ {4}\/home: needs 1 KiB more than the 399 KiB available\nFree/m,
+  );
+  assert.match(
+    refusal(["/home", 400], ["/", 5000]),
+    new RegExp(`^ {4}/: needs ${SPARE - 4000} KiB more .*\nFree`, "m"),
+  );
 });

@@ -41,7 +41,7 @@ function read(release: string, standing = NOBODY): Promise<ReleaseReadResult> {
 
 const pathOf = async (release: string): Promise<string> => (await read(release)).releases["app"]!.path;
 
-test("the same content has the same name, whoever built it, when, and of what", async () => {
+test("a release's name depends on its content, not on its location, timestamps or archive format", async () => {
   const files = { "index.php": "<?php", "lib/a.php": "a", "bin/run": "#!/bin/sh" };
   make("a/shop", files);
   make("b/shop", { ...files, ".git/HEAD": "ref" });
@@ -53,7 +53,7 @@ test("the same content has the same name, whoever built it, when, and of what", 
   assert.match(path, /^releases\/shop-[0-9a-f]{12}$/);
   assert.deepEqual([await pathOf("b/shop/"), await pathOf("./shop.tgz")], [path, path]);
 
-  // Servers take no path with a name that begins with a dot from each other.
+  // Servers refuse to copy a release from a peer if its name begins with a dot.
   make("-.shop", files);
   assert.match(await pathOf("./-.shop"), /^releases\/shop-[0-9a-f]{12}$/);
 
@@ -84,7 +84,7 @@ function unzip(name: string, into: string): void {
   execFileSync("python3", [script, join(folder, name), join(folder, into)], { stdio: "pipe" });
 }
 
-test("a zip is known by what servers unpack of it, in whichever order it has that", async () => {
+test("a zip release is identified by its unpacked content, regardless of entry order", async () => {
   const entries: Entry[] = [
     ["bin/", 0o40755, ""],
     ["bin/run", RUNS, "#!/bin/sh"],
@@ -100,7 +100,7 @@ test("a zip is known by what servers unpack of it, in whichever order it has tha
   assert.equal(archive!.kib, 1000);
 });
 
-test("nothing of a zip is written through its links", () => {
+test("unpacking a zip never writes through its symbolic links", () => {
   mkdirSync(join(folder, "theirs"));
   zip("through.zip", [
     ["out", LINK, "../theirs"],
@@ -110,7 +110,7 @@ test("nothing of a zip is written through its links", () => {
   assert.deepEqual(readdirSync(join(folder, "theirs")), []);
 });
 
-test("a zip that an earlier version brought is no new release until it is another file", async () => {
+test("a zip deployed by an earlier ha-cluster version keeps its release name until the file changes", async () => {
   zip("old.war", [["index.jsp", FILE, "1"]]);
   const sum = hash("sha256", readFileSync(join(folder, "old.war")));
   const path = `releases/old-${hash("sha256", `${sum} old.war\n`).slice(0, 12)}`;
@@ -121,7 +121,7 @@ test("a zip that an earlier version brought is no new release until it is anothe
   assert.match(describeReleaseChanges(next.releases, toRecordedReleases(releases))[0]!, /; changed index\.jsp$/);
 });
 
-test("says which files are others, and of a large release which folders", async () => {
+test("the summary lists the changed files of a release, or the changed folders of a large one", async () => {
   make("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
   const { releases } = await read("site");
   const before = toRecordedReleases(releases);
@@ -145,7 +145,7 @@ test("says which files are others, and of a large release which folders", async 
   );
 });
 
-test("what can't be one is a problem with its key, and says what to write", async () => {
+test("an invalid release is reported with its stack file key and a hint", async () => {
   mkdirSync(join(folder, "nothing"));
   make("", { "notes.txt": "x", "broken.tar.gz": "x", "broken.war": "x" });
   zip("outside.zip", [["../index.php", FILE, "x"]]);
@@ -172,7 +172,7 @@ test("what can't be one is a problem with its key, and says what to write", asyn
   }
 });
 
-test("who has not built it changes other things all the same, as long as every server has it", async () => {
+test("a release that is missing locally is only a warning if every server already has it", async () => {
   const path = "releases/shop-0123456789ab";
   const servers = ["app-dc1-1", "app-dc2-1", "lb-dc1"].map((id) => ({ id }));
   const standing: DeployedReleases = {

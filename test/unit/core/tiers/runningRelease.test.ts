@@ -7,7 +7,7 @@ const on = (name: string, runs: string, previous?: string): ServerReleases => ({
   ...(previous !== undefined && { previous }),
 });
 
-test("all go back to one release, and who lacks it keeps nobody from that", () => {
+test("all servers switch to the same release, and a server that lacks it does not block the others", () => {
   const all = [on("app1", "new", "old"), on("app2", "new", "old"), { ...on("app3", "new"), has: ["new"] }];
   const [first, second, third] = all;
   const found = { release: "old", servers: [first, second], without: [third] };
@@ -16,7 +16,7 @@ test("all go back to one release, and who lacks it keeps nobody from that", () =
   assert.equal(planReleaseSwitch("gone", all), "there is no release gone on app1, app2, app3");
 });
 
-test("what ran before is asked for by its name where that is not the same everywhere", () => {
+test("switching to `previous` is refused if the servers have different previous releases", () => {
   const stopped = [on("app1", "new", "old"), on("app2", "old", "older")];
   const refused = "previous is not the same release on all servers; specify the release by name";
   assert.equal(planReleaseSwitch("previous", stopped), refused);

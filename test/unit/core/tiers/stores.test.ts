@@ -32,7 +32,7 @@ function changed(before: Raw, now: Raw) {
 }
 
 describe("stores", () => {
-  test("all fit into one cluster, and no row has an address of anybody else", () => {
+  test("all stores fit into one cluster without address conflicts", () => {
     const all = Object.fromEntries(Object.keys(STORES).map((name) => [name, leastOf(name)]));
     assert.deepEqual(validateAndPlan(dualStack({ stores: all }), "dev", new Date()).problems, []);
     assert.equal(new Set(Object.values(STORES).map(({ addressRow: row }) => row)).size, Object.keys(STORES).length);
@@ -42,7 +42,7 @@ describe("stores", () => {
     assert.equal(new Set([...rows, ...listServers(createPlan(spec)).map(({ internal }) => internal)]).size, 12 + 9);
   });
 
-  test("one that comes touches no database, and no application that does not use it", () => {
+  test("adding a store changes no database server, and no application that does not use it", () => {
     assert.deepEqual(found({ now: USED }), []);
     const { told } = changed(dualStack(), UNUSED);
     assert.match(told, /redis-dc2: created/);
@@ -50,7 +50,7 @@ describe("stores", () => {
     assert.match(changed(UNUSED, USED).told, /app-dc1-1: .*the application restarts/);
   });
 
-  test("load balancers give up a Redis that hangs when Sentinels do, and no sooner", () => {
+  test("load balancers mark an unresponsive Redis as down after the same time as the Sentinels", () => {
     fc.assert(
       fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
         const text = renderBundles(createPlan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)[
@@ -64,7 +64,7 @@ describe("stores", () => {
     );
   });
 
-  test("its own keys restart it, a datacenter that leaves does not", () => {
+  test("changing Redis settings restarts Redis, but removing a datacenter does not", () => {
     assert.match(
       changed(UNUSED, dualStack({ stores: { redis: { cache: true } } })).told,
       /redis-dc1: redis.conf changed; Redis restarts/,
@@ -78,7 +78,7 @@ describe("stores", () => {
     assert.match(changed(USED, two).told, /redis-dc1: .*nothing stops/);
   });
 
-  test("with two datacenters a restart is said to stop it, and the third one's address is no VIP", () => {
+  test("with two datacenters, a restart is reported as an outage, and the third store address cannot be the VIP", () => {
     const two = (raw: Raw): Raw => ({ ...raw, datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK });
     const cache = dualStack({ stores: { redis: { cache: true } } });
     assert.match(changed(two(UNUSED), two(cache)).told, /^Redis: STOPS while either of its two servers is down/m);
@@ -92,21 +92,21 @@ describe("stores", () => {
   });
 
   refuses(
-    "it does not go unasked",
+    "removing a store without `mayDelete` is refused",
     { before: UNUSED, now: dualStack() },
     "stores.redis",
     /with all its data/,
     /mayDelete: \[redis\]/,
   );
   refuses(
-    "nor while it is used",
+    "removing a store that applications still use is refused",
     { before: USED, now: dualStack({ mayDelete: ["redis"] }) },
     "stores.redis",
     /still use it: `app-dc1-1`/,
     /use two runs/,
   );
   refuses(
-    "no server of it is made anew while passwords are turned over",
+    "recreating a store server during a password rotation is refused",
     {
       before: USED,
       now: { ...USED, image: "debian-12-next", mayReplace: ["redis-dc1"], secretVersions: { databasePassword: 2 } },
@@ -116,7 +116,7 @@ describe("stores", () => {
     /first rotate the password/,
   );
 
-  test("it goes when it is told to, also where the customer has another one by that variable", () => {
+  test("`mayDelete` removes a store even if the application sets REDIS_HOST to an external server", () => {
     const appServers = { app: { environment: { REDIS_HOST: "203.0.113.9" } } };
     assert.deepEqual(
       found({ before: { ...UNUSED, appServers }, now: dualStack({ appServers, mayDelete: ["redis"] }) }),
@@ -124,7 +124,7 @@ describe("stores", () => {
     );
   });
 
-  test("is at both internal VIPs while applications go from one to the other", () => {
+  test("a store is reachable at both the old and the new internal VIP while the VIP changes", () => {
     const at = (vip: string): Raw => ({ ...USED, internal: { cidr: "198.51.100.0/24", vip } });
     const { planned, change } = changed(at("198.51.100.1"), at("198.51.100.2"));
     const node = planned.loadBalancers[0]!;
@@ -133,7 +133,7 @@ describe("stores", () => {
     assert.equal(change.moves["redis-dc1"]?.due, true);
   });
 
-  test("verify wants one writer, and every server to do its part", () => {
+  test("verify requires exactly one writer, and every store server to be healthy", () => {
     const all = fixture.deployed(fixture.state({ stores }));
     const findings = (name: string, facts: Partial<ClusterObservations["looks"][number]["facts"]>): string[] => {
       const seen = fixture.healthy(all);
@@ -153,7 +153,7 @@ describe("stores", () => {
     assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 4);
   });
 
-  test("verify wants all load balancers to have the same writer, of each store its own", () => {
+  test("verify requires all load balancers to agree on each store's writer", () => {
     const all = fixture.deployed(fixture.state({ stores }));
     fc.assert(
       fc.property(fc.array(fc.constantFrom("a", "b", "c"), { minLength: 3, maxLength: 3 }), (writers) => {
@@ -173,7 +173,7 @@ describe("stores", () => {
     );
   });
 
-  test("the example of docs/develop.md fits this tree, and touches its folder and the list alone", () => {
+  test("the example patch of docs/develop.md applies, and changes only its own folder and the list of stores", () => {
     const how = "memcached" in STORES ? ["--reverse"] : [];
     const touched = execFileSync("git", ["apply", ...how, "--check", "--numstat", "docs/examples/memcached.patch"], {
       cwd: ROOT,

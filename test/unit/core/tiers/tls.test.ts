@@ -28,7 +28,7 @@ const PLANS = TLS_STEPS.map((step) => createPlan(specOf(at(step))));
 const DERIVED = new DerivedSecrets("of the tests");
 
 describe("database.tls", () => {
-  test("takes one step in each run, and names the next", () => {
+  test("may change by only one step per run, and the error names the next step", () => {
     for (const [from, before] of TLS_STEPS.entries())
       for (const [to, now] of TLS_STEPS.entries()) {
         const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`/.exec(mend)?.[1]);
@@ -41,7 +41,7 @@ describe("database.tls", () => {
     assert.deepEqual(found({ now: at("required"), state: () => [] }), []);
   });
 
-  test("goes on or back, and no further, wherever a run was cut", () => {
+  test("after an interrupted run, allows only finishing or reverting that step", () => {
     const servers = ["db-dc1", "db-dc2", "db-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
     const pushed = new Map(stateOf(PLANS[2]!).map((each) => [each.urn, each]));
     fc.assert(
@@ -58,18 +58,36 @@ describe("database.tls", () => {
   const password = { secretVersions: { databasePassword: 2 } };
   const vip = { internal: { ...(dualStack().internal as object), vip: "198.51.100.2" } };
   const anew = { ...password, image: "debian-12-next", mayReplace: ["db-dc1"] };
-  refuses("not with another password", { now: at("offered", password) }, "database.tls", /password/, /two runs/);
-  refuses("not with a move", { now: at("offered", vip) }, "database.tls", /before secrets/, /two runs/);
-  refuses("keeps the VIP", { before: at("used"), now: at("used", vip) }, "internal.vip", /certificate/, /offered/);
   refuses(
-    "keeps its servers",
+    "cannot change together with the database password",
+    { now: at("offered", password) },
+    "database.tls",
+    /password/,
+    /two runs/,
+  );
+  refuses(
+    "cannot change together with the internal VIP",
+    { now: at("offered", vip) },
+    "database.tls",
+    /before secrets/,
+    /two runs/,
+  );
+  refuses(
+    "the internal VIP cannot change while TLS is in use",
+    { before: at("used"), now: at("used", vip) },
+    "internal.vip",
+    /certificate/,
+    /offered/,
+  );
+  refuses(
+    "a database server cannot be recreated during a password rotation while TLS is in use",
     { before: at("used"), now: at("used", anew) },
     "secretVersions.databasePassword",
     /db-dc1.*trust/,
     /two runs/,
   );
 
-  test("has a preview say that databases restart for another password", () => {
+  test("the preview reports that a password rotation restarts the databases if TLS is enabled", () => {
     for (const [index, step] of TLS_STEPS.entries()) {
       const [standing, planned] = [parseDeployedState(stateOf(PLANS[index]!)), createPlan(specOf(at(step, password)))];
       const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
@@ -77,7 +95,7 @@ describe("database.tls", () => {
     }
   });
 
-  test("is not turned over while a database is off, or yet to come", () => {
+  test("certificates cannot be rotated while a database server is down or not yet created", () => {
     const [standing, planned] = [parseDeployedState(stateOf(PLANS[2]!)), createPlan(specOf(at("used", password)))];
     const change = computeChange(planned, standing);
     for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
@@ -87,26 +105,26 @@ describe("database.tls", () => {
       );
   });
 
-  test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {
+  test("a database server may be recreated during an interrupted rotation, which could not finish otherwise", () => {
     const [standing, planned] = [parseDeployedState(stateOf(PLANS[2]!)), createPlan(specOf(at("used", anew)))];
     standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
     const change = computeChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
     assert.deepEqual([change.replaced.length, checkTlsChange(planned, standing, change)], [1, []]);
   });
 
-  test("believes an operator who says that servers have what the file says, and the state is older", () => {
+  test("an operator can override an outdated state by declaring that the servers already have the configured step", () => {
     const [standing, planned] = [parseDeployedState(stateOf(PLANS[0]!)), PLANS[3]!];
     const refused = (stands: string) =>
       checkTlsChange(planned, standing, computeChange(planned, standing), stands).length;
     assert.deepEqual(TLS_STEPS.map(refused), [1, 1, 1, 0]);
   });
 
-  test("lets those be, where they do no harm", () => {
+  test("allows a VIP change at `offered`, and a password rotation at `required`", () => {
     assert.deepEqual(found({ before: at("offered"), now: at("offered", vip) }), []);
     assert.deepEqual(found({ before: at("required"), now: at("required", password) }), []);
   });
 
-  test("brings with each step what the docs say", () => {
+  test("each step renders the documented settings", () => {
     const all = PLANS.map((each) => renderBundles(each, SAMPLES));
     const having = (id: string, line: RegExp): string =>
       TLS_STEPS.filter((_, step) => line.test(all[step]![id]!)).join();
@@ -120,7 +138,7 @@ describe("database.tls", () => {
     assert.deepEqual(changedFiles(all[2]!["db-dc1"]!, all[3]!["db-dc1"]!).filter(galera.restartsFor), []);
   });
 
-  test("gives a key to databases and their witness alone", () => {
+  test("only database servers and the witness receive a private key", () => {
     const given = (step: number) =>
       ROLES.flatMap((role) =>
         databaseTlsFiles(PLANS[step]!, role, DERIVED).map(
@@ -135,7 +153,7 @@ describe("the databases' certificates", () => {
   const VIP = "198.51.100.1";
   const own = (text: string): string => text.slice(text.indexOf("-----BEGIN PRIVATE"));
 
-  test("are the same in every run, and their key is not the authority's", () => {
+  test("are deterministic, and do not use the CA's private key", () => {
     const text = DERIVED.databaseCertificates(VIP);
     assert.equal(new DerivedSecrets("of the tests").databaseCertificates(VIP), text);
     const key = createPrivateKey(own(text));
@@ -145,7 +163,7 @@ describe("the databases' certificates", () => {
     );
   });
 
-  test("are good at their address for whoever trusts one of their versions, also of a former root secret, by OpenSSL", (t) => {
+  test("pass OpenSSL verification for their address with the CA of any included version, even of a previous root secret", (t) => {
     const folder = temporaryFolder();
     t.after(() => folder.remove());
     const now = { sshKey: "1.a", hostKeys: "1.a", vrrpPassword: "1.a", databasePassword: "1.a" } as const;

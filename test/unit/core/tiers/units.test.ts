@@ -6,7 +6,7 @@ import { runtimeFiles, RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { dualStack, specOf } from "../../../support/specs";
 
 for (const runtime of Object.keys(RUNTIMES))
-  test(`${runtime}: an application outlives one process without memory, and is started however often it ends`, () => {
+  test(`${runtime}: the application survives an OOM kill of one process, and has no restart limit`, () => {
     const [app] = createPlan(specOf(dualStack({ appServers: { app: { runtime, perDatacenter: 1 } } }))).appServers;
     const services = runtimeFiles(app!).filter(({ path }) => path.endsWith(".service"));
     for (const unit of [renderAppUnit(app!) + APP_OOM_POLICY_FILE.text, ...services.map(({ text }) => text)])
@@ -14,7 +14,7 @@ for (const runtime of Object.keys(RUNTIMES))
         assert.ok(unit.split("\n").includes(line), unit);
   });
 
-test("java: uploads and compiled pages are on the disk, and none of them outlive the application", () => {
+test("java: uploads and compiled pages are stored on disk, and deleted at every start", () => {
   const [app] = createPlan(
     specOf(dualStack({ appServers: { app: { runtime: "java", perDatacenter: 1 } } })),
   ).appServers;

@@ -18,24 +18,24 @@ function sh(script: string): string[] {
   return stdout.trim().split("\n");
 }
 
-/** Whether unattended-upgrades leaves a package alone: it tries each expression from the start of the name. */
+/** Whether unattended-upgrades skips a package. It matches each pattern against the start of the name. */
 function left(name: string, held: readonly string[] = []): boolean {
   const text = updateExclusionFiles(held).find(({ path }) => path.endsWith("/52ha-cluster"))!.text;
   return [...text.matchAll(/^ +"(.*)";$/gm)].some(([, expression]) => new RegExp(`^(?:${expression!})`).test(name));
 }
 
-/** Of Debian 12, what the packages bring that a runtime names. */
+/** Dependencies that each runtime's packages install on Debian 12. */
 const BROUGHT: Record<string, string[]> = {
   java: ["libtomcat10-java", "libeclipse-jdt-core-java", "openjdk-17-jre-headless"],
   php: ["php8.2-fpm", "php8.2-opcache", "apache2-data"],
   python: ["python3.11-minimal", "libpython3.11-stdlib", "python3-gunicorn"],
   rails: ["ruby-rack", "ruby-nio4r", "ruby3.1", "libruby3.1", "rake"],
 };
-/** No code, or a library that stays in memory as it was loaded, of which `npm run patch` sees that it was replaced. */
+/** Packages that may update automatically: data, or code that stays loaded and that `ha-cluster patch` finds stale. */
 const OTHERS = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "media-types"];
 
 for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
-  test(`${name}: nothing but \`npm run patch\` updates what an application runs on, and that only where one does`, () => {
+  test(`${name}: the runtime's packages are excluded from automatic updates, but only on servers that use the runtime`, () => {
     const script = join(ROOT, "core", "tiers", "app", name, `runtime-${name}.sh`);
     const needed = sh(`app_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(
       (each) => !OTHERS.includes(each),
@@ -45,7 +45,7 @@ for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
     for (const each of OTHERS) assert.ok(!left(each, held), each);
   });
 
-test("an application's workers are its daemons: they stop for an update, and start on what it brought", () => {
+test("application workers count as role daemons, so that patching restarts them", () => {
   for (const name of ["queue", "mail-out"]) writeFileSync(join(folder.path, `app-worker-${name}.service`), "");
   const role = sourcedRole("app-server", folder.path);
   const daemons = (prefix: string): string[] => sh(`${role}; WORKERS=${folder.path}/${prefix}; app_server_daemons`);

@@ -19,7 +19,7 @@ const read = (database: unknown) => validate(dualStack({ database }), "dev");
 const planned = (database: object) => createPlan(specOf(dualStack({ database })));
 const bundles = (database: object) => renderBundles(planned(database), SAMPLES);
 
-test("databases alone get a file for them, which restarts nothing; passwords are root's, and say for which users they are", () => {
+test("only database servers receive the users file, and passwords go in a root-only file tied to that user list", () => {
   const [without, now] = [bundles({}), bundles(BLOG)];
   for (const [id, text] of Object.entries(now))
     assert.deepEqual(changedFiles(without[id]!, text), id.startsWith("db-") ? [DATABASE_USERS_FILE] : []);
@@ -32,7 +32,7 @@ test("databases alone get a file for them, which restarts nothing; passwords are
   assert.ok(!bundles({ ...BLOG, users: { wp: { password, reads: ["app", "blog"] } } })["db-dc1"]!.includes(list));
 });
 
-test("no name or password is taken that could end a word in shell or SQL, and no password is shown", () => {
+test("names and passwords with shell or SQL metacharacters are refused without revealing the password", () => {
   const marks = fc.constantFrom(..."' \" ` \\ $ ; & | ( ) < > é".split(" "), " ", "\n");
   fc.assert(
     fc.property(marks, (mark) => {
@@ -57,7 +57,7 @@ test("no name or password is taken that could end a word in shell or SQL, and no
   }
 });
 
-test("names that are taken are refused, and those that only look like them are not", () => {
+test("reserved database names are refused, and similar names are accepted", () => {
   const isRefused = (name: string): boolean => read({ databases: [name] }).problems.length > 0;
   for (const name of "root sys template1 pg pg_x ha_cluster a_owner a_reader app_0123abcd".split(" "))
     assert.ok(isRefused(name), name);
@@ -71,7 +71,7 @@ test("a password has 16 to 128 characters", () => {
   assert.deepEqual([15, 16, 128, 129].map(problemsOf), [1, 0, 0, 1]);
 });
 
-test("a password in the clear is refused", () => {
+test("an unencrypted password is refused", () => {
   assert.deepEqual(
     checkUnencryptedSecrets({ database: BLOG }).map(({ path }) => path),
     ["database.users.wp.password"],
@@ -79,7 +79,7 @@ test("a password in the clear is refused", () => {
   for (const users of [null, password]) assert.deepEqual(checkUnencryptedSecrets({ database: { users } }), []);
 });
 
-test("a preview says once what comes, changes and goes, as long as one node has yet to hear", () => {
+test("the preview lists each added, changed or removed user and database once, while any node lacks the change", () => {
   const said = (before: object, now: object) =>
     describeUserChanges(planned(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
   assert.deepEqual(said(BLOG, BLOG), []);
@@ -97,7 +97,7 @@ test("a preview says once what comes, changes and goes, as long as one node has 
   ]);
 });
 
-test("what a node says of them is drift, whatever the engine", () => {
+test("a user problem reported by a node counts as drift for every engine", () => {
   for (const engine of Object.values(ENGINES)) {
     assert.equal(engine.parseStatus(new Map([["users", "wp is locked"]]))?.astray[0]?.found, "wp is locked");
     assert.equal(engine.parseStatus(new Map([["users", ""]]))?.astray.length, 0);

@@ -31,13 +31,13 @@ for (const name of ["elasticsearch", "mongodb"])
     const paths = (raw: Raw): string[] => problems(raw).map(({ path }) => path.replace(`stores.${name}.`, ""));
     const newer = `${leastOf(name)["version"]!}0`;
 
-    test("wants a version and a key, and says where that is", () => {
+    test("requires a version and a repository key, and the error links to the key", () => {
       const bare = dualStack({ stores: { [name]: {} } });
       assert.deepEqual(paths(bare).sort(), ["repositoryKey", "version"]);
       assert.match(formatProblems(problems(bare), "test"), /signs the repository \(https:/);
     });
 
-    test("refuses what would be another line, another series or a secret in a preview, and does not repeat it", () => {
+    test("refuses injected lines, unsupported versions and embedded secrets without echoing the secret", () => {
       const bad: Record<string, unknown[]> = {
         version: ["9.0.1", `${newer}\n`, `${newer} hunter2`, `1${newer}`, 8],
         repository: ["https://me:hunter2@example.com/apt", "ftp://example.com", "https://example.com\nTrusted: yes"],
@@ -55,13 +55,13 @@ for (const name of ["elasticsearch", "mongodb"])
         }
     });
 
-    test("its key is one field of the source, also with a header and the line ends of Windows", () => {
+    test("renders the repository key as one Signed-By field, even with an armor header and Windows line endings", () => {
       const repositoryKey = PUBLIC_KEY.replace("\n", "\nVersion: GnuPG v2\n").replaceAll("\n", "\r\n");
       const files = renderBundles(createPlan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
       assert.match(files, /\nSigned-By:\n -----BEGIN.*\n Version: GnuPG v2\n \.\n( \S+\n)+ -----END.*\n==> /);
     });
 
-    test("restarts for a version, and not for where it comes from", () => {
+    test("restarts when the version changes, but not when the repository changes", () => {
       assert.match(told(having(name), having(name, { version: newer })), /-dc1: packages changed; \w+ restarts/);
       assert.match(
         told(having(name), having(name, { repository: "http://example.com" })),
@@ -69,7 +69,7 @@ for (const name of ["elasticsearch", "mongodb"])
       );
     });
 
-    test("is said to stop with one of two datacenters", () => {
+    test("the preview reports a restart as an outage if there are only two datacenters", () => {
       const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
       assert.match(told(having(name, {}, two), having(name, { version: newer }, two)), /: STOPS while either/);
       const turned = told(having(name, {}, two), having(name, {}, { ...two, secretVersions: { databasePassword: 2 } }));
@@ -77,7 +77,7 @@ for (const name of ["elasticsearch", "mongodb"])
       assert.equal(/: STOPS while either/.test(turned), name === "mongodb", turned);
     });
 
-    test("gets no other passwords while a server comes, leaves or is lost", () => {
+    test("refuses a password rotation while a server is being added, is being removed or is missing", () => {
       const turned = { secretVersions: { databasePassword: 2 } };
       const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
       const refused = (each: Case): string =>
@@ -96,7 +96,7 @@ for (const name of ["elasticsearch", "mongodb"])
       );
     });
 
-    test("an application has another user with another password, and can't name its own", () => {
+    test("derives the application's user name from the password, and refuses an override", () => {
       const [user, password] = [`${name.toUpperCase()}_USER`, `${name.toUpperCase()}_PASSWORD`];
       assert.deepEqual(storePasswordVariables([name], { storePassword: () => "abc" }), {
         [user]: "app-ba7816bf",
@@ -107,12 +107,12 @@ for (const name of ["elasticsearch", "mongodb"])
     });
   });
 
-test("an application of Redis may have a variable for a user", () => {
+test("an application that uses Redis may set REDIS_USER", () => {
   const appServers = { app: { uses: ["redis"], environment: { REDIS_USER: "default" } } };
   assert.deepEqual(validateAndPlan(having("redis", {}, { appServers }), "dev", new Date()).problems, []);
 });
 
-test("MongoDB alone is said to restart for other passwords, and not for downAfter", () => {
+test("a password rotation restarts MongoDB but not Elasticsearch, and changing downAfter does not restart MongoDB", () => {
   const turned = (name: string): string =>
     told(having(name), having(name, {}, { secretVersions: { databasePassword: 2 } }));
   assert.match(turned("mongodb"), /mongodb-dc1: .*MongoDB restarts twice/);
@@ -123,20 +123,20 @@ test("MongoDB alone is said to restart for other passwords, and not for downAfte
   );
 });
 
-test("the load balancers' question to MongoDB is as long as it says", () => {
+test("the length fields of the MongoDB health check message match its size", () => {
   const message = Buffer.from(mongodb.check[0]!.send, "hex");
   assert.deepEqual([message.readInt32LE(0), message.readInt32LE(21)], [message.length, message.length - 21]);
 });
 
 refuses(
-  "Elasticsearch does not go back",
+  "downgrading Elasticsearch is refused",
   { before: having("elasticsearch", { version: "8.19.10" }), now: having("elasticsearch", { version: "8.19.9" }) },
   "stores.elasticsearch.version",
   /a server has 8.19.10/,
   /set it to 8.19.10 or higher/,
 );
 
-test("whichever two versions, that is refused for the lower one alone, and MongoDB goes both ways", () => {
+test("Elasticsearch refuses exactly the downgrades, while MongoDB allows patch version changes in both directions", () => {
   const refused = (name: string, from: string, to: string): boolean =>
     found({ before: having(name, { version: from }), now: having(name, { version: to }) }).length > 0;
   fc.assert(
@@ -148,7 +148,7 @@ test("whichever two versions, that is refused for the lower one alone, and Mongo
   );
 });
 
-test("Elasticsearch's servers hang up on the two others after a third of downAfter, 1 s at least; of two none does", () => {
+test("Elasticsearch servers disconnect from unreachable peers after a third of downAfter (at least 1 s), unless there are only two", () => {
   for (const [downAfter, seconds] of [
     [1000, 1],
     [3000, 1],

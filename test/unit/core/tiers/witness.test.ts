@@ -18,7 +18,7 @@ import { SAMPLES } from "../../../support/samples";
 import { AT_RISK, dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
-test("whatever its name and slot, a witness comes and goes with no other change than who is known", () => {
+test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", () => {
   const three = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: 3, maxLength: 3 });
   const engines = fc.constantFrom(...Object.keys(ENGINES));
   const property = fc.property(
@@ -61,7 +61,7 @@ test("whatever its name and slot, a witness comes and goes with no other change 
   fc.assert(property, { numRuns: draws(8) });
 });
 
-test("it needs no address of the provider, and has a flavor of its own", () => {
+test("a witness needs no external address, and can have its own flavor", () => {
   const raw = dualStack({
     datacenters: { a: { witness: true }, b: {}, c: {} },
     database: { flavor: { a: "tiny", b: "large", c: "large" } },
@@ -75,7 +75,7 @@ test("it needs no address of the provider, and has a flavor of its own", () => {
   assert.equal(createPlan(spec!).witness!.flavor, "tiny");
 });
 
-test("Galera's nodes count it, and it is no copy of the data", () => {
+test("the reported Galera cluster size excludes the witness, which holds no data", () => {
   const size = (addresses: string) =>
     ENGINES.galera!.parseStatus(
       new Map(Object.entries({ wsrep_cluster_size: "3", wsrep_incoming_addresses: addresses })),
@@ -84,5 +84,17 @@ test("Galera's nodes count it, and it is no copy of the data", () => {
 });
 
 const [witnessed, path] = [dualStack(WITH_WITNESS), "datacenters.dc3.witness"];
-refuses("a datacenter that becomes one", { now: witnessed }, path, /would swap/, /two runs.*mayDelete: \[db-dc3]/);
-refuses("and the reverse", { before: witnessed, now: dualStack() }, path, /would swap/, /\(with `quorumRisk`\)/);
+refuses(
+  "converting a full datacenter to a witness in one run is refused",
+  { now: witnessed },
+  path,
+  /would swap/,
+  /two runs.*mayDelete: \[db-dc3]/,
+);
+refuses(
+  "converting a witness to a full datacenter in one run is refused",
+  { before: witnessed, now: dualStack() },
+  path,
+  /would swap/,
+  /\(with `quorumRisk`\)/,
+);
