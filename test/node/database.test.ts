@@ -23,7 +23,7 @@ let application: Application;
 
 before(async () => {
   site = Site.open();
-  // On the first one MariaDB already runs alone, as after an installation by hand.
+  // The first server already runs a standalone MariaDB, as after a manual installation.
   databases = await Promise.all(
     HOSTS.map((host, index) => bootDatabase(site, `db${index + 1}`, host, index === 0 ? ["mariadb"] : [])),
   );
@@ -35,28 +35,33 @@ after(() => site.close());
 const status = (host: number): Promise<string> => application.status(host);
 const ask = (path: string, ...options: string[]): Promise<string> => application.ask(path, ...options);
 
-test("a first push that fails after it has started the cluster can be repeated", async () => {
+test("a first push that fails after bootstrapping the cluster can be retried", async () => {
   const db1 = databases[0]!;
   await db1.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${address(211)} 9200`);
-  await until("the squatter listens", async () => (await db1.output("ss -Hltn")).includes(":9200"), Boolean, {
-    seconds: 10,
-  });
+  await until(
+    "another process to occupy the status port",
+    async () => (await db1.output("ss -Hltn")).includes(":9200"),
+    Boolean,
+    {
+      seconds: 10,
+    },
+  );
   await letFound(db1);
   const result = await db1.push("database", "files", databaseFiles(211));
   await db1.output("systemctl stop squatter");
   assert.notEqual(result.code, 0);
   assert.match(
     result.text,
-    /started the cluster(.*\n)*.*Address already in use(.*\n)*The previous files are back and applied/,
+    /bootstrapped the cluster(.*\n)*.*Address already in use(.*\n)*The previous files were restored and applied/,
   );
   assert.equal(await db1.output("systemctl is-active mariadb || :; ls /etc/ha-cluster"), "inactive");
 });
 
-test("three machines form a Galera cluster by pushes alone", async () => {
+test("pushes to three servers form a Galera cluster", async () => {
   for (const machine of databases) assertDone(await machine.push("database", "secrets", databaseSecrets(PASSWORD)));
   const started = assertDone(await databases[0]!.push("database", "files", databaseFiles(211)));
-  assert.match(started.stdout, /started the cluster/);
-  // In turn, as the program has it: two at once may part the donor from its cluster (long/joining.test.ts).
+  assert.match(started.stdout, /bootstrapped the cluster/);
+  // Join one at a time, as a deployment does. Parallel joins can cost the donor its quorum (long/joining.test.ts).
   for (const index of [1, 2]) {
     const joined = await databases[index]!.push("database", "files", databaseFiles(HOSTS[index]!));
     assert.match(assertDone(joined).stdout, /joined and synced after [0-9.]+ s, [23] nodes/);
@@ -70,7 +75,7 @@ test("three machines form a Galera cluster by pushes alone", async () => {
   }
 });
 
-test("the account exists, and what one node writes another reads", async () => {
+test("the application's account exists, and its writes replicate to other nodes", async () => {
   const client = `mariadb --defaults-extra-file=/tmp/client -h ${address(211)} -N app`;
   const options = `[client]\nuser=app\npassword='${PASSWORD.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'\n`;
   await databases[2]!.run("umask 077; cat >/tmp/client", options);
@@ -84,7 +89,7 @@ test("the account exists, and what one node writes another reads", async () => {
   );
 });
 
-test("the same pushes again change nothing", async () => {
+test("repeating a push changes nothing", async () => {
   const before = await databases[1]!.output("systemctl show -p MainPID --value mariadb");
   assert.match(
     assertDone(await databases[1]!.push("database", "files", databaseFiles(212))).stdout,
@@ -97,14 +102,17 @@ test("the same pushes again change nothing", async () => {
   assert.equal(await databases[1]!.output("systemctl show -p MainPID --value mariadb"), before);
 });
 
-test("a MariaDB that does not answer is left as it is, whatever is pushed", async () => {
+test("a push is refused while MariaDB is unresponsive, and does not restart it", async () => {
   const pid = await databases[1]!.output("systemctl show -p MainPID --value mariadb");
   const text = edit(databaseFiles(212), "meta l4proto icmp accept\n", "meta l4proto icmp accept\n        counter\n");
   await databases[1]!.output("mv /run/mysqld/mysqld.sock /run/mysqld/away");
   try {
     const refused = await databases[1]!.push("database", "files", text);
     assert.notEqual(refused.code, 0);
-    assert.match(refused.stderr, /nothing was touched(.*\n)*.*has not answered for 20 s; it is left as it is/);
+    assert.match(
+      refused.stderr,
+      /nothing was touched(.*\n)*.*has not responded on this server for 20 s\. It was left running/,
+    );
   } finally {
     await databases[1]!.output("mv /run/mysqld/away /run/mysqld/mysqld.sock");
   }
@@ -112,7 +120,7 @@ test("a MariaDB that does not answer is left as it is, whatever is pushed", asyn
   assert.equal(await databases[1]!.output("systemctl show -p MainPID --value mariadb"), pid);
 });
 
-test("the status service says 200 for a synced node, 503 and why for any other", async () => {
+test("the status service returns 200 for a synced node, and otherwise 503 with the reason", async () => {
   const balancersHear = (words: string) => application.balancersHear(212, words);
   await balancersHear("synced\n200");
   await databases[1]!.output("install -D /dev/null /run/ha-cluster/leaving");
@@ -139,7 +147,7 @@ test("the status service says 200 for a synced node, 503 and why for any other",
   );
 });
 
-test("a change that restarts MariaDB is refused while another node is away, and done when it is back", async () => {
+test("a change that restarts MariaDB is refused while another node is down, and applied once it is back", async () => {
   const text = edit(databaseFiles(213), "skip-name-resolve\n", "skip-name-resolve\nmax_connections = 222\n");
   const refused = await databases[2]!.push("database", "files", text);
   assert.notEqual(refused.code, 0);
@@ -147,7 +155,7 @@ test("a change that restarts MariaDB is refused while another node is away, and 
 
   await databases[1]!.output("systemctl start mariadb");
   await until("db2 is synced", async () => (await status(212)).includes("200 OK"), Boolean, { seconds: 30 });
-  // As one is for a moment that has given its data to another.
+  // Simulate a recent donor, which is briefly desynced.
   const later = "systemd-run -q --on-active=4 --timer-property=AccuracySec=1ms"; // else up to a minute late
   await databases[1]!.output(`mariadb -e 'SET GLOBAL wsrep_desync=1'; ${later} mariadb -e 'SET GLOBAL wsrep_desync=0'`);
   const done = assertDone(await databases[2]!.push("database", "files", text));
@@ -155,7 +163,7 @@ test("a change that restarts MariaDB is refused while another node is away, and 
   assert.equal(await databases[2]!.output("mariadb -N -e 'SELECT @@max_connections'"), "222");
 });
 
-test("an option that MariaDB does not know, and a value that it cannot take, are refused", async () => {
+test("a push with an unknown MariaDB option or an invalid value is refused", async () => {
   for (const [line, words] of [
     ["no_such_option = 1", /unknown variable 'no_such_option=1'/],
     ["innodb_flush_log_at_trx_commit = banana", /Error while setting value 'banana'/],
@@ -170,16 +178,16 @@ test("an option that MariaDB does not know, and a value that it cannot take, are
   }
 });
 
-test("an option that only fails at the start is taken back, and the node is synced again", async () => {
+test("an option that fails only at startup is rolled back, and the node syncs again", async () => {
   const bad = edit(databaseFiles(211), "libgalera_smm.so", "libgalera_none.so");
   const result = await databases[0]!.push("database", "files", bad);
   assert.notEqual(result.code, 0);
   assert.match(result.stderr, /libgalera_none\.so/);
-  assert.match(result.stderr, /previous files are back and applied/);
+  assert.match(result.stderr, /previous files were restored and applied/);
   assert.match(await status(211), /200 OK/);
 });
 
-test("an application server answers, writes and reads", async () => {
+test("the sample application serves requests that write to and read from the database", async () => {
   await application.serve();
   assert.equal(await ask("/healthz"), '{"datacenter":"dc1","server":"app1"}\n 200');
   const visit = JSON.parse((await ask("/", "-H 'X-Real-IP: 203.0.113.58'")).replace(/ 200$/, "")) as Visit;
@@ -191,9 +199,9 @@ test("an application server answers, writes and reads", async () => {
   assert.match(assertDone(await app.push("app-server", "files", appFiles())).stdout, /nothing to change/);
 });
 
-test("another password: nobody is refused while applications are told, and the old one at the end", async () => {
+test("a password rotation keeps the application connected, and revokes the old password at the end", async () => {
   const [old, other] = [PASSWORD, "another1Password"];
-  // What the old one has is more than derived ones may have: first such a one.
+  // passwords.sh rejects the special characters in PASSWORD, so switch to an alphanumeric password first.
   const first = "thePassword1OfBefore";
   const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "on-demand", "passwords.sh"), "utf8");
   const accept = async (...passwords: string[]): Promise<void> => {
@@ -219,7 +227,7 @@ test("another password: nobody is refused while applications are told, and the o
 
   await accept(first, other);
   await serves();
-  // In a run databases are told beside the applications.
+  // A deployment updates databases and application servers in parallel.
   assertDone(await databases[0]!.push("database", "secrets", databaseSecrets(other)));
   await serves();
   await tellApp(other);
@@ -232,14 +240,14 @@ test("another password: nobody is refused while applications are told, and the o
   assert.deepEqual([await logsIn(first), await logsIn(other)], [false, true]);
 });
 
-test("passwords that databases don't take are in no message", async () => {
+test("error messages do not reveal a rejected password", async () => {
   const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "on-demand", "passwords.sh"), "utf8");
   const tell = (user: string, password: string) =>
     databases[1]!.run(`sh -s -- ${user}`, `passwords='${password}'\n${script}`);
   for (const [user, password, words] of [
     ["nobody", "a1Password", /nobody \(error 1396\)/],
     ["app", "quoted'1Password", /./],
-    ["app", "spaced 1Password", /characters that it can't have/],
+    ["app", "spaced 1Password", /must consist of letters and digits only/],
   ] as const) {
     const { code, text } = await tell(user, password);
     assert.notEqual(code, 0);
@@ -248,7 +256,7 @@ test("passwords that databases don't take are in no message", async () => {
   }
 });
 
-test("without its database it says so, and stays healthy", async () => {
+test("the application returns 503 while its database is down, but passes its health check", async () => {
   await databases[0]!.output("systemctl stop mariadb");
   assert.match(await ask("/"), /the database does not answer.* 503$/s);
   assert.match(await ask("/healthz"), /200$/);
@@ -256,25 +264,25 @@ test("without its database it says so, and stays healthy", async () => {
   await until("the application writes again", async () => (await ask("/")).endsWith(" 200"), Boolean, { seconds: 30 });
 });
 
-test("a release that does not compile is refused; one that does not load is taken back unseen; a good one is reloaded", async () => {
+test("a release is refused on a syntax error, rolled back without a restart on an import error, and otherwise reloaded", async () => {
   const uncompiled = await app.push("app-server", "files", appFiles(`def nothing(:\n${sampleApp()}`));
-  assert.match(uncompiled.stderr, /python3 refuses.*SyntaxError/s);
+  assert.match(uncompiled.stderr, /python3 rejected.*SyntaxError/s);
   const process = await app.output("systemctl show -p MainPID --value app");
   const unloadable = await app.push("app-server", "files", appFiles(`import no_such_module\n${sampleApp()}`));
   assert.equal(await app.output("systemctl show -p MainPID --value app"), process);
-  assert.match(unloadable.stderr, /No module named 'no_such_module'.*previous files are back and applied/s);
+  assert.match(unloadable.stderr, /No module named 'no_such_module'.*previous files were restored and applied/s);
   assert.match(await ask("/healthz"), /200$/);
 
-  // As Django does by ALLOWED_HOSTS.
+  // Check the Host header, as Django does with ALLOWED_HOSTS.
   const answer = 'return jsonify(release="next") if request.host == "www.example.com" else ("who?", 400)';
   const changed = sampleApp().replace("return jsonify(SERVER)", answer);
   assert.match(assertDone(await app.push("app-server", "files", appFiles(changed))).stdout, /app: reloaded/);
   assert.match(await ask("/healthz", "-H 'Host: www.example.com'"), /"release":"next"/);
   const mute = await app.push("app-server", "files", appFiles(changed.replace("www.example.com", "example.com")));
-  assert.match(mute.stderr, /not answer as load balancers want it: 400 on .*\/healthz \(Host: www\.example\.com\)/);
+  assert.match(mute.stderr, /fails its health check: 400 on .*\/healthz \(Host: www\.example\.com\)/);
 });
 
-test("two of three database servers back after power cuts, one of them cut off first: a push says why it hangs; the third one heals it", async () => {
+test("after staggered power failures, a push explains why two nodes wait, and the cluster recovers when the third returns", async () => {
   const [first, second, third] = databases as [Machine, Machine, Machine];
   second.powerOff();
   await synced(first, 2);
@@ -284,12 +292,12 @@ test("two of three database servers back after power cuts, one of them cut off f
   assert.notEqual(result.code, 0);
   assert.match(
     result.stderr,
-    /has been 'activating' .*Bring back the missing one.*recover-a-database\.md of ha-cluster, "No database runs"/s,
+    /has been in the state 'activating' .*Start the missing server.*recover-a-database\.md of ha-cluster, "No database runs"/s,
   );
 
   await databases[2]!.powerOn();
   await until(
-    "all are synced",
+    "all nodes to be synced",
     async () => {
       const all = await Promise.all(HOSTS.map(status));
       return all.every((answer) => answer.includes("200 OK"));

@@ -13,10 +13,10 @@ export const DATABASES = [0, 1];
 export const WITNESS = 2;
 
 /**
- * What two databases and a witness go through, whatever the engine.
+ * Registers the engine-independent tests for two databases and a witness.
  *
- * @param make gives them, {@link WITH_WITNESS} and yet to be founded
- * @returns what further tests of the same machines need
+ * @param createCluster returns a cluster that uses {@link WITH_WITNESS} and is not yet bootstrapped
+ * @returns helpers for further tests on the same servers
  */
 export function witnessCases(engine: string, make: (site: Site) => RenderedDatabases) {
   let site: Site;
@@ -44,13 +44,13 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
 
   const waits = (at: number) =>
     until(
-      "it to take no writes",
+      "the node to stop accepting writes",
       () => on(at, `/opt/ha-cluster/${without.script} look`),
       (said) => said.startsWith("has "),
       { seconds: 60, every: 500 },
     );
 
-  test("without a witness two lose each other: neither writes, nobody is made to, and they go on when they meet", async (t) => {
+  test("without a witness, a partition stops writes on both nodes until it heals, and recovery is refused", async (t) => {
     await keepsWrites(t, async () => {
       await cut(0, cluster.address(1));
       try {
@@ -64,7 +64,7 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
     });
   });
 
-  test("without a witness the writer is lost: the other goes on at an operator's word, and takes a new one in", async (t) => {
+  test("without a witness, manual recovery continues without the lost writer, and its replacement joins", async (t) => {
     const lost = await cluster.writer(DATABASES);
     await keepsWrites(t, async (writes) => {
       powerOff(lost);
@@ -77,7 +77,7 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
     });
   });
 
-  test("a witness comes to two databases, and neither restarts", async (t) => {
+  test("adding a witness restarts neither database", async (t) => {
     const runs = () => Promise.all(DATABASES.map((at) => on(at, `systemctl show -p MainPID ${services.join(" ")}`)));
     const first = await runs();
     cluster.rest = WITH_WITNESS;
@@ -91,34 +91,34 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
   const { "the writer loses its power": off, ...others } = common;
   losesNothing({
     "the writer loses its power": off!,
-    "the other database loses its power": { ...off!, whom: async () => 1 - (await cluster.writer()) },
+    "the standby database loses power": { ...off!, whom: async () => 1 - (await cluster.writer()) },
   });
 
   const once: Record<string, Fault> = {
     ...others,
-    "the witness loses its power": { ...off!, whom: () => Promise.resolve(WITNESS) },
-    "the databases lose each other, and the witness sees both": {
+    "the witness loses power": { ...off!, whom: () => Promise.resolve(WITNESS) },
+    "the databases are partitioned from each other, but both reach the witness": {
       begin: (at) => cut(at, cluster.address(1 - at)),
       heal: uncut,
     },
-    "both databases lose their power, and the witness does not": {
+    "both databases lose power while the witness keeps running": {
       begin: () => (powerOff(...DATABASES), powerOn(...DATABASES)),
     },
-    "all lose their power, and the witness stays away": {
+    "all servers lose power, and the witness stays down": {
       begin: () => (powerOff(...ALL), powerOn(...DATABASES)),
       heal: () => powerOn(WITNESS),
     },
-    "the writer and the witness lose their power together": {
+    "the writer and the witness lose power together": {
       begin: (at) => (powerOff(at, WITNESS), powerOn(at, WITNESS)),
     },
-    "both databases are stopped one after the other, and boot": {
+    "both databases are stopped in turn and rebooted": {
       begin: async (at) => {
         for (const each of [at, 1 - at]) await on(each, `systemctl stop ${services.join(" ")}`);
         powerOff(...DATABASES);
         await powerOn(...DATABASES);
       },
     },
-    "the witness is made anew": {
+    "the witness is recreated": {
       begin: async () => {
         powerOff(WITNESS);
         await cluster.make(WITNESS);
@@ -126,14 +126,15 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
       },
     },
   };
-  for (const [name, fault] of Object.entries(once)) test(name, async (t) => assert.equal(await lostBy(t, fault), 0));
+  for (const [name, fault] of Object.entries(once))
+    test(`no write is lost when ${name}`, async (t) => assert.equal(await lostBy(t, fault), 0));
 
-  test("while one database is away the witness does not leave, and is needed back after a crash", async (t) => {
+  test("while one database is down, the witness refuses to be decommissioned, and rejoins after a crash", async (t) => {
     const away = await cluster.writer();
     await keepsWrites(t, async (writes) => {
       powerOff(away);
       await cluster.writer([1 - away, WITNESS]);
-      assert.match((await farewell()).stderr, /this witness is about to stop, and [^]*Heal \S+ first/);
+      assert.match((await farewell()).stderr, /Cannot stop this witness, because [^]*Repair \S+ first/);
       await on(WITNESS, `systemctl kill -s KILL ${witness.service}`);
       await cluster.writer([1 - away, WITNESS]);
       await writes();
@@ -142,7 +143,7 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
     });
   });
 
-  /** One database is away while the other takes writes; then it is the other way round. */
+  /** Makes one database miss some writes, then leaves only that database running. Returns its index. */
   async function changePlaces(writes: () => Promise<void>): Promise<number> {
     const stale = await cluster.writer();
     powerOff(stale);
@@ -150,21 +151,24 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
     await writes();
     powerOff(1 - stale);
     await powerOn(stale);
-    const why = /does not say how much data it has|not the healthiest node/;
+    const why = /the seqno of .+ is unknown|not the healthiest node/;
     const said = () => on(stale, `journalctl -b -o cat -u ${services[0]!} | tail -n 8`);
-    await until("it to say that it waits", said, (text) => why.test(text), { seconds: 120, every: 1000 });
+    await until("the stale database to log why it is waiting", said, (text) => why.test(text), {
+      seconds: 120,
+      every: 1000,
+    });
     assert.match(await on(stale, `/opt/ha-cluster/${without.script} look`), /^has /);
     return stale;
   }
 
-  test("a database that has missed writes does not go on with the witness", async (t) => {
+  test("a database that missed writes does not become the writer with the witness's vote", async (t) => {
     await keepsWrites(t, async (writes) => {
       await powerOn(1 - (await changePlaces(writes)));
       await cluster.writer();
     });
   });
 
-  test("but at an operator's word, which costs those writes", async (t) => {
+  test("manual recovery promotes a stale database, and loses the writes that it missed", async (t) => {
     const lost = await lostWrites(t, engine, cluster.client, async (writes) => {
       const stale = await changePlaces(writes);
       await cluster.recover(1 - stale);
@@ -176,10 +180,10 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
     assert.ok(lost > 0);
   });
 
-  test("the witness leaves: the writer hands over without it; a push brings it back", async (t) => {
+  test("the writer can hand over after the witness is decommissioned, and a push adds the witness again", async (t) => {
     await keepsWrites(t, async (writes) => {
       assertDone(await farewell());
-      assert.match((await cluster.servers[WITNESS]!.patch("witness", "serves")).stderr, /does not run/);
+      assert.match((await cluster.servers[WITNESS]!.patch("witness", "serves")).stderr, /is not running/);
       cluster.rest = AT_RISK;
       await push(DATABASES);
       const writer = await cluster.writer(DATABASES);

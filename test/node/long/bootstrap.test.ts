@@ -33,7 +33,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** Deleted in the cloud, and made anew by Pulumi: the same address, an empty disk. */
+/** Simulates Pulumi recreating the bootstrap node, with the same address and an empty disk. */
 async function replaceFounder(): Promise<Machine> {
   databases[2].powerOff();
   made += 1;
@@ -44,20 +44,24 @@ async function replaceFounder(): Promise<Machine> {
 const MARK = "ls /var/lib/ha-cluster/may-found 2>/dev/null || :";
 const SECTION = /See docs\/recover-a-database\.md of ha-cluster, "No database runs"/;
 
-test("no machine founds the cluster but one that was given leave, once", async () => {
+test("only a server with permission bootstraps the cluster, and only once", async () => {
   const [first, second, founder] = databases;
-  assertRefused(await pushDatabase(founder, HOSTS[2]), /only the first build of a stack founds a cluster/, SECTION);
-  assert.match(await letFound(founder), /may found the cluster of databases, once/);
-  assert.match(assertDone(await pushDatabase(founder, HOSTS[2])).stdout, /started the cluster/);
+  assertRefused(
+    await pushDatabase(founder, HOSTS[2]),
+    /only the first deployment of a stack may bootstrap an empty cluster/,
+    SECTION,
+  );
+  assert.match(await letFound(founder), /may bootstrap the Galera cluster once/);
+  assert.match(assertDone(await pushDatabase(founder, HOSTS[2])).stdout, /bootstrapped the cluster/);
   assert.equal(await founder.output(MARK), "");
-  assert.match(await letFound(founder), /has been in a cluster, and founds no other/);
+  assert.match(await letFound(founder), /has already been a Galera member, so it will not bootstrap a new cluster/);
   assert.equal(await founder.output(MARK), "");
   for (const [index, machine] of [first, second].entries()) {
     assert.match(assertDone(await pushDatabase(machine, HOSTS[index]!)).stdout, /joined and synced/);
   }
 });
 
-test("a machine as the version before pushed to it gets what is new, and its MariaDB runs on", async () => {
+test("a push adds the start guard to a server from an older release without restarting MariaDB", async () => {
   const [first] = databases;
   const before = await mainPid(first);
   const [guard, rest] = [/^==> \/etc\/systemd\/system\/mariadb\.service\.d[^]*?(?=^==> )/m, databaseFiles(HOSTS[0])];
@@ -69,7 +73,7 @@ test("a machine as the version before pushed to it gets what is new, and its Mar
   assert.equal(await mainPid(first), before);
 });
 
-test("a founder made anew while MariaDB is stopped on the others founds nothing, and no row goes", async () => {
+test("a recreated bootstrap node does not bootstrap while the other nodes are stopped, and no row is lost", async () => {
   const [first, second] = databases;
   await write(databases[2], 100);
   await first.output("systemctl stop mariadb");
@@ -79,16 +83,21 @@ test("a founder made anew while MariaDB is stopped on the others founds nothing,
 
   const fresh = await replaceFounder();
   const has = (host: number, what: string): RegExp => new RegExp(`${address(host)} has ${what}$`, "m");
-  const words = [/it has no data, and \S+\.211 \S+\.212 has/, has(HOSTS[0], ofFirst), has(HOSTS[1], ofSecond), SECTION];
+  const words = [
+    /this node has no data, but there is data on \S+\.211 \S+\.212\./,
+    has(HOSTS[0], ofFirst),
+    has(HOSTS[1], ofSecond),
+    SECTION,
+  ];
   assertRefused(await pushDatabase(fresh, HOSTS[2]), ...words);
   assert.match(await fresh.output("systemctl is-active mariadb || :; ls /etc/ha-cluster"), /^inactive\nsecrets$/);
-  // Nor with leave from a state that was lost.
+  // It also refuses if the permission is granted again, as after a loss of the Pulumi state.
   await letFound(fresh);
   assertRefused(await pushDatabase(fresh, HOSTS[2]), ...words);
-  // The one that left earlier is not taken for the newest.
+  // The node that stopped first must not bootstrap either.
   const older = await first.push("database", "files", databaseFiles(HOSTS[0]));
   assert.notEqual(older.code, 0);
-  assert.match(older.stderr, /198\.51\.100\.212 has more of the same data/);
+  assert.match(older.stderr, /198\.51\.100\.212 has newer data/);
 
   await foundByHand(second);
   await first.output("systemctl start mariadb");
@@ -98,7 +107,7 @@ test("a founder made anew while MariaDB is stopped on the others founds nothing,
   assert.equal(await fresh.output(MARK), "");
 });
 
-test("when the last to leave is lost, the others wait at their boot and say what each has", async () => {
+test("if the node that stopped last is lost, the other nodes wait at boot and log each node's position", async () => {
   const [first, second] = databases;
   await write(first, 10);
   for (const machine of databases) await machine.output("systemctl stop mariadb");
@@ -107,15 +116,15 @@ test("when the last to leave is lost, the others wait at their boot and say what
   for (const machine of [first, second]) machine.powerOff();
   await Promise.all([first.powerOn(), second.powerOn()]);
 
-  assertRefused(await pushDatabase(fresh, HOSTS[2]), /it has no data, and/, SECTION);
+  assertRefused(await pushDatabase(fresh, HOSTS[2]), /this node has no data, but there is data on/, SECTION);
   const told = await until(
-    "galera-boot says why it waits",
+    "galera-boot to log why it is waiting",
     () => journal(second, "galera-boot"),
-    // Nodes find their position one by one, and it says so anew.
+    // Nodes recover their positions at different times, and galera-boot logs each change.
     (said) => SECTION.test(said) && known.every((what) => said.includes(what)),
     { seconds: 90 },
   );
-  assert.match(told, /was not the last to leave, nor was any other that answers/);
+  assert.match(told, /no reachable node is marked safe_to_bootstrap/);
   assert.equal(await first.output("systemctl is-active mariadb || :"), "failed");
 
   await foundByHand(second);
@@ -124,11 +133,11 @@ test("when the last to leave is lost, the others wait at their boot and say what
   for (const machine of databases) assert.equal(await count(machine), 130);
 });
 
-test("when all are back that were stopped in turn, the last to leave starts the cluster", async () => {
+test("after a clean stop and reboot of all nodes, the node that stopped last bootstraps the cluster", async () => {
   for (const machine of databases) await machine.output("systemctl stop mariadb");
   for (const machine of databases) machine.powerOff();
   await Promise.all(databases.map((machine) => machine.powerOn()));
   for (const machine of databases) await synced(machine, 3, 120);
-  assert.match(await journal(databases[2], "galera-boot"), /was the last to leave.*starting the cluster/);
+  assert.match(await journal(databases[2], "galera-boot"), /This node stopped last.*Bootstrapping the cluster/);
   for (const machine of databases) assert.equal(await count(machine), 130);
 });

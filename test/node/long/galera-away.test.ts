@@ -18,34 +18,39 @@ after(() => site.close());
 
 const { on, powerOff, powerOn, cut, uncut, peersOf } = faultsOf(() => cluster, "mariadb");
 
-/** All lose their power while clients write, and all but one come back. */
+/** Cuts the power of all nodes under write load, restarts all except `away`, and asserts that no write is lost. */
 async function without(t: TestContext, away: number, meanwhile?: () => Promise<void>): Promise<void> {
   const writer = await cluster.writer();
   const lost = await lostWrites(t, "galera", cluster.client, async () => {
     const marked = () => Promise.all(ALL.map((at) => on(at, "ls /var/lib/galera-status")));
-    await until("the writer alone to say so", marked, (said) => said.join("") === "writes" && said[writer] !== "");
+    await until(
+      "only the writer to have the writer marker",
+      marked,
+      (said) => said.join("") === "writes" && said[writer] !== "",
+    );
     powerOff(writer, ...others(writer));
     await powerOn(...others(away));
     await meanwhile?.();
     const states = () => Promise.all(others(away).map((at) => on(at, "systemctl is-active mariadb || :")));
-    await until("one to start the cluster", states, (said) => said.includes("active"), { seconds: 180 });
+    await until("a node to bootstrap the cluster", states, (said) => said.includes("active"), { seconds: 180 });
     await cluster.writer(others(away));
   });
   assert.equal(lost, 0);
 }
 
-/** It joins; or it has transactions that the others have not, and is given up as docs/recover-a-database.md says. */
+/** Starts the missing node. If it is refused for diverged data, discards that as in docs/recover-a-database.md. */
 async function returns(t: TestContext, away: number): Promise<void> {
   await powerOn(away);
   const state = () => on(away, "systemctl is-active mariadb || :");
   if (
-    (await until("it to start, or not", state, (said) => /^(active|failed)$/.test(said), { seconds: 120 })) === "failed"
+    (await until("MariaDB to start or fail", state, (said) => /^(active|failed)$/.test(said), { seconds: 120 })) ===
+    "failed"
   ) {
     assert.match(
       await journal(cluster.servers[away]!, "mariadb"),
-      /it has transactions up to \d+, and the cluster that runs has others/,
+      /this node has transactions up to seqno \d+, but the running cluster has different transactions/,
     );
-    t.diagnostic("the one that was away is refused");
+    t.diagnostic("the returning node was refused because its data has diverged");
     await on(away, "mv /var/lib/mysql/grastate.dat /root/; systemctl start mariadb");
   }
   await cluster.writer();
@@ -55,31 +60,36 @@ async function returns(t: TestContext, away: number): Promise<void> {
 }
 
 for (const [round, choice] of [0, 1, 0].entries())
-  test(`all lose their power, and one that did not write stays away (${round + 1}): the others go on by themselves`, async (t) => {
+  test(`after a full power failure, the cluster recovers automatically without a missing standby (round ${round + 1})`, async (t) => {
     const away = others(await cluster.writer())[choice]!;
     await without(t, away);
     await returns(t, away);
   });
 
 for (const round of [1, 2, 3])
-  test(`all lose their power, and the writer stays away (${round}): the others say why they wait, and go on at an operator's word`, async (t) => {
+  test(`after a full power failure with the writer missing, the other nodes wait for manual recovery and log why (round ${round})`, async (t) => {
     const writer = await cluster.writer();
     await without(t, writer, async () => {
       for (const at of others(writer)) {
         const said = () => journal(cluster.servers[at]!, "mariadb");
-        await until("it to say why", said, (text) => text.includes("known to have been the writer"), { seconds: 120 });
+        await until(
+          "the node to log why it is waiting",
+          said,
+          (text) => text.includes("known to have been the writer"),
+          { seconds: 120 },
+        );
         assert.equal(await on(at, "systemctl is-active mariadb || :"), "activating");
       }
-      assert.match(await cluster.recover(writer), /has started the cluster anew/);
+      assert.match(await cluster.recover(writer), /has bootstrapped the cluster/);
     });
     await returns(t, writer);
   });
 
-test("a writer that takes no clients for a while does not say that it writes", async () => {
+test("the writer marker is removed when the writer stops serving clients", async () => {
   const writer = await cluster.writer();
   const says = (words: string) =>
     until(
-      `its mark to be '${words}'`,
+      `the writer marker folder to list '${words}'`,
       () => on(writer, "ls /var/lib/galera-status"),
       (said) => said === words,
     );
@@ -98,12 +108,12 @@ test("a writer that takes no clients for a while does not say that it writes", a
   }
 });
 
-test("two are lost, the writer among them: the last one goes on at an operator's word, and not while the others serve", async (t) => {
+test("manual recovery continues on the last node after two are lost, but does nothing while they still serve", async (t) => {
   const writer = await cluster.writer();
   const [second, last] = others(writer) as [number, number];
   const outvoted = () =>
     until(
-      "it to be outvoted",
+      "the node to lose quorum",
       () => on(last, "/opt/ha-cluster/galera-without.sh look"),
       (said) => said.startsWith("has"),
     );
@@ -116,8 +126,11 @@ test("two are lost, the writer among them: the last one goes on at an operator's
     powerOff(writer, second);
     await outvoted();
     const named = await cluster.servers[last]!.run(`/opt/ha-cluster/galera-without.sh ${cluster.address(writer)}`);
-    assert.match(named.stderr, /^nothing was changed: \S+ does not answer \S+, and is not said to be off/);
-    assert.match(await cluster.recover(writer, second), /has started the cluster anew/);
+    assert.match(
+      named.stderr,
+      /^Nothing was changed: \S+ is unreachable from \S+, but is not confirmed to be powered off/,
+    );
+    assert.match(await cluster.recover(writer, second), /has bootstrapped the cluster/);
     await cluster.writer([last]);
   });
   assert.equal(lost, 0);
@@ -126,13 +139,13 @@ test("two are lost, the writer among them: the last one goes on at an operator's
   await returns(t, writer);
 });
 
-test("all have stopped, and none knows that it was the last: they go on with the one that has the most", async () => {
+test("manual recovery bootstraps from the newest node when none is marked safe_to_bootstrap", async () => {
   await cluster.writer();
   for (const at of [2, 0, 1]) {
     await on(at, `mariadb -e 'CREATE TABLE app.after_${at} (i INT PRIMARY KEY)' && systemctl stop mariadb`);
     await on(at, "sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 0/' /var/lib/mysql/grastate.dat");
   }
-  assert.match(await cluster.recover(), new RegExp(`^${await on(1, "uname -n")} has started the cluster anew`));
+  assert.match(await cluster.recover(), new RegExp(`^${await on(1, "uname -n")} has bootstrapped the cluster`));
   for (const at of [0, 2]) assertDone(await cluster.push(at));
   assert.equal(await on(2, `mariadb -N -e "SHOW TABLES FROM app LIKE 'after%'"`), "after_0\nafter_1\nafter_2");
 });

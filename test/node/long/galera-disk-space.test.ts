@@ -26,12 +26,12 @@ const says = (at: number): Promise<string> =>
   cluster.client(`/opt/ha-cluster/ask.sh http ${cluster.address(at)} 9200 /synced 3 2>&1 || :`);
 const comesToSay = (at: number, words: RegExp): Promise<string> =>
   until(
-    `${words}`,
+    `the health check to match ${words}`,
     () => says(at),
     (said) => words.test(said),
   );
 
-/** After a look at the disk that is known to have ended. */
+/** Runs the disk check to completion, and returns the node's health check response. */
 async function decides(at: number): Promise<string> {
   await on(at, "runuser -u mysql /opt/ha-cluster/galera-room.sh");
   return says(at);
@@ -51,7 +51,7 @@ beforeEach(async () => {
   writer = await cluster.writer();
 });
 
-test("a writer without room stands aside, says why, and comes back by itself", async (t) => {
+test("a writer with a full disk leaves rotation, reports why, and returns once space is free", async (t) => {
   const before = await mainPid(cluster.servers[writer]!);
   const begin = async (): Promise<void> => {
     await leave(writer, 100);
@@ -61,13 +61,13 @@ test("a writer without room stands aside, says why, and comes back by itself", a
     const { lacks } = await cluster.state(writer);
     assert.deepEqual(
       lacks.map(({ found }) => found),
-      ["full: it takes no clients until you make room", "Donor/Desynced"],
+      ["full: the node is out of rotation until you free some space", "Donor/Desynced"],
     );
     assert.match(
       (await cluster.servers[others(writer)[0]!]!.run("/opt/ha-cluster/farewell.sh database")).stderr,
       /its disk is full/,
     );
-    assert.match((await cluster.push(writer)).stderr, /MiB are left .*: make room first/);
+    assert.match((await cluster.push(writer)).stderr, /MiB are free in .*\. Free some disk space first/);
     await leave(writer, 100);
     assert.match(await decides(writer), /its disk is full/);
   };
@@ -76,19 +76,19 @@ test("a writer without room stands aside, says why, and comes back by itself", a
 });
 
 for (const [name, begin, end] of [
-  ["is short of room too", (at: number) => leave(at, 400), free],
+  ["is also low on disk space", (at: number) => leave(at, 400), free],
   [
     "is not synced",
     (at: number) => sql(at, "SET GLOBAL wsrep_desync = ON"),
     (at: number) => sql(at, "SET GLOBAL wsrep_desync = OFF"),
   ],
   [
-    "is away",
+    "is down",
     (at: number) => on(at, "systemctl stop mariadb"),
     async (at: number) => assertDone(await cluster.push(at)),
   ],
 ] as const)
-  test(`it stays while another one ${name}`, async () => {
+  test(`a writer with a full disk stays in rotation while another node ${name}`, async () => {
     const other = others(writer)[1]!;
     await begin(other);
     await leave(writer, 40);
@@ -100,7 +100,7 @@ for (const [name, begin, end] of [
     assert.equal(meanwhile, "synced");
   });
 
-test("it comes back without room when nobody else serves", async () => {
+test("a node with a full disk returns to rotation when no other node serves clients", async () => {
   await leave(writer, 40);
   await comesToSay(writer, /its disk is full/);
   for (const at of others(writer)) await sql(at, "SET GLOBAL wsrep_desync = ON");
@@ -110,7 +110,7 @@ test("it comes back without room when nobody else serves", async () => {
   await cluster.writer();
 });
 
-test("and when it is needed for a majority", async () => {
+test("a node with a full disk returns to rotation when it is needed for quorum", async () => {
   const other = others(writer)[0]!;
   await leave(writer, 40);
   await comesToSay(writer, /its disk is full/);
@@ -120,7 +120,7 @@ test("and when it is needed for a majority", async () => {
   assertDone(await cluster.push(other));
 });
 
-test("one that somebody has desynced stays so", async () => {
+test("the disk check leaves a manually desynced node desynced", async () => {
   await sql(writer, "SET GLOBAL wsrep_desync = ON");
   await leave(writer, 40);
   await decides(writer);
@@ -129,7 +129,7 @@ test("one that somebody has desynced stays so", async () => {
   assert.equal(await sql(writer, "SELECT @@wsrep_desync; SET GLOBAL wsrep_desync = OFF"), "1");
 });
 
-test("the writer's disk fills at once, and it ends of what is written then, three times", async (t) => {
+test("no write is lost when the writer's disk fills suddenly and MariaDB exits (three rounds)", async (t) => {
   const begin = async (): Promise<void> => {
     const other = others(writer)[0]!;
     const since = await on(writer, `date +%s; cat /dev/zero >${DATA}/filler || :`);
@@ -137,7 +137,7 @@ test("the writer's disk fills at once, and it ends of what is written then, thre
       await sql(other, "INSERT INTO app.large (words) VALUES (REPEAT('x', 60000))").catch(String);
       return sql(other, "SHOW STATUS LIKE 'wsrep_cluster_size'");
     };
-    await until("it to be given up", size, (said) => said.endsWith("2"), { seconds: 90 });
+    await until("the node with the full disk to be evicted", size, (said) => said.endsWith("2"), { seconds: 90 });
     assert.match(await on(writer, `journalctl -q -o cat -u mariadb --since @${since}`), /is full|disk space/i);
   };
   const heal = async (): Promise<void> => {

@@ -31,11 +31,11 @@ losesNothing({
   },
 });
 
-test("after each start a node waits briefly for those that it has given up", async () => {
+test("every node has the shortened evs.join_retrans_period after a restart", async () => {
   for (const at of ALL) assert.match(await sql(at, "SELECT @@wsrep_provider_options"), /join_retrans_period = PT0.1S/);
 });
 
-test("nobody logs in who has no business, and only load balancers reach a node", async () => {
+test("system accounts cannot log in remotely, and application servers cannot reach a node directly", async () => {
   const at = await cluster.writer();
   const login = (user: string, password: string) =>
     cluster.client(
@@ -53,8 +53,8 @@ test("nobody logs in who has no business, and only load balancers reach a node",
   application.powerOff();
 });
 
-test("a node that ends as it meets the others is started once more, and no more", async () => {
-  // No way is known to bring that about: these are its words.
+test("a push retries exactly once when MariaDB exits while connecting to its peers", async () => {
+  // There is no known way to trigger this failure, so fake its log message.
   const stumbles = (times: number) =>
     on(
       0,
@@ -66,14 +66,14 @@ END
 systemctl daemon-reload`,
     );
   await stumbles(9);
-  assert.match((await cluster.push(0)).stderr, /MariaDB does not start/);
+  assert.match((await cluster.push(0)).stderr, /MariaDB failed to start/);
   assert.equal(await on(0, "wc -l </run/stumbles"), "7");
   await stumbles(1);
-  assert.match(assertDone(await cluster.push(0)).stdout, /started once more[^]*joined and synced/);
+  assert.match(assertDone(await cluster.push(0)).stdout, /retrying once[^]*joined and synced/);
   await cluster.writer();
 });
 
-test("after all of that every node has the same rows", async () => {
+test("every node has the same rows after the preceding faults", async () => {
   await cluster.writer();
   const rows =
     "mariadb -e 'SET wsrep_sync_wait = 1; SELECT 1 FROM mysql.db' >/dev/null && mariadb-dump --compact app | sha256sum";
@@ -93,24 +93,24 @@ test("each commit is flushed by the writer", async (t) => {
   });
 });
 
-test("a node that is synced and applies nothing is warned of", async () => {
+test("verify warns about a synced node that has a replication backlog", async () => {
   const writer = await cluster.writer();
   const slow = others(writer)[0]!;
   await sql(writer, "CREATE TABLE app.held (i INT PRIMARY KEY, n INT); INSERT INTO app.held VALUES (1, 0)");
   await sql(slow, "SET wsrep_sync_wait = 1; SELECT * FROM app.held");
   const holding = sql(slow, "SET wsrep_on = OFF; BEGIN; SELECT * FROM app.held FOR UPDATE; DO SLEEP(40)").catch(String);
   const holder = () => sql(slow, "SELECT id FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'");
-  const id = await until("the row to be held", holder, Boolean);
+  const id = await until("the row to be locked", holder, Boolean);
   const writing = sql(writer, "UPDATE app.held SET n = n + 1;".repeat(100));
   const outlook = async (at: number) => (await cluster.state(at)).outlook?.found;
   assert.match(
-    (await until("a warning", () => outlook(slow), Boolean, { seconds: 30 }))!,
+    (await until("the backlog warning", () => outlook(slow), Boolean, { seconds: 30 }))!,
     /^\d+ transactions are waiting/,
   );
   assert.equal(await outlook(writer), undefined);
   await Promise.all([sql(slow, `KILL ${id}`), holding, writing]);
   await until(
-    "its end",
+    "the backlog warning to clear",
     () => outlook(slow),
     (found) => found === undefined,
   );
@@ -123,7 +123,7 @@ survivesUpdates(() => cluster, {
   starts: { mariadb: 1 },
 });
 
-test("known-bad: a writer that goes on without a majority loses writes, and they are counted", async (t) => {
+test("negative control: the monitor detects lost writes when a writer ignores quorum", async (t) => {
   const writer = await cluster.writer();
   await sql(writer, "SET GLOBAL wsrep_provider_options = 'pc.ignore_quorum=true'");
   const lost = await lostWrites(t, "galera", cluster.client, async (writes) => {

@@ -24,7 +24,7 @@ const { on } = faultsOf(() => cluster, "mariadb");
 const watcher = (): Promise<string> => on(writer, "pgrep -f '[g]alera-watch.pl' || :");
 const lines = async (script: string): Promise<string[]> => (await cluster.client(script)).split("\n");
 
-/** Fails where haproxy has taken anybody for down meanwhile. */
+/** Asserts that HAProxy marks no node as down during `work`. */
 async function unnoticed(work: () => Promise<unknown>): Promise<void> {
   const stat = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | cut -d , -f 1,2,23";
   const before = await cluster.client(stat);
@@ -33,7 +33,7 @@ async function unnoticed(work: () => Promise<unknown>): Promise<void> {
   assert.equal(await cluster.client(stat), before);
 }
 
-test("from a service for each question to one for all nobody is taken for down, and there is a way back", async () => {
+test("upgrading from a per-request to a persistent status service marks no node down, and can be reverted", async () => {
   const formerly = (text: string): string =>
     [
       ["Service=galera-status@all.service\n", "Accept=yes\n"],
@@ -41,18 +41,18 @@ test("from a service for each question to one for all nobody is taken for down, 
       ["galera-status.sh %i\n", "galera-status.sh\nRuntimeMaxSec=10\n"],
     ].reduce((all, [now, then]) => edit(all, now!, then!), text);
   for (let round = 0; round < 3; round++) {
-    // As on every cluster that is older than ten seconds.
+    // On a real cluster, the watcher is older than the old unit's RuntimeMaxSec of 10 s.
     const age = () => on(writer, "ps -o etimes= -p $(pgrep -f '[g]alera-watch.pl')");
-    await until("it to be old", age, (seconds) => Number(seconds) > 10);
+    await until("galera-watch.pl to have run for 10 s", age, (seconds) => Number(seconds) > 10);
     assertDone(await cluster.push(writer, formerly));
-    await until("it to be gone", watcher, (said) => said === "");
+    await until("galera-watch.pl to exit", watcher, (said) => said === "");
     await cluster.writer();
     await unnoticed(async () => assertDone(await cluster.push(writer)));
     assert.match(await watcher(), /^\d+$/);
   }
 });
 
-test("a script of another version takes over, as does a new process for one that is killed", async () => {
+test("galera-watch.pl restarts without downtime when it is updated or killed", async () => {
   for (const happens of [
     "cd /opt/ha-cluster && cp -a galera-watch.pl new && mv new galera-watch.pl",
     "pkill -KILL -f '[g]alera-watch.pl'",
@@ -60,26 +60,26 @@ test("a script of another version takes over, as does a new process for one that
     await unnoticed(async () => {
       const before = await watcher();
       await on(writer, happens);
-      await until("another one", watcher, (now) => now !== "" && now !== before);
+      await until("a new galera-watch.pl process", watcher, (now) => now !== "" && now !== before);
     });
 });
 
-test("those who connect and say nothing keep no load balancer from its answer", async () => {
+test("idle connections to the status port do not block health checks", async () => {
   const mute = `import socket, sys
 held = [socket.create_connection(("${cluster.address(writer)}", 9200), 20) for _ in range(200)]
 assert all(each.recv(1) == b"" for each in held)`;
   await unnoticed(() => cluster.client(`python3 -c '${mute}'`));
 });
 
-test("a setting that was changed by hand comes back by a push, without a restart", async () => {
+test("a push reverts a manually changed setting without a restart", async () => {
   const before = await mainPid(cluster.servers[writer]!);
   await on(writer, "mariadb -e 'SET GLOBAL log_bin_trust_function_creators = 0'");
-  assert.match(assertDone(await cluster.push(writer)).stdout, /has taken its settings, without a restart/);
+  assert.match(assertDone(await cluster.push(writer)).stdout, /applied the settings without a restart/);
   assert.equal(await on(writer, "mariadb -N -e 'SELECT @@log_bin_trust_function_creators'"), "1");
   assert.equal(await mainPid(cluster.servers[writer]!), before);
 });
 
-test("an account that was changed by hand is told of, and comes back by a push; one that a restore has locked stays so", async () => {
+test("manual changes to the account are reported and reverted by a push, but a restore's account lock is kept", async () => {
   const astray = async (): Promise<string | undefined> => {
     const { stdout } = assertDone(
       await cluster.servers[0]!.run("sh -s", readScript(onDemandScriptPath("galera", "inspect.sh"))),
@@ -93,7 +93,7 @@ test("an account that was changed by hand is told of, and comes back by a push; 
   const logsIn = () =>
     cluster.client("MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -u app app -e 'SELECT 1' 2>&1 || :");
   for (const [statement, found] of [
-    ["ALTER USER app IDENTIFIED BY 'by hand'", "app has another password"],
+    ["ALTER USER app IDENTIFIED BY 'by hand'", "app has a different password"],
     ["REVOKE INSERT ON app.* FROM app", "app lacks privileges on app"],
     ["DROP USER app", "there is no user app"],
   ]) {
@@ -104,7 +104,7 @@ test("an account that was changed by hand is told of, and comes back by a push; 
     await until("the application to log in", logsIn, (said) => said === "1");
   }
   await on(0, "mv /opt/ha-cluster/galera.sh /root/");
-  assert.equal(await astray(), undefined, "and a script that is missing blinds nobody");
+  assert.equal(await astray(), undefined, "the inspection must still work when an installed script is missing");
   await on(0, "mv /root/galera.sh /opt/ha-cluster/");
   await on(0, "mariadb -e 'ALTER USER app ACCOUNT LOCK'");
   assert.equal(await astray(), undefined);
@@ -112,7 +112,7 @@ test("an account that was changed by hand is told of, and comes back by a push; 
   await on(0, "mariadb -e 'ALTER USER app ACCOUNT UNLOCK'");
 });
 
-test("readers are spread over all that are synced; and the writer gives no data to one that joins while another can", async () => {
+test("reads are spread over all synced nodes, and the writer is not the donor while another node is available", async () => {
   const ask =
     "MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P 3316 -u app -e 'SELECT @@wsrep_node_address'";
   const readers = () => lines(`for _ in 1 2 3 4 5 6; do ${ask}; done | sort -u`);

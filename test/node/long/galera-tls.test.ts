@@ -33,7 +33,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** @param trusts the version of the authority; in the clear unless given */
+/** @param trusts version of the CA to trust; omit it to connect without TLS */
 function ask(statement: string, trusts?: number): Promise<string> {
   const how = trusts === undefined ? "--skip-ssl" : `--ssl-ca=/ca-${trusts} --ssl-verify-server-cert`;
   return cluster.client(
@@ -55,29 +55,29 @@ async function step(tls: TlsStep): Promise<string> {
   return said;
 }
 
-/** How often a word is seen on a node's wire while something happens. */
+/** Counts how often `word` appears in a node's network traffic while `happens` runs. */
 async function overheard(at: number, word: string, happens: () => Promise<unknown>): Promise<number> {
   await on(
     at,
     "rm -f /wire; systemd-run -q --collect -u listens tcpdump -Z root -B 200000 --immediate-mode -Ui eth0 -w /wire",
   );
-  await until("tcpdump", () => on(at, "find /wire -size +1 || :"), Boolean, { seconds: 30 });
+  await until("tcpdump to start capturing", () => on(at, "find /wire -size +1 || :"), Boolean, { seconds: 30 });
   await happens();
   const count = async (text: string) => Number(await on(at, `grep -aoF ${text} /wire | wc -l`));
   await cluster.client(`curl -s http://${cluster.address(at)}:9200/the-last-word`);
-  await until("the last word", () => count("the-last-word"), Boolean, { seconds: 30 });
+  await until("the end marker to appear in the capture", () => count("the-last-word"), Boolean, { seconds: 30 });
   await on(at, "systemctl stop listens");
   return count(word);
 }
 
-/** At the writer, from the client and to the other nodes. */
+/** Counts plaintext copies of a new row in the writer's client and replication traffic. */
 async function rowOverheard(trusts?: number): Promise<number> {
   const word = randomUUID();
   const writes = async () => assert.equal(await ask(`INSERT INTO words VALUES ('${word}')`, trusts), "");
   return overheard(await cluster.writer(), word, writes);
 }
 
-/** While a fresh machine gets all data. */
+/** Counts plaintext copies of a row in a full state transfer to a recreated server. */
 async function transferOverheard(): Promise<number> {
   const first = "mariadb -N app -e 'SELECT MIN(word) FROM words'";
   const word = await on(0, first);
@@ -97,23 +97,23 @@ async function accept(...versions: number[]): Promise<void> {
 
 test("without TLS a row can be read on the wire", async () => assert.ok((await rowOverheard()) >= 3));
 
-test("a node refuses to skip a step", async () => {
+test("a node refuses to skip a step of database.tls", async () => {
   cluster.keys = { tls: "used" };
-  assert.match((await cluster.push(0)).stderr, /is at `database.tls: none`, and takes one step/);
+  assert.match((await cluster.push(0)).stderr, /is at `database.tls: none`, which can change by only one step/);
 });
 
-test("offered: comes while it is written to; clients may choose, and a state transfer can still be read", async (t) => {
+test("tls: offered loses no writes, makes TLS optional for clients, and leaves state transfers unencrypted", async (t) => {
   await keepsWrites(t, undefined, () => step("offered"));
   assert.deepEqual([await ask("SELECT 1"), await ask("SELECT 1", 1)], ["1", "1"]);
   assert.ok((await transferOverheard()) > 0);
 });
 
-test("used: nothing can be read but what a client sends in the clear", async (t) => {
+test("tls: used encrypts everything except the traffic of clients without TLS", async (t) => {
   await keepsWrites(t, undefined, () => step("used"));
   assert.deepEqual([await rowOverheard(), await rowOverheard(1)], [1, 0]);
 });
 
-test("required: restarts nobody, and refuses such clients; a state transfer can't be read", async (t) => {
+test("tls: required restarts no node, rejects clients without TLS, and encrypts state transfers", async (t) => {
   await keepsWrites(t, 1, async () => assert.doesNotMatch(await step("required"), /restarted/));
   assert.match(await ask("SELECT 1"), /^ERROR/);
   assert.match(await ask("SELECT 1", 2), /TLS\/SSL error/);
@@ -124,7 +124,7 @@ test("required: restarts nobody, and refuses such clients; a state transfer can'
   );
 });
 
-test("what was changed by hand is found, and mended by a push", async () => {
+test("manual changes to the TLS setup are detected, and repaired by a push", async () => {
   const look = () => on(1, readScript(onDemandScriptPath("galera", "inspect.sh")));
   for (const hand of ["mariadb -e 'SET GLOBAL require_secure_transport = 0'", "rm /etc/mysql/ha-cluster-tls/ca.pem"]) {
     await on(1, hand);
@@ -134,7 +134,7 @@ test("what was changed by hand is found, and mended by a push", async () => {
   }
 });
 
-test("while certificates are turned over either authority is good, and a node can restart", async (t) => {
+test("during a certificate rotation, clients can trust either CA, and a node can restart", async (t) => {
   await keepsWrites(t, 1, async () => {
     await accept(1, 2);
     cluster.derived = derived(2);
@@ -145,7 +145,7 @@ test("while certificates are turned over either authority is good, and a node ca
 });
 
 for (const runtime of Object.keys(RUNTIMES))
-  test(`meanwhile the sample in ${runtime} writes by either authority, and by no other`, async (t) => {
+  test(`during a certificate rotation, the ${runtime} sample connects with the old or new CA, but no other`, async (t) => {
     cluster.rest = { appServers: { app: { runtime } } };
     const { plan } = cluster;
     const node = { ...plan.appServers[0]!, neighbours: [] };
@@ -175,7 +175,7 @@ for (const runtime of Object.keys(RUNTIMES))
     }
   });
 
-test("afterwards the old ones are good for nothing, also among the nodes", async (t) => {
+test("after a certificate rotation, the old certificates work for neither clients nor nodes", async (t) => {
   await keepsWrites(t, 2, () => accept(2));
   await cluster.writer();
   assert.match(await ask("SELECT 1", 1), /TLS\/SSL error/);
@@ -189,13 +189,18 @@ timeout 20 openssl s_client -tls1_2 -brief -connect ${cluster.address(1)}:4567 -
   assert.doesNotMatch(await asNode(1), /CONNECTION ESTABLISHED/);
 });
 
-test("a node that has data, and loses its power while it is given all anew, comes back", async (t) => {
+test("a node with existing data recovers from a power failure during a full state transfer", async (t) => {
   await keepsWrites(t, 2, async () => {
     await on(0, "systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start --no-block mariadb");
-    await until("data to come", () => on(0, "ls /var/lib/mysql/.sst/ibdata1 2>/dev/null || :"), Boolean, {
-      seconds: 90,
-      every: 50,
-    });
+    await until(
+      "the state transfer to start",
+      () => on(0, "ls /var/lib/mysql/.sst/ibdata1 2>/dev/null || :"),
+      Boolean,
+      {
+        seconds: 90,
+        every: 50,
+      },
+    );
     powerOff(0);
     await powerOn(0);
     await cluster.writer();
@@ -204,7 +209,7 @@ test("a node that has data, and loses its power while it is given all anew, come
   assert.deepEqual(all, ["3", "3", "3"]);
 });
 
-test("all lose their power, and come back", async (t) => {
+test("a cluster with TLS recovers from a power failure of all nodes", async (t) => {
   await keepsWrites(t, 2, async () => {
     powerOff(...ALL);
     await powerOn(...ALL);
@@ -212,7 +217,7 @@ test("all lose their power, and come back", async (t) => {
   });
 });
 
-test("it goes step by step, and leaves no key", async (t) => {
+test("disabling TLS step by step leaves no private key on the server", async (t) => {
   await step("used");
   await keepsWrites(t, undefined, async () => {
     await step("offered");
@@ -221,7 +226,7 @@ test("it goes step by step, and leaves no key", async (t) => {
   assert.equal(await on(1, "grep -rls 'PRIVATE KEY' /etc/mysql /etc/ha-cluster || :"), "");
 });
 
-test("a new cluster is founded at the last step", async () => {
+test("a new cluster can be bootstrapped with tls: required", async () => {
   cluster.keys = { tls: "required" };
   await cluster.foundAnew();
   await cluster.writer();

@@ -5,7 +5,7 @@ import { assertDone, mainPid } from "../harness/databases";
 import { RenderedDatabases } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 
-/** MiB; MariaDB's own files are fewer. */
+/** Larger than the data directory of an empty MariaDB. */
 const ABOVE = 120;
 const JOINER = 2;
 
@@ -19,7 +19,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** Makes a node anew while clients write. @returns by what it got the data */
+/** Recreates a node under write load. @returns the state transfer method that it used */
 async function joins(t: TestContext): Promise<string> {
   const lost = await lostWrites(t, "galera", cluster.client, async () => {
     await cluster.servers[JOINER]!.output("systemctl stop mariadb");
@@ -32,7 +32,7 @@ async function joins(t: TestContext): Promise<string> {
   return /wsrep_sst_(\w+) --role 'joiner'/.exec(await cluster.servers[JOINER]!.output("journalctl -u mariadb"))![1]!;
 }
 
-test("the key restarts nobody, and little data goes by rsync", async (t) => {
+test("setting mariabackupAbove restarts no node, and data below the threshold is copied with rsync", async (t) => {
   const pids = await Promise.all(cluster.servers.map(mainPid));
   cluster.keys = { mariabackupAbove: ABOVE };
   for (const at of cluster.servers.keys()) assertDone(await cluster.push(at));
@@ -40,7 +40,7 @@ test("the key restarts nobody, and little data goes by rsync", async (t) => {
   assert.equal(await joins(t), "rsync");
 });
 
-test("more goes by mariadb-backup, and such a node comes back from a restart", async (t) => {
+test("data above the threshold is copied with mariadb-backup, and the new node survives a restart", async (t) => {
   await cluster.servers[0]!.output(`mariadb app -e 'CREATE TABLE large (id INT PRIMARY KEY, bytes LONGBLOB)' &&
 seq -f 'INSERT INTO large VALUES (%g, REPEAT(MD5(RAND()), 32768));' ${ABOVE} | mariadb app`);
   assert.equal(await joins(t), "mariabackup");
@@ -50,7 +50,7 @@ seq -f 'INSERT INTO large VALUES (%g, REPEAT(MD5(RAND()), 32768));' ${ABOVE} | m
   assert.match([...new Set(await Promise.all(sums))].join(), /^app\.large\t\d+$/);
 });
 
-test("not while one that may be asked has not been told", async (t) => {
+test("rsync is used while a possible donor does not have mariabackupAbove yet", async (t) => {
   cluster.keys = {};
   assertDone(await cluster.push(1));
   cluster.keys = { mariabackupAbove: ABOVE };

@@ -12,9 +12,9 @@ import { Site } from "../harness/site";
 
 const [OLD, NEW] = ["debian-12", "debian-13"];
 
-// Each has its own way to transfer the data.
+// State transfers use mariadb-backup with TLS, and rsync without it.
 for (const tls of ["used", "none"])
-  describe(`Galera goes to Debian 13, tls: ${tls}`, () => {
+  describe(`upgrading Galera to Debian 13, tls: ${tls}`, () => {
     let site: Site;
     let world: World;
     let whole: string;
@@ -62,10 +62,10 @@ for (const tls of ["used", "none"])
     });
     after(() => site.close());
 
-    test("the first upgrades its own tables, and nobody else's; it may go back", async (t) => {
+    test("the first upgraded node changes only its own system tables, and can return to the old image", async (t) => {
       const tables = "md5sum /var/lib/mysql/mysql/*.frm";
       const before = await on(1, tables);
-      assert.match(await replace(t, 0, NEW), /has upgraded its tables from 10\.11 to 11\.8/);
+      assert.match(await replace(t, 0, NEW), /upgraded the tables from 10\.11 to 11\.8/);
       assert.equal(await on(1, tables), before);
       const [newer, older] = await onAll("SHOW CREATE TABLE mysql.servers");
       assert.notEqual(newer, older);
@@ -74,7 +74,7 @@ for (const tls of ["used", "none"])
       await replace(t, 0, NEW);
     });
 
-    test("a table is the same on both versions, whichever makes it", async () => {
+    test("a new table has the same definition on both versions, whichever version creates it", async () => {
       for (const at of [0, 2]) {
         const made = `CREATE DATABASE by${at}; CREATE TABLE by${at}.t (a CHAR PRIMARY KEY, b CHAR CHARSET utf8mb4, c CHAR CHARSET utf8)`;
         await on(at, `mariadb -e "${made}"`);
@@ -83,12 +83,12 @@ for (const tls of ["used", "none"])
       }
     });
 
-    test("an older one takes what it lacks from the other older one, and all data too", async (t) => {
+    test("an old node gets incremental and full state transfers from the other old node", async (t) => {
       assert.equal(await lostBy(t, common["the writer loses its power"]!), 0);
       await replace(t, 1, OLD);
     });
 
-    test("two newer ones outlive a power cut; the last older one does not join them again", async (t) => {
+    test("two upgraded nodes survive a power failure, and the last old node cannot rejoin once stopped", async (t) => {
       await replace(t, 1, NEW);
       const lost = await lostWrites(t, "galera", world.cluster.client, async (writes) => {
         await common["all lose their power"]!.begin(2);
@@ -97,10 +97,10 @@ for (const tls of ["used", "none"])
       assert.equal(lost, 0);
       await on(2, "systemctl stop galera-boot && /opt/ha-cluster/farewell.sh database");
       assert.notEqual((await world.cluster.servers[2]!.run("systemctl start mariadb")).code, 0);
-      assert.match((await world.cluster.push(2)).stderr, /all other nodes have a newer one/);
+      assert.match((await world.cluster.push(2)).stderr, /all other nodes run a newer version/);
     });
 
-    test("it is made anew; all rows and users are there, and outlive a power cut", async (t) => {
+    test("after the last node is upgraded, all rows and users are intact and survive a power failure", async (t) => {
       await replace(t, 2, NEW);
       assert.deepEqual(await onAll("SELECT LEFT(VERSION(), 4)"), ["11.8", "11.8", "11.8"]);
       assert.equal(await lostBy(t, common["all lose their power"]!), 0);
@@ -109,7 +109,7 @@ for (const tls of ["used", "none"])
       assert.doesNotMatch(assertDone(await world.push()).stdout, /upgraded|restarted/);
     });
 
-    test("a backup of the older one is restored, and so is a moment of the newer", async () => {
+    test("a backup from the old version restores, and point-in-time recovery works on the new version", async () => {
       await world.ask("DROP TABLE none");
       await world.restore(backup, { untried: false });
       assert.equal(await everything(), whole);

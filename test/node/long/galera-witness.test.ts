@@ -14,12 +14,17 @@ const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common } = wi
   (site) => new RenderedDatabases(site, "galera", {}, WITH_WITNESS),
 );
 
-test("a database and the witness are lost, and the database alone returns: an operator's word loses nothing", async (t) => {
+test("manual recovery loses no writes when a database and the witness fail and only the database returns", async (t) => {
   await keepsWrites(t, async () => {
     powerOff(0, WITNESS);
     await powerOn(0);
     const said = () => on(0, "journalctl -b -o cat -u mariadb | tail -n 8; systemctl is-active mariadb || :");
-    await until("it to wait, or go on", said, (text) => /npm run recover|^active/m.test(text), { seconds: 90 });
+    await until(
+      "MariaDB to start or to suggest manual recovery",
+      said,
+      (text) => /ha-cluster recover database|^active/m.test(text),
+      { seconds: 90 },
+    );
     await cluster().recover(WITNESS);
     await cluster().writer(DATABASES);
   });
@@ -27,7 +32,7 @@ test("a database and the witness are lost, and the database alone returns: an op
   await cluster().writer();
 });
 
-test("one that was the last to leave does not start the cluster after the other has gone on without it", async () => {
+test("a node marked safe_to_bootstrap does not bootstrap after the other node continued without it", async () => {
   await on(
     0,
     "systemctl stop mariadb && sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat",
@@ -35,19 +40,29 @@ test("one that was the last to leave does not start the cluster after the other 
   await on(1, "systemctl stop mariadb");
   powerOff(0);
   await cluster().recover(0);
-  // Until its next start it can't say how much it has.
+  // With seqno -1, the node cannot report its position until its next start.
   await on(1, "systemctl stop mariadb && sed -i 's/^seqno:.*/seqno: -1/' /var/lib/mysql/grastate.dat");
   await powerOn(0);
   const said = () => on(0, "journalctl -b -o cat -u mariadb | tail -n 8");
-  await until("it to wait", said, (text) => text.includes("started anew since it left"), { seconds: 60 });
+  await until(
+    "the outdated node to log why it is waiting",
+    said,
+    (text) => text.includes("bootstrapped after this node left"),
+    { seconds: 60 },
+  );
   await cluster().recover();
   await cluster().writer();
 });
 
-test("a witness that runs and is not counted starts anew by itself", async () => {
+test("a running witness restarts garbd when the cluster no longer lists it as a member", async () => {
   await on(WITNESS, "kill -STOP $(pgrep -P $(systemctl show -p MainPID --value garb) -x garbd)");
   const said = () => on(WITNESS, "journalctl -o cat -u garb --since -10s");
-  await until("it to notice", said, (text) => text.includes("does not count this witness"), { seconds: 60 });
+  await until(
+    "the witness to detect that it was evicted",
+    said,
+    (text) => text.includes("is running without this witness"),
+    { seconds: 60 },
+  );
   await cluster().writer();
 });
 
@@ -62,7 +77,7 @@ async function steps(...all: string[]): Promise<void> {
   }
 }
 
-test("TLS comes, is turned over, and goes; the witness votes by it", async (t) => {
+test("the witness keeps its vote while TLS is enabled, rotated and disabled", async (t) => {
   const accept = async (...versions: number[]): Promise<void> => {
     const text = cluster().derived.databaseCertificates(cluster().plan.internal.vip, versions);
     for (const at of ALL) await on(at, `echo '${text}end' | /opt/ha-cluster/galera-certificates.sh`);

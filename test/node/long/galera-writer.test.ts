@@ -160,7 +160,7 @@ test("a rebooted and a replaced load balancer learn the writer, and keep it afte
 });
 
 test("the nodes know the writer: backups find it, and it is not the donor of a full state transfer", async () => {
-  const findWriter = `HERE=/opt/ha-cluster ENGINE=galera FACTS=/etc/ha-cluster/galera; . $HERE/common.sh; . $HERE/backup-galera.sh; galera_writer`;
+  const findWriter = `HERE=/opt/ha-cluster ENGINE=galera FACTS=/etc/ha-cluster/galera; . $HERE/common.sh; . $HERE/backup-galera.sh; galera_find_writer`;
   assert.equal(await cluster.servers[DC3]!.output(findWriter), cluster.address(DC2));
   const results = await resultsDuring("SELECT @@wsrep_node_name", async () => {
     await cluster.servers[DC3]!.output(

@@ -21,12 +21,12 @@ import { Site } from "../harness/site";
 let site: Site;
 let donor: Machine, joiner: Machine, third: Machine;
 
-/** So slow that a state transfer of 130 MB lasts some 40 s: longer than a push in these tests waits without any progress. */
+/** At this rate a state transfer of 130 MB takes about 40 s, which exceeds the stall timeout in these tests. */
 const RATE = "28mbit";
 
 before(async () => {
   site = Site.open();
-  // Nodes ask all others; the third one is pushed to at the very end.
+  // The third server must be reachable for peer queries, although only the last test pushes to it.
   [donor, joiner, third] = await bootDatabases(site);
   await letFound(donor);
   assertDone(await pushDatabase(donor, HOSTS[0]));
@@ -39,30 +39,30 @@ before(async () => {
 after(() => site.close());
 
 const limits = (machine: Machine, seconds: { sync: number; join: number }): Promise<string> =>
-  machine.output(`sed -i -e 's/^SYNC_SECONDS=[0-9]*/SYNC_SECONDS=${seconds.sync}/' \\
-    -e 's/^JOIN_SECONDS=[0-9]*/JOIN_SECONDS=${seconds.join}/' /opt/ha-cluster/galera-sync.sh`);
+  machine.output(`sed -i -e 's/^SYNC_STALL_SECONDS=[0-9]*/SYNC_STALL_SECONDS=${seconds.sync}/' \\
+    -e 's/^JOIN_DEADLINE_SECONDS=[0-9]*/JOIN_DEADLINE_SECONDS=${seconds.join}/' /opt/ha-cluster/galera-sync.sh`);
 
-test("a join that takes longer than a push may goes on by itself, and the next push waits for it", async () => {
+test("a state transfer that outlasts the push continues in the background, and the next push waits for it", async () => {
   await limits(joiner, { sync: 12, join: 25 });
   const cut = await pushDatabase(joiner, HOSTS[1]);
   assert.notEqual(cut.code, 0);
   assert.match(
     cut.stderr,
-    /not finished after .*\n.*still getting the cluster's data.*goes on by itself; run up again/,
+    /not finished after .*\n.*still copying the cluster's data.*continues in the background\. Run pulumi up again/,
   );
-  assert.doesNotMatch(cut.text, /previous files are back/);
+  assert.doesNotMatch(cut.text, /previous files were restored/);
   const pid = await mainPid(joiner);
   assert.notEqual(pid, "0");
 
   await limits(joiner, { sync: 12, join: 200 });
   const done = assertDone(await joiner.push("database", "files", databaseFiles(HOSTS[1])));
-  assert.match(done.stdout, /a state transfer is under way, from before this push/);
+  assert.match(done.stdout, /waiting for a state transfer that started before this push/);
   assert.equal(await mainPid(joiner), pid);
   await synced(joiner, 2);
   assert.equal(await count(joiner), 30);
 });
 
-/** All of its data gone, so that it has to get it again; ready when that has begun. */
+/** Wipes the joiner's data and starts a push. Resolves once the state transfer has started. */
 async function joinAgain(): Promise<{ push: Promise<Result> }> {
   await joiner.output(`systemctl stop mariadb; systemctl reset-failed mariadb || :
 rm -r /var/lib/mysql/*; mariadb-install-db --user=mysql >/dev/null`);
@@ -72,18 +72,18 @@ rm -r /var/lib/mysql/*; mariadb-install-db --user=mysql >/dev/null`);
   return { push };
 }
 
-test("a push that is stopped from outside leaves the join running", async () => {
+test("killing a push leaves the state transfer running", async () => {
   const { push } = await joinAgain();
   const pid = await mainPid(joiner);
   await joiner.output("kill $(pgrep -f '[t]imeout -k 10 300 /opt/ha-cluster/push.sh')");
   assert.notEqual((await push).code, 0);
-  assert.doesNotMatch((await push).text, /previous files are back/);
+  assert.doesNotMatch((await push).text, /previous files were restored/);
   assert.equal(await mainPid(joiner), pid);
   await synced(joiner, 2, 120);
   assert.equal(await count(joiner), 30);
 });
 
-test("a join that stands still is given up, and the next push begins another", async () => {
+test("a stalled state transfer is aborted, and the next push restarts it", async () => {
   const { push } = await joinAgain();
   await donor.output(
     "nft 'table inet stall { chain output { type filter hook output priority 0; tcp dport 4444 drop; }; }'",
@@ -92,7 +92,7 @@ test("a join that stands still is given up, and the next push begins another", a
   assert.notEqual(given.code, 0);
   assert.match(
     given.stderr,
-    /nothing has moved for 12 s(.*\n)*The state transfer was stopped; the next push starts another/,
+    /has made no progress for 12 s(.*\n)*The state transfer was stopped\. Run pulumi up again to restart it/,
   );
   assert.equal(await mainPid(joiner), "0");
   assert.match(await donor.output("mariadb -N -e \"SHOW STATUS LIKE 'wsrep_cluster_status'\""), /\tPrimary$/);
@@ -107,7 +107,7 @@ test("a join that stands still is given up, and the next push begins another", a
   assert.equal(await count(joiner), 30);
 });
 
-test("a donor whose cluster had no majority when its transfer ended stays one, until a push restarts it", async () => {
+test("a donor that had no quorum when its transfer ended stays stuck until a push restarts it", async () => {
   const said = (name: string): Promise<string> =>
     donor.output(`mariadb -N -e "SHOW STATUS LIKE 'wsrep_${name}'" | cut -f 2`);
   const transfers = (): Promise<string> => donor.output("pgrep -f '[w]srep_sst_rsync --role donor' || :");
@@ -117,7 +117,7 @@ test("a donor whose cluster had no majority when its transfer ended stays one, u
     "nft 'table inet apart { chain input { type filter hook input priority -1; tcp dport 4567 drop; tcp sport 4567 drop; }; }'",
   );
   await until(
-    "nobody has a majority",
+    "the donor to lose quorum",
     () => journal(donor, "mariadb"),
     (text) => text.includes("DONOR/DESYNCED -> OPEN"),
   );

@@ -11,7 +11,7 @@ export const UUID = "0e13acfc-e9be-11f1-9353-2bf8c9fdfd60";
 export const NODES = ["198.51.100.21", "198.51.100.22", "198.51.100.23"] as const;
 type Address = (typeof NODES)[number] | "198.51.100.24" | "198.51.100.25";
 
-/** Stand for what machines have: MariaDB runs where `says` has what it says of itself. */
+/** Stubs for the server's commands. MariaDB counts as running if the file `says`, its status output, exists. */
 export const PROGRAMS = {
   systemctl: "if [ -e $ROOT/says ]; then echo 4711; else echo 0; fi",
   galera_recovery: "cat $ROOT/recovered",
@@ -24,14 +24,14 @@ ROOT=\${ROOT%/*}/$2
 PATH=$ROOT/bin:$PATH "$ROOT/bin/galera-status.sh" answer </dev/null | sed '1,/^\\r$/d'`,
 };
 
-/** Exit code of a guard that has looked twice, and would go on waiting. */
+/** Exit code of a guard that has polled twice and would keep waiting. */
 const WAITS = 124;
 
 let folder: Folder;
 beforeEach(() => void (folder = temporaryFolder()));
 afterEach(() => folder.remove());
 
-/** A database server whose paths are all in a folder of its own. */
+/** A fake database server that runs the real scripts, with all paths redirected into a temporary folder. */
 export class Node {
   readonly root: string;
 
@@ -43,7 +43,7 @@ export class Node {
     for (const path of ["run", "var/lib/ha-cluster"]) mkdirSync(join(this.root, path), { recursive: true });
   }
 
-  /** Which waits for nobody. */
+  /** Returns a script with its paths redirected and its waits removed. */
   script(name: string): string {
     return scripts[name]!.replace(/\/(var\/lib|run|etc)\//g, `${this.root}$&`)
       .replace(/^([A-Z_]+_SECONDS)=\d+/gm, "$1=0")
@@ -61,14 +61,14 @@ export class Node {
     rmSync(join(this.root, path));
   }
 
-  /** As MariaDB leaves it. */
+  /** Simulates a clean stop. `last` marks the node safe_to_bootstrap. */
   stopped(seqno: number, { last = false } = {}): this {
     rmSync(join(this.root, "says"), { force: true });
     this.put("var/lib/mysql/grastate.dat", `uuid:    ${UUID}\nseqno:   ${seqno}\nsafe_to_bootstrap: ${+last}\n`);
     return this;
   }
 
-  /** Without its UUID in Galera's file, as in the midst of an ALTER TABLE; InnoDB knows it. */
+  /** Simulates a crash during ALTER TABLE: grastate.dat has a zero UUID, but InnoDB still has the position. */
   died(seqno: number): this {
     this.stopped(-1);
     this.put("var/lib/mysql/grastate.dat", `uuid:    ${UUID.replace(/\w/g, "0")}\nseqno:   -1\nsafe_to_bootstrap: 1\n`);
@@ -94,7 +94,7 @@ export class Node {
     return this;
   }
 
-  /** By a power cut, in this view of the cluster; a node's id has how often it has started. */
+  /** Simulates a power failure in the given view. `starts` is the restart counter in this node's member ID. */
   lostPower(number: number, members: readonly Node[], starts = 0, seqno = 100): this {
     const id = (node: Node, times: number): string =>
       `${node.address.slice(-2)}d17e79-fdf9-11f1-${8000 + times}-ba473d5fb215`;
@@ -107,18 +107,18 @@ export class Node {
     return this;
   }
 
-  /** MariaDB is not started yet, for as long as the others are as they are. */
+  /** Whether the guard delays MariaDB's start until the peers' state changes. */
   waits(): boolean {
     return this.run("galera-guard.sh start").status === WAITS;
   }
 
-  /** What it says while it waits, or `founds`. */
+  /** Runs the guard. Returns "bootstraps" if it decides to bootstrap, and otherwise its output. */
   goesOn(): string {
     const { status, stdout, stderr } = this.run("galera-guard.sh start");
-    return status === 0 && existsSync(join(this.root, "run/ha-cluster-founds")) ? "founds" : stdout + stderr;
+    return status === 0 && existsSync(join(this.root, "run/ha-cluster-founds")) ? "bootstraps" : stdout + stderr;
   }
 
-  /** As it does when it has waited long enough. */
+  /** Recovers the position for the status service, as the guard does after waiting for missing nodes. */
   saysWhatItHas(): void {
     this.run(". common.sh; . galera-history.sh; history_recover_position");
   }
@@ -128,16 +128,16 @@ export class Node {
     return this.run(`ask.sh http ${this.address}`).stdout.trimEnd().split("\n").slice(1);
   }
 
-  /** Of the data that another one has. */
+  /** Copies another node's bootstrap records, as a state transfer would. */
   getsFoundings(from: Node): void {
     cpSync(join(from.root, "var/lib/mysql/ha_cluster"), join(this.root, "var/lib/mysql/ha_cluster"), {
       recursive: true,
     });
   }
 
-  /** What systemd runs around a start of MariaDB. */
-  start({ founds = false } = {}): string {
-    const guard = this.run("galera-guard.sh start", founds ? { _WSREP_NEW_CLUSTER: "--wsrep-new-cluster" } : {});
+  /** Runs the scripts that systemd runs before and after starting MariaDB. Returns "starts" or the guard's error. */
+  start({ bootstrap = false } = {}): string {
+    const guard = this.run("galera-guard.sh start", bootstrap ? { _WSREP_NEW_CLUSTER: "--wsrep-new-cluster" } : {});
     if (guard.status !== 0) return guard.stderr;
     this.runs(0);
     const started = this.run("galera-started.sh");
@@ -145,10 +145,10 @@ export class Node {
     return "starts";
   }
 
-  /** What it does at a boot, and why. */
+  /** Returns "ACTION: REASON" for the decision that the node would make at boot. */
   decides(): string {
     const { stdout, stderr } = this.run(
-      ". common.sh; . galera-history.sh; history_decide silent; echo $DECISION: $WHY",
+      ". common.sh; . galera-history.sh; history_decide silent; echo $START_ACTION: $WAIT_REASON",
     );
     return stdout + stderr;
   }

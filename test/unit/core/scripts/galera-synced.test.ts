@@ -11,7 +11,7 @@ const PERL = `${/^sub lacks \{[^]*?^\}/m.exec(scripts["galera-watch.pl"]!)![0]} 
 
 const STATES = ["Initialized", "Joining", "Donor/Desynced", "Joined", "Synced"];
 
-test("pushes, load balancers and verify take the same nodes for synced", () => {
+test("the push, the health check and verify agree on which nodes are synced", () => {
   for (const comment of STATES)
     for (const ready of ["ON", "OFF"])
       for (const component of ["Primary", "non-Primary", "Disconnected"]) {
