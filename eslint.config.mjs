@@ -52,9 +52,9 @@ export default tseslint.config(
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
       "@typescript-eslint/no-confusing-void-expression": ["error", { ignoreArrowShorthand: true }],
-      // An exhaustive switch over a union that has one member so far is meant.
+      // This rule would reject intentional exhaustive switches over unions that have only one member so far.
       "@typescript-eslint/no-unnecessary-condition": "off",
-      // Indexing is checked by noUncheckedIndexedAccess; where the plan guarantees an element, `!` says so.
+      // With noUncheckedIndexedAccess, `!` is needed where the plan guarantees that an element exists.
       "@typescript-eslint/no-non-null-assertion": "off",
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
@@ -73,7 +73,10 @@ export default tseslint.config(
     files: ["test/**/*.ts"],
     ignores: ["test/support/randomCases.ts"],
     rules: {
-      "no-restricted-imports": ["error", { name: "fast-check", message: "Take fc from test/support/randomCases.ts." }],
+      "no-restricted-imports": [
+        "error",
+        { name: "fast-check", message: "Import fc from test/support/randomCases.ts." },
+      ],
     },
   },
 );

@@ -1,3 +1,3 @@
-// What `pulumi` runs.
+// The entry point for the `pulumi` CLI.
 require("./program/startup");
 module.exports = require("./index.ts");

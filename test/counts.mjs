@@ -1,5 +1,5 @@
-/** A reporter of node:test that writes what test/parts.ts counts, as JSON. Node.js 20 has no event with the sums. */
-export default async function* counts(events) {
+/** A node:test reporter that writes the test counts as JSON for test/parts.ts. Node.js 20 has no summary event. */
+export default async function* reportTestCounts(events) {
   const found = { passed: 0, failed: 0, skipped: 0 };
   for await (const { type, data } of events) {
     const outcome = { "test:pass": "passed", "test:fail": "failed" }[type];

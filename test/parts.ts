@@ -9,41 +9,41 @@ export interface Counts {
   skipped: number;
 }
 
-/** One command that tests something, and how its tests are counted. */
+/** One part of a test suite: a command to run, and how to count its tests. */
 export interface Part {
   name: string;
   command: [file: string, ...args: string[]];
   /**
-   * `exit`: one test, by the exit code; `node`, `pytest`, `go`: by the runner's own report. A runner that ends badly, or
-   * counts nothing, counts as a failure.
+   * `exit` counts the command as one test, by its exit code. `node`, `pytest` and `go` use the runner's report.
+   * A runner that exits with an error, or runs no tests, counts as a failure.
    */
   count: "exit" | "node" | "pytest" | "go";
   env?: NodeJS.ProcessEnv;
   cwd?: string;
-  /** Another part without whose success this one can't run; then it counts as one failure. */
+  /** The name of a part that must pass first. If that part fails, this one is not run and counts as one failure. */
   needs?: string;
-  /** Needs processors and nobody's patience: it runs beside the others, which wait for machines most of the time. */
+  /** For CPU-bound parts that are not timing-sensitive. They run while the other parts wait for servers. */
   beside?: boolean;
   /** Measures timing, so it waits until the background parts have finished. */
   needsIdleMachine?: boolean;
-  /** Has to succeed first; when it does not, that counts as one failure. */
+  /** Runs before the command. If it throws, the part counts as one failure. */
   prepare?: () => Promise<void>;
   /** Runs after the whole suite has passed. */
   cleanUp?: () => Promise<void>;
 }
 
-/** How a part went. */
+/** The result of running one part of a suite. */
 export interface Outcome {
   counts: Counts;
-  /** What the runner says of the tests that failed; empty when none did. */
+  /** The runner's output for the failed tests, or an empty string if none failed. */
   failures: string;
 }
 
 const FAILURE: Counts = { passed: 0, failed: 1, skipped: 0 };
 
 /**
- * What a runner says is printed as it comes, or, of what runs beside others, at its end. A part that can't be run, or of which
- * nothing can be read, is one failure.
+ * Runs a part and streams its output. The output of a background part is buffered until it finishes.
+ * A part that cannot be started, or whose report is unreadable, counts as one failure.
  */
 export async function runPart(
   part: Part,
@@ -95,7 +95,7 @@ async function outcomeOf(part: Part, blocked: boolean, print: (text: string) => 
   }
 }
 
-/** Options that make the runner write what {@link readOutcome} reads; they go right behind the program's name. */
+/** The runner arguments that produce the report for {@link readOutcome}. They go directly after the program name. */
 function reporting(part: Part, report: string): string[] {
   switch (part.count) {
     case "node":
@@ -120,14 +120,14 @@ function readOutcome(part: Part, result: ExecResult, report: string): Outcome {
   if (!badEnd && !nothing && counts.failed === 0) return { counts, failures: "" };
   const words = failures(part, result);
   if (!badEnd && !nothing) return { counts, failures: words };
-  const ended = `${part.command.join(" ")} ended with ${result.code}, having counted ${counts.passed} tests`;
+  const ended = `${part.command.join(" ")} exited with code ${result.code} after ${counts.passed} passed tests`;
   return { counts: sum([counts, FAILURE]), failures: `${words}\n${ended}` };
 }
 
-/** How many of the last lines of a runner that has no chapter on its failures. */
+/** How many trailing output lines to show if the runner prints no failure summary. */
 const LAST_LINES = 60;
 
-/** The runner's own chapter on its failures, or else its last words. */
+/** Returns the runner's failure summary, or the end of its output if there is none. */
 function failures(part: Part, { stdout, stderr }: ExecResult): string {
   if (part.count === "go") return goOutput(stdout) + stderr;
   const output = stdout + stderr;
@@ -136,7 +136,7 @@ function failures(part: Part, { stdout, stderr }: ExecResult): string {
   return start < 0 ? output.trimEnd().split("\n").slice(-LAST_LINES).join("\n") : output.slice(start).trimEnd();
 }
 
-/** Of node's chapter on failures the first one of each file, of which the others mostly follow; one line each. */
+/** Returns one line for each file's first failure in a node:test summary. Later failures usually result from it. */
 export function firstCauses(chapter: string): string[] {
   const causes = new Map<string, string>();
   for (const failure of chapter.split(/^test at /m).slice(1)) {
@@ -161,7 +161,7 @@ function count(part: Part, code: number, stdout: string, report: string): Counts
   }
 }
 
-/** pytest's last line, e.g. `3 failed, 10 passed in 0.1s`. */
+/** Parses pytest's last line, such as `3 failed, 10 passed in 0.1s`. */
 function pytestCounts(stdout: string): Counts {
   const last = stdout.trimEnd().split("\n").at(-1) ?? "";
   const of = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(last)?.[1] ?? 0);
@@ -181,14 +181,14 @@ function goEvents(stdout: string): GoEvent[] {
     .map((line) => JSON.parse(line) as GoEvent);
 }
 
-/** `go test -json`: one event per test that ended. */
+/** Counts the result events of `go test -json`. There is one per finished test. */
 function goCounts(stdout: string): Counts {
   const ended = (action: string): number =>
     goEvents(stdout).filter((event) => event.Action === action && event.Test !== undefined).length;
   return { passed: ended("pass"), failed: ended("fail"), skipped: ended("skip") };
 }
 
-/** What the tests said that failed; a package that did not compile has no test. */
+/** Returns the output of failed Go tests, and of packages that failed to compile, whose events have no test name. */
 function goOutput(stdout: string): string {
   const events = goEvents(stdout);
   const failed = new Set(events.filter(({ Action }) => Action === "fail").map(({ Test }) => Test));

@@ -30,13 +30,13 @@ function planOf(servers: number): Plan {
 
 describe("stack files of the benchmarks", () => {
   for (const servers of [MIN_CLUSTER_SIZE, 30, 300]) {
-    test(`${servers} servers`, () => {
+    test(`a stack file scaled to ${servers} servers plans that many servers`, () => {
       const { loadBalancers, databases, appServers } = planOf(servers);
       assert.equal(loadBalancers.length + databases.length + appServers.length, servers);
     });
   }
 
-  test("groups are as even over datacenters as can be", () => {
+  test("server groups are spread as evenly as possible across datacenters", () => {
     assert.deepEqual(splitIntoServerGroups(65), [
       { dc1: 20, dc2: 20, dc3: 20 },
       { dc1: 2, dc2: 2, dc3: 1 },
@@ -44,12 +44,12 @@ describe("stack files of the benchmarks", () => {
   });
 });
 
-describe("variants of files", () => {
+describe("benchmark variants of the configuration files", () => {
   const plan = planOf(MIN_CLUSTER_SIZE);
   const files = loadBalancerFiles(plan, plan.loadBalancers[0]!);
   const text = (each: ConfigFile[], path: string): string => each.find((file) => file.path === path)!.text;
 
-  test("a bundle varies as its files do", () => {
+  test("applying a variant to a bundle equals applying it to each file", () => {
     for (const variant of ["base", "full", "line"] as const) {
       assert.equal(
         applyVariantToBundle(bundleFiles(files), variant),
@@ -63,7 +63,7 @@ describe("variants of files", () => {
     for (const file of files) assert.notEqual(applyVariant(file, "full").text, file.text, file.path);
   });
 
-  test("a line is one line of haproxy.cfg", () => {
+  test("the `line` variant changes exactly one line of haproxy.cfg", () => {
     const varied = files.map((file) => applyVariant(file, "line"));
     const changed = files.filter((file) => text(varied, file.path) !== file.text).map((file) => file.path);
     assert.deepEqual(changed, ["/etc/haproxy/haproxy.cfg"]);
@@ -72,14 +72,14 @@ describe("variants of files", () => {
   });
 });
 
-describe("the report", () => {
+describe("the benchmark report", () => {
   test("the median of an even number of values is the mean of the middle two", () => {
     assert.deepEqual(computeSpread([4, 1, 3, 2]), { min: 1, median: 2.5, max: 4 });
     assert.deepEqual(computeSpread([3, 1, 2]), { min: 1, median: 2, max: 3 });
     assert.throws(() => computeSpread([]));
   });
 
-  test("a table", () => {
+  test("results are formatted as an aligned Markdown table", () => {
     const rows = [["full push", formatSpread(computeSpread([1, 2, 3]), 1)]];
     assert.equal(
       formatMarkdownTable(["push", "time"], rows),

@@ -7,7 +7,7 @@ import { preProcessFile } from "typescript";
 
 const ROOT = join(__dirname, "../..");
 
-/** By file, those that it imports. */
+/** Maps each file to the files that it imports. */
 type Imports = ReadonlyMap<string, readonly string[]>;
 
 function circleIn(imports: Imports): string[] {
@@ -29,7 +29,7 @@ function importsOf(file: string): string[] {
     .flatMap((path) => [`${path}.ts`, `${path}/index.ts`].filter((each) => existsSync(join(ROOT, each))));
 }
 
-test("no files of the program import each other in a circle, not for a type either", () => {
+test("the program has no import cycles, including type-only imports", () => {
   const files = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "*.ts", ":!test"], { cwd: ROOT })
     .toString()
     .split("\n")
@@ -38,6 +38,6 @@ test("no files of the program import each other in a circle, not for a type eith
   assert.deepEqual(circleIn(imports), []);
   assert.ok(
     circleIn(imports.set("core/config/ip.ts", ["index.ts"])).includes("core/config/ip.ts"),
-    "one would be found",
+    "a deliberately added cycle must be detected",
   );
 });

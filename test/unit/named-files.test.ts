@@ -6,10 +6,7 @@ import { test } from "node:test";
 
 const ROOT = join(__dirname, "../..");
 
-/** Outdated paths in comments of server scripts. Editing a script causes a push, so correct these with its next real change. */
-const OUTDATED = ["components/told.ts"];
-
-test("every file of ours that a comment or a document names is there", () => {
+test("every repository file that a comment or document mentions exists", () => {
   const listed = execFileSync("git", ["ls-files"], { cwd: ROOT, encoding: "utf8" })
     .split("\n")
     .filter((path) => path && existsSync(join(ROOT, path)));
@@ -21,9 +18,9 @@ test("every file of ours that a comment or a document names is there", () => {
   );
   assert.ok(mentions.length > 100);
   const there = (name: string): boolean => listed.some((path) => path === name || path.endsWith(`/${name}`));
-  // Capitals stand for any name.
+  // Uppercase words in a path, such as NAME, are placeholders.
   assert.deepEqual(
-    mentions.filter(({ name }) => !/[A-Z]{4}/.test(name) && !there(name) && !OUTDATED.includes(name)),
+    mentions.filter(({ name }) => !/[A-Z]{4}/.test(name) && !there(name)),
     [],
   );
 });

@@ -1,4 +1,4 @@
-# Files go to all of them side by side; whatever interrupts the application goes to one after the other (throttle).
+# Files are copied to all servers in parallel. Handlers that interrupt the application run on one server at a time.
 - name: Application servers
   hosts: app_servers
   tasks:
@@ -39,7 +39,7 @@
   handlers:
     - ansible.builtin.import_tasks: handlers/network.yml
 
-    - name: Load the release beside the running one
+    - name: Check that the new release loads
       ansible.builtin.shell: "{{ lookup('ansible.builtin.file', 'scripts/release-loads.sh') }}"
       listen: [units, restart, release]
 

@@ -1,4 +1,4 @@
-# Files go to all of them side by side; whatever interrupts a node goes to one after the other (throttle).
+# Files are copied to all nodes in parallel. Handlers that interrupt the database run on one node at a time.
 - name: Databases
   hosts: databases
   tasks:

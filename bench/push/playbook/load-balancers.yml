@@ -66,7 +66,7 @@
       notify: haproxy
       tags: haproxy
 
-  # They run in this order, each once, whoever notifies them.
+  # Handlers run in this order, each at most once, regardless of which tasks notify them.
   handlers:
     - name: Validate keepalived with its new includes
       ansible.builtin.command: keepalived -t -f /etc/keepalived/keepalived.conf
@@ -102,11 +102,11 @@
         state: reloaded
       listen: keepalived
 
-    - name: Check that it serves
+    - name: Check that the load balancer is healthy
       ansible.builtin.shell: "{{ lookup('ansible.builtin.file', 'scripts/load-balancer-serves.sh') }}"
       listen: [addresses, firewall, kernel settings, tables, relay, units, keepalived, haproxy]
 
-    - name: Take part in VRRP again
+    - name: Rejoin VRRP
       ansible.builtin.file:
         path: /run/ha-cluster/maintenance
         state: absent

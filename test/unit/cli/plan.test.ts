@@ -12,7 +12,7 @@ function plan(...args: string[]): Promise<ExecResult> {
   return exec(process.execPath, ["--import", "tsx", join(ROOT, "cli", "main.ts"), "plan", ...args], { cwd: ROOT });
 }
 
-describe("`npm run plan`", () => {
+describe("`ha-cluster plan`", () => {
   const folder = temporaryFolder();
   const second = join(folder.path, "Pulumi.globex.yaml");
   const text = readFileSync(join(EXAMPLES, "Pulumi.acme.yaml"), "utf8");
@@ -24,12 +24,12 @@ describe("`npm run plan`", () => {
   after(() => folder.remove());
 
   for (const name of ["acme", "existing", "hosts"])
-    test(`takes the example ${name} as it stands`, async () => {
+    test(`accepts the unmodified example Pulumi.${name}.yaml`, async () => {
       const { code, stderr } = await plan(join(EXAMPLES, `Pulumi.${name}.yaml`));
       assert.equal(code, 0, stderr);
     });
 
-  test("refuses a copy of another customer's file beside it, naming both, and takes one with places of its own", async () => {
+  test("reports address conflicts with another stack file in the folder, and accepts distinct addresses", async () => {
     writeFileSync(second, text.replaceAll(/(cloud|customer): acme/g, "$1: globex"));
     const refused = await plan(second);
     assert.equal(refused.code, 1);
@@ -63,7 +63,7 @@ describe("`npm run plan`", () => {
     assert.match(stdout, /initech-lb-dc1/);
   });
 
-  test("says of another file that can't be compared what that means, and goes on", async () => {
+  test("warns and continues if another stack file cannot be checked for address conflicts", async () => {
     writeFileSync(second, "config:\n  ha-cluster:vips: {}\n");
     const { code, stderr } = await plan(join(folder.path, "Pulumi.acme.yaml"));
     assert.equal(code, 0, stderr);

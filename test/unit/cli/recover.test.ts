@@ -7,7 +7,7 @@ import { temporaryFolder } from "../../support/folder";
 
 const ROOT = join(__dirname, "..", "..", "..");
 
-/** `recover run` on a stack whose state has nothing. @param preview what pulumi answers, and with which exit code */
+/** Runs `recover run` on an empty state. The fake `pulumi preview` prints `preview` and exits with `code`. */
 async function recovered(preview: object, code: number): Promise<ExecResult> {
   const folder = temporaryFolder();
   try {
@@ -26,13 +26,13 @@ esac
   }
 }
 
-test("where neither state nor stack file has anything of a cloud's, recover run says how to go on", async () => {
+test("recover run prints the next step if neither the state nor the stack file has cloud resources", async () => {
   const { code, stdout, stderr } = await recovered({ steps: [] }, 0);
   assert.equal(code, 0, stderr);
   assert.match(stdout, /^Next, run: pulumi up --stack empty-\d+, or pulumi destroy\n$/);
 });
 
-test("where the state has nothing and the stack file is refused, recover run says why", async () => {
+test("recover run prints the validation error if the state is empty and the stack file is invalid", async () => {
   const diagnostics = [{ severity: "error", message: "ha-cluster:vips is missing" }];
   const { code, stderr } = await recovered({ diagnostics }, 255);
   assert.deepEqual([code, stderr], [2, "ha-cluster:vips is missing\n"]);

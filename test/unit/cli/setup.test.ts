@@ -10,7 +10,7 @@ import { type Folder, temporaryFolder } from "../../support/folder";
 
 const SETUP = join(__dirname, "..", "..", "..", "cli", "setup.sh");
 
-/** Goes on until it is told; a trap hears nothing of a signal that was ignored from the beginning. */
+/** A shell cannot trap a signal that was ignored at startup, so this fails if jobs inherit an ignored SIGINT. */
 const BUSY = "trap 'sleep 0.1; echo ended; exit 130' INT";
 const DEAF = "trap '' INT";
 
@@ -26,12 +26,12 @@ afterEach(() => {
   folder.remove();
 });
 
-describe("what a machine is set up by", { timeout: 60_000 }, () => {
+describe("the background jobs of cli/setup.sh", { timeout: 60_000 }, () => {
   for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const)
-    test(`ends with it on ${signal}, and is waited for`, async () => {
+    test(`on ${signal}, setup stops its jobs and waits for them`, async () => {
       const { ended } = await begin(BUSY);
       process.kill(-child.pid!, signal);
-      // As npm does with the terminal's.
+      // Send a duplicate, as npm does when it forwards the terminal's signal.
       child.kill(signal);
       assert.equal(await ended, 128 + constants.signals[signal]);
       assert.deepEqual(said(), [
@@ -44,7 +44,7 @@ describe("what a machine is set up by", { timeout: 60_000 }, () => {
       ]);
     });
 
-  test("is killed by a later Ctrl-C where it does not listen", async () => {
+  test("a second Ctrl-C kills jobs that ignore SIGINT", async () => {
     const { ended } = await begin(DEAF);
     const again = setInterval(() => child.kill("SIGINT"), 200);
     try {
@@ -55,7 +55,7 @@ describe("what a machine is set up by", { timeout: 60_000 }, () => {
   });
 });
 
-/** Comes back when all of it runs. */
+/** Starts the setup script with three fake jobs, and resolves once all are running. */
 async function begin(does: string): Promise<{ ended: Promise<unknown> }> {
   const text = `#!/bin/sh
 ${does}
@@ -66,14 +66,14 @@ while [ -d "$FOLDER" ]; do sleep 0.02; done
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text, { mode: 0o755 });
   }
-  const program = `. "${SETUP}"; root=$FOLDER; debian_packages() { :; }; node_packages() { "$FOLDER/npm"; }; prepare_machine; echo on`;
+  const program = `. "${SETUP}"; root=$FOLDER; install_debian_packages() { :; }; install_node_packages() { "$FOLDER/npm"; }; prepare_machine; echo on`;
   const env = { ...process.env, FOLDER: folder.path };
   child = spawn("bash", ["-c", program], { env, detached: true, stdio: ["ignore", "pipe", "ignore"] });
   stdout = "";
   child.stdout.setEncoding("utf8").on("data", (more: string) => (stdout += more));
   const ended = new Promise((resolve) => child.on("close", resolve));
   await until(
-    "all to run",
+    "all three jobs to start",
     () => Promise.resolve(said()),
     ({ length }) => length === 3,
     { every: 20 },

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { exec } from "../../../clients/exec";
 
-test("where nobody heeds signals, a program that has to end in order stays within the terminal's reach", async () => {
+test("without signal handlers, a child with gracefulShutdown stays in the parent's process group", async () => {
   const { stdout } = await exec("cat", ["/proc/self/stat"], { gracefulShutdown: "it" });
   const group = (stat: string): string => stat.split(" ")[4]!;
   assert.equal(group(stdout), group(readFileSync("/proc/self/stat", "utf8")));

@@ -8,7 +8,7 @@ import { temporaryFolder } from "../../support/folder";
 
 const FILE = "Pulumi.acme.yaml";
 
-describe("what one checkout lacks of another", () => {
+describe("findMissingHistory", () => {
   const folder = temporaryFolder();
   const [ann, bob] = [join(folder.path, "ann"), join(folder.path, "bob")];
   const git = (where: string, ...args: string[]): Promise<string> =>
@@ -28,14 +28,14 @@ describe("what one checkout lacks of another", () => {
   });
   after(() => folder.remove());
 
-  test("nothing, where both are the same", async () => {
+  test("reports nothing for identical checkouts", async () => {
     assert.deepEqual(await lacks(bob, ann), { commit: false, file: false });
     const { who, commit: at, changed } = await readAuthor(bob, FILE);
     assert.match(who, /^\S+@\S+$/);
     assert.deepEqual([at?.length, changed], [40, false]);
   });
 
-  test("a stack file that was pushed before it was committed, until it is, and has been fetched", async () => {
+  test("reports a stack file that was deployed uncommitted, until it is committed and pulled", async () => {
     appendFileSync(join(ann, FILE), "nameservers: []\n");
     const pushed = await readAuthor(ann, FILE);
     assert.equal(pushed.changed, true);
@@ -43,21 +43,21 @@ describe("what one checkout lacks of another", () => {
     await commit(ann);
     assert.deepEqual(await lacks(bob, ann), { commit: true, file: true });
     await git(bob, "pull", "--quiet");
-    // What is changed on top of it is newer.
+    // A local edit on top of the deployed version counts as newer.
     appendFileSync(join(bob, FILE), "mayDelete: []\n");
     assert.deepEqual(await lacks(bob, ann, Promise.resolve(pushed)), { commit: false, file: false });
     assert.deepEqual(await lacks(bob, ann), { commit: false, file: false });
     await git(bob, "checkout", "--quiet", FILE);
   });
 
-  test("the program's commits", async () => {
+  test("reports missing commits that change only the program", async () => {
     appendFileSync(join(ann, "index.ts"), "2\n");
     await commit(ann);
     assert.deepEqual(await lacks(bob, ann), { commit: true, file: false });
     assert.deepEqual(await lacks(ann, bob), { commit: false, file: false });
   });
 
-  test("not a commit that was squashed when it was merged, but one that takes something back", async () => {
+  test("accepts squash-merged commits, but reports a missing revert", async () => {
     const commitAt = (where: string, seconds: number): Promise<string> =>
       execOrThrow(
         "git",
@@ -79,10 +79,14 @@ describe("what one checkout lacks of another", () => {
 
     await git(ann, "checkout", "--quiet", "main", "--", "index.ts");
     await commitAt(ann, 180);
-    assert.deepEqual(await lacks(bob, ann), { commit: true, file: false }, "what was before is in both histories");
+    assert.deepEqual(
+      await lacks(bob, ann),
+      { commit: true, file: false },
+      "the revert is missing, although both histories contain the restored content",
+    );
   });
 
-  test("nobody can tell of a shallow one, nor of one without git", async () => {
+  test("reports nothing for a shallow clone or a folder without git, whose history is unknown", async () => {
     const shallow = join(folder.path, "shallow");
     await git(folder.path, "clone", "--quiet", "--depth=1", `file://${bob}`, shallow);
     assert.deepEqual(await lacks(shallow, ann), { commit: false, file: false });

@@ -8,7 +8,7 @@ import { until } from "../../../clients/poll";
 import { Stack } from "../../../clients/pulumi/stack";
 
 /*
- * A verb that is interrupted while it does one of these. What happens is told in the `log` of a folder.
+ * A command for interruption.test.ts to interrupt. It runs one scenario and records events in FOLDER/log.
  */
 
 const [folder, does] = process.argv.slice(2) as [string, keyof typeof WORK];
@@ -28,21 +28,21 @@ const WORK = {
     setInterruptHandlers({ first: () => log("first"), later: () => log("later") });
     return steps.run("own", async () => {
       await begun(() => existsSync(join(folder, "finish")));
-      throw new Error("put back, in its own words");
+      throw new Error("custom rollback message");
     });
   },
   ask: async () => {
-    log("begun");
-    log(`said ${await confirm()}`);
+    log("started");
+    log(`answered ${await confirm()}`);
   },
 };
 
 async function begun(ended: () => boolean): Promise<void> {
-  log("begun");
-  await until("its end", () => Promise.resolve(ended()), Boolean, { seconds: 600, every: 20 });
+  log("started");
+  await until("the step to finish", () => Promise.resolve(ended()), Boolean, { seconds: 600, every: 20 });
 }
 
-log(`verb runs as ${process.pid}`);
+log(`command runs as ${process.pid}`);
 process.on("exit", (code) => log(`exit ${code}`));
 
 async function main(): Promise<number> {
@@ -60,9 +60,9 @@ async function main(): Promise<number> {
       each.catch((error: unknown) => error),
     );
     for (const error of await Promise.all(refused)) log(`refused: ${(error as Error).message}`);
-    console.log("putting back");
-    process.stderr.write("putting back\n");
-    log("put back");
+    console.log("cleaning up");
+    process.stderr.write("cleaning up\n");
+    log("cleaned up");
   }
 }
 

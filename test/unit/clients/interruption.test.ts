@@ -10,7 +10,7 @@ import { type Folder, temporaryFolder } from "../../support/folder";
 const ROOT = join(__dirname, "..", "..", "..");
 const FIXTURE = join(__dirname, "interrupted.fixture.ts");
 
-/** As the real one: at a first SIGINT it ends what it has begun, which here is when `finish` is there; a second ends it at once. */
+/** Like pulumi, finishes its work after one SIGINT (here: waits for the file `finish`), and exits on a second. */
 const PULUMI = `#!/bin/sh
 cd "$(dirname "$0")/.."
 times=0
@@ -44,7 +44,7 @@ afterEach(async () => {
   await ended();
   const left = (): number[] => pids().filter(runs);
   await until(
-    "all that was started to end",
+    "all started processes to exit",
     () => Promise.resolve(left()),
     ({ length }) => length === 0,
     { every: 20 },
@@ -52,31 +52,35 @@ afterEach(async () => {
   folder.remove();
 });
 
-describe("a signal", () => {
+describe("signal handling in commands", () => {
   for (const [signal, exitCode] of [
     ["SIGINT", 130],
     ["SIGTERM", 143],
     ["SIGHUP", 129],
   ] as const)
-    test(`${signal} to a verb and its group is one SIGINT to pulumi, whose end is waited for`, async () => {
+    test(`on ${signal} to its process group, a command sends pulumi one SIGINT and waits for it`, async () => {
       start("up");
       await logged("up runs as");
       const pid = pids().at(-1)!;
-      assert.deepEqual(groupAndSession(pid), [pid, pid], "the terminal's own signal does not reach it");
+      assert.deepEqual(
+        groupAndSession(pid),
+        [pid, pid],
+        "pulumi must run in its own session, so that terminal signals do not reach it",
+      );
       process.kill(-child.pid!, signal);
       await heard(WAITS);
       await logged("up got INT");
       assert.equal(child.exitCode, null);
       finish();
       assert.equal(await ended(), exitCode);
-      assert.deepEqual(log().slice(2), ["up got INT", "up ended", ...REFUSED, "put back", `exit ${exitCode}`]);
+      assert.deepEqual(log().slice(2), ["up got INT", "up ended", ...REFUSED, "cleaned up", `exit ${exitCode}`]);
       assert.match(stderr, /^interrupted: waiting for pulumi to finish [^\n]* --stack acme\n/);
       assert.match(stderr, /^pulumi up .* exited with code 1:$/m);
       assert.match(stderr, /\ninterrupted\n$/);
       assert.doesNotMatch(stderr, /^\s+at /m);
     });
 
-  test("that npm passes on again is none", async () => {
+  test("a duplicate signal forwarded by npm is ignored", async () => {
     start("up");
     await logged("up runs as");
     child.kill("SIGINT");
@@ -88,17 +92,17 @@ describe("a signal", () => {
     assert.equal(count("up ended"), 1);
   });
 
-  test("that comes again later is handed on again, and still everything is put back", async () => {
+  test("a later second signal is forwarded to pulumi, and cleanup still runs", async () => {
     start("up");
     await logged("up runs as");
     await again("SIGTERM", () => count("up got INT") === 2);
     assert.equal(await ended(), 143);
     assert.equal(count("up ended"), 0);
-    assert.equal(count("put back"), 1);
+    assert.equal(count("cleaned up"), 1);
     assert.equal(stderr.split(WAITS).length - 1, 1);
   });
 
-  test("is handed to every pulumi that runs, and no step follows", async () => {
+  test("a signal is forwarded to every running pulumi, and later steps are skipped", async () => {
     start("both");
     await logged("up runs as");
     await logged("preview runs as");
@@ -108,25 +112,25 @@ describe("a signal", () => {
     finish();
     assert.equal(await ended(), 130);
     assert.equal(count("next step"), 0);
-    assert.equal(count("put back"), 1);
+    assert.equal(count("cleaned up"), 1);
     assert.equal(stderr.split(WAITS).length - 1, 1);
   });
 
-  test("gives up a step that only looks", async () => {
+  test("a signal aborts a read-only step", async () => {
     start("look");
-    await logged("begun");
+    await logged("started");
     child.kill("SIGINT");
     assert.equal(await ended(), 130);
-    assert.deepEqual(log().slice(2), [...REFUSED, "put back", "exit 130"]);
+    assert.deepEqual(log().slice(2), [...REFUSED, "cleaned up", "exit 130"]);
     assert.match(
       stderr,
-      /^interrupted: finishing the current step; press Ctrl-C again .*\nputting back\ninterrupted\n$/,
+      /^interrupted: finishing the current step; press Ctrl-C again .*\ncleaning up\ninterrupted\n$/,
     );
   });
 
-  test("waits for a step that does something, until a second one", async () => {
+  test("a step that makes changes keeps running until a second signal", async () => {
     start("work");
-    await logged("begun");
+    await logged("started");
     child.kill("SIGHUP");
     await heard("press Ctrl-C again");
     assert.equal(child.exitCode, null);
@@ -134,38 +138,38 @@ describe("a signal", () => {
     assert.deepEqual(log().slice(2), ["exit 129"]);
   });
 
-  test("leaves what still runs when pulumi has ended", async () => {
+  test("after pulumi has exited, a second signal aborts the rest of the step", async () => {
     start("late");
     await logged("up runs as");
     child.kill("SIGINT");
     await logged("up got INT");
     finish();
-    await logged("begun");
+    await logged("started");
     await again("SIGINT", () => child.exitCode !== null);
-    assert.deepEqual(log().slice(2), ["up got INT", "up ended", "begun", "exit 130"]);
+    assert.deepEqual(log().slice(2), ["up got INT", "up ended", "started", "exit 130"]);
   });
 
-  test("is the verb's own where it has an answer", async () => {
+  test("a command's own interrupt handlers replace the default ones", async () => {
     start("own");
-    await logged("begun");
+    await logged("started");
     child.kill("SIGTERM");
     await logged("first");
     await again("SIGTERM", () => count("later") > 0);
     finish();
     assert.equal(await ended(), 143);
-    assert.equal(stderr, "putting back\nput back, in its own words\ninterrupted\n");
+    assert.equal(stderr, "cleaning up\ncustom rollback message\ninterrupted\n");
     assert.equal(count("first"), 1);
   });
 
-  test("at a question is no answer", async () => {
+  test("a signal during a confirmation prompt aborts the command without an answer", async () => {
     start("ask");
-    await logged("begun");
+    await logged("started");
     child.kill("SIGTERM");
     assert.equal(await ended(), 143);
-    assert.deepEqual(log().slice(2), [...REFUSED, "put back", "exit 143"]);
+    assert.deepEqual(log().slice(2), [...REFUSED, "cleaned up", "exit 143"]);
   });
 
-  test("is heeded also when nobody reads any more what is said", async () => {
+  test("a signal is handled even if stdout and stderr are closed", async () => {
     start("up");
     await logged("up runs as");
     child.stdout.destroy();
@@ -174,37 +178,37 @@ describe("a signal", () => {
     await logged("up got INT");
     finish();
     await logged("exit");
-    assert.deepEqual(log().slice(-2), ["put back", "exit 129"]);
+    assert.deepEqual(log().slice(-2), ["cleaned up", "exit 129"]);
   });
 });
 
-describe("in a terminal, Ctrl-C", () => {
+describe("interruption in a terminal", () => {
   for (const { does, at } of [
     { does: "up", at: "up runs as" },
-    { does: "ask", at: "begun" },
+    { does: "ask", at: "started" },
   ])
-    test(`during \`${does}\` ends it in order, and leaves the terminal as it was`, async () => {
+    test(`Ctrl-C during \`${does}\` exits cleanly and restores the terminal settings`, async () => {
       startInTerminal(does);
       await logged(at);
       child.stdin.write(CTRL_C);
       if (does === "up") await logged("up got INT");
       finish();
       await logged("the shell saw");
-      assert.deepEqual(log().slice(-5), [...REFUSED.slice(1), "put back", "exit 130", "the shell saw 130"]);
+      assert.deepEqual(log().slice(-5), [...REFUSED.slice(1), "cleaned up", "exit 130", "the shell saw 130"]);
       assert.equal(count("up got INT"), does === "up" ? 1 : 0);
       const [before, after] = ["before", "after"].map((name) => readFileSync(join(folder.path, name), "utf8"));
       assert.match(before!, / icanon /);
       assert.equal(after, before);
     });
 
-  test("is no longer there once it is closed; pulumi comes to its end even so", async () => {
+  test("pulumi shuts down gracefully when the terminal is closed", async () => {
     startInTerminal("up");
     await logged("up runs as");
     child.kill("SIGKILL");
     await logged("up got INT");
     finish();
     await logged("exit");
-    assert.deepEqual(log().slice(-2), ["put back", "exit 129"]);
+    assert.deepEqual(log().slice(-2), ["cleaned up", "exit 129"]);
     assert.equal(count("up got INT"), 1);
     assert.equal(count("up ended"), 1);
   });
@@ -214,9 +218,9 @@ function start(does: string): void {
   begin(process.execPath, ["--import", "tsx", FIXTURE, folder.path, does]);
 }
 
-/** By a shell that tells of the terminal's modes before and after. */
+/** Starts the fixture in a pseudo-terminal, and records the terminal settings before and after. */
 function startInTerminal(does: string): void {
-  // The shell is in the foreground too, and has to outlive its Ctrl-C.
+  // The shell is also in the foreground process group, and must survive the Ctrl-C.
   const shell = `trap : INT
 stty -a >"$FOLDER/before"
 "$NODE" --import tsx "$FIXTURE" "$FOLDER" ${does}
@@ -255,7 +259,7 @@ function pids(): number[] {
     .map(Number);
 }
 
-/** Nobody may be there to bury an orphan. */
+/** Treats zombies as exited, because there may be no init process to reap orphans. */
 function runs(pid: number): boolean {
   return existsSync(`/proc/${pid}`) && !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
 }
@@ -280,18 +284,18 @@ async function heard(words: string): Promise<void> {
 
 function ended(): Promise<number | undefined> {
   return until(
-    "the verb to end",
+    "the command to exit",
     () => Promise.resolve(code),
     (given) => given !== undefined,
     { every: 20 },
   );
 }
 
-/** Sends a signal again and again, as only one a second counts. */
+/** Sends a signal repeatedly, because the command ignores duplicates within one second. */
 async function again(signal: NodeJS.Signals, enough: () => boolean): Promise<void> {
   const send = (): Promise<string[]> => {
     child.kill(signal);
     return Promise.resolve(log());
   };
-  await until(`${signal} to count`, send, enough, { every: 100 });
+  await until(`${signal} to take effect`, send, enough, { every: 100 });
 }

@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { temporaryFolder } from "../../support/folder";
 
-/* The private key that logs in to every server stands in a file for ssh, as long as a verb runs. */
+/* While a command runs, the private SSH key for all servers is stored in a temporary file. */
 
 const ROOT = join(__dirname, "..", "..", "..");
 const PROGRAM = `
@@ -21,7 +21,7 @@ const folder = temporaryFolder();
 after(() => folder.remove());
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-  test(`a verb that ${signal} ends at once leaves no key behind`, async () => {
+  test(`a command aborted by ${signal} deletes its temporary SSH key`, async () => {
     const env = { ...process.env, TMPDIR: folder.path };
     const child = spawn(process.execPath, ["--import", "tsx", "--eval", PROGRAM], { cwd: ROOT, env, stdio: "ignore" });
     const ended = once(child, "exit");
@@ -32,9 +32,9 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       ({ length }) => length > 0,
     );
     assert.equal(statSync(join(folder.path, name!)).mode & 0o777, 0o700);
-    // The second one counts, and npm may double the first.
+    // Keep signaling: only a second signal aborts, and a quick repeat is ignored as a duplicate from npm.
     await until(
-      "its end",
+      "the command to exit",
       () => Promise.resolve(child.kill(signal) && child.exitCode === null),
       (runs) => !runs,
     );
@@ -43,7 +43,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   });
 }
 
-test("what a killed one left goes an hour later, and nobody else's", () => {
+test("a killed command's private folder is deleted after an hour, and unrelated folders are kept", () => {
   const ended = spawnSync(process.execPath, ["--eval", ""]).pid;
   const made = (name: string, hours: number): string => {
     const path = join(folder.path, name);

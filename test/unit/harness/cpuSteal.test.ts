@@ -8,12 +8,12 @@ const read = (at: number, user: number, idle: number, steal: number): Reading =>
 });
 const READINGS = [read(0, 0, 0, 900), read(10, 300, 100, 900), read(20, 500, 200, 1000), read(30, 900, 200, 1000)];
 
-test("of the time that a hypervisor gave to others, that counts which was taken meanwhile", () => {
+test("CPU steal is computed from the readings that enclose the interval", () => {
   assert.equal(stolen(READINGS, 11, 19), 0.25);
   assert.equal(stolen(READINGS, 11, 21), 0.125);
 });
 
-test("nothing is lost before or after that, nor where nobody looked", () => {
+test("CPU steal is zero for unaffected intervals, and for intervals that the readings do not cover", () => {
   for (const [from, to] of [
     [1, 9],
     [21, 29],

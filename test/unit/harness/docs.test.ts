@@ -24,7 +24,7 @@ function found(pattern: RegExp, ...files: string[]) {
   return all;
 }
 
-test("every section that a message names is on that page", () => {
+test("every documentation section that a message cites exists", () => {
   const named = found(/(docs\/[\w-]+\.md)(?: of ha-cluster)?[,:] \\?"([^"\\]+)/g, "*.ts", "*.sh", "*.yaml", "*.md");
   assert.deepEqual(
     named.filter(({ page, part }) => !sectionsOf(page).includes(part!)),
@@ -32,7 +32,7 @@ test("every section that a message names is on that page", () => {
   );
 });
 
-test("every link leads to a file, and to a section of it", () => {
+test("every relative Markdown link points to an existing file and section", () => {
   const broken = found(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g, "*.md").filter(({ path, page, part }) => {
     const target = page === "" ? path : join(dirname(path), page);
     return !existsSync(join(ROOT, target)) || (part !== undefined && !sectionsOf(target).map(anchorOf).includes(part));

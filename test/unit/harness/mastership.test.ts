@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { summarizeVrrpTransitions, parseVrrpTransitions } from "../../../harness/mastership";
 
-test("transitions are read from what notify.sh writes of groups, and of nothing else", () => {
+test("VRRP transitions are parsed only from the sync group lines that notify.sh logs", () => {
   const journal = `1763850001.500000 lb1 ha-cluster[7]: keepalived: GROUP VG_1 is now MASTER
 1763850002.000000 lb1 ha-cluster[8]: relay: up
 1763850003.250000 lb1 ha-cluster[9]: keepalived: GROUP VG_1 is now BACKUP
@@ -13,7 +13,7 @@ test("transitions are read from what notify.sh writes of groups, and of nothing 
   ]);
 });
 
-test("handovers and the time with two masters", () => {
+test("the VRRP summary counts handovers and the time with two masters", () => {
   const transitions = [
     { at: 1000, name: "lb2", state: "MASTER" },
     { at: 1040, name: "lb1", state: "BACKUP" },

@@ -12,7 +12,7 @@ const part = (command: Part["command"], more: Partial<Part> = {}): Part => ({
 
 const FAILED = { passed: 0, failed: 1, skipped: 0 };
 
-test("a part beside others counts as one that is waited for", async () => {
+test("background and foreground parts of a suite are counted the same way", async () => {
   for (const beside of [false, true]) {
     assert.deepEqual((await runPart(part(["true"], { beside }), false)).counts, { ...FAILED, passed: 1, failed: 0 });
     const { counts, failures } = await runPart(part(["sh", "-c", "echo why; exit 3"], { beside }), false);
@@ -20,7 +20,7 @@ test("a part beside others counts as one that is waited for", async () => {
   }
 });
 
-test("a part that can't be run, or has no report, is one failure, and the others go on", async () => {
+test("a suite part that cannot run or writes no report counts as one failure, without throwing", async () => {
   for (const each of [part(["/nowhere/at-all"]), part(["true"], { count: "node" })]) {
     const { counts, failures } = await runPart(each, false);
     assert.deepEqual(counts, FAILED);
@@ -29,7 +29,7 @@ test("a part that can't be run, or has no report, is one failure, and the others
   assert.deepEqual((await runPart(part(["true"], { needs: "another" }), true)).counts, FAILED);
 });
 
-test("of node's tests none counts as passed that was skipped, or never ran, nor does a suite", async (t) => {
+test("skipped tests, tests that never ran, and suites do not count as passed", async (t) => {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
   const file = join(folder.path, "some.test.js");

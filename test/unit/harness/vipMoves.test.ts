@@ -13,12 +13,12 @@ function attempts(failures: Record<number, string>): RequestAttempt[] {
   });
 }
 
-test("moves are read from what journals print", () => {
+test("VIP move times are parsed from keepalived's journal", () => {
   const line = "1795741703.045123 lb1 Keepalived_vrrp[12]: (EXTERN) Entering MASTER STATE\n";
   assert.deepEqual(movesIn([line, "", line + line]), [1795741703045.123, 1795741703045.123, 1795741703045.123]);
 });
 
-test("what was in flight while a VIP moved may be reset", () => {
+test("requests in flight during a VIP move may be reset", () => {
   const moves = [START - 500, START + 5000];
   assert.equal(assertOnlyCut(attempts({}), moves), 0);
   for (const error of ["read ECONNRESET", "ECONNRESET", "write EPIPE"]) {
@@ -26,12 +26,12 @@ test("what was in flight while a VIP moved may be reset", () => {
   }
 });
 
-test("nothing else may fail", () => {
+test("timeouts, resets outside a VIP move, and too many resets fail the check", () => {
   const moves = [START + 5000];
   const reset = "read ECONNRESET";
   assert.throws(() => assertOnlyCut(attempts({ 110: reset }), moves), /ECONNRESET/);
   assert.throws(() => assertOnlyCut(attempts({ 90: reset }), moves), /ECONNRESET/);
   assert.throws(() => assertOnlyCut(attempts({ 100: "no answer within 800 ms" }), moves), /no answer/);
   assert.throws(() => assertOnlyCut(attempts({ 99: reset, 100: reset, 101: reset }), moves), /"count":3/);
-  assert.throws(() => assertOnlyCut(attempts({ 0: reset }), [START - 500]), /the VIP has moved/);
+  assert.throws(() => assertOnlyCut(attempts({ 0: reset }), [START - 500]), /the VIP must have moved/);
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { temporaryFolder } from "../../support/folder";
 
-/* The vendor's archive of Pulumi, from a curl that gives what lies in a folder. */
+/* Tests the download of Pulumi's release archive, with a fake curl that serves files from a local folder. */
 
 const LIBRARY = join(__dirname, "..", "..", "..", "toolchain", "lib");
 const folder = temporaryFolder();
@@ -40,12 +40,12 @@ function download(sum: string): { code: number | null; said: string } {
   return { code: status, said: stderr };
 }
 
-test("an archive with the sum that its release says is taken, and no other", () => {
+test("the Pulumi archive is installed only if it matches the published checksum", () => {
   const sum = shell("sha256sum served/pulumi-v1.2.3-linux-x64.tar.gz").split(" ")[0]!;
   assert.equal(download(sum).code, 0);
   assert.ok(existsSync(at("engine/pulumi")));
   const refused = download(sum.replace(/^./, (digit) => (digit === "0" ? "1" : "0")));
   assert.notEqual(refused.code, 0);
-  assert.match(refused.said, /not the one that its release names/);
+  assert.match(refused.said, /does not match the published checksum/);
   assert.ok(!existsSync(at("engine")));
 });

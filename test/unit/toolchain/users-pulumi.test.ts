@@ -10,7 +10,7 @@ import { temporaryFolder } from "../../support/folder";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-test("a pulumi on PATH that is older than Pulumi.yaml asks for is refused, and what to do is said", () => {
+test("a pulumi on PATH that is older than Pulumi.yaml requires is refused, with a suggested fix", () => {
   const { requiredPulumiVersion: range } = parse(readFileSync(join(ROOT, "Pulumi.yaml"), "utf8")) as Record<
     string,
     string
@@ -26,6 +26,9 @@ test("a pulumi on PATH that is older than Pulumi.yaml asks for is refused, and w
   });
 
   assert.notEqual(status, 0);
-  assert.match(stderr, new RegExp(`is v${major!}\\.${Number(minor) - 1}\\.9, and ${range!.slice(2)} is needed`));
-  assert.match(stderr, /Update it, or take it off PATH/);
+  assert.match(
+    stderr,
+    new RegExp(`is v${major!}\\.${Number(minor) - 1}\\.9, but ${range!.slice(2)} or newer is required`),
+  );
+  assert.match(stderr, /Update it, or remove it from PATH/);
 });

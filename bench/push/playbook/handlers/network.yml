@@ -2,7 +2,7 @@
   ansible.builtin.command: systemd-analyze verify --man=no --recursive-errors=no {{ units | join(' ') }}
   listen: units
 
-- name: Read the units
+- name: Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   listen: units

@@ -1,4 +1,4 @@
-- name: Units and additions to units
+- name: systemd units and drop-ins
   ansible.builtin.copy:
     src: "{{ tree }}/etc/systemd/system/{{ item }}"
     dest: "/etc/systemd/system/{{ item }}"

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { CloudSession, httpStatusOf } from "../../../../clients/openstack/session";
 
-test("a token that has expired is exchanged for another, once; other refusals are said as they are", async (t) => {
+test("an expired token is renewed once, and other HTTP errors are reported unchanged", async (t) => {
   let [issued, good, refusal] = [0, 1, 401];
   const server = createServer(({ url: path, headers }, response) => {
     const catalog = [{ type: "compute", endpoints: [{ interface: "public", url }] }];

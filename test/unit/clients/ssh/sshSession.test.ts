@@ -13,7 +13,7 @@ import { temporaryFolder } from "../../../support/folder";
 const newKey = () => utils.generateKeyPairSync("ecdsa", { bits: 256 });
 const [hostKey, clientKey] = [newKey(), newKey()];
 const folder = temporaryFolder();
-/** What the server saw, with the content of the client's temporary files at that time. */
+/** The commands that the server received, each with the content of the client's temporary files at that time. */
 let sessions: { user: string; command: string; files: string }[] = [];
 let port: number;
 

@@ -6,7 +6,7 @@ import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-test("SSH from everywhere has to be written", () => {
+test("ssh.allowedFrom must be set explicitly on OpenStack, even to allow all addresses", () => {
   const made = { source: "openstack" as const };
   for (const raw of [{}, { ssh: {} }, { ssh: { user: "ops" } }])
     assert.deepEqual(
@@ -18,7 +18,7 @@ test("SSH from everywhere has to be written", () => {
   assert.deepEqual(checkSshExposure({}, { source: "existing" }), []);
 });
 
-test("a stack whose servers are gone was built all the same", () => {
+test("a deployed stack that has lost its servers does not count as a new cluster", () => {
   const all = stateOf(createPlan(specOf(dualStack())));
   assert.ok(isNewCluster(parseDeployedState([])));
   assert.ok(!isNewCluster(parseDeployedState(all)));

@@ -26,7 +26,7 @@ const pushed = (raw: Raw): AdvertsByInstance => {
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
 
-/** By some instance, of which nothing that they recognise each other by may differ. */
+/** Whether two load balancers share a VRRP instance with the same router ID, transport and addresses. */
 function hears(one: AdvertsByInstance, other: AdvertsByInstance): boolean {
   return Object.entries(one).some(([name, { routerId, addresses, transport }]) => {
     const said = other[name];
@@ -36,14 +36,15 @@ function hears(one: AdvertsByInstance, other: AdvertsByInstance): boolean {
   });
 }
 
-describe("what load balancers hear of each other", () => {
+describe("VRRP advert compatibility between load balancers", () => {
   for (const [what, raw] of Object.entries({
-    "both families": dualStack(),
+    "IPv4 and IPv6": dualStack(),
     "VRRP version 2, with a password": ipv4Only({ vrrp: { advertInterval: 1 } }),
   }))
-    test(`is read from the file as it was planned: ${what}`, () => assert.deepEqual(pushed(raw), wanted(raw)));
+    test(`adverts parsed from keepalived.conf match the plan: ${what}`, () =>
+      assert.deepEqual(pushed(raw), wanted(raw)));
 
-  test("who speaks to all hears nobody who speaks to each, and the other way round", () => {
+  test("unicast and multicast are incompatible, so one instance keeps its transport during a switch", () => {
     const vrrp = (transport: string): Raw => ({ vrrp: { transport } });
     const way = findTransitionAdverts([pushed(ipv4Only(vrrp("unicast")))], wanted(ipv4Only(vrrp("multicast"))))!;
     assert.deepEqual(
@@ -58,7 +59,7 @@ describe("what load balancers hear of each other", () => {
     assert.deepEqual(findTransitionAdverts([pushed(dualStack(vrrp("unicast")))], both), both);
   });
 
-  test("by IPv6 is nothing, where a release has 64 hops left and the next one wants 255", () => {
+  test("IPv6 adverts with hop limit 64 are incompatible with a release that requires 255", () => {
     const { EXTERN6, ...ipv4 } = pushed(dualStack());
     const before = { ...ipv4, EXTERN6: { ...EXTERN6!, near: false } };
     const next = wanted(dualStack({ vrrp: { routerIds: { ipv4: 61, internal: 63 } } }));
@@ -67,7 +68,7 @@ describe("what load balancers hear of each other", () => {
     assert.equal([EXTERN!.routerId === 61, INTERN!.routerId === 63].filter(Boolean).length, 1);
   });
 
-  test("by multicast comes from anybody, also where all have other addresses", () => {
+  test("multicast adverts stay compatible when all load balancers change address", () => {
     const raw = (internal: number, cidr: string, gateway: string): Raw =>
       ipv4Only({
         external: { ipv4: { cidr, gateway, former: "203.0.113.0/24" }, vipRanges: ["203.0.113.96/28"] },
@@ -80,7 +81,7 @@ describe("what load balancers hear of each other", () => {
     assert.ok(hears(between, byEach) && hears(between, next));
   });
 
-  test("is what the files for the time between say, which have the others as unicast peers again", () => {
+  test("the transitional configuration keeps INTERN's previous transport and unicast peers", () => {
     for (const [before, now] of [
       ["unicast", "multicast"],
       ["multicast", "unicast"],
@@ -99,7 +100,7 @@ describe("what load balancers hear of each other", () => {
     }
   });
 
-  test("never stops, whatever is changed, in whatever order runs go on or back after a cut", () => {
+  test("load balancers always share a VRRP instance, for any sequence of changes and interrupted runs", () => {
     const settings = [];
     for (const transport of ["unicast", "multicast"])
       for (const ipv4 of [51, 61])
@@ -116,7 +117,7 @@ describe("what load balancers hear of each other", () => {
         for (const { setting: next, cut = 6 } of runs) {
           const way = findTransitionAdverts(machines, next);
           const uniform = machines.every((each) => JSON.stringify(each) === JSON.stringify(machines[0]));
-          assert.ok(way ?? !uniform, "a cluster that no run was cut on may become anything");
+          assert.ok(way ?? !uniform, "any change must be possible when all load balancers have the same settings");
           if (!way) continue;
           const steps = [way, way, way, next, next, next];
           for (const [index, step] of steps.slice(0, cut).entries()) {
@@ -128,8 +129,8 @@ describe("what load balancers hear of each other", () => {
     );
   });
 
-  test("an instance of version 2 hears no other interval", () => {
-    // INTERN, of version 3, keeps them together only while its id stays.
+  test("VRRP version 2 instances with different advert intervals are incompatible", () => {
+    // INTERN uses version 3, so it keeps the load balancers in contact as long as its router ID is unchanged.
     const vrrp = (advertInterval: number, internal: number): Raw =>
       ipv4Only({ vrrp: { version: 2, advertInterval, routerIds: { ipv4: 51, internal } } });
     const now = pushed(vrrp(1, 53));

@@ -13,59 +13,63 @@ function allows(title: string, changed: Case): void {
   test(title, () => assert.deepEqual(found(changed), []));
 }
 
-describe("what a stack file may say of a cluster that runs", () => {
-  allows("the same", { now: dualStack() });
-  allows("a group that sorts first", { now: dualStack({ appServers: { api: {}, app: {} } }) });
-  allows("two router ids at once", { now: dualStack({ vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 53 } } }) });
+describe("allowed changes to a running cluster", () => {
+  allows("an unchanged stack file", { now: dualStack() });
+  allows("adding a group whose name sorts first", { now: dualStack({ appServers: { api: {}, app: {} } }) });
+  allows("changing two router IDs at once", {
+    now: dualStack({ vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 53 } } }),
+  });
   for (const port of ["lb-dc1-external", "lb-dc1-internal", "db-dc1-internal", "app-dc1-1-internal"])
-    allows(`the same, where the port ${port} is gone`, { now: dualStack(), state: withoutPort(port) });
-  allows("another port of a group", { now: dualStack({ appServers: { app: { port: 9000 } } }) });
-  allows("another flavor", { now: dualStack({ loadBalancers: { flavor: "m1.medium" } }) });
-  allows("another name of the stack", { now: dualStack(), stack: "prod" });
-  allows("another customer, with the first name noted", { now: dualStack({ customer: "acme", clusterName: "dev" }) });
-  allows("a third datacenter, which sorts first", {
+    allows(`an unchanged stack file while the port ${port} is missing`, { now: dualStack(), state: withoutPort(port) });
+  allows("changing a group's port", { now: dualStack({ appServers: { app: { port: 9000 } } }) });
+  allows("changing a flavor", { now: dualStack({ loadBalancers: { flavor: "m1.medium" } }) });
+  allows("renaming the stack", { now: dualStack(), stack: "prod" });
+  allows("renaming the customer, with the original name in clusterName", {
+    now: dualStack({ customer: "acme", clusterName: "dev" }),
+  });
+  allows("adding a third datacenter whose name sorts first", {
     before: dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }),
     now: dualStack({ datacenters: { ams: {}, dc1: {}, dc2: {} } }),
   });
-  allows("the first datacenter less, and said so", {
+  allows("removing the first datacenter, with its database listed in mayDelete", {
     now: dualStack({ datacenters: { dc2: {}, dc3: {} }, quorumRisk: RISK, mayDelete: ["db-dc1"] }),
   });
-  allows("a new group and the service that uses it, beside those that were there", {
+  allows("adding a group together with a service that uses it", {
     now: dualStack({
       appServers: { app: {}, api: {} },
       services: { web: { http: 80, servers: "app" }, queue: { tcp: 5000, servers: "api" } },
     }),
   });
-  allows("a group under another name, with the first one noted", {
+  allows("renaming a group, with the original name in serversNamed", {
     now: dualStack({ appServers: { web: { serversNamed: "app" } }, services: { web: { http: 80, servers: "web" } } }),
   });
   for (const [what, changes] of [
-    ["another port of the database", { database: { port: 3307 } }],
-    ["another internal VIP", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
-    ["all router ids at once", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
+    ["changing the database port", { database: { port: 3307 } }],
+    ["changing the internal VIP", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
+    ["changing all router IDs at once", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
   ] as const)
     allows(what, { now: dualStack(changes) });
-  allows("another primary VIP", {
+  allows("changing the primary VIP", {
     before: dualStack({ vips: twoVips("www") }),
     now: dualStack({ vips: twoVips("api") }),
   });
-  allows("IPv6 that comes", {
+  allows("enabling IPv6", {
     before: dualStack({ ...withoutIpv6() }),
     now: dualStack(),
   });
   allows("a larger internal network with the same first address", {
     now: dualStack({ internal: { cidr: "198.51.100.0/23", vip: "198.51.100.1" } }),
   });
-  allows("one that begins lower", {
+  allows("a larger internal network that starts at a lower address", {
     before: dualStack({ internal: { cidr: "198.51.100.128/25", vip: "198.51.100.129" } }),
     now: dualStack({ internal: { cidr: "198.51.96.0/20", vip: "198.51.100.129" } }),
   });
-  allows("the smaller one again, while nobody is in what goes", {
+  allows("shrinking the internal network back while the removed range is unused", {
     before: dualStack({ internal: { cidr: "198.51.100.0/23", builtAs: "198.51.100.0/24", vip: "198.51.100.1" } }),
     now: dualStack(),
   });
-  allows("anything before the first build", { now: dualStack({ customer: "other" }), state: () => [] });
-  allows("another database port, while no application knows one", {
+  allows("any change before the first deployment", { now: dualStack({ customer: "other" }), state: () => [] });
+  allows("changing the database port before any application server exists", {
     now: dualStack({ database: { port: 3307 } }),
     state: (all) => all.filter(({ urn }) => !urn.includes("app-")),
   });
@@ -85,13 +89,13 @@ function withoutIpv6(): Raw {
   };
 }
 
-test("a server that was never pushed to may go anywhere: it serves nobody", () => {
+test("a server that never received a push may change its address, because it serves no traffic", () => {
   const nothing = (all: StateResource[]): StateResource[] =>
     all.filter(({ type }) => type !== "command:remote:Command");
   assert.deepEqual(found({ now: dualStack({ appServers: { app: { slots: [2] } } }), state: nothing }), []);
 });
 
-test("a server whose port is gone stands where it did, also the only one of its datacenter and group", () => {
+test("a server with missing ports keeps its addresses, even as its group's only server in a datacenter", () => {
   const before = dualStack({ appServers: { api: { perDatacenter: 1 }, app: {} } });
   const built = stateOf(createPlan(specOf(before)));
   const whole = parseDeployedState(built);
@@ -107,6 +111,6 @@ test("a server whose port is gone stands where it did, also the only one of its 
   );
 });
 
-test("nothing stands before the first build", () => {
+test("the deployed layout is empty before the first deployment", () => {
   assert.deepEqual(deployedLayout(parseDeployedState([])), NOTHING_DEPLOYED);
 });

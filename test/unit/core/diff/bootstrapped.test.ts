@@ -13,22 +13,22 @@ const hyphens = dualStack({
   appServers: { app: GROUP, web: GROUP },
 });
 
-describe("groups that were founded, and whose servers take their release from each other for ever", () => {
+describe("bootstrapped groups, whose new servers copy the release from their peers", () => {
   const groups = (state: StateResource[]): string[] => parseDeployedState(state).foundedGroups;
   const all = stateOf(createPlan(specOf(hyphens)));
   const config = (id: string): StateResource => all.find(({ urn }) => urn.endsWith(`::${id}-config`))!;
-  /** As Pulumi has it: below the component that it belongs to. */
+  /** A server's push resource, with a URN nested under its parent component as in a real state. */
   const pushed = (id: string, component = "AppServer"): StateResource => ({
     ...config(id),
     urn: `urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster$ha-cluster:index:${component}$command:remote:Command::${id}-config`,
   });
 
-  test("none before the first push", () => {
+  test("no group is bootstrapped before the first push", () => {
     assert.deepEqual(groups([]), []);
     assert.deepEqual(groups(all.filter(({ urn }) => !urn.endsWith("-config"))), []);
   });
 
-  test("by any server that was pushed to, even if its machine is gone; hyphens deceive nobody", () => {
+  test("one push marks a group as bootstrapped, even if the server is gone or its datacenter name has a hyphen", () => {
     assert.deepEqual(groups([pushed("app-b-dc1-1")]), ["app"]);
     assert.deepEqual(groups([pushed("web-dc3-1"), pushed("app-dc1-1")]), ["app", "web"]);
     assert.deepEqual(groups([pushed("web-dc3-1"), pushed("db-dc3", "DatabaseServer")]), ["web"]);

@@ -13,7 +13,7 @@ import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** When every certificate of the tests has expired. */
+/** A date by which all test certificates have expired. */
 const LATER = new Date("2200-01-01T00:00:00Z");
 
 function withCertificate(certificate: string): Raw {
@@ -22,7 +22,7 @@ function withCertificate(certificate: string): Raw {
 const FIRST = withCertificate(CERTIFICATE);
 const SECOND = withCertificate(OTHER_CERTIFICATE);
 
-/** What the state has once a run has begun with this file, or has ended. */
+/** The deployed state after a finished or interrupted run with this stack file. */
 function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
   const planned = createPlan(specOf(raw));
   const rollout = createRolloutRecord(planned, computeChange(planned, before), before, SAMPLES);
@@ -36,7 +36,7 @@ function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
   return parseDeployedState([...built, component("Cluster", rollout), component("Protection", number)]);
 }
 
-/** What is said of a certificate that has expired, and whether nothing else can be done for it. */
+/** Validates after the certificates have expired. Returns whether that is an error or a warning, and the messages. */
 function said(raw: Raw, standing: Deployed): [string, string[]] {
   const { problems, warnings } = validateAndPlan(raw, "dev", LATER, deployedLayout(standing));
   return problems.length > 0
@@ -45,32 +45,32 @@ function said(raw: Raw, standing: Deployed): [string, string[]] {
 }
 const EXPIRED = ["expired on 2126-10-29"];
 
-describe("a certificate that has expired", () => {
+describe("an expired certificate", () => {
   const nothing = parseDeployedState([]);
   const built = after(FIRST, nothing, true);
 
-  test("is refused where nothing stands, or another one runs", () => {
+  test("is refused for a new cluster, or if a different certificate is deployed", () => {
     assert.deepEqual(said(FIRST, nothing), ["refused", EXPIRED]);
     assert.deepEqual(said(SECOND, built), ["refused", EXPIRED]);
     assert.deepEqual(said(FIRST, after(SECOND, built, true)), ["refused", EXPIRED]);
   });
 
-  test("blocks nothing where it runs", () => {
+  test("causes only a warning if it is already deployed", () => {
     assert.deepEqual(said(FIRST, built), ["warned of", EXPIRED]);
     assert.deepEqual(said(FIRST, after(FIRST, built, true)), ["warned of", EXPIRED]);
   });
 
-  test("blocks nothing where it may still run, after a run with another one that was cut", () => {
+  test("causes only a warning if it may be deployed after an interrupted certificate change", () => {
     const cut = after(SECOND, built, false);
     assert.deepEqual(said(FIRST, cut), ["warned of", EXPIRED]);
     assert.deepEqual(said(SECOND, cut), ["warned of", EXPIRED]);
   });
 
-  test("blocks nothing where a release before has built the cluster, which noted none", () => {
+  test("causes only a warning if an older release deployed the cluster without recording certificates", () => {
     assert.deepEqual(said(FIRST, parseDeployedState(stateOf(createPlan(specOf(FIRST))))), ["warned of", EXPIRED]);
   });
 
-  test("blocks nothing on hosts that somebody else built, either", () => {
+  test("causes only a warning if it is already deployed on existing hosts", () => {
     const hosts = existing("debian-12", {
       certificates: { www: { certificate: CERTIFICATE, privateKey: new Encrypted() } },
     });

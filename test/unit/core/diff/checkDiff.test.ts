@@ -10,15 +10,15 @@ import { dualStack, existing, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** As the provider puts it. */
+/** A Nova scheduling error, as the OpenStack provider formats it. */
 const NOVAS = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:
 \t* No valid host was found.
 
 `;
 
-describe("what it may not", () => {
+describe("refused changes to a running cluster", () => {
   refuses(
-    "a service and its group under other names at once",
+    "renaming a service and its group at once",
     {
       now: dualStack({
         appServers: { store: {} },
@@ -30,28 +30,28 @@ describe("what it may not", () => {
     /serversNamed: app/,
   );
   refuses(
-    "other variables in the run in which applications are told of another port",
+    "changing environment variables and the application port in the same run",
     { now: dualStack({ appServers: { app: { port: 8081, environment: { MODE: "new" } } } }) },
     "appServers.app",
     /changes variables or workers in the same run as/,
     /use two runs/,
   );
   refuses(
-    "another customer",
+    "renaming the customer",
     { now: dualStack({ customer: "acme" }) },
     "customer",
     /created as dev\. Renaming it to acme would replace all server groups/,
     /add `ha-cluster:clusterName: dev`/,
   );
   refuses(
-    "another first name",
+    "changing clusterName",
     { now: dualStack({ customer: "dev", clusterName: "acme" }) },
     "clusterName",
     /created as dev/,
     /ha-cluster:clusterName: dev/,
   );
   refuses(
-    "another slot of a datacenter",
+    "changing a datacenter's slot",
     {
       before: dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }),
       now: dualStack({ datacenters: { dc1: { slot: 3 }, dc2: {} }, quorumRisk: RISK }),
@@ -61,28 +61,28 @@ describe("what it may not", () => {
     /remove the setting/,
   );
   refuses(
-    "another slot of a group",
+    "changing a group's slot",
     { now: dualStack({ appServers: { app: { slots: [2] } } }) },
     "appServers.app.slots",
     /would move app-dc\d-1 from 198\.51\.100\.3\d to 198\.51\.100\.6\d/,
     /remove the setting/,
   );
   refuses(
-    "another internal network",
+    "an internal network that does not contain the deployed one",
     { now: dualStack({ internal: { cidr: "198.51.100.0/25", vip: "198.51.100.1" } }) },
     "internal.cidr",
     /is deployed in 198\.51\.100\.0\/24/,
     /use 198\.51\.100\.0\/24 or a network that contains it/,
   );
   refuses(
-    "another network that the internal one was built as",
+    "an internal.builtAs that differs from the original network",
     { now: dualStack({ internal: { cidr: "198.51.100.0/23", builtAs: "198.51.101.0/24", vip: "198.51.100.1" } }) },
     "internal.builtAs",
     /is 198\.51\.101\.0\/24, but the network was created as 198\.51\.100\.0\/24/,
     /remove the setting/,
   );
   refuses(
-    "a smaller internal network while a server that leaves is in what goes",
+    "shrinking the internal network in the same run that deletes servers in the removed range",
     {
       before: dualStack({
         internal: { cidr: "198.51.100.0/24", builtAs: "198.51.100.0/25", vip: "198.51.100.1" },
@@ -95,14 +95,14 @@ describe("what it may not", () => {
     /remove `more-dc1-1`, `more-dc2-1` and `more-dc3-1` and run `pulumi up` before/,
   );
   refuses(
-    "a datacenter under another name",
+    "renaming a datacenter",
     { now: dualStack({ datacenters: { dc1: {}, dc2: {}, ams: {} } }) },
     "datacenters.ams",
     /`dc3` would be deleted in the same run/,
     /keep the old name/,
   );
   refuses(
-    "a datacenter less, when nobody says that its data may go",
+    "removing a datacenter without listing its database in mayDelete",
     { now: dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK }) },
     "datacenters.dc2",
     /dev-db-dc2 would be deleted with its copy of the data/,
@@ -121,7 +121,7 @@ describe("what it may not", () => {
     /^if you renamed the group `app`, add `appServers\.web\.serversNamed: app` to keep its servers\. Otherwise, use two runs/,
   );
   refuses(
-    "a server that Nova gave up on",
+    "keeping a server that Nova failed to create",
     {
       now: dualStack(),
       state: (all) =>
@@ -134,7 +134,7 @@ describe("what it may not", () => {
     /\*\*:Instance::app-dc2-1/,
   );
   refuses(
-    "another flavor of servers that can't hand over yet",
+    "resizing servers whose installed scripts cannot hand over first",
     {
       now: dualStack({ database: { flavor: "m1.medium" } }),
       state: (all) => all.map((each) => (each.urn.endsWith("-scripts") ? { ...each, inputs: { stdin: "" } } : each)),
@@ -144,7 +144,7 @@ describe("what it may not", () => {
     /first run `pulumi up` without this change/,
   );
   refuses(
-    "another flavor while a datacenter leaves",
+    "changing a flavor while removing a datacenter",
     {
       now: dualStack({
         datacenters: { dc1: {}, dc3: {} },
@@ -161,10 +161,10 @@ describe("what it may not", () => {
   const CLUSTER = "ha-cluster:index:Cluster";
   const KEY_PAIR = "openstack:compute/keypair:Keypair";
   for (const [title, noted] of Object.entries<StateResource[]>({
-    "another root secret": [
+    "a root secret that does not match the cluster's public key": [
       { urn: `urn:pulumi:dev::ha-cluster::${CLUSTER}::cluster`, type: CLUSTER, outputs: another },
     ],
-    "another root secret than the one that an earlier release made a key pair of": [
+    "a root secret that does not match the key pair created by an older release": [
       { urn: `urn:pulumi:dev::ha-cluster::${CLUSTER}$${KEY_PAIR}::keypair`, type: KEY_PAIR, outputs: another },
     ],
   }))
@@ -175,7 +175,7 @@ describe("what it may not", () => {
       /not the root secret of this cluster/,
       /restore the previous value/,
     );
-  test("all datacenters under other names", () => {
+  test("renaming all datacenters", () => {
     const problems = found({ now: dualStack({ datacenters: { a: {}, b: {}, c: {} } }) });
     assert.deepEqual(problems.map(({ path }) => path).sort(), [
       "datacenters.a",
@@ -184,7 +184,7 @@ describe("what it may not", () => {
       "services.web.servers",
     ]);
   });
-  test("machines that exist, where OpenStack made them", () => {
+  test("switching an OpenStack cluster to existing hosts", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
     const planned = createPlan(specOf(existing()));
     const problems = checkDiff(planned, { mayDelete: [] }, SECRETS, standing, computeChange(planned, standing));
@@ -196,7 +196,7 @@ describe("what it may not", () => {
 });
 
 refuses(
-  "a group whose release is one of another runtime",
+  "changing the runtime of a deployed group is refused",
   { now: dualStack({ appServers: { app: { runtime: "php" } } }) },
   "appServers.app.runtime",
   /is php, but the group's servers run a python release/,

@@ -17,8 +17,8 @@ const LAST = { number: 14, by: ANN, note: formatRunNote(14, ANN) };
 
 const paths = (...args: Parameters<typeof checkOverwrite>): string[] => checkOverwrite(...args).map(({ path }) => path);
 
-describe("a run that would take back what was pushed", () => {
-  test("is refused, with who, when, which commit, and how to go on", () => {
+describe("a run that would overwrite newer deployed changes", () => {
+  test("is refused with the last run's author, time and commit, and the override command", () => {
     const [checkout, file] = checkOverwrite(LAST, BOB, { commit: true, file: true }, [], undefined);
     assert.deepEqual([checkout?.path, file?.path], ["(checkout)", "(stack file)"]);
     assert.match(
@@ -28,13 +28,13 @@ describe("a run that would take back what was pushed", () => {
     assert.match(checkout!.mend, /HA_CLUSTER_OVERWRITE_RUN=14 pulumi up/);
   });
 
-  test("goes through when that is meant, once", () => {
+  test("is allowed only if the override names the last run", () => {
     const lacking = { commit: true, file: true };
     assert.deepEqual(paths(LAST, BOB, lacking, [], "14"), []);
     assert.equal(paths({ ...LAST, number: 15 }, BOB, lacking, [], "14").length, 2);
   });
 
-  test("one's own older checkout is too; not one that was amended, nor one's own older stack file", () => {
+  test("for the same author, an older checkout is refused, but an amended commit or older stack file is allowed", () => {
     const [last, lacking] = [
       { ...LAST, by: { ...ANN, committed: 100 } },
       { commit: true, file: true },
@@ -48,42 +48,43 @@ describe("a run that would take back what was pushed", () => {
     assert.deepEqual(from(BOB, 101), ["(checkout)", "(stack file)"]);
   });
 
-  test("what an earlier release did is not in the way", () => {
+  test("is allowed if an older release made the last run and recorded no author", () => {
     assert.deepEqual(paths({ number: 14 }, BOB, { commit: true, file: true }, [LAST.note], undefined), []);
   });
 
-  test("nor is what this checkout has", () => assert.deepEqual(paths(LAST, BOB, NOTHING, [LAST.note], undefined), []));
+  test("is allowed if the checkout contains the deployed changes", () =>
+    assert.deepEqual(paths(LAST, BOB, NOTHING, [LAST.note], undefined), []));
 });
 
-describe("a state that knows nothing of what was pushed last", () => {
+describe("an outdated Pulumi state that lacks the last run", () => {
   const other = formatRunNote(15, { ...ANN, at: "2026-12-18T00:00:00Z" });
 
-  test("is told by the cloud", () => {
+  test("is detected from the run notes stored in the cloud", () => {
     assert.deepEqual(paths(LAST, BOB, NOTHING, [other], undefined), ["(state)"]);
-    // Two states count for themselves.
+    // Two copies of the state number their runs independently, so a higher number does not mean newer.
     assert.deepEqual(paths({ ...LAST, number: 99, note: formatRunNote(99, ANN) }, BOB, NOTHING, [other], undefined), [
       "(state)",
     ]);
     assert.deepEqual(paths(LAST, BOB, { commit: true, file: true }, [other], "15"), []);
   });
 
-  test("also of one's own runs, but for one that may have been cut as it began", () => {
+  test("is also detected for the same author, except for one run that may have been interrupted at its start", () => {
     assert.deepEqual(paths(LAST, ANN, NOTHING, [formatRunNote(16, ANN)], undefined), ["(state)"]);
     assert.deepEqual(paths(LAST, ANN, NOTHING, [formatRunNote(16, ANN)], "16"), []);
     assert.deepEqual(paths(LAST, ANN, NOTHING, [other], undefined), []);
   });
 
-  test("one that never noted anything there, as there was no server yet, goes by the number", () => {
+  test("is detected by run number if the state has no run note because no server existed yet", () => {
     const first = { number: 1, by: ANN };
     assert.deepEqual(paths(first, BOB, NOTHING, [formatRunNote(2, ANN)], undefined), ["(state)"]);
     assert.deepEqual(paths({ ...first, number: 2 }, BOB, NOTHING, [formatRunNote(2, ANN)], undefined), []);
   });
 
-  test("a server that could not be written to says nothing against it, nor do words of others", () =>
+  test("is not reported if one server has the matching note, even if others have stale or unrelated notes", () =>
     assert.deepEqual(paths(LAST, BOB, NOTHING, [other, LAST.note, "the old one"], undefined), []));
 });
 
-test("who has made a server's files stays, until somebody changes them", () => {
+test("the recorded author of a server's configuration changes only when its files change", () => {
   const before = { bundles: { a: "1", b: "1", c: "1" }, signed: { a: "bob@admin2" } };
   assert.deepEqual(configAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
     a: "bob@admin2",

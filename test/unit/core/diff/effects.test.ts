@@ -8,12 +8,12 @@ import { listSchemaKeys } from "../../../../core/config/schema/introspect";
 import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import { ROOT } from "../../../../clients/lab/paths";
 
-test("every key of the stack file says what changing it does, and nothing else does", () => {
+test("EFFECTS has exactly one entry for each stack file key", () => {
   const keys = listSchemaKeys(stackFileSchema).map(({ key }) => key);
   assert.deepEqual(Object.keys(EFFECTS).sort(), keys.sort());
 });
 
-test("docs/effects.md has the table as it is in the code", () => {
+test("the table in docs/effects.md matches the code", () => {
   const text = readFileSync(join(ROOT, "docs", "effects.md"), "utf8");
   assert.ok(text.includes(renderEffectTable()), `the table is:\n${renderEffectTable()}`);
 });

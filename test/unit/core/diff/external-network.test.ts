@@ -19,7 +19,7 @@ const NEW4 = { cidr: "192.0.2.0/24", gateway: "192.0.2.1" };
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64", "2001:db8:46:67bb::/64"];
 const WWW = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1", primary: true };
 
-/** VIPs in both. */
+/** A stack file that moves to the new IPv6 prefix, with VIPs in both the old and the new prefix. */
 const moved = (changes: Raw = {}): Raw =>
   dualStack({
     external: { ipv4: V4, ipv6: { ...NEW, former: OLD.prefix }, vipRanges: RANGES },
@@ -29,8 +29,8 @@ const moved = (changes: Raw = {}): Raw =>
 
 const planned = (raw: Raw): Plan => createPlan(specOf(raw));
 
-describe("another external network", () => {
-  test("goes, with VIPs that come in it, and other things that both sides must agree on", () => {
+describe("changing the external network", () => {
+  test("is allowed together with new VIPs in that network and with other two-step changes", () => {
     assert.deepEqual(found({ now: moved() }), []);
     assert.deepEqual(found({ now: moved({ database: { port: 3307 } }) }), []);
     assert.deepEqual(
@@ -44,7 +44,7 @@ describe("another external network", () => {
     );
   });
 
-  test("is told in words, of each load balancer", () => {
+  test("the summary shows each load balancer's transitional configuration", () => {
     const now = planned(moved());
     const standing = parseDeployedState(stateOf(planned(dualStack())));
     const said = summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES));
@@ -55,7 +55,7 @@ describe("another external network", () => {
     assert.equal(said.at(-1), "customers: no impact");
   });
 
-  test("has a load balancer reached by what it was told, whatever its port has beside, in Neutron's order", () => {
+  test("SSH uses a load balancer's configured address, regardless of other addresses on its Neutron port", () => {
     const reached = (
       allFixedIps: string[],
       change = (all: StateResource[]): StateResource[] => all,
@@ -76,29 +76,29 @@ describe("another external network", () => {
   });
 
   refuses(
-    "while a load balancer has lost its port there",
+    "refuses a new prefix while a load balancer's external port is missing",
     { now: moved(), state: withoutPort("lb-dc1-external") },
     "external.ipv6.prefix",
     /cannot be changed while `lb-dc1` has no external port/,
     /ha-cluster verify --repair/,
   );
 
-  test("is no move where IPv6 goes, nor where it comes", () => {
+  test("enabling or disabling IPv6 needs no transitional configuration", () => {
     const [with6, without] = [dualStack(), ipv4Only()].map(planned) as [Plan, Plan];
     assert.deepEqual(computeChange(without, parseDeployedState(stateOf(with6))).moves, {});
     assert.deepEqual(computeChange(with6, parseDeployedState(stateOf(without))).moves, {});
   });
 
-  test("leaves nobody hearing the others by the instance whose addresses are other ones", () => {
+  test("a VRRP instance whose source addresses change is not relied on during the transition", () => {
     const adverts = (raw: Raw) => plannedAdverts(planned(raw).loadBalancers[0]!.syncGroup);
     const ids = { vrrp: { routerIds: { ipv4: 61, ipv6: 52, internal: 63 } } };
-    // EXTERN6 alone has its id, but it speaks from the new addresses: INTERN has to stay as it is meanwhile.
+    // Only EXTERN6 keeps its router ID, but its source addresses change. So INTERN must stay unchanged at first.
     const way = findTransitionAdverts([adverts(dualStack())], adverts(moved({ ...ids, vips: { www: WWW } })))!;
     assert.deepEqual([way["EXTERN"]!.routerId, way["INTERN"]!.routerId], [61, 53]);
   });
 
   refuses(
-    "a certificate in the same run",
+    "refuses adding a certificate in the same run",
     {
       now: moved({
         certificates: { ...(dualStack().certificates as object), api: certificate() },
@@ -110,7 +110,7 @@ describe("another external network", () => {
     /use two runs/,
   );
   refuses(
-    "a VIP that is a load balancer's own address until then",
+    "refuses a VIP that is still a load balancer's address",
     {
       now: moved({
         external: { ipv4: V4, ipv6: { ...NEW, former: OLD.prefix }, vipRanges: [...RANGES, "2001:db8:45:b::/64"] },
@@ -122,7 +122,7 @@ describe("another external network", () => {
     /change the load balancer addresses first/,
   );
   refuses(
-    "an own address that is a VIP until then",
+    "refuses a network that gives a load balancer the address of a current VIP",
     {
       before: dualStack({
         external: { ipv4: V4, ipv6: OLD, vipRanges: [...RANGES.slice(0, 2), "203.0.113.128/25"] },
@@ -145,19 +145,19 @@ describe("another external network", () => {
   const given = (loadBalancers: string[], changes: Raw = {}): Raw =>
     dualStack({ external: { ipv4: { ...V4, loadBalancers }, ipv6: OLD, vipRanges: RANGES.slice(0, 2) }, ...changes });
 
-  test("or other places in the same one, that nobody has", () => {
+  test("allows moving load balancers to unused addresses in the same network", () => {
     assert.deepEqual(found({ now: given(["203.0.113.14-203.0.113.16"]) }), []);
     assert.deepEqual(found({ now: given(["203.0.113.11-203.0.113.13"]) }), []);
   });
   refuses(
-    "a place that another load balancer has until then",
+    "refuses an address that another load balancer still uses",
     { now: given(["203.0.113.12", "203.0.113.20-203.0.113.21"]) },
     "external.ipv4.loadBalancers",
     /^gives lb-dc1 the address 203\.0\.113\.12, which belongs to lb-dc2 until the end of this run$/,
     /use two runs: move the load balancers to unused addresses/,
   );
   refuses(
-    "a /64 that another load balancer has until then",
+    "refuses a /64 that another load balancer still uses",
     {
       now: dualStack({
         external: { ipv4: V4, ipv6: { ...OLD, firstSubnet: "2001:db8:45:c::/64" }, vipRanges: RANGES.slice(0, 2) },
@@ -168,7 +168,7 @@ describe("another external network", () => {
     /use two runs/,
   );
   refuses(
-    "a place of one that leaves in the same run",
+    "refuses reusing the address of a load balancer that is removed in the same run",
     {
       now: given(["203.0.113.20", "203.0.113.11", "203.0.113.21"], {
         datacenters: { dc2: {}, dc3: {} },
@@ -181,7 +181,7 @@ describe("another external network", () => {
     /use two runs/,
   );
   refuses(
-    "a VIP in the place of one that leaves in the same run",
+    "refuses a VIP at the address of a load balancer that is removed in the same run",
     {
       now: dualStack({
         datacenters: { dc2: {}, dc3: {} },
@@ -196,7 +196,7 @@ describe("another external network", () => {
     /change the load balancer addresses first/,
   );
   refuses(
-    "a place of a VIP that goes, for one that comes",
+    "refuses a new load balancer at the address of a VIP that is removed in the same run",
     {
       before: given(["203.0.113.20-203.0.113.21"], {
         datacenters: { dc2: {}, dc3: {} },
@@ -210,7 +210,7 @@ describe("another external network", () => {
     /remove that VIP and run/,
   );
   refuses(
-    "the same places in a network of another length, while a load balancer has lost its port",
+    "refuses a new prefix length while a load balancer's external port is missing",
     {
       before: dualStack({
         external: {
@@ -231,7 +231,7 @@ describe("another external network", () => {
     /ha-cluster verify --repair/,
   );
   refuses(
-    "a place that is a VIP until then",
+    "refuses an explicit load balancer address that is still a VIP",
     {
       now: given(["203.0.113.14", "203.0.113.100", "203.0.113.16"], {
         vips: { www: { ipv4: "203.0.113.101", ipv6: WWW.ipv6 } },
@@ -242,7 +242,7 @@ describe("another external network", () => {
     /remove that VIP and run/,
   );
   refuses(
-    "other places while a load balancer has lost its port there",
+    "refuses new load balancer addresses while an external port is missing",
     { now: given(["203.0.113.14-203.0.113.16"]), state: withoutPort("lb-dc1-external") },
     "external.ipv4.loadBalancers",
     /cannot be changed while `lb-dc1` has no external port/,

@@ -10,7 +10,7 @@ import { appHost, existing, existingHosts, type Raw, specOf } from "../../../sup
 import { stateOfHosts } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** What is refused where `before` stands, with its mend. */
+/** The problems with changing the stack file from `before` to `now`, each with its suggested fix. */
 function refused(before: Raw, now: Raw): string[] {
   const standing = parseDeployedState(stateOfHosts(createPlan(specOf(before))));
   const planned = createPlan(specOf(now));
@@ -23,8 +23,8 @@ function refused(before: Raw, now: Raw): string[] {
 const group = (name: string, hosts: Raw, changes: Raw = {}): Raw =>
   existing("debian-12", { appServers: { [name]: { hosts, ...changes } } });
 
-describe("applications on hosts that somebody else built", () => {
-  test("hosts come and go, and a group changes over to them and back", () => {
+describe("applications on existing hosts", () => {
+  test("hosts can be added and removed, and a group can switch to `hosts` and back", () => {
     const servers = existing();
     for (const [before, now] of [
       [existingHosts(), existingHosts()],
@@ -36,7 +36,7 @@ describe("applications on hosts that somebody else built", () => {
     }
   });
 
-  test("where load balancers ask them nothing changes while they serve", () => {
+  test("changing the address, port or runtime of a deployed host is refused", () => {
     const [moved, ...others] = refused(group("app", { web1: appHost(31) }), group("app", { web1: appHost(41) }));
     assert.match(moved!, /^appServers\.app\.hosts\.web1\.internal is 198\.51\.100\.41, .* at 198\.51\.100\.31/);
     assert.deepEqual(others, []);
@@ -47,7 +47,7 @@ describe("applications on hosts that somebody else built", () => {
     assert.match(refused(existingHosts(), existingHosts({ runtime: "php" }))[0]!, /^appServers\.app\.runtime /);
   });
 
-  test("a host that would be another one in the state is not taken over and given back in one run", () => {
+  test("a rename that would adopt and release the same host in one run is refused", () => {
     const [before, hosts] = [group("app", { web1: appHost(31) }), { web1: appHost(31) }];
     const services = { web: { http: 80, servers: "shop" } };
     const [renamed] = refused(before, { ...group("shop", hosts), services });
@@ -62,7 +62,7 @@ describe("applications on hosts that somebody else built", () => {
     );
   });
 
-  test("a group is founded once, and a release brought once to each host", () => {
+  test("a group is bootstrapped once, and a release is uploaded once to each host", () => {
     const release = "releases/shop-0123456789ab";
     const planned = withReleases(createPlan(specOf(existingHosts())), {
       app: { from: "shop", path: release, files: "" },

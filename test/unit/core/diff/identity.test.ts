@@ -16,7 +16,7 @@ import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** What an operator adds, removes and grows; everything else of the file stays. */
+/** The stack file sections that the random edits change. */
 interface File {
   datacenters: Record<string, object>;
   appServers: Record<string, { perDatacenter: number | Record<string, number>; slots?: number[] }>;
@@ -32,7 +32,7 @@ const step: fc.Arbitrary<Step> = fc.record({
   amount: fc.integer({ min: 1, max: 20 }),
 });
 
-/** Some sort before what is there, some after. */
+/** Includes names that sort before and after the initial ones. */
 const NAMES = {
   datacenter: ["dc1", "dc2", "dc3", "ams", "dc0", "zrh"],
   group: ["app", "api", "aaa", "worker", "zz", "app-dc1"],
@@ -40,7 +40,7 @@ const NAMES = {
   service: ["web", "api", "a", "m", "x", "zz"],
 };
 
-/** What is there goes, what is not comes. At least two datacenters, one group, VIP and service stay. */
+/** Adds, removes or resizes an entry. Keeps at least two datacenters, one group, one VIP and one service. */
 function changed(file: File, { kind, name, amount }: Step): File {
   switch (kind) {
     case "datacenter": {
@@ -104,13 +104,13 @@ function rawOf(file: File): Raw {
 
 function specOf(file: File, standing: DeployedLayout): Spec | undefined {
   const { spec, problems } = validate(rawOf(file), "dev", standing);
-  // Two names may give one server, which is refused.
+  // Skip cases that validation refuses because two servers would get the same name.
   if (!spec && problems.every(({ cause }) => /but .* already uses that name/.test(cause))) return undefined;
   if (!spec) throw new Error(formatProblems(problems, "test"));
   return spec;
 }
 
-/** All that is a server's own: nothing of it may change because of a neighbour. */
+/** For each server, the properties that must not change when other servers are added or removed. */
 function identities(planned: Plan): Map<string, string> {
   return new Map(
     managedServers(planned).map((node) => [
@@ -135,7 +135,7 @@ function assertStays(before: Plan, after: Plan): void {
   for (const [id, identity] of old) if (now.has(id)) assert.equal(now.get(id), identity, id);
   const addresses = managedServers(after).map(({ internal }) => internal);
   assert.equal(new Set(addresses).size, addresses.length, "two servers have one address");
-  // Whoever comes waits for nobody's address to become free, if there is another.
+  // A new group must get unused addresses, so that it need not wait for removed servers to release theirs.
   const left = new Set(
     managedServers(before)
       .filter(({ id }) => !now.has(id))
@@ -149,7 +149,7 @@ function assertStays(before: Plan, after: Plan): void {
   }
 }
 
-/** What names a server that came or went. */
+/** The names, addresses and relay identifiers of the added and removed servers, longest first. */
 function tokens(before: Plan, after: Plan): string[] {
   const [old, now] = [managedServers(before), managedServers(after)];
   const others = [
@@ -173,9 +173,9 @@ function tokens(before: Plan, after: Plan): string[] {
 }
 
 /**
- * Lines of one text that have no counterpart in the other and name nobody who came or went. Lists lose those words before
- * they are compared; which of the databases stands by is decided anew when the one that writes goes, and of how many servers there are
- * it follows how much one client may have.
+ * Returns the lines of `text` that are missing from `other` and mention no added or removed server. Those servers are
+ * stripped from lists before comparing. Two expected differences are ignored: the databases' `backup` flag, which
+ * changes when the writer is removed, and the per-client limit, which depends on the number of servers.
  */
 function strangeLines(text: string, other: string, words: string[]): string[] {
   const named = new RegExp(`(?<![0-9a-z.:-])(${words.map(escaped).join("|")})(?![0-9a-z.:])`, "g");
@@ -196,7 +196,7 @@ function escaped(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
 
-/** As `npm run plan -- --pin` leaves it. */
+/** The stack file as `ha-cluster plan --pin` rewrites it. */
 function pinned(file: File, spec: Spec): File {
   const keys = ["datacenters", "appServers", "vips", "services"] as const;
   const config = Object.fromEntries(keys.map((key) => [`ha-cluster:${key}`, file[key]]));
@@ -206,7 +206,7 @@ function pinned(file: File, spec: Spec): File {
 
 const steps = fc.array(step, { minLength: 1, maxLength: 12 });
 
-describe("any sequence of datacenters, groups, VIPs and services that come, go and grow leaves all others where they are", () => {
+describe("adding, removing or resizing datacenters, groups, VIPs and services never moves other servers", () => {
   const through = (next: (file: File, spec: Spec, planned: Plan) => { file: File; standing: DeployedLayout }): void =>
     fc.assert(
       fc.property(steps, (all) => {
@@ -226,16 +226,16 @@ describe("any sequence of datacenters, groups, VIPs and services that come, go a
       { numRuns: draws(20) },
     );
 
-  test("when the file says nothing, by what the state has", () => {
+  test("with slots read from the deployed state", () => {
     through((file, _, planned) => ({ file, standing: deployedLayout(parseDeployedState(stateOf(planned))) }));
   });
 
-  test("when the slots are written down, by the file alone", () => {
+  test("with slots pinned in the stack file, and no state", () => {
     through((file, spec) => ({ file: pinned(file, spec), standing: NOTHING_DEPLOYED }));
   });
 });
 
-test("files of those that stay differ only in lines that name who came or went", () => {
+test("the files of remaining servers change only in lines that mention added or removed servers", () => {
   fc.assert(
     fc.property(steps, (all) => {
       let file = FIRST;
@@ -259,7 +259,7 @@ test("files of those that stay differ only in lines that name who came or went",
   );
 });
 
-test("a group under another name, with its first one noted, is the same to every server", () => {
+test("renaming a group with serversNamed changes no server", () => {
   const groups = (name: string, more: object = {}): Raw => ({
     appServers: { [name]: { perDatacenter: 12, ...more }, other: {} },
     services: { web: { http: 80, https: 443, certificate: "www", servers: name, healthCheck: "/healthz" } },
@@ -271,7 +271,7 @@ test("a group under another name, with its first one noted, is the same to every
   };
   const built = createPlan(specOfRaw(dualStack(groups("app"))));
   const standing = deployedLayout(parseDeployedState(stateOf(built)));
-  // It sorts after the other one, whose slot it must not take.
+  // `web` sorts after `other`, but must not take that group's slot.
   const spec = specOfRaw(dualStack(groups("web", { serversNamed: "app" })), standing);
   const renamed = createPlan(spec);
   assert.deepEqual(renderBundles(renamed, SAMPLES), renderBundles(built, SAMPLES));
@@ -286,7 +286,7 @@ test("a group under another name, with its first one noted, is the same to every
   });
 });
 
-test("a group that comes gets no address of one that goes in the same run: that is free at the end only", () => {
+test("a new group does not reuse the addresses of a group that is removed in the same run", () => {
   const groups = (...names: string[]): Raw =>
     dualStack({ appServers: Object.fromEntries(names.map((name) => [name, {}])) });
   const addresses = ({ appServers }: Plan, group: string): string[] =>

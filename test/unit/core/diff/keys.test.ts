@@ -32,7 +32,7 @@ const ROOTS = [
 ];
 const FIRST = DerivedSecrets.of({ root: ROOTS[0]! }, BUILT);
 
-/** What of the stack file is about keys. */
+/** The stack file settings that affect SSH keys. */
 interface File {
   sshKey: number;
   hostKeys: number;
@@ -42,9 +42,9 @@ interface File {
 }
 
 interface Server {
-  /** `USER PUBLIC-KEY`. */
+  /** The accepted logins, each as `USER PUBLIC-KEY`. */
   letsIn: Set<string>;
-  /** Its public host keys, by their kind. */
+  /** The server's public host keys, by key type. */
   shows: Map<KeyKind, string>;
 }
 
@@ -56,7 +56,7 @@ interface Step {
   does?: (server: Server) => void;
 }
 
-/** Who lets whom in and shows what, and what the state knows of it. */
+/** Simulates each server's authorized keys and host keys, and the Pulumi state that records them. */
 class World {
   readonly servers = new Map(
     IDS.map((id): [string, Server] => {
@@ -87,7 +87,7 @@ class World {
     return parseDeployedState([...state, ...commands, ...components]);
   }
 
-  /** As components/ do it; it ends after so many steps, of the last of which the state may know nothing. */
+  /** Simulates `pulumi up` for `steps` steps. The last step is saved in the state only if `isLastStepSaved`. */
   up({ root, former, user, ...versions }: File, steps: number, known: boolean): boolean {
     const standing = this.standing();
     const secrets = { ...SECRETS, root: ROOTS[root]!, ...(former !== undefined && { formerRoot: ROOTS[former]! }) };
@@ -124,9 +124,9 @@ class World {
     all.slice(0, steps).forEach(({ name, id, by, text, does }, index) => {
       const { letsIn, shows } = this.servers.get(id)!;
       const { kind, publicKey } = derived.hostKey(id, decodeLogin(by).hostKeys);
-      assert.ok(letsIn.has(who(by)), `${name}: ${by} is not let in`);
-      assert.equal(shows.get(kind), publicKey, `${name}: it is not recognised as ${by}`);
-      if (does) assert.notEqual(text, this.said.get(name), "Pulumi would not run it");
+      assert.ok(letsIn.has(who(by)), `${name}: the server rejects the login ${by}`);
+      assert.equal(shows.get(kind), publicKey, `${name}: the host key does not match the one expected for ${by}`);
+      if (does) assert.notEqual(text, this.said.get(name), "the command must change, or Pulumi would skip it");
       does?.({ letsIn, shows });
       if (known || index + 1 < steps) this.said.set(name, text);
     });
@@ -134,13 +134,13 @@ class World {
     return true;
   }
 
-  /** By as many runs as the refusals ask for: two root secrets at a time, and host keys of another kind each time. */
+  /** Reaches the settings in several runs. Each run allows two root secrets, and new host keys must differ in type. */
   settle(file: File): void {
     const roots = [0, 1, 2];
     const done = (wanted: Partial<File>): boolean => this.up({ ...file, ...wanted }, Infinity, true);
     const withAny = (root: number): boolean =>
       roots.some((former) => [1, 2, 3, 4].some((hostKeys) => done({ root, former, hostKeys })));
-    assert.ok(roots.some(withAny) && withAny(file.root), "there is a way");
+    assert.ok(roots.some(withAny) && withAny(file.root), "some sequence of runs must reach the target root secret");
     for (const hostKeys of [file.hostKeys, file.hostKeys + 1, file.hostKeys]) done({ hostKeys });
   }
 }
@@ -149,7 +149,7 @@ function told(id: string, what: string, found: LoginStep | undefined, does: (ser
   return found?.due === true ? [{ name: `${id}-${what}`, id, by: found.by, text: `sh # ${found.words}`, does }] : [];
 }
 
-test("other keys get in by those before, wherever runs are cut, and at the end there are no others", () => {
+test("interrupted key rotations never lose SSH access, and only the new keys remain at the end", () => {
   const [version, root] = [fc.integer({ min: 1, max: 4 }), fc.constantFrom(0, 0, 1, 2)];
   const file = fc.record({
     sshKey: version,
@@ -175,7 +175,7 @@ test("other keys get in by those before, wherever runs are cut, and at the end t
   );
 });
 
-test("a server that was to leave while the others got another key, and stays, forgets the old one too", () => {
+test("a server that missed a key rotation while it was due for removal also has the old key revoked", () => {
   const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2] };
   const last = { number: 7, left: {}, steps: [], made: [], versions };
   const standing = parseDeployedState([
@@ -195,11 +195,11 @@ test("a server that was to leave while the others got another key, and stays, fo
   assert.deepEqual(
     createRolloutRecord(now, change, standing, SAMPLES).versions?.sshKey,
     [1, 2],
-    "nor does the next run, if this is cut",
+    "both versions must be recorded in case this run is interrupted",
   );
 });
 
-test("another key is told before", () => {
+test("the summary describes an SSH key rotation", () => {
   const standing = new World().standing();
   const lines = summarizeDiff(
     computeChange(withKeys({ sshKey: 2 }), standing),
@@ -213,7 +213,7 @@ test("another key is told before", () => {
   ]);
 });
 
-test("other host keys are told before, and refused where they would take each other's place", () => {
+test("the summary describes a host key rotation, and rotating to the same key type is refused", () => {
   const standing = new World().standing();
   const now = withKeys({ hostKeys: 2 });
   const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
@@ -231,7 +231,7 @@ test("other host keys are told before, and refused where they would take each ot
   assert.deepEqual([problem?.path, problem?.mend, others], ["secretVersions.hostKeys", "set it to 2", []]);
 });
 
-test("who was to leave when others got new keys, and stays as its deletion was cut, has the old ones no more", () => {
+test("a server kept after an interrupted deletion loses the SSH and host keys that were rotated meanwhile", () => {
   const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2], hostKeys: [2] };
   const begun: RolloutRecord = { number: 2, left: {}, steps: [], made: [], versions };
   const notes = Object.entries({ Cluster: begun, Protection: 2 }).map(([name, rollout]) => ({
@@ -247,7 +247,7 @@ test("who was to leave when others got new keys, and stays as its deletion was c
   assert.deepEqual(hiding["db-dc1"], { versions: [1], words: "without host key 1", due: true });
 });
 
-test("the host key of user data is believed of those alone that nobody has logged in to, or that were rebuilt", () => {
+test("the host key from user data is trusted only before the first login or after a rebuild", () => {
   const some = fc.subarray(IDS);
   const property = fc.property(some, some, some, (have, fresh, rebuilt) => {
     const state = stateOf(BUILT).map((each): StateResource => {

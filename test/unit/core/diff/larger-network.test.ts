@@ -35,7 +35,7 @@ interface Internal {
   builtAs?: string;
 }
 
-/** A group of ten servers in each datacenter for each of these slots, beside the first; who stands has to know its own. */
+/** Adds one group per slot, with ten servers per datacenter. Deployed groups must get their slot from the state. */
 function file(internal: Internal, slots: readonly number[], { groups: known }: DeployedLayout): Raw {
   const groups = slots.map((slot) => {
     const name = `more${slot}`;
@@ -50,7 +50,7 @@ function specOf(internal: Internal, slots: readonly number[], standing: Deployed
   return spec;
 }
 
-/** How many slots there is room for. */
+/** How many of the slots, taken in order, fit into the internal network. */
 function room(internal: Internal, slots: readonly number[], standing: DeployedLayout): number {
   const fits = (count: number): boolean => {
     const spec = specOf(internal, slots.slice(0, count), standing);
@@ -63,7 +63,7 @@ function room(internal: Internal, slots: readonly number[], standing: DeployedLa
 const addresses = (planned: Plan): Map<string, string> =>
   new Map(managedServers(planned).map(({ id, internal }) => [id, internal]));
 
-/** What it is built as and grows to, and slots that groups get as far as there is room. */
+/** Generates a sequence of growing networks, and group slots to fill as space allows. */
 const story = fc
   .record({
     first: fc.integer({ min: 0, max: 255 }),
@@ -77,13 +77,13 @@ const story = fc
     return { cidrs: lengths.map((each) => formatNetwork(parseNetwork(`${formatIp(address)}/${each}`)!)), slots };
   });
 
-/** What the file says, and what is known of the one before. */
+/** The sources of the original network for the next run: the deployed state, or `builtAs` in the stack file. */
 interface Known {
   standing: DeployedLayout;
   builtAs?: string;
 }
 
-describe("an internal network that grows, however often, leaves all servers where they are", () => {
+describe("repeatedly enlarging the internal network never changes server addresses", () => {
   const through = (next: (spec: Spec) => Known): void =>
     fc.assert(
       fc.property(story, ({ cidrs: [first, ...larger], slots }) => {
@@ -99,7 +99,7 @@ describe("an internal network that grows, however often, leaves all servers wher
           for (const [id, address] of before ? addresses(before) : []) assert.equal(now.get(id), address, id);
           assert.equal(new Set(now.values()).size, now.size, "two servers have one address");
           assertSubnets(after.internal, before?.internal, [...now.values()]);
-          // In one step it is the same.
+          // Enlarging the network in a single step must give the same addresses.
           assert.deepEqual(addresses(createPlan(specOf({ cidr, vip, builtAs: first! }, placed))), now);
           known = next(spec);
           before = after;
@@ -108,16 +108,16 @@ describe("an internal network that grows, however often, leaves all servers wher
       { numRuns: draws(15) },
     );
 
-  test("by what the state has", () => {
+  test("with the original network read from the deployed state", () => {
     through((spec) => ({ standing: deployedLayout(parseDeployedState(stateOf(createPlan(spec)))) }));
   });
 
-  test("by the file alone, when it says what it was built as", () => {
+  test("with the original network in internal.builtAs, and no state", () => {
     through((spec) => ({ standing: NOTHING_DEPLOYED, builtAs: pinned(spec) }));
   });
 });
 
-/** What `npm run plan -- --pin` writes. */
+/** The `internal.builtAs` value that `ha-cluster plan --pin` writes. */
 function pinned(spec: Spec): string {
   const { cidr, vip } = spec.internal;
   const written = pinSlots(new Document({ config: { "ha-cluster:internal": { cidr, vip } } }), spec).toString();
@@ -127,7 +127,7 @@ function pinned(spec: Spec): string {
 function assertSubnets(internal: Plan["internal"], before: Plan["internal"] | undefined, all: string[]): void {
   const subnets = internalSubnets(internal);
   const standing = before ? internalSubnets(before) : [];
-  assert.deepEqual(subnets.slice(0, standing.length), standing, "one would be replaced");
+  assert.deepEqual(subnets.slice(0, standing.length), standing, "an existing subnet would be replaced");
   const size = subnets.reduce((sum, each) => sum + networkSize(parseNetworkOrThrow(each)), 0n);
   assert.equal(size, networkSize(parseNetworkOrThrow(internal.cidr)));
   for (const address of all) {
@@ -147,12 +147,12 @@ describe("a larger internal network", () => {
   const standing = parseDeployedState(stateOf(built));
   const grown = createPlan(specOf(now, [2], deployedLayout(standing)));
 
-  test("begins with the one that stands, in the cloud", () => {
+  test("keeps the deployed subnet as its first subnet", () => {
     assert.deepEqual(internalSubnets(grown.internal), [old.cidr, "198.51.100.0/25"]);
     assert.deepEqual(internalSubnets(createPlan(specOf(now, [2])).internal), [now.cidr]);
   });
 
-  test("is told to every server, and restarts nothing", () => {
+  test("updates only the network files of every server, and restarts nothing", () => {
     const [before, after] = [renderBundles(built, SAMPLES), renderBundles(grown, SAMPLES)];
     assert.deepEqual(Object.keys(after), Object.keys(before));
     for (const id of Object.keys(after)) {
@@ -169,14 +169,14 @@ describe("a larger internal network", () => {
     assert.deepEqual(computeChange(built, standing).otherLength, []);
   });
 
-  test("is unknown to whoever was being told when a run was killed", () => {
+  test("counts as not yet applied on a server whose push was interrupted", () => {
     const brings = { "lb-dc1": [renderBundles(built, SAMPLES)["lb-dc1"]!] };
     const bundles = renderBundles(grown, SAMPLES);
     const half = { ...standing, bundles, rollout: { number: 2, ended: false, brings } };
     assert.deepEqual(computeChange(grown, half).otherLength, ["lb-dc1"]);
   });
 
-  test("has no VIP where a part of it ends, whether the file says what it was built as or not", () => {
+  test("refuses a VIP at a subnet's broadcast address, with or without internal.builtAs", () => {
     const internal = { cidr: "198.51.100.0/24", vip: "198.51.100.127" };
     for (const [written, standing] of [
       [internal, { ...NOTHING_DEPLOYED, internal: "198.51.100.0/25" }],
@@ -191,14 +191,14 @@ describe("a larger internal network", () => {
     assert.deepEqual(validate(dualStack({ internal }), "dev").problems, []);
   });
 
-  test("is counted through, past what each part gives to nobody", () => {
+  test("allocates addresses across its subnets, skipping their reserved addresses", () => {
     const at = (slot: number): string =>
       createPlan(specOf({ ...now, builtAs: old.cidr }, [slot])).appServers.find(({ id }) => id === `more${slot}-dc1-1`)!
         .internal;
     assert.deepEqual([2, 5].map(at), ["198.51.100.189", "198.51.100.25"]);
   });
 
-  test("that is full says so, whichever end it grew at", () => {
+  test("is reported as full even if it grew towards lower addresses", () => {
     const full = specOf({ ...now, builtAs: old.cidr }, [9]);
     assert.deepEqual(
       checkPlan(full, createPlan(full), NOW).map(({ path }) => path),

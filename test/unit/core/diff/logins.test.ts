@@ -18,13 +18,13 @@ type State = (all: StateResource[]) => StateResource[];
 
 const as = (user: string): Raw => dualStack({ ssh: { user, allowedFrom: ["192.0.2.0/24"] } });
 
-/** What is to be done to each server that was built with user debian, when the file says another one. */
+/** The login step for each server when this stack file is applied to a cluster deployed with the user debian. */
 function logins(now: Raw, ...states: State[]): Record<string, LoginStep> {
   const resources = states.reduce((all, state) => state(all), stateOf(createPlan(specOf(as("debian")))));
   return computeChange(createPlan(specOf(now)), parseDeployedState(resources)).logins;
 }
 
-/** One that the run before came as far as to push to. */
+/** Edits the state to show that the previous run pushed to this server as `user`. */
 const pushedAs =
   (id: string, user: string): State =>
   (all) =>
@@ -55,7 +55,7 @@ const machine =
   (all) =>
     all.map((each) => (each.urn.endsWith(`Instance::${id}`) ? { ...each, ...changed } : each));
 
-/** A release that did not write down who logs in. */
+/** Edits the state to match an older release, which did not record each server's SSH user. */
 const silent: State = (all) => [
   ...all.map((each) => {
     const { metadata, create, ...inputs } = each.inputs ?? {};
@@ -68,8 +68,8 @@ const silent: State = (all) => [
   },
 ];
 
-describe("another user", () => {
-  test("is let in by every server that runs, by the one that could", () => {
+describe("changing the SSH user", () => {
+  test("the previous user authorizes the new one on every server", () => {
     const all = logins(as("ops"));
     assert.equal(Object.keys(all).length, 9);
     for (const each of Object.values(all))
@@ -77,25 +77,25 @@ describe("another user", () => {
     assert.deepEqual(found({ now: as("ops"), before: as("debian") }), []);
   });
 
-  test("is no matter of one that `npm run replace` makes anew, as it may be dead", () => {
+  test("skips a server that `ha-cluster replace` recreates, because it may be unreachable", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(as("debian")))));
     const intent = { ...NO_INTENT, mayRepair: ["dev-db-dc1"] };
     const told = Object.keys(computeChange(createPlan(specOf(as("ops"))), standing, intent).logins);
     assert.deepEqual([told.length, told.includes("db-dc1")], [8, false]);
   });
 
-  test("needs nothing where nothing changed", () => assert.deepEqual(logins(as("debian")), {}));
+  test("an unchanged user needs no login step", () => assert.deepEqual(logins(as("debian")), {}));
 
-  test("after a cut, is let in by the servers that it did not get to, whatever the outputs say", () => {
+  test("after an interrupted run, the user is authorized on the remaining servers, regardless of stack outputs", () => {
     const cut = [
       letIn("lb-dc3", "debian lets ops in"),
       letIn("db-dc3", "debian lets ops in"),
       pushedAs("lb-dc3", "ops"),
     ];
     const onwards = logins(as("ops"), ...cut);
-    // Told, and done with.
+    // The user is authorized and has pushed, so nothing is left to do.
     assert.deepEqual(onwards["lb-dc3"], { by: "ops", words: "debian lets ops in", due: false });
-    // Told, and not pushed to yet: once more does no harm.
+    // The user is authorized but has not pushed yet. Repeating the step is harmless.
     assert.deepEqual(onwards["db-dc3"], { by: "debian", words: "debian lets ops in, again", due: true });
     assert.deepEqual(onwards["lb-dc1"], { by: "debian", words: "debian lets ops in", due: true });
 
@@ -105,17 +105,17 @@ describe("another user", () => {
     assert.equal(back["lb-dc1"], undefined);
   });
 
-  test("is let in by a machine that was made anew with the user of its first day", () => {
+  test("authorizes the new user on a server that was recreated with its original user", () => {
     const states = [pushedAs("lb-dc1", "ops"), machine("lb-dc1", { id: "another" })];
     assert.deepEqual(logins(as("ops"), ...states)["lb-dc1"], { by: "debian", words: "debian lets ops in", due: true });
   });
 
-  test("is let in by a machine that was made, and never pushed to", () => {
+  test("authorizes the new user on a server that never received a push", () => {
     const states = [without("app-dc1-1-scripts", "app-dc1-1-config")];
     assert.equal(logins(as("ops"), ...states)["app-dc1-1"]!.by, "debian");
   });
 
-  test("is read beside what the scripts were pushed after", () => {
+  test("the user and the push trigger are both parsed from the stored scripts command", () => {
     const cut = pushedAs(
       "lb-dc1",
       "ops",
@@ -131,7 +131,7 @@ describe("another user", () => {
     assert.equal(othersAfter.scripts["lb-dc2"], undefined);
   });
 
-  test("root lets in, and is let in", () => {
+  test("the user can be changed to and from root", () => {
     assert.equal(logins(as("root"))["lb-dc1"]!.words, "debian lets root in");
     const root: State = (all) =>
       pushedAs(
@@ -143,7 +143,7 @@ describe("another user", () => {
     assert.equal(logins(as("debian"), root)["lb-dc1"]!.words, "root lets debian in");
   });
 
-  test("is refused while the servers don't say who can log in", () => {
+  test("is refused while the state does not record each server's user", () => {
     const [problem, ...others] = found({ now: as("ops"), before: as("debian"), state: silent });
     assert.deepEqual([problem?.path, others], ["ssh.user", []]);
     assert.match(problem!.cause, /is ops, but only debian can log in to `app-dc1-1`, .* older release of ha-cluster$/);
@@ -151,7 +151,7 @@ describe("another user", () => {
     assert.deepEqual(found({ now: as("debian"), before: as("debian"), state: silent }), []);
   });
 
-  test("in words", () => {
+  test("the summary lists the login step for each server", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(as("debian")))));
     const planned = createPlan(validate(as("ops"), "dev", deployedLayout(standing)).spec!);
     const lines = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));

@@ -6,8 +6,8 @@ import { type Cut, World } from "../../../support/rolloutSimulation";
 
 const onPort = (port: number): Setting => ({ ...BUILT, port });
 
-describe("an application's port", () => {
-  test("moves in one run: applications, load balancers, applications", () => {
+describe("changing an application's port", () => {
+  test("one run updates the applications, the load balancers, and the applications again", () => {
     const world = new World(planned(BUILT));
     const change = world.change(planned(onPort(9000)));
     assert.deepEqual(change.moves["app-dc1-1"], {
@@ -24,12 +24,12 @@ describe("an application's port", () => {
     assert.equal(world.up(onPort(9000)), 0);
   });
 
-  test("moves nowhere when nobody asks for another", () => {
+  test("an unchanged port needs no transition", () => {
     const { moves, pause } = new World(planned(BUILT)).change(planned(BUILT));
     assert.deepEqual([moves, pause], [{}, undefined]);
   });
 
-  test("there and back and there again", () => {
+  test("the port can be changed back and forth repeatedly", () => {
     const world = new World(planned(BUILT));
     for (const port of [9000, 8080, 9000, 9001]) {
       assert.equal(world.up(onPort(port)), 10);
@@ -38,13 +38,13 @@ describe("an application's port", () => {
     }
   });
 
-  everywhere("port", onPort(9000), { onwards: onPort(9000), back: BUILT, elsewhere: onPort(9001) });
+  everywhere("changing the port", onPort(9000), { onwards: onPort(9000), back: BUILT, elsewhere: onPort(9001) });
 });
 
-describe("how many requests an application answers at a time", () => {
+describe("changing an application's concurrent request limit", () => {
   const more = { ...BUILT, processes: 8 };
 
-  test("more: applications first, then load balancers", () => {
+  test("an increase updates the applications before the load balancers", () => {
     const world = new World(planned(BUILT));
     const change = world.change(planned(more));
     assert.equal(change.moves["app-dc1-1"]?.words, "24 to 96 requests at a time");
@@ -54,7 +54,7 @@ describe("how many requests an application answers at a time", () => {
     assert.equal(world.up(more), 0);
   });
 
-  test("fewer: load balancers first, and when they have let go applications", () => {
+  test("a decrease updates the load balancers, pauses, and then updates the applications", () => {
     const world = new World(planned(more));
     const change = world.change(planned(BUILT));
     assert.deepEqual([change.moves, change.pause], [{}, { words: "96 to 24 requests at a time", due: true }]);
@@ -63,7 +63,7 @@ describe("how many requests an application answers at a time", () => {
     assert.equal(world.up(BUILT), 0);
   });
 
-  test("load balancers never send more than are answered, whatever is written and wherever runs are cut", () => {
+  test("load balancers never exceed the applications' capacity, for any settings and interrupted runs", () => {
     const setting = fc
       .record({ processes: fc.integer({ min: 1, max: 40 }), threads: fc.integer({ min: 6, max: 40 }) })
       .map((capacity): Setting => ({ ...BUILT, ...capacity }));
@@ -74,17 +74,17 @@ describe("how many requests an application answers at a time", () => {
         const world = new World(planned(BUILT));
         for (const { setting: next, steps, cut } of runs)
           assert.notEqual(world.up(next, { steps, ...(cut && { cut }) }), undefined);
-        converges(world, last, "at last");
+        converges(world, last, "final run");
       }),
       { numRuns: draws(20) },
     );
   });
 
-  everywhere("more", more, { back: BUILT, elsewhere: { ...BUILT, processes: 1 } });
-  everywhere("fewer", { ...BUILT, processes: 1 }, { back: BUILT });
+  everywhere("raising the limit", more, { back: BUILT, elsewhere: { ...BUILT, processes: 1 } });
+  everywhere("lowering the limit", { ...BUILT, processes: 1 }, { back: BUILT });
 });
 
-describe("what load balancers and those behind them must agree on", () => {
+describe("changing settings that load balancers and backend servers share", () => {
   const port = { ...BUILT, databasePort: 3307 };
   const vip = { ...BUILT, internalVip: "198.51.100.2" };
   const ids = { ...BUILT, routerIds: { ipv4: 61, ipv6: 62, internal: 63 } };
@@ -129,27 +129,27 @@ describe("what load balancers and those behind them must agree on", () => {
       { "lb-dc1": "readers at 198.51.100.1:3316", "app-dc1-1": "readers at 198.51.100.1:3316" },
     ],
     ["all router ids", ids, balancers + balancers, { "lb-dc1": "INTERN as before" }],
-    ["another primary VIP", primary, balancers, {}],
+    ["the primary VIP", primary, balancers, {}],
     [
-      "another IPv6 prefix",
+      "the IPv6 prefix",
       { ...BUILT, network6: "2001:db8:46" },
       balancers + balancers + balancers,
       { "lb-dc1": "2001:db8:45:b::1 as well" },
     ],
     [
-      "another external IPv4 network",
+      "the external IPv4 network",
       { ...BUILT, network4: "203.0.113.0" },
       balancers + balancers + balancers,
       { "lb-dc1": "203.0.113.139 as well" },
     ],
     [
-      "other addresses for load balancers in the same networks",
+      "load balancer addresses within the same networks",
       { ...BUILT, given: 20 },
       balancers + balancers + balancers,
       { "lb-dc1": "203.0.113.139 and 2001:db8:45:b::1 as well" },
     ],
   ] as const) {
-    test(`${title}: in one run, there and back`, () => {
+    test(`${title}: changing and reverting each take one run`, () => {
       const world = new World(planned(BUILT));
       const { moves } = world.change(planned(setting));
       for (const [id, said] of Object.entries(words)) assert.equal(moves[id]?.words, said);
@@ -165,35 +165,35 @@ describe("what load balancers and those behind them must agree on", () => {
     });
   }
 
-  test("those who write may move to the readers' port, and never the other way", () => {
+  test("the read port may become the write port, but the write port cannot become the read port in one run", () => {
     const world = new World(planned({ ...BUILT, readPort: 3316 }));
     assert.equal(world.up({ ...BUILT, databasePort: 3316, readPort: 3306 }), undefined);
     converges(world, { ...BUILT, databasePort: 3316 }, "without readers");
     converges(world, { ...BUILT, databasePort: 3316, readPort: 3306 }, "in two runs");
   });
 
-  everywhere("all of it at once", all, {
+  everywhere("changing several shared settings at once", all, {
     onwards: all,
     back: BUILT,
     elsewhere: { ...all, databasePort: 3308, readPort: 3317, routerIds: { ipv4: 71, ipv6: 62, internal: 73 } },
   });
-  everywhere("both external networks", networks, {
+  everywhere("changing both external networks", networks, {
     onwards: networks,
     back: BUILT,
     elsewhere: { ...networks, network6: "2001:db8:47" },
-    "with the router ids": { ...networks, ...ids, network4: "203.0.113.0", network6: "2001:db8:47" },
+    "elsewhere with new router IDs": { ...networks, ...ids, network4: "203.0.113.0", network6: "2001:db8:47" },
   });
   const given: Setting = { ...BUILT, given: 20 };
-  everywhere("other places in both", given, {
+  everywhere("changing load balancer addresses in both networks", given, {
     back: BUILT,
     elsewhere: { ...given, given: 30, network6: "2001:db8:46" },
   });
 });
 
-describe("the scripts of another release", () => {
+describe("upgrading the server scripts", () => {
   const newer: Setting = { ...BUILT, release: 2 };
 
-  test("come before the files of the same machine, to each once", () => {
+  test("each server gets the scripts once, before its configuration files", () => {
     const world = new World(planned(BUILT));
     for (const each of [newer, BUILT]) {
       assert.equal(world.up(each), 3 + 3 + 3);
@@ -203,13 +203,13 @@ describe("the scripts of another release", () => {
   });
 
   everywhere("an upgrade", newer, { onwards: newer, back: BUILT });
-  everywhere("an upgrade with another port", { ...onPort(9000), release: 2 }, { back: BUILT });
+  everywhere("an upgrade with a port change", { ...onPort(9000), release: 2 }, { back: BUILT });
 });
 
-/** Wherever a run ends or is cut, and wherever the next one goes. */
+/** Interrupts the change at every step, and tests that a following run converges on each of the next settings. */
 function everywhere(what: string, to: Setting, ways: Record<string, Setting>): void {
   for (const [way, next] of Object.entries(ways)) {
-    test(`${what}: wherever a run ends or is cut, the next one goes ${way}, and somebody answers all along`, () => {
+    test(`${what}: after an interruption at any step, the next run converges without downtime (direction: ${way})`, () => {
       for (const cut of [undefined, "late", "early"] as const) {
         const whole = new World(planned(BUILT)).up(to)!;
         for (let steps = 1; steps <= whole; steps++) {
@@ -222,7 +222,7 @@ function everywhere(what: string, to: Setting, ways: Record<string, Setting>): v
   }
 }
 
-test("however often runs end early, and whichever file they go on with", () => {
+test("the cluster converges after any sequence of interrupted runs and stack files", () => {
   const setting = fc.record({
     port: fc.constantFrom(8080, 9000),
     processes: fc.constantFrom(1, 2, 8),
@@ -249,16 +249,16 @@ test("however often runs end early, and whichever file they go on with", () => {
       let before = BUILT;
       for (const { setting: next, steps, cut } of runs)
         if (world.up(next, { steps, ...(cut && { cut }) }) !== undefined) before = next;
-      // What is refused names the way: the file of the run that was cut.
-      if (world.up(last) === undefined) converges(world, before, "with the file of before");
-      converges(world, last, "at last");
+      // If the run is refused, follow the error's advice: first finish the interrupted run with its stack file.
+      if (world.up(last) === undefined) converges(world, before, "with the previous stack file");
+      converges(world, last, "final run");
     }),
     { numRuns: draws(20) },
   );
 });
 
 function converges(world: World, setting: Setting, when: string): void {
-  assert.notEqual(world.up(setting), undefined, `${when}: not refused`);
+  assert.notEqual(world.up(setting), undefined, `${when}: the run must not be refused`);
   world.settledOn(setting);
-  assert.equal(world.up(setting), 0, `${when}: nothing is left to do`);
+  assert.equal(world.up(setting), 0, `${when}: a repeated run must change nothing`);
 }

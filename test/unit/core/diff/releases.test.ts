@@ -25,7 +25,7 @@ function told(release: string | undefined, changes: Raw = {}): Plan {
     : withReleases(planned, { app: { from: "shop", path: `releases/${release}`, files: "" } });
 }
 
-test("a server is supplied when that very machine was brought that very release", () => {
+test("a release counts as uploaded only for the same release and the same server instance", () => {
   const standing = parseDeployedState(stateOf(told("one")));
   assert.deepEqual(computeChange(told("one"), standing).supplied, APPS);
   assert.deepEqual(computeChange(told("two"), standing).supplied, []);
@@ -40,7 +40,7 @@ test("a server is supplied when that very machine was brought that very release"
   assert.deepEqual(computeChange(newer, standing, replaced).supplied, ["app-dc2-1", "app-dc1-1"]);
 });
 
-test("what did not arrive is brought again", () => {
+test("a failed release upload is retried", () => {
   const cut = (all: StateResource[]): StateResource[] =>
     all.map((each) => (each.urn.endsWith("::app-dc1-1-release") ? { ...each, initErrors: ["no room"] } : each));
   assert.deepEqual(computeChange(told("one"), parseDeployedState(cut(stateOf(told("one"))))).supplied, [
@@ -49,7 +49,7 @@ test("what did not arrive is brought again", () => {
   ]);
 });
 
-test("in words", () => {
+test("the summary describes a release change", () => {
   const lines = (before: string | undefined, now: string | undefined): string[] => {
     const standing = parseDeployedState(stateOf(told(before)));
     return summarizeDiff(computeChange(told(now), standing), standing, renderBundles(told(now), SAMPLES));
@@ -61,10 +61,10 @@ test("in words", () => {
   assert.deepEqual(lines("one", "one"), []);
 });
 
-test("what a release needs once is done by one server before any other of its group runs it, also by the others' new ones", () => {
+test("exactly one server runs the migration, before any other server of its group, including new ones", () => {
   const size = fc.integer({ min: 1, max: 3 });
   const sizes = fc.record({ dc1: size, dc2: size, dc3: size });
-  /** Whether the machine is lost that did it before, and the state knows. */
+  /** Each step has the group sizes, and whether the previous migration server is missing from the state. */
   const steps = fc.array(fc.tuple(sizes, fc.boolean()), { minLength: 2, maxLength: 4 });
   const of = (perDatacenter: Raw): Plan =>
     told("one", {
@@ -112,7 +112,7 @@ test("what a release needs once is done by one server before any other of its gr
   );
 });
 
-test("how many releases stay comes to every server of the group, and stops none", () => {
+test("changing keepReleases updates every server of the group, and stops none", () => {
   const standing = parseDeployedState(stateOf(told("one")));
   const now = told("one", { appServers: { app: { keepReleases: 9 } } });
   const bundles = renderBundles(now, SAMPLES);

@@ -11,11 +11,11 @@ import { SAMPLES } from "../../../support/samples";
 
 const NEWER = "debian-12-next";
 
-/** What Glance says where `debian-12` is a newer build than the one that servers were made of. */
+/** Cloud facts in which Glance has a newer build of `debian-12` than the servers were created from. */
 const REBUILT: CloudFacts = { images: { "debian-12": "id-of-a-newer-build" }, zones: {} };
 
-describe("another image", () => {
-  test("is brought to those that the file names, and to nobody else", () => {
+describe("changing the image", () => {
+  test("recreates only the servers listed in mayReplace", () => {
     fc.assert(
       fc.property(fc.subarray(ALL), fc.constantFrom("debian-12", NEWER), (named, image) => {
         const { change, problems } = look(dualStack({ image, mayReplace: named }));
@@ -26,14 +26,14 @@ describe("another image", () => {
     );
   });
 
-  test("may have the same name: Glance's ids tell", () => {
+  test("a new image with the same name is detected by its Glance ID", () => {
     const now = dualStack({ mayReplace: ["db-dc2"] });
     assert.deepEqual(ids(look(now, REBUILT).change), ["db-dc2"]);
     assert.deepEqual(ids(look(now, { images: { "debian-12": "id-of-debian-12" }, zones: {} }).change), []);
     assert.deepEqual(ids(look(dualStack(), REBUILT).change), []);
   });
 
-  test("may be that of one kind alone", () => {
+  test("the image can be changed for a single role", () => {
     const named = ["lb-dc1", "db-dc1", "app-dc1-1"];
     const only = (now: Raw): string[] => ids(look(dualStack({ ...now, mayReplace: named })).change);
     assert.deepEqual(only({ loadBalancers: { image: NEWER } }), ["lb-dc1"]);
@@ -42,7 +42,7 @@ describe("another image", () => {
     assert.deepEqual(only({ image: NEWER, database: { image: "debian-12" } }), ["lb-dc1", "app-dc1-1"]);
   });
 
-  test("takes another flavor along: the old machine isn't resized before it goes", () => {
+  test("a recreated server gets its new flavor without being resized first", () => {
     const { change } = look(
       dualStack({ image: NEWER, mayReplace: ["lb-dc1"], loadBalancers: { flavor: "m1.medium" } }),
     );
@@ -54,7 +54,7 @@ describe("another image", () => {
     assert.equal(change.farewells["lb-dc1"], `image debian-12 (id-of-de) to ${NEWER}`);
   });
 
-  test("is for servers that can say farewell, and not for the run in which a datacenter leaves", () => {
+  test("is refused if the decommission script is not installed, or a datacenter is removed in the same run", () => {
     const old = (all: StateResource[]): StateResource[] => all.filter(({ urn }) => !urn.endsWith("-scripts"));
     const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), NO_CLOUD_FACTS, old);
     assert.deepEqual(
@@ -66,7 +66,7 @@ describe("another image", () => {
     assert.ok(both.some(({ path, cause }) => path === "mayReplace" && /removes a datacenter/.test(cause)));
   });
 
-  test("is for another run than an application's other port", () => {
+  test("is refused in the same run as an application port change", () => {
     const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"], appServers: { app: { port: 8081 } } }));
     assert.deepEqual(
       problems.map(({ path, cause }) => [path, cause]),
@@ -79,7 +79,7 @@ describe("another image", () => {
     );
   });
 
-  test("in words: who goes and why, and who stays as it is", () => {
+  test("the summary lists the recreated servers with the reason, and the servers that keep the old image", () => {
     const { change, standing, planned } = look(dualStack({ image: NEWER, mayReplace: ["db-dc2", "app-dc1-1"] }));
     assert.deepEqual(summarizeDiff(change, standing, renderBundles(planned, SAMPLES)), [
       `dc1  app-dc1-1: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER}; it drains first, and afterwards runs its group's current release; one server at a time`,
@@ -94,7 +94,7 @@ describe("another image", () => {
   });
 });
 
-describe("while a server is lost, or was never finished", () => {
+describe("while a server is missing or its setup is unfinished", () => {
   const without =
     (...patterns: RegExp[]) =>
     (all: StateResource[]): StateResource[] =>
@@ -103,7 +103,7 @@ describe("while a server is lost, or was never finished", () => {
   const unfinished = (id: string) => without(new RegExp(`Command::${id}-config$`));
   const now = (more: Raw = {}): Raw => dualStack({ image: NEWER, mayReplace: ALL, ...more });
 
-  test("nobody else is stopped, whoever it is", () => {
+  test("no other server is recreated or resized", () => {
     fc.assert(
       fc.property(fc.constantFrom(...ALL), fc.boolean(), (id, gone) => {
         const { change } = look(
@@ -121,7 +121,7 @@ describe("while a server is lost, or was never finished", () => {
     );
   });
 
-  test("a server that is new for the first time keeps nobody waiting", () => {
+  test("adding a new server does not postpone replacements", () => {
     const { change } = look(
       dualStack({
         image: NEWER,
@@ -133,7 +133,7 @@ describe("while a server is lost, or was never finished", () => {
     assert.deepEqual(change.waiting, []);
   });
 
-  test("in words: who is first, and what it is made of", () => {
+  test("the summary shows the postponed changes and what happens to the unfinished server", () => {
     const told = (raw: Raw, state: (all: StateResource[]) => StateResource[]): string[] => {
       const { change, standing, planned } = look(raw, NO_CLOUD_FACTS, state);
       return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
@@ -155,7 +155,7 @@ describe("while a server is lost, or was never finished", () => {
     );
   });
 
-  test("it follows the file, unless only a newer build has come under the same name while it joins", () => {
+  test("an unfinished server is recreated for a new image or zone, but not for a newer build of the same image", () => {
     const remade = (raw: Raw, cloud: CloudFacts = NO_CLOUD_FACTS): string[] =>
       look(raw, cloud, unfinished("db-dc3")).change.recreatedUnfinished.map(({ planned }) => planned.id);
     assert.deepEqual(remade(dualStack({ image: NEWER })), ["db-dc3"]);
@@ -167,7 +167,7 @@ describe("while a server is lost, or was never finished", () => {
   });
 });
 
-test("a line that has done its work is to be removed, in words", () => {
+test("the summary advises removing mayReplace entries that are no longer needed", () => {
   const told = (now: Raw): string[] => {
     const { change, standing, planned } = look(now);
     return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));

@@ -28,12 +28,12 @@ function noted(begun: RolloutRecord, ended: number): StateResource[] {
 
 const NOTHING: RolloutRecord = { number: 7, left: {}, steps: [], made: [] };
 
-describe("a run that did not come to its end", () => {
+describe("an interrupted run", () => {
   for (const [who, planned, state] of [
-    ["servers that we made", BUILT, stateOf(BUILT)],
-    ["hosts that somebody else built", HOSTS, stateOfHosts(HOSTS)],
+    ["OpenStack servers", BUILT, stateOf(BUILT)],
+    ["existing hosts", HOSTS, stateOfHosts(HOSTS)],
   ] as const) {
-    test(`has the next one push to everybody once more, ${who}, and then no more`, () => {
+    test(`causes exactly one extra push to all ${who}`, () => {
       const ids = Object.keys(renderBundles(planned, SAMPLES));
       const cut = parseDeployedState([...state, ...noted(NOTHING, 6)]);
       const change = computeChange(planned, cut);
@@ -61,7 +61,7 @@ describe("a run that did not come to its end", () => {
     });
   }
 
-  test("has also the scripts pushed anew of a server that it left unfinished", () => {
+  test("causes the scripts to be pushed again to a server whose setup is unfinished", () => {
     const state = stateOf(BUILT).filter(({ urn }) => !urn.endsWith("::app-dc1-1-config"));
     const change = computeChange(BUILT, parseDeployedState([...state, ...noted(NOTHING, 6)]));
     assert.deepEqual(
@@ -72,7 +72,7 @@ describe("a run that did not come to its end", () => {
     assert.equal(change.after["app-dc1-1"], undefined);
   });
 
-  test("may mean a moment without a server, whatever else is changed", () => {
+  test("adds a caveat to the customer impact of an otherwise harmless change", () => {
     const now = createPlan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
     const told = (ended: number): string => {
       const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, ended)]);
@@ -82,7 +82,7 @@ describe("a run that did not come to its end", () => {
     assert.equal(told(6), "customers: no impact, unless a server's files differ from the state");
   });
 
-  test("is told in other words each time, or Pulumi would not run the push", () => {
+  test("changes the push trigger, so that Pulumi runs the push again", () => {
     assert.equal(computePushTrigger("leaves", ["leaves"], true, { number: 7, ended: true }), "leaves; again");
     assert.equal(computePushTrigger("leaves", ["leaves"], false, { number: 7, ended: true }), "leaves");
     assert.equal(
@@ -91,7 +91,7 @@ describe("a run that did not come to its end", () => {
     );
   });
 
-  test("may have brought what it had got to, and nothing that waits for that", () => {
+  test("may have applied the step in progress, but no step that depends on it", () => {
     const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, 7)]);
     assert.deepEqual(standing.rollout, { number: 7, ended: true, brings: {} });
     const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
@@ -102,13 +102,17 @@ describe("a run that did not come to its end", () => {
     assert.deepEqual(first.between, computeChange(CHANGED, standing).moves[first.id]!.words);
   });
 
-  test("is noted by what differs alone, and read as if all of it were", () => {
+  test("a compact rollout record stores only differences, and parses to the same result", () => {
     const [before, after] = [BUILT, CHANGED].map((planned) => Object.values(renderBundles(planned, SAMPLES)));
     for (const old of before!) {
       for (const text of after!) {
         const changes = diffBundles(old, text);
         assert.equal(applyBundleDiff(old, changes), text);
-        assert.equal(applyBundleDiff(text, changes), text, "what has arrived is known by that");
+        assert.equal(
+          applyBundleDiff(text, changes),
+          text,
+          "applying the diff to an updated bundle must change nothing",
+        );
       }
     }
     const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, 7)]);
@@ -121,7 +125,7 @@ describe("a run that did not come to its end", () => {
     }
   });
 
-  test("that went back has its last pushes in doubt as well, also where they carry what the state has", () => {
+  test("the last pushes of an interrupted revert count as uncertain, even if their files match the state", () => {
     const built = stateOf(BUILT);
     const move = computeChange(CHANGED, parseDeployedState(built)).moves["app-dc1-1"]!;
     const between = built
@@ -144,7 +148,7 @@ describe("a run that did not come to its end", () => {
     assert.deepEqual(cut.rollout.brings["app-dc1-1"], [text]);
   });
 
-  test("is noted in the order in which servers are changed", () => {
+  test("the rollout record lists servers in the order in which they are updated", () => {
     for (const away of ["dc1", "dc2", "dc3", "lost"]) {
       const lost = (urn: string): boolean => urn.endsWith("::lb-dc3") || urn.includes("::lb-dc3-");
       const state = [
@@ -178,12 +182,12 @@ describe("a run that did not come to its end", () => {
     }
   });
 
-  test("is forgotten when one has come to its end", () => {
+  test("uncertain pushes are cleared once a run finishes", () => {
     const standing = parseDeployedState([...stateOf(BUILT), ...noted({ ...NOTHING, left: { "lb-dc1": ["one"] } }, 7)]);
     assert.deepEqual(createRolloutRecord(BUILT, computeChange(BUILT, standing), standing, SAMPLES).left, {});
   });
 
-  test("that is cut again at the same place notes nothing twice", () => {
+  test("repeated interruptions at the same step record no duplicates", () => {
     let state = [...stateOf(BUILT), ...noted(NOTHING, 7)];
     const sizes = [1, 2, 3].map(() => {
       const standing = parseDeployedState(state);
@@ -194,7 +198,7 @@ describe("a run that did not come to its end", () => {
     assert.deepEqual(sizes, [1, 1, 1]);
   });
 
-  test("leaves what runs before it left, but on those that were pushed to since", () => {
+  test("uncertain pushes from earlier runs are kept, except for servers updated since", () => {
     const left = { "lb-dc1": ["one"], "lb-dc2": ["two"], "db-dc1": ["three"] };
     const bundles = renderBundles(BUILT, SAMPLES);
     const steps: RolloutRecord["steps"] = [
@@ -214,12 +218,12 @@ describe("a run that did not come to its end", () => {
     assert.deepEqual(rollout.brings, { "lb-dc1": ["one", "four"], "app-dc9-1": [] });
   });
 
-  test("of a release that noted nothing is what Pulumi says was begun", () => {
+  test("is detected from Pulumi's pending operations if an older release wrote no rollout record", () => {
     const state = stateOf(BUILT);
     const pending = (name: string, type: string): PendingOperation[] =>
       state.filter(({ urn }) => urn.endsWith(name)).map((resource) => ({ type, resource }));
     assert.deepEqual(parseDeployedState(state).rollout, { number: 0, ended: true, brings: {} });
-    // It is there, and stays pending until a refresh.
+    // The resource exists, so the pending create is a leftover that stays until a refresh.
     assert.equal(parseDeployedState(state, pending("::lb-dc1-config", "creating")).rollout.ended, true);
     const { rollout } = parseDeployedState(state, pending("::lb-dc1-config", "updating"));
     assert.deepEqual(rollout, {

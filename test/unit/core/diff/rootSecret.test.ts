@@ -14,7 +14,7 @@ import { dualStack, existing, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-/** As Pulumi's passphrase provider encrypts it (sdk/go/common/resource/config/crypt.go): `v1:nonce:text`, PBKDF2 and AES-256-GCM. */
+/** Decrypts Pulumi's `v1:nonce:text` format: PBKDF2 and AES-256-GCM (sdk/go/common/resource/config/crypt.go). */
 function rootOfDev(): string {
   const text = readFileSync(join(ROOT, "Pulumi.dev.yaml"), "utf8");
   const [, salt] = /^encryptionsalt: v1:([^:]+):/m.exec(text)!;
@@ -40,14 +40,18 @@ describe("the root secret of a new cluster", () => {
     "v2.correct horse battery staple acme",
   ];
 
-  test("is no phrase", () => {
+  test("is refused if it consists of words", () => {
     for (const phrase of PHRASES) {
       assert.match(refused(phrase).join(), /^rootSecret consists of words/);
-      assert.deepEqual(refused(phrase, theirs), [], "who may have a VRRP password of it since long");
+      assert.deepEqual(
+        refused(phrase, theirs),
+        [],
+        "existing hosts may already use a VRRP password derived from this secret",
+      );
     }
   });
 
-  test("is costly to guess and not that of stack dev, but where addresses are those of documentation", () => {
+  test("must have the v2 prefix and differ from the dev stack's secret, except on documentation networks", () => {
     const root = rootOfDev();
     assert.deepEqual(refused(root), []);
     const elsewhere = {
@@ -60,11 +64,11 @@ describe("the root secret of a new cluster", () => {
     assert.match(refused(random, elsewhere).join(), /^rootSecret does not begin with `v2\.`/);
   });
 
-  test("may be one where the cluster stands", () => {
+  test("a secret that consists of words is still accepted for a deployed cluster", () => {
     for (const phrase of PHRASES) assert.deepEqual(refused(phrase, made, parseDeployedState(stateOf(made))), []);
   });
 
-  test("is taken when it is random, however it is written", () => {
+  test("is accepted if it is random, in any encoding", () => {
     const letters = (all: string) => (bytes: Uint8Array) => [...bytes].map((each) => all[each % all.length]).join("");
     const writings = [
       (bytes: Uint8Array) => Buffer.from(bytes).toString("base64"),
@@ -85,7 +89,7 @@ describe("the root secret of a new cluster", () => {
   });
 });
 
-test("no turnover to a weak root secret begins; one that servers may have is gone on with", () => {
+test("rotating to a weak root secret is refused, but an interrupted rotation may continue", () => {
   const made = createPlan(specOf(dualStack()));
   const secrets = { root: "correct horse battery staple acme", formerRoot: "the first", certificateKeys: {} };
   const { publicKey } = new DerivedSecrets(secrets.formerRoot).clientKey();

@@ -20,7 +20,7 @@ const command = (id: string, inputs: Record<string, unknown>): StateResource => 
 const installs = (id: string, version: string, more = ""): StateResource =>
   command(id, { create: `sudo -n timeout -k 300 900 sh .ha-cluster-scripts database ${version}${more} # as debian` });
 
-test("an upgrade says how many servers get which version in the place of which", () => {
+test("the upgrade summary shows the number of servers and their old and new script versions", () => {
   const standing = parseDeployedState([
     installs("lb-dc1", NEWEST),
     installs("lb-dc2", "bbbbbbbbbbbb", " # after: rollout 7 was cut"),
@@ -36,12 +36,12 @@ test("an upgrade says how many servers get which version in the place of which",
   );
 });
 
-test("nothing is said of a first build, nor where all have it", () => {
+test("no script upgrade is reported for a new or up-to-date cluster", () => {
   assert.deepEqual(describeScriptUpgrade(ALL, PLAN, parseDeployedState([])), []);
   assert.deepEqual(describeScriptUpgrade(ALL, PLAN, parseDeployedState([installs("lb-dc1", NEWEST)])), []);
 });
 
-test("a script that changes concerns the tiers that run it, and no other", () => {
+test("a changed script affects only the tiers that run it", () => {
   const standing = parseDeployedState(
     listServers(PLAN).map((node) =>
       installs(node.id, computeScriptsVersion(selectScripts(ALL, node.role, tierOf(PLAN, node)))),

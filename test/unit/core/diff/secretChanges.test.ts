@@ -37,7 +37,7 @@ function derived({ root, formerRoot }: Secrets): DerivedSecrets {
   return new DerivedSecrets(root, undefined, "", formerRoot);
 }
 
-/** What the state has after a run with these. */
+/** The deployed state after a run with these secrets. */
 function after(secrets?: Secrets): Deployed {
   const nothing = parseDeployedState([]);
   const begun: RolloutRecord = {
@@ -53,7 +53,7 @@ function after(secrets?: Secrets): Deployed {
   return parseDeployedState([...stateOf(planned()), ...noted]);
 }
 
-describe("secrets that the state can't show are told to be others", () => {
+describe("the summary reports changed secrets without revealing them", () => {
   const said = (now: Partial<Secrets>, before: Secrets | undefined = FILE): string[] => {
     const secrets = { ...FILE, ...now };
     const lines = describeSecretChanges(secrets, derived(secrets), after(before));
@@ -61,9 +61,9 @@ describe("secrets that the state can't show are told to be others", () => {
     return lines.map((line) => line.split(";")[0]!);
   };
 
-  test("nothing where they are as they were", () => assert.deepEqual(said({}), []));
+  test("reports nothing if no secret changed", () => assert.deepEqual(said({}), []));
 
-  test("each variable by its name, and what comes of it", () => {
+  test("names each changed, new and removed variable, and announces the restart", () => {
     const environments = { app: { API_KEY: "hidden04", MAIL: "hidden03" } };
     assert.deepEqual(said({ environments }), [
       "appServers.app.secrets: API_KEY is changed, MAIL is new, SMTP is removed",
@@ -78,24 +78,24 @@ describe("secrets that the state can't show are told to be others", () => {
     );
   });
 
-  test("a VRRP password, also where none was given", () => {
+  test("reports a changed or newly set VRRP password", () => {
     assert.deepEqual(said({ vrrpPassword: "hidden05" }), ["vrrp.password: changed"]);
     const { root, certificateKeys, environments } = FILE;
     assert.deepEqual(said({}, { root, certificateKeys, environments: environments! }), ["vrrp.password: changed"]);
   });
 
-  test("those of backups", () => {
+  test("reports a changed backup password or private key", () => {
     for (const key of ["password", "privateKey"])
       assert.deepEqual(said({ backup: { ...FILE.backup!, [key]: "hidden08" } }), [`backup.${key}: changed`]);
   });
 
-  test("a password of a user that was there", () => {
+  test("reports a changed password only for an existing database user", () => {
     assert.deepEqual(said({ userPasswords: { wp: "hidden10", reports: "hidden09" } }), [
       "database.users.wp.password: changed",
     ]);
   });
 
-  test("not because of another root secret, as long as the former one is there", () => {
+  test("a root secret rotation does not mark secrets as changed while the former root secret is set", () => {
     assert.deepEqual(said({ root: OTHER_ROOT, formerRoot: ROOT }), []);
     assert.deepEqual(said({ root: OTHER_ROOT, formerRoot: ROOT, vrrpPassword: "hidden05" }), [
       "vrrp.password: changed",
@@ -103,16 +103,20 @@ describe("secrets that the state can't show are told to be others", () => {
     assert.match(said({ root: OTHER_ROOT }).join(), /^rootSecret: changed$/);
   });
 
-  test("not where an earlier release noted none", () => {
+  test("reports nothing if an older release recorded no fingerprints", () => {
     assert.deepEqual(describeSecretChanges(FILE, derived(FILE), after()), []);
   });
 });
 
-test("a certificate that load balancers don't have is told of, and until when it is valid", () => {
+test("the summary reports a changed certificate with its expiry date", () => {
   assert.deepEqual(describeCertificateChanges(planned(), after()), []);
   assert.match(
     describeCertificateChanges(planned(OTHER_CERTIFICATE), after()).join(),
     /^certificates\.www: changed, valid until \d{4}-\d\d-\d\d; the load balancers are updated one at a time, .*; nothing stops$/,
   );
-  assert.deepEqual(describeCertificateChanges(planned(), parseDeployedState([])), [], "nothing is built yet");
+  assert.deepEqual(
+    describeCertificateChanges(planned(), parseDeployedState([])),
+    [],
+    "a new cluster has no certificate changes",
+  );
 });

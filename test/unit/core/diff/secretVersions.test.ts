@@ -31,7 +31,7 @@ const noted = (begun: RolloutRecord, ended: number): StateResource[] =>
 
 const NOTHING: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
 
-/** Databases and applications, and what the state knows of them. */
+/** Simulates the password versions on databases and applications, and the Pulumi state that records them. */
 class World {
   accepted: SecretVersion[] = [1];
   readonly applications = [1, 1, 1];
@@ -48,7 +48,7 @@ class World {
     return parseDeployedState([...MACHINES, ...commands, ...noted(this.begun, this.ended)]);
   }
 
-  /** As components/ do it; it ends after so many steps, of the last of which the state may know nothing. */
+  /** Simulates `pulumi up` for `steps` steps. The last step is saved in the state only if `isLastStepSaved`. */
   up(version: number, steps: number, known: boolean): void {
     const now = withPassword(version);
     const standing = this.standing();
@@ -79,25 +79,26 @@ class World {
     all.slice(0, steps).forEach(({ does, knows }, index) => {
       does();
       if (known || index + 1 < steps) knows?.();
-      for (const each of this.applications) assert.ok(this.accepted.includes(each), `${each} is refused`);
+      for (const each of this.applications)
+        assert.ok(this.accepted.includes(each), `the database rejects password version ${each}`);
     });
     if (steps > all.length) this.ended = this.begun.number;
   }
 }
 
-describe("another version of the databases' password", () => {
+describe("rotating the database password", () => {
   const run = fc.record({
     version: fc.integer({ min: 1, max: 3 }),
     steps: fc.integer({ min: 0, max: 7 }),
     known: fc.boolean(),
   });
 
-  test("locks no application out, wherever runs are cut, and leaves the last one alone", () => {
+  test("interrupted runs never lock an application out, and only the last version remains at the end", () => {
     fc.assert(
       fc.property(fc.array(run, { maxLength: 6 }), fc.integer({ min: 1, max: 3 }), (runs, last) => {
         const world = new World();
         for (const { version, steps, known } of runs) world.up(version, steps, known);
-        // Not straight to a third one; see checks/secrets.ts.
+        // Try each version, because a third one is refused while two are in use. See checks/secrets.ts.
         for (const version of [1, 2, 3, last]) world.up(version, Infinity, true);
         assert.deepEqual([world.accepted, world.applications], [[last], [last, last, last]]);
       }),
@@ -113,7 +114,7 @@ describe("another version of the databases' password", () => {
     return parseDeployedState([...MACHINES, ...noted(both, 1)]);
   };
 
-  test("a third one is refused while two are about", () => {
+  test("a third version is refused while two are in use", () => {
     const refused = (wanted: number): string[] => {
       const now = withPassword(wanted);
       const standing = cutAt([1, 2]);
@@ -122,7 +123,7 @@ describe("another version of the databases' password", () => {
     assert.deepEqual([1, 2, 3].map(refused), [[], [], ["secretVersions.databasePassword"]]);
   });
 
-  test("is told to a database that is there, by way of a load balancer that is", () => {
+  test("runs on an available database server, through an available load balancer", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const told = (mayRepair: string[], off: string[]): (string | undefined)[] => {
       const found = findPasswordRotationTarget(
@@ -135,7 +136,7 @@ describe("another version of the databases' password", () => {
     assert.deepEqual(told(["dev-lb-dc3"], ["db-dc3", "lb-dc2"]), ["db-dc2", "lb-dc1"]);
   });
 
-  test("is refused while no database can be told: applications would come with what nobody accepts", () => {
+  test("is refused while no database is reachable, because applications would get an invalid password", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
     const refused = (version: number, resources: StateResource[], off: string[] = []): string[] =>
       checkPasswordRotation(
@@ -153,7 +154,7 @@ describe("another version of the databases' password", () => {
     );
   });
 
-  test("stops nobody where applications read it from a file", () => {
+  test("does not restart applications that read the password from a file", () => {
     const [built, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const now = {
       ...built,
@@ -164,7 +165,7 @@ describe("another version of the databases' password", () => {
     assert.equal(lines.at(-1), "customers: no impact");
   });
 
-  test("is told before", () => {
+  test("the summary describes the database password rotation", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.deepEqual(lines, [
@@ -179,7 +180,7 @@ describe("another version of the databases' password", () => {
   });
 });
 
-describe("another version of the VRRP password", () => {
+describe("rotating the VRRP password", () => {
   const refused = (raw: Raw, beside: Raw = {}): string[] => {
     const before = createPlan(specOf(raw));
     const now = createPlan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
@@ -192,21 +193,25 @@ describe("another version of the VRRP password", () => {
     return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
   };
 
-  test("is refused where every instance has it", () => {
+  test("is refused if every VRRP instance uses the password", () => {
     assert.deepEqual(refused(dualStack({ vrrp: { advertInterval: 1 } })), []);
     assert.deepEqual(refused(ipv4Only({ vrrp: { advertInterval: 1 } })), []);
     assert.deepEqual(refused(existing()), []);
     assert.deepEqual(refused(existingIpv4()), ["secretVersions.vrrpPassword"]);
   });
 
-  test("is refused where the instance that has none changes in the same run", () => {
+  test("is refused if the only instance without a password changes in the same run", () => {
     const slow = { advertInterval: 1 };
     const other = { vrrp: { ...slow, routerIds: { ipv4: 51, ipv6: 52, internal: 60 } } };
     assert.ok(refused(ipv4Only({ vrrp: slow }), other).includes("secretVersions.vrrpPassword"));
-    assert.deepEqual(refused(dualStack({ vrrp: slow }), other), [], "there is another one");
+    assert.deepEqual(
+      refused(dualStack({ vrrp: slow }), other),
+      [],
+      "the IPv6 instance has no password and is unchanged",
+    );
   });
 
-  test("is told before", () => {
+  test("the summary describes the VRRP password rotation", () => {
     const now = createPlan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
     const standing = parseDeployedState(MACHINES);
     const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));

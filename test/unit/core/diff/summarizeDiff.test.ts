@@ -24,10 +24,10 @@ function told(
   return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
 }
 
-describe("what a change does, in words", () => {
-  test("nothing", () => assert.deepEqual(told(dualStack()), []));
+describe("the change summary", () => {
+  test("is empty if nothing changes", () => assert.deepEqual(told(dualStack()), []));
 
-  test("another sample restarts the applications that can't reload", () => {
+  test("a changed sample application restarts only runtimes that cannot reload", () => {
     const older = (all: StateResource[]) =>
       JSON.parse(
         JSON.stringify(all).replaceAll(/(releases\/sample\/\S+ 0644 root:root\\n)/g, "$1older\\n"),
@@ -40,7 +40,7 @@ describe("what a change does, in words", () => {
     assert.match(of("python"), /app-dc1-1: .* nothing stops/);
   });
 
-  test("an operator's key", () => {
+  test("adding an operator's SSH key updates every server and stops nothing", () => {
     const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
     const lines = told(dualStack({ ssh: { authorizedKeys: { ann: key } } }));
     assert.equal(
@@ -51,7 +51,7 @@ describe("what a change does, in words", () => {
     for (const line of lines.slice(0, -1)) assert.match(line, /; nothing stops$/);
   });
 
-  test("metrics shown outside", () => {
+  test("exposing metrics updates only the load balancers", () => {
     const lines = told(dualStack({ monitoring: { from: ["203.0.113.9"] } }));
     assert.equal(
       lines[0],
@@ -60,25 +60,25 @@ describe("what a change does, in words", () => {
     assert.deepEqual([lines.length, lines.at(-1)], [4, "customers: no impact"]);
   });
 
-  test("another firewall", () => {
+  test("a firewall change stops nothing", () => {
     const lines = told(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } }));
     assert.equal(lines[0], "dc1  lb-dc1: nftables.conf changed; nothing stops");
   });
 
-  test("a first build", () => {
+  test("a first deployment lists the servers as created", () => {
     const lines = told(dualStack(), dualStack(), () => []);
     assert.deepEqual(lines.slice(0, 3), ["dc1  app-dc1-1: created", "     db-dc1: created", "     lb-dc1: created"]);
     assert.equal(lines.at(-1), "customers: no impact, because the cluster is new");
   });
 
-  test("IPv6", () => {
+  test("enabling IPv6 updates only the load balancers", () => {
     const lines = told(dualStack(), ipv4Only());
     assert.match(lines[0]!, /^dc1 {2}lb-dc1: .* changed; if active, it hands over the VIPs and drains first$/);
     assert.equal(lines.length, 4);
     assert.equal(lines.at(-1), "customers: no impact");
   });
 
-  test("what both sides have to agree on", () => {
+  test("a two-step change shows its transitional configuration", () => {
     const lines = told(
       dualStack({ database: { port: 3307 }, vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }),
     );
@@ -93,7 +93,7 @@ describe("what a change does, in words", () => {
     );
   });
 
-  test("how many requests applications answer at a time, and who is told first", () => {
+  test("a changed request limit shows whether load balancers or applications are updated first", () => {
     const more = dualStack({ appServers: { app: { processes: 8 } } });
     const lines = told(more);
     assert.equal(lines[0], "dc1  app-dc1-1: gunicorn.conf.py changed; the application restarts");
@@ -107,7 +107,7 @@ describe("what a change does, in words", () => {
     );
   });
 
-  test("back, after a run that was cut: who may have other files than the state says", () => {
+  test("reverting an interrupted change lists the servers whose files may differ from the state", () => {
     const pushed = (all: StateResource[]): StateResource[] => {
       const before = createPlan(specOf(dualStack()));
       const planned = createPlan(specOf(dualStack({ database: { port: 3307 } })));
@@ -128,7 +128,7 @@ describe("what a change does, in words", () => {
     ]);
   });
 
-  test("a port that is gone, and what is left to do", () => {
+  test("a missing port is listed with the repair command", () => {
     const without = (all: StateResource[]): StateResource[] =>
       all.filter(({ urn }) => !urn.endsWith("Port::db-dc2-internal"));
     assert.deepEqual(told(dualStack(), dualStack(), without), [
@@ -137,7 +137,7 @@ describe("what a change does, in words", () => {
     ]);
   });
 
-  test("flavors", () => {
+  test("a flavor change shows which server is stopped", () => {
     assert.deepEqual(
       told(dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } })),
       [
@@ -147,7 +147,7 @@ describe("what a change does, in words", () => {
     );
   });
 
-  test("a datacenter that leaves, with its data", () => {
+  test("removing a datacenter warns that its copy of the data is deleted", () => {
     const lines = told(dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK, mayDelete: ["db-dc2"] }));
     assert.ok(lines.some((line) => line.endsWith("db-dc2: DELETED at the end, with its copy of the data")));
     assert.ok(lines.some((line) => line.endsWith("lb-dc2: DELETED at the end")));
@@ -157,7 +157,7 @@ describe("what a change does, in words", () => {
     );
   });
 
-  test("headers that no longer reach applications, once", () => {
+  test("dropping headers with underscores is reported once", () => {
     const underscores = { http: 80, https: 443, certificate: "www", underscoresInHeaders: true };
     const lines = told(dualStack(), dualStack({ services: { web: underscores } }));
     assert.equal(lines.filter((line) => line.startsWith("headers: names with an underscore")).length, 1);
@@ -167,7 +167,7 @@ describe("what a change does, in words", () => {
     );
   });
 
-  test("a server more", () => {
+  test("adding a server updates its peers without customer impact", () => {
     const lines = told(dualStack({ appServers: { app: { perDatacenter: { dc1: 1, dc2: 2, dc3: 1 } } } }));
     assert.ok(lines.includes("dc2  app-dc2-1: neighbours, nftables.conf changed; nothing stops"));
     assert.ok(lines.includes("     app-dc2-2: created"));
@@ -175,14 +175,14 @@ describe("what a change does, in words", () => {
   });
 });
 
-test("files that differ, came or went", () => {
+test("changedFiles lists the files that differ between two bundles", () => {
   const before = "==> /a 0644 root:root\n1\n==> /b 0644 root:root\n2\n==> end\n";
   const after = "==> /a 0644 root:root\n1\n==> /b 0600 root:root\n2\n==> /c 0644 root:root\n==> end\n";
   assert.deepEqual(changedFiles(before, after), ["/b", "/c"]);
   assert.deepEqual(changedFiles(after, after), []);
 });
 
-describe("farewells", () => {
+describe("the decommission step", () => {
   const resized = dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } });
   const said = (why: string) => (all: StateResource[]) => [
     ...all,
@@ -200,23 +200,23 @@ describe("farewells", () => {
     return computeChange(createPlan(specOf(now)), standing).farewells;
   };
 
-  test("are said before a stop, and by nobody else", () => {
+  test("runs only on servers that will be stopped", () => {
     assert.deepEqual(farewells(resized), { "db-dc2": "m1.small to m1.medium" });
     assert.deepEqual(farewells(dualStack()), {});
   });
 
-  test("are left as they are afterwards", () => {
+  test("keeps its trigger afterwards, so that it does not run again", () => {
     assert.deepEqual(farewells(dualStack(), said("m1.large to m1.small")), { "db-dc2": "m1.large to m1.small" });
   });
 
-  test("are said by who leaves, and again when it stays and leaves anew", () => {
+  test("runs on a removed server, and again if the removal is canceled and later repeated", () => {
     const two = dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK });
     assert.equal(farewells(two)["db-dc2"], "leaves");
     assert.deepEqual(farewells(dualStack(), said("leaves")), { "db-dc2": "leaves" });
     assert.equal(farewells(two, said("leaves"))["db-dc2"], "leaves, again");
   });
 
-  test("are not said again by who has left, once a peer's firewall may shut it out", () => {
+  test("is not repeated on a decommissioned server once a peer's firewall may block it", () => {
     const two = createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
     const pushed = (id: string, inputs: object) => (each: StateResource) =>
       each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
@@ -234,7 +234,7 @@ describe("farewells", () => {
     assert.deepEqual(next(left.map(forgets("db-dc3")).map(served)), [[], "leaves, again"]);
   });
 
-  test("are said again when the stop is tried again", () => {
+  test("runs again when a resize is retried", () => {
     const once = said("m1.small to m1.medium");
     assert.deepEqual(farewells(resized, once), { "db-dc2": "m1.small to m1.medium, again" });
     assert.deepEqual(farewells(resized, said("m1.small to m1.medium, again")), { "db-dc2": "m1.small to m1.medium" });

@@ -21,16 +21,16 @@ const withOther = {
   },
 };
 
-describe("what both sides have to agree on", () => {
+describe("restrictions on two-step changes", () => {
   for (const [what, key, changes] of [
-    ["another port of the database", "database.port", { database: { port: 3307 } }],
-    ["a port for readers", "database.readPort", { database: { readPort: 3307 } }],
-    ["another internal VIP", "internal.vip", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
-    ["other router ids", "vrrp.routerIds", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
+    ["changing the database port", "database.port", { database: { port: 3307 } }],
+    ["adding a read port", "database.readPort", { database: { readPort: 3307 } }],
+    ["changing the internal VIP", "internal.vip", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
+    ["changing the router IDs", "vrrp.routerIds", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
   ] as const) {
     const one = { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1", primary: true } };
     refuses(
-      `${what}, while a VIP comes`,
+      `refuses ${what} while adding a VIP`,
       {
         before: dualStack({ vips: one }),
         now: dualStack({ ...changes, vips: { ...one, api: { ipv4: "203.0.113.101" } } }),
@@ -40,7 +40,7 @@ describe("what both sides have to agree on", () => {
       /use two runs/,
     );
     refuses(
-      `${what}, while IPv6 comes`,
+      `refuses ${what} while enabling IPv6`,
       {
         before: ipv4Only(),
         now: dualStack(key === "vrrp.routerIds" ? { vrrp: { routerIds: { ipv4: 61, internal: 63 } } } : changes),
@@ -50,7 +50,7 @@ describe("what both sides have to agree on", () => {
       /use two runs/,
     );
     refuses(
-      `${what}, while a certificate comes`,
+      `refuses ${what} while adding a certificate`,
       {
         now: dualStack({ ...changes, ...withOther }),
       },
@@ -59,7 +59,7 @@ describe("what both sides have to agree on", () => {
       /use two runs/,
     );
     refuses(
-      `${what}, while servers would be stopped`,
+      `refuses ${what} in a run that stops servers`,
       { now: dualStack({ ...changes, loadBalancers: { flavor: "m1.large" } }) },
       "loadBalancers.flavor",
       /would stop servers in the same run as a two-step change that needs all servers running \(lb-dc\d: .+\)/,
@@ -67,14 +67,14 @@ describe("what both sides have to agree on", () => {
     );
   }
   refuses(
-    "readers where applications still write",
+    "refuses a read port that applications still write to",
     { now: dualStack({ database: { port: 3307, readPort: 3306 } }) },
     "database.readPort",
     /^3306 is the port that applications write to until/,
     /use two runs: first change `database.port`/,
   );
   refuses(
-    "another transport in the run in which a certificate comes",
+    "refuses changing the VRRP transport while adding a certificate",
     {
       before: ipv4Only(),
       now: ipv4Only({ ...withOther, vrrp: { transport: "multicast" } }),
@@ -84,7 +84,7 @@ describe("what both sides have to agree on", () => {
     /use two runs/,
   );
   refuses(
-    "another port of the database while an application may run that was never finished",
+    "refuses changing the database port while an application server's setup is unfinished",
     {
       now: dualStack({ database: { port: 3307 } }),
       state: (all) => all.filter(({ urn }) => !urn.endsWith("::app-dc1-1-config")),
@@ -96,7 +96,7 @@ describe("what both sides have to agree on", () => {
     /first run `pulumi up` with the previous stack file/,
   );
   refuses(
-    "router ids that some load balancers would not hear, when a run was cut",
+    "refuses new router IDs after an interrupted run left the load balancers with different ones",
     {
       before: ipv4Only(),
       now: ipv4Only({ vrrp: { routerIds: { ipv4: 71, internal: 73 } } }),
@@ -115,20 +115,20 @@ describe("what both sides have to agree on", () => {
     /first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it/,
   );
   const same = (text: string): string => text;
-  // Its IPv6 adverts have 64 hops left, which nobody hears who wants 255.
+  // An older release sent IPv6 adverts with hop limit 64, which peers that require 255 discard.
   const former = (text: string): string => text.replaceAll(/^ +unicast_ttl 255\n/gm, "").replaceAll(" min_ttl 255", "");
   for (const [title, routerIds, release, refused] of [
     ["all router ids at once", { ipv4: 61, ipv6: 62, internal: 63 }, same, true],
     ["two of three router ids", { ipv4: 61, ipv6: 62, internal: 13 }, same, false],
-    ["all but that of IPv6", { ipv4: 61, ipv6: 14, internal: 63 }, same, false],
+    ["all router IDs except the IPv6 one", { ipv4: 61, ipv6: 14, internal: 63 }, same, false],
     [
-      "all but that of IPv6, in the update by which it hears the link alone",
+      "all router IDs except the IPv6 one, during the upgrade to hop limit 255",
       { ipv4: 61, ipv6: 14, internal: 63 },
       former,
       true,
     ],
   ] as const) {
-    test(`on hosts that somebody else built, ${title}: ${refused ? "refused" : "goes"}`, () => {
+    test(`on existing hosts, changing ${title} is ${refused ? "refused" : "allowed"}`, () => {
       const built = createPlan(specOf(existing()));
       const state = Object.entries(renderBundles(built, SAMPLES)).map(([id, stdin]) => ({
         urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,

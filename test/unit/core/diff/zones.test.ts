@@ -8,7 +8,7 @@ import { fc } from "../../../support/randomCases";
 import { ALL, ids, look, moved } from "../../../support/replacements";
 import { SAMPLES } from "../../../support/samples";
 
-/** Nova knows servers where the state has them. */
+/** Each server's zone according to the state, for use as Nova's response. */
 const asStated = (change: Pick<Change, "kept">): Record<string, string> =>
   Object.fromEntries(change.kept.map(({ planned, current: standing }) => [planned.id, standing.zone]));
 
@@ -18,10 +18,10 @@ function refusedMoves(zones: Record<string, string>, mayReplace: string[]): Reco
   return Object.fromEntries(look(now, cloud).problems.map(({ path, cause, mend }) => [path, `${cause} → ${mend}`]));
 }
 
-describe("another zone", () => {
+describe("changing a datacenter's availability zone", () => {
   const dc3 = ["lb-dc3", "db-dc3", "app-dc3-1"];
 
-  test("is a move of those that the file names, to a zone that is free", () => {
+  test("moves the servers listed in mayReplace to an unused zone", () => {
     assert.deepEqual(refusedMoves({ dc3: "dc4" }, dc3), {});
     const now = moved({ dc3: "dc4" }, dc3);
     const { change } = look(now, { images: {}, zones: asStated(look(now).change) });
@@ -29,7 +29,7 @@ describe("another zone", () => {
     assert.equal(change.farewells["lb-dc3"], "zone dc3 to dc4");
   });
 
-  test("is refused while it names none, or not all that would have to move, and says whom", () => {
+  test("is refused unless mayReplace lists all affected servers, and the error names them", () => {
     for (const named of [[], ["lb-dc3"], ["lb-dc3", "db-dc3"]]) {
       const { "datacenters.dc3.availabilityZone": words, ...others } = refusedMoves({ dc3: "dc4" }, named);
       assert.match(words!, /runs in dc3: it would .*mayReplace: \[lb-dc3, db-dc3, app-dc3-1\]/, named.join());
@@ -37,7 +37,7 @@ describe("another zone", () => {
     }
   });
 
-  test("is a name only, when Nova says that the servers stand there already", () => {
+  test("moves nothing if Nova reports that the servers are already in the new zone", () => {
     const now = moved({ dc3: "ams-3" }, dc3);
     const zones = Object.fromEntries(dc3.map((id) => [id, "ams-3"]));
     const { change, problems } = look(now, { images: {}, zones });
@@ -53,7 +53,7 @@ describe("another zone", () => {
     return look(now, { images: {}, zones: asStated(look(now).change), rooms });
   }
 
-  test("goes first to a zone that is free, and then to the one that is free by then", () => {
+  test("moves servers to the unused zone first, and then into each vacated zone", () => {
     const all = [...both, ...dc3];
     const now = moved({ dc1: "dc2", dc2: "dc3", dc3: "dc4" }, all);
     for (const zones of [
@@ -71,7 +71,7 @@ describe("another zone", () => {
     );
   });
 
-  test("is refused as an exchange where neither zone has room, with that reason", () => {
+  test("swapping two zones is refused if neither has spare capacity", () => {
     const rooms = Object.fromEntries(
       ["load-balancer dc1", "load-balancer dc2", "database dc1", "database dc2"].map((each) => [each, false]),
     );
@@ -82,7 +82,7 @@ describe("another zone", () => {
     );
   });
 
-  test("is an exchange where one zone has room, and the other one goes there first", () => {
+  test("swapping two zones starts with the move into the zone that has spare capacity", () => {
     const { change, problems } = exchange({
       "load-balancer dc1": false,
       "load-balancer dc2": true,
@@ -93,7 +93,7 @@ describe("another zone", () => {
     assert.deepEqual(change.route.unasked, []);
   });
 
-  test("has a preview say what `up` will ask, and asks one zone after the other until one has room", () => {
+  test("the preview announces the capacity probe, and zones are probed in turn until one has capacity", () => {
     const { change, problems, planned, standing } = exchange({});
     assert.deepEqual(problems, []);
     assert.equal(change.route.unasked.length, 2);
@@ -106,7 +106,7 @@ describe("another zone", () => {
     );
   });
 
-  test("never has more of a kind in one zone than it has room for, whatever the order, and goes where there is a way", () => {
+  test("moves never exceed a zone's capacity, and are allowed whenever a valid order exists", () => {
     const zone = fc.constantFrom("dc1", "dc2", "dc3", "dc4", "dc5");
     const second = fc.subarray(["dc1", "dc2", "dc3"]);
     fc.assert(
@@ -119,7 +119,7 @@ describe("another zone", () => {
           ),
         );
         const { change, problems } = look(now, { images: {}, zones: asStated(look(now).change), rooms });
-        // Who waits for each other in a circle needs room in one of its zones.
+        // A cycle of moves needs spare capacity in at least one of its zones.
         const closed = Object.keys(wanted).filter((start) => {
           let at = wanted[start]!;
           const seen = [start, at];
