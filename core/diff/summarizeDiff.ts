@@ -114,9 +114,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
       ...[...change.resized, ...pushed].map(({ planned }) => planned.id),
     ]),
     ...[...change.kept, ...change.unfinished].flatMap(({ planned: { id, datacenter } }) =>
-      [change.logins[id], change.hostKeys[id]].flatMap((step): [string, string][] =>
-        step?.due === true ? [[datacenter, `${id}: ${step.words}; nothing stops`]] : [],
-      ),
+      describeSshChanges(change, id).map((text): [string, string] => [datacenter, `${id}: ${text}; nothing stops`]),
     ),
     ...change.kept
       .filter(({ planned: { id } }) => !replaced.has(id))
@@ -219,6 +217,13 @@ function describePasswordOverlap({ password }: Change): string[] {
   const versions = password.versions.join(" and ");
   return [
     `databases: accept password versions ${versions} until every application has version ${password.versions.at(-1)!}, then only that version`,
+  ];
+}
+
+function describeSshChanges({ logins, hostKeys }: Change, id: string): string[] {
+  return [
+    ...(logins[id]?.due === true ? ["the new SSH user or key is authorized"] : []),
+    ...(hostKeys[id]?.due === true ? ["the new SSH host key is added"] : []),
   ];
 }
 

@@ -52,14 +52,14 @@ function describeQuorumRisk({ database, stores }: Plan, { acceptedBy, on }: NonN
     (name) => storeOf(name).needsMajority,
   );
   const consequences = [
-    "when the link between them is cut, both sides have the VIPs",
+    "if the link between them fails, both sides hold the VIPs",
     ...(database
       ? [
-          "without either, or that link, the database takes no writes until an operator says which side goes on (npm run recover -- database)",
+          "if either datacenter or that link fails, the database refuses writes until you choose a side with `ha-cluster recover database`",
         ]
       : []),
     ...storesNeedingQuorum.map(
-      (name) => `${storeOf(name).title} may stop until both are back, or an operator gives one up (docs/${name}.md)`,
+      (name) => `${storeOf(name).title} may stop until both are back, or until you declare one lost (docs/${name}.md)`,
     ),
   ];
   return `two datacenters have no majority: ${consequences.join("; ")}. Accepted by ${acceptedBy} on ${on}`;

@@ -41,14 +41,14 @@ export function certificateLists({ frontends }: HaproxyPlan): ConfigFile[] {
 
 function renderGlobalSection({ release, timers, frontends, peers }: HaproxyPlan): string {
   const expose = release.exposeListeners ? " expose-fd listeners" : "";
-  const fdLimit = `    # maxconn follows from the machine's limit of open files, up to this; a fixed one would keep haproxy from starting
-    # where the limit is lower.
+  const fdLimit = `    # HAProxy derives maxconn from the open file limit, capped at this value. A fixed maxconn would prevent
+    # HAProxy from starting on a server with a lower limit.
     fd-hard-limit 50000
 `;
-  const hardStop = `    # A reload leaves the old process to finish its connections, but not for ever.
+  const hardStop = `    # The time that the old process gets to finish its connections after a reload.
     hard-stop-after ${formatHaproxyDuration(timers.hardStopAfter)}
 `;
-  const curves = `    # Every client has one of them (RFC 8446 section 9.1). With P-384, which some ask for first, a handshake costs three times as much.
+  const curves = `    # Every client supports one of these curves (RFC 8446 section 9.1). A P-384 handshake costs three times as much.
     ssl-default-bind-curves X25519:P-256
 `;
   const tls = release.modernTls ? "ssl-min-ver TLSv1.2" : "no-sslv3 no-tlsv10 no-tlsv11";
@@ -58,7 +58,7 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     group haproxy
     stats socket /run/haproxy/admin.sock user root group root mode 600 level admin${expose}
     stats timeout 30s
-    # Over a reload whoever is down stays down until a check says otherwise; see haproxy-state.sh.
+    # Servers that are down stay down after a reload, until they pass a health check; see haproxy-state.sh.
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20

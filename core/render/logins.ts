@@ -34,7 +34,7 @@ export const SSHD_LIMITS = file(
 PerSourceMaxStartups 100
 PerSourceNetBlockSize 32:64
 LoginGraceTime 60
-# Everybody comes by a key.
+# Only public key authentication is allowed.
 PasswordAuthentication no
 KbdInteractiveAuthentication no
 X11Forwarding no

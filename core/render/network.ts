@@ -111,11 +111,11 @@ export function renderNetworks({ networks, externalInterface }: PlannedLoadBalan
  * daemons in a provider's image (systemd-networkd) ignore these settings, so the firewall drops router advertisements
  * too.
  */
-export const BASE_SYSCTLS = `# A router that advertises itself would get all replies, before the gateway of /etc/network/interfaces.
+export const BASE_SYSCTLS = `# Ignore router advertisements, which could override the gateway in /etc/network/interfaces.
 net.ipv6.conf.*.accept_ra = 0
-# A prefix that is advertised would become one more address, of which nobody here knows.
+# Do not autoconfigure addresses from advertised prefixes.
 net.ipv6.conf.*.autoconf = 0
-# Whoever sends a redirect would get the replies to the client that it names.
+# Ignore ICMP redirects, which could divert the replies to a client.
 net.ipv4.conf.*.accept_redirects = 0
 net.ipv6.conf.*.accept_redirects = 0
 `;
@@ -123,7 +123,7 @@ net.ipv6.conf.*.accept_redirects = 0
 /**
  * The kernel settings of a load balancer. `ip_nonlocal_bind` is not needed, because haproxy binds with `transparent`.
  */
-export const LOAD_BALANCER_SYSCTLS = `# A load balancer is the internal network's gateway. First, as the kernel then sets others anew.
+export const LOAD_BALANCER_SYSCTLS = `# Load balancers route for the internal network. This comes first, because changing it resets other settings.
 net.ipv4.ip_forward = 1
 ${BASE_SYSCTLS}`;
 

@@ -40,7 +40,7 @@ delete table inet ha_cluster
 table inet ha_cluster {
 ${CONNTRACK_TIMEOUTS}${gateway ? renderNotrackChains(gateway) : ""}    chain input {
         type filter hook input priority filter; policy drop;
-        # First, as conntrack takes some of these for answers. Routers and addresses are in files alone.
+        # Routes and addresses are static. These rules come first, because conntrack treats some of these packets as related.
         icmpv6 type { nd-router-advert, nd-redirect } drop
         icmp type redirect drop
 ${gateway ? DROP_ROUTED_ADVERTS : ""}        ct state established,related accept
@@ -88,12 +88,12 @@ function renderNotrackChains({ external, masquerade: internal }: GatewaySettings
 `;
 }
 
-const ACCEPT_OPEN_SSH_SESSIONS = `        # SSH that is under way, also that of a push which changes who may come. Who may begin one stands below.
+const ACCEPT_OPEN_SSH_SESSIONS = `        # Keep open SSH sessions, even when a push changes the allowed sources. The rules for new sessions are below.
         ct state untracked tcp flags & (syn | ack) != syn accept
 `;
 
 /** Drops VRRP adverts that were routed. `ha-cluster verify` reads the counters. */
-const DROP_ROUTED_ADVERTS = `        # From off the link, whatever its source says: routers leave less than 255.
+const DROP_ROUTED_ADVERTS = `        # Drop VRRP advertisements from outside the link: a routed packet has a TTL below 255.
         meta l4proto vrrp ip ttl != 255 counter drop
         meta l4proto vrrp ip6 hoplimit != 255 counter drop
 `;
@@ -143,7 +143,7 @@ ${redirects.length > 0 ? chain : ""}`;
 function renderGatewayChains({ internal, external, masquerade }: GatewaySettings): string {
   return `    chain forward {
         type filter hook forward priority filter; policy drop;
-        # Nobody's but the link's (RFC 3927): the cloud's metadata service would take whoever asks for this machine.
+        # Never forward link-local traffic (RFC 3927): the cloud's metadata service would mistake the sender for this server.
         ip daddr 169.254.0.0/16 reject
         ct state established,related accept
         iifname "${internal}" oifname "${external}" ip saddr ${masquerade} accept

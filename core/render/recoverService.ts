@@ -2,7 +2,7 @@ import { SCRIPTS } from "../base/file";
 
 /** The systemd unit that rolls back an interrupted push at boot, before any service reads the half-updated files. */
 export const RECOVER_SERVICE = `[Unit]
-Description=Takes a push back that a power cut interrupted
+Description=Roll back a push that a power failure interrupted
 DefaultDependencies=no
 RequiresMountsFor=/etc /var/lib/ha-cluster ${SCRIPTS}
 ConditionPathExists=/var/lib/ha-cluster/journal

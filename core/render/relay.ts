@@ -56,8 +56,8 @@ function renderRelayRules(relay: Relay): string {
 table inet ha_cluster_relay
 delete table inet ha_cluster_relay
 table inet ha_cluster_relay {
-    # Has its one element while any load balancer drains. This one counts too: while the VIPs move, neighbours may still send it
-    # packets of a connection that the new master has accepted.
+    # Not empty while any load balancer drains, including this one: while the VIPs move, neighbors may still send this
+    # server packets of a connection that the new master has accepted.
     set draining {
         type mark
         flags dynamic,timeout
@@ -69,24 +69,24 @@ table inet ha_cluster_relay {
 ${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderServiceRule("ip", ipv4)}${renderServiceRule("ip6", ipv6)}${renderNeighbourAdvertRule(ipv6)}        iifname "${RELAY_DEVICE}" drop
     }
     chain service {
-        # Answers go back the way that the client's last packet came: port security in a cloud drops them where it has not seen what
-        # they acknowledge. By 255 hops a peer says that it sends them on; one with older files does not.
+        # Replies take the path of the client's last packet, because cloud port security drops replies to packets that it
+        # has not seen. A TTL of 255 marks a peer that forwards replies; peers with an older configuration do not.
         iifname "${RELAY_DEVICE}" ip ttl 255 ${markByPeer}
         iifname "${RELAY_DEVICE}" ip6 hoplimit 255 ${markByPeer}
         iifname != "${RELAY_DEVICE}" ct mark set 0
-        # Relayed to this machine: what it knows, and nothing is relayed twice.
+        # Accept relayed packets only for local connections, and never relay a packet twice.
         iifname "${RELAY_DEVICE}" ct state established,related meta mark set ${PACKET_MARKS.deliver} accept
         iifname "${RELAY_DEVICE}" drop
-        # Not of a connection of this machine.
+        # The packet belongs to no local connection.
         ct state new,invalid tcp flags & (fin | syn | rst | ack) != syn goto unknown
-        # Also when the VIP has gone, or is still to come, and not everybody knows: haproxy listens all the same. Not asked for
-        # here ("fib daddr type"), as it may go between the answer and the route.
+        # Deliver locally even while the VIP is not assigned here, because HAProxy still listens on it. Testing for the VIP
+        # with "fib daddr type" would be a race: the VIP can be removed before the routing decision.
         meta mark set ${PACKET_MARKS.deliver}
     }
     chain unknown {
         meta mark set ${PACKET_MARKS.relay}
         meta mark @draining accept
-        # The client learns at once that nobody has its connection, by a reset.
+        # No load balancer has this connection, so let the kernel reset it.
         meta mark set ${PACKET_MARKS.deliver}
     }
     chain output {
@@ -95,7 +95,7 @@ ${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderSer
 ${renderPacketTooBigRule("ip", "icmp type destination-unreachable", ipv4)}${renderPacketTooBigRule("ip6", "icmpv6 type packet-too-big", ipv6)}    }
     chain postrouting {
         type filter hook postrouting priority mangle; policy accept;
-        # By its mark the tunnel's own packet would go into the tunnel.
+        # Clear the mark, or the encapsulated packet would be routed into the tunnel again.
         oifname "${RELAY_DEVICE}" meta mark set 0
         oifname "${RELAY_DEVICE}" ip ttl set 255
         oifname "${RELAY_DEVICE}" ip6 hoplimit set 255
@@ -147,7 +147,7 @@ function renderPacketTooBigRule(family: "ip" | "ip6", message: string, binds: re
  */
 function renderNeighbourAdvertRule(binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
-  return `        # The first answer to a new master, before the kernel has a route for the VIP that it has just added.
+  return `        # Accept a neighbor advertisement that arrives before the kernel has a route for a newly added VIP.
         ip6 daddr { ${formatAddressSet(binds)} } icmpv6 type nd-neighbor-advert meta mark set ${PACKET_MARKS.deliver}
 `;
 }

@@ -9,7 +9,7 @@ import { type ConfigFile, file } from "../base/file";
  */
 const WAIT_ACTION_FILE = file(
   "/etc/haproxy/wait.lua",
-  `-- haproxy looks at a condition anew only when the client says more, or at the end of inspect-delay.
+  `-- HAProxy reevaluates a condition only when the client sends more data, or when inspect-delay expires.
 core.register_action("wait_for_server", { "tcp-req" }, function(txn, backend, seconds)
   for _ = 1, tonumber(seconds) * 20 do
     if txn.f:nbsrv(backend) > 0 then return end

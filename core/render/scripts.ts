@@ -107,7 +107,7 @@ mkdir -p ${state}
 chmod 0700 ${state}
 exec 9>${state}/lock
 flock -w 120 9 || {
-    echo "a push has been running on this machine for two minutes: wait for it, then run up again" >&2
+    echo "Another push has held this server's lock for two minutes. Wait for it to finish, then run pulumi up again." >&2
     exit 1
 }
 umask 022
@@ -118,7 +118,7 @@ ${names.map((name) => `cat >${name} <<'${HEREDOC_DELIMITER}'\n${withNewline(scri
 code=0
 sh ./upgrade.sh "$@" || code=$?
 if [ -e ${directory}.new ]; then
-    echo "refused, nothing was touched: upgrade.sh ended before its end (exit code $code)" >&2
+    echo "refused, nothing was touched: upgrade.sh exited unexpectedly (exit code $code)" >&2
     rm -rf ${directory}.new
     exit 1
 fi

@@ -33,7 +33,7 @@ Unattended-Upgrade::Automatic-Reboot "false";
 /** needrestart's configuration is Perl. The value 0 means that a service is never restarted. */
 function renderNeedrestart(services: readonly string[]): string {
   const names = ["keepalived", "haproxy", "app(-.+)?", "nftables", ...services];
-  return `# ha-cluster: npm run patch restarts these, one machine at a time.
+  return `# These services are restarted by "ha-cluster patch", one server at a time.
 $nrconf{override_rc}{qr(^(${names.join("|")})(\\.service)?$)} = 0;
 `;
 }

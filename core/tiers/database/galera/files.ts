@@ -210,7 +210,7 @@ ExecStart=${script} %i
 StandardInput=socket
 StandardError=journal
 StateDirectory=galera-status
-# Nobody would take it away when another node writes.
+# Remove the writer marker, which would otherwise remain after another node becomes the writer.
 ExecStopPost=rm -f /var/lib/galera-status/writes
 CapabilityBoundingSet=
 ${renderSandbox()}`;
@@ -224,12 +224,12 @@ function renderDropIn(scripts: string): string {
   return `[Service]
 ExecStartPre=+${scripts}/galera-guard.sh start
 ExecStartPost=-+${scripts}/galera-started.sh
-# By which the guard says that this start founds the cluster anew.
+# galera-guard.sh writes this file to make this start bootstrap the cluster.
 EnvironmentFile=-/run/ha-cluster-founds
 ExecStopPost=+rm -f /run/ha-cluster-founds
-# And whose data it may take, while others are newer.
+# galera-guard.sh writes the donors and the method for a state transfer to this file.
 EnvironmentFile=-/run/ha-cluster-donors
-# Nodes that lost their power together wait for the last of them.
+# After a power failure of the whole cluster, each node waits for all others.
 TimeoutStartSec=infinity
 `;
 }
