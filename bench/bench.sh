@@ -4,7 +4,7 @@ set -euo pipefail
 # shellcheck source=cli/setup.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
 
-need_root
+require_root
 prepare_machine >&2
 cd "$root"
 exec node --import tsx bench/main.ts "$@"

@@ -7,7 +7,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # The operator's shell may point at a production cloud or Pulumi backend, which these scripts must never use.
 unset "${!OS_@}" "${!PULUMI_@}"
 
-need_root() {
+require_root() {
     [ "$(id -u)" = 0 ] && return
     echo "Run this as root: it creates network namespaces and boots machines in them. Only npm run test:unit works without root." >&2
     exit 1
@@ -21,7 +21,7 @@ run_with_label() {
     "$@" 2>&1 | (trap '' INT; exec sed -u "s/^/[$name] /")
 }
 
-debian_packages() {
+install_debian_packages() {
     local missing=() package
     for package in curl openssh-client openssl shellcheck; do
         dpkg-query --show --showformat='${db:Status-Status}' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
@@ -32,7 +32,7 @@ debian_packages() {
     DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-node_packages() {
+install_node_packages() {
     cd "$root"
     # npm writes this file last, so an interrupted install is repeated.
     [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --ignore-scripts --no-progress --loglevel=error
@@ -41,11 +41,11 @@ node_packages() {
 # Installs the packages and the toolchain and starts the lab, in parallel. Fails if any of these steps fails.
 prepare_machine() {
     local jobs=() job failed=0
-    run_with_label packages debian_packages
+    run_with_label packages install_debian_packages
     trap 'handle_interrupt 129' HUP
     trap 'handle_interrupt 130' INT
     trap 'handle_interrupt 143' TERM
-    start_job npm node_packages
+    start_job npm install_node_packages
     start_job toolchain "$root/toolchain/install.sh"
     start_job lab "$root/lab/lab.sh" up
     for job in "${jobs[@]}"; do wait "$job" || failed=1; done

@@ -5,9 +5,9 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
 
 if [ "${1:-}" = --unit ]; then
-    node_packages
+    install_node_packages
 else
-    need_root
+    require_root
     began=$SECONDS
     prepare_machine
     echo "toolchain, packages and cloud are ready after $((SECONDS - began)) s"

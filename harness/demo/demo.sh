@@ -4,7 +4,7 @@ set -euo pipefail
 # shellcheck source=cli/setup.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../cli/setup.sh"
 
-need_root
+require_root
 started_at=$SECONDS
 prepare_machine
 echo "toolchain, packages and cloud are ready after $((SECONDS - started_at)) s"

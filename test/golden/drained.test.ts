@@ -56,7 +56,7 @@ describe("HAProxy starts with exactly those servers drained that an operator has
       const sh = (call: string): string =>
         spawnSync("sh", ["-ec", [...set, `. ${BALANCER}/haproxy-state.sh`, call].join("\n")], { encoding: "utf8" })
           .stdout;
-      sh("haproxy_forget_servers");
+      sh("haproxy_reset_server_state");
       const daemon = tree.start("haproxy -db -f /etc/haproxy/haproxy.cfg");
       try {
         const statistics = await until(

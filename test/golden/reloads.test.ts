@@ -82,17 +82,17 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
   const ask = (call: string): Answer => haproxyAsk(tree, call);
   const first = await until(
     "the first worker",
-    () => Promise.resolve(ask("haproxy_worker").said),
+    () => Promise.resolve(ask("haproxy_worker_pid").said),
     (pid) => pid !== "",
   );
   // Since HAProxy 3.0, the worker may respond before the master does.
   await until(
     "the master to list the first worker",
-    () => Promise.resolve(ask("haproxy_master | newest_worker").said),
+    () => Promise.resolve(ask("haproxy_show_processes | parse_newest_worker_pid").said),
     (pid) => pid === first,
   );
-  assert.equal(ask("haproxy_master | master_reloads").said, "0");
-  assert.equal(ask("haproxy_reloaded 0").status, 1);
+  assert.equal(ask("haproxy_show_processes | parse_master_reload_count").said, "0");
+  assert.equal(ask("is_haproxy_reload_complete 0").status, 1);
 
   const held = connect(tree.locate("/run/held.sock"));
   context.after(() => held.destroy());
@@ -100,18 +100,18 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
   let last = first;
   for (const reloads of [0, 1]) {
     daemon.signal("SIGUSR2");
-    assert.equal(ask(`wait_for 20 haproxy_reloaded ${reloads}`).status, 0);
-    assert.equal(ask("haproxy_master | master_reloads").said, String(reloads + 1));
-    const newest = ask("haproxy_master | newest_worker").said;
+    assert.equal(ask(`wait_for 20 is_haproxy_reload_complete ${reloads}`).status, 0);
+    assert.equal(ask("haproxy_show_processes | parse_master_reload_count").said, String(reloads + 1));
+    const newest = ask("haproxy_show_processes | parse_newest_worker_pid").said;
     assert.notEqual(newest, last);
     // The previous worker keeps accepting on the shared socket until the master stops it.
     await until(
       "the newest worker to respond on the stats socket",
-      () => Promise.resolve(ask("haproxy_worker").said),
+      () => Promise.resolve(ask("haproxy_worker_pid").said),
       (pid) => pid === newest,
     );
     // The first worker keeps running, because it still has a connection.
-    assert.match(ask("haproxy_master").said, new RegExp(`# old workers\\n(.*\\n)*${first} `));
+    assert.match(ask("haproxy_show_processes").said, new RegExp(`# old workers\\n(.*\\n)*${first} `));
     last = newest;
   }
 
@@ -119,15 +119,15 @@ async function haproxyReloads(tree: Tree, daemon: Daemon, context: TestContext):
   daemon.signal("SIGUSR2");
   await until(
     "the master to count the failed reload",
-    () => Promise.resolve(ask("haproxy_master | master_reloads").said),
+    () => Promise.resolve(ask("haproxy_show_processes | parse_master_reload_count").said),
     (count) => count === "3",
   );
-  assert.notEqual(ask("haproxy_reloaded 2").status, 0);
-  assert.equal(ask("haproxy_worker").said, last);
+  assert.notEqual(ask("is_haproxy_reload_complete 2").status, 0);
+  assert.equal(ask("haproxy_worker_pid").said, last);
 
   tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
   daemon.signal("SIGUSR2");
-  assert.equal(ask("wait_for 20 haproxy_reloaded 3").status, 0);
+  assert.equal(ask("wait_for 20 is_haproxy_reload_complete 3").status, 0);
 }
 
 /** Reloads keepalived with a new VIP, whose appearance shows that the reload is done, and checks the detection. */
@@ -173,7 +173,7 @@ function haproxyAsk(tree: Tree, call: string): Answer {
 /** Returns 0 if keepalived.sh recognizes a completed reload in the given log output, and 1 otherwise. */
 function keepalivedAsk(words: string): number {
   const { status } = shell(
-    ["RUN=/run/ha-cluster", sourced("balancer/keepalived.sh"), "journal_after() { cat; }", "keepalived_reloaded any"],
+    ["RUN=/run/ha-cluster", sourced("balancer/keepalived.sh"), "journal_after() { cat; }", "is_keepalived_reload_complete any"],
     words,
   );
   return status!;

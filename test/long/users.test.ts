@@ -43,7 +43,7 @@ describe("changing `ssh.user`", () => {
     const { output } = await throughout(t, { name: "changing `ssh.user` and adding an application server" }, () =>
       stack.up(),
     );
-    assert.match(output, /lb-dc1: debian lets ops in; nothing stops/);
+    assert.match(output, /lb-dc1: the new SSH user or key is authorized; nothing stops/);
     const now = await servers();
     assert.ok(now.has("test-app-dc2-2"));
     for (const [name, id] of before) assert.equal(now.get(name), id);

@@ -21,10 +21,8 @@ async function refusedUntouched(bundle: "files" | "secrets", text: string, words
   const before = await footprint(lb2);
   assertRefused(await lb2.push("load-balancer", bundle, text), words);
   assert.equal(await footprint(lb2), before);
-  assert.equal(
-    (await lb2.output("find /var/lib/ha-cluster ! -perm /077 -o ! -type d -perm /077 | grep -c . || :")) !== "",
-    true,
-  );
+  // The folder holds the rejected files, which may contain secrets.
+  assert.equal(await lb2.output("stat -c %a:%U /var/lib/ha-cluster"), "700:root");
   assert.equal(
     await lb2.output("stat -c %a /var/lib/ha-cluster; ls /var/lib/ha-cluster/journal 2>&1 | grep -c 'No such'"),
     "700\n1",

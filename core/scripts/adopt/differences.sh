@@ -8,8 +8,8 @@ hide_passwords() {
     LC_ALL=C sed -E 's/((auth_pass|password|stats[[:space:]]+auth)[[:space:]=:"]+|authorization).*/\1***/I'
 }
 
-# difference PATH <TEXT: prints a unified diff from the file at PATH, which may be missing, to TEXT.
-difference() {
+# print_file_difference PATH <TEXT: prints a unified diff from the file at PATH, which may be missing, to TEXT.
+print_file_difference() {
     local existing label diff_text
     existing=$1 label="$1 (existing)"
     if [ ! -e "$1" ]; then existing=/dev/null label=/dev/null; fi
@@ -17,8 +17,8 @@ difference() {
     if [ -n "$diff_text" ]; then printf '%s\n' "$diff_text" | hide_passwords; fi
 }
 
-# rights PATH MODE: prints how a push would change the type, mode or owner of an existing file.
-rights() {
+# print_permission_changes PATH MODE: prints how a push would change the type, mode or owner of an existing file.
+print_permission_changes() {
     local permissions
     if [ -L "$1" ]; then
         echo "$1 (existing): a link to $(readlink "$1"), becomes a file"
@@ -28,7 +28,7 @@ rights() {
     fi
 }
 
-# secret PATH: prints whether a secret file already exists, but never its content.
-secret() {
+# print_secret_status PATH: prints whether a secret file already exists, but never its content.
+print_secret_status() {
     if [ -e "$1" ]; then echo "$1 (secret): replaces the existing file"; else echo "$1 (secret): new"; fi
 }

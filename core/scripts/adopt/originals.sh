@@ -25,8 +25,8 @@ originals_read_role() {
     echo "${configured:-load-balancer}"
 }
 
-# original_understands FEATURE: whether an adopted host's daemons support FEATURE. Always true on other servers.
-original_understands() { ! has_originals || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
+# original_daemon_supports FEATURE: whether an adopted host's daemons support FEATURE. Always true on other servers.
+original_daemon_supports() { ! has_originals || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
 
 # save_original PATH: saves PATH only once, so that a pushed file never overwrites the saved original.
 save_original() {
@@ -61,27 +61,27 @@ restore_originals() {
     done
 }
 
-# originals_note_coming APT_ARGUMENT...: records the packages that this apt-get command would add, so that leave.sh can
+# originals_record_new_packages APT_ARGUMENT...: records the packages that this apt-get command would add, so that leave.sh can
 # purge them. Upgrades do not match, because apt prints the old version in brackets: "Inst NAME [OLD] (NEW ...)".
-originals_note_coming() {
+originals_record_new_packages() {
     has_originals || return 0
     cut -d : -f 1 /etc/passwd >>"$ORIGINAL/users"
     LC_ALL=C apt-get -s "$@" | sed -n 's/^Inst \([^ ]*\) (.*/\1/p' >>"$ORIGINAL/installed"
     sync "$ORIGINAL/installed"
 }
 
-# is_original PACKAGE: whether this is an adopted host on which no push added PACKAGE.
-is_original() { has_originals && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
+# is_original_package PACKAGE: whether this is an adopted host on which no push added PACKAGE.
+is_original_package() { has_originals && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
 # Purges the packages that pushes added. dpkg keeps any that another package now depends on, directly or indirectly.
-originals_remove_installed() {
+originals_purge_new_packages() {
     local remaining
     [ -s "$ORIGINAL/installed" ] || return 0
-    : >"$APT_WORDS"
+    : >"$APT_LOG"
     list_package_leftovers >>"$ORIGINAL/leavings"
     packages_forbid_starts
     # shellcheck disable=SC2046 # one word per package
-    packages_patiently dpkg --purge $(sort -u "$ORIGINAL/installed") || :
+    packages_retry_while_locked dpkg --purge $(sort -u "$ORIGINAL/installed") || :
     packages_allow_starts
     # The purge also deletes configuration files that existed before their package was installed.
     restore_originals

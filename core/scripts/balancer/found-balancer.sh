@@ -67,14 +67,14 @@ load_balancer_restore_original_state() {
     restore_original_balancer_units
     remove_added_addresses
     keep_original_daemon_packages
-    originals_remove_installed
+    originals_purge_new_packages
     # keepalived 2.3 creates this file at startup, so removing the package leaves it behind.
-    if ! is_original keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
+    if ! is_original_package keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
         rm -f /etc/iproute2/rt_addrprotos.d/keepalived.conf
         rmdir /etc/iproute2/rt_addrprotos.d /etc/iproute2 2>/dev/null || :
     fi
     # systemd created this mount point for the journal socket in HAProxy's chroot.
-    if ! is_original haproxy && ! sh -c 'command -v haproxy' >/dev/null; then
+    if ! is_original_package haproxy && ! sh -c 'command -v haproxy' >/dev/null; then
         rm -f /var/lib/haproxy/dev/log
         rmdir /var/lib/haproxy/dev /var/lib/haproxy 2>/dev/null || :
     fi

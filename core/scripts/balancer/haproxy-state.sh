@@ -8,10 +8,10 @@ HAPROXY_STATE_FILE=$STATE/haproxy-servers # "server-state-file" in haproxy.cfg
 DRAIN_RECORDS=$STATE/drained              # lines "SERVER SINCE WHO MACHINE"; see rotation.sh
 
 # Reduces the state file to the drained servers. Every HAProxy start uses this form, except a reload during a push.
-haproxy_forget_servers() { write_server_state_file /dev/null; }
+haproxy_reset_server_state() { write_server_state_file /dev/null; }
 
 # Saves the running HAProxy's server states for the process that replaces it.
-haproxy_remember_servers() {
+haproxy_save_server_state() {
     # If HAProxy has no server state to report, the file stays empty.
     if "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show servers state' >"$INCOMING/servers" 2>/dev/null; then prune_drain_records; fi
     write_server_state_file "$INCOMING/servers"
@@ -22,14 +22,14 @@ write_server_state_file() {
     local config
     config=$HAPROXY_CONFIG
     [ -e "$config" ] || config=/dev/null
-    known_servers "$1" "$config" >"$HAPROXY_STATE_FILE.new"
+    render_server_state "$1" "$config" >"$HAPROXY_STATE_FILE.new"
     mv "$HAPROXY_STATE_FILE.new" "$HAPROXY_STATE_FILE" # HAProxy warns if the file is missing
 }
 
 # Deletes the drain records of servers that the running HAProxy no longer has, so that a new server with the same name
 # does not start drained. Skipped during a rollback, because the restored configuration may contain those servers.
 prune_drain_records() {
-    if [ -n "$WAY_BACK" ] || [ ! -s "$DRAIN_RECORDS" ]; then return 0; fi
+    if [ -n "$ROLLING_BACK" ] || [ ! -s "$DRAIN_RECORDS" ]; then return 0; fi
     awk 'FILENAME == ARGV[1] { known[$4]; next } $1 in known' "$INCOMING/servers" "$DRAIN_RECORDS" >"$DRAIN_RECORDS.new"
     mv "$DRAIN_RECORDS.new" "$DRAIN_RECORDS"
 }
@@ -54,11 +54,11 @@ haproxy_statuses() { awk -F, '!/^#/ && $2 != "FRONTEND" && NF >= 18 { sub(/ .age
 
 # Prints the backends that have a server in rotation. A store's writer backend is excluded, because the same run may be
 # switching the writer.
-haproxy_served() { haproxy_statistics | haproxy_statuses | awk '$1 !~ /[.]writer$/ && / (UP|no check)/ { print $1 }' | sort -u; }
+haproxy_list_up_backends() { haproxy_statistics | haproxy_statuses | awk '$1 !~ /[.]writer$/ && / (UP|no check)/ { print $1 }' | sort -u; }
 
 # Prints the backends that were up before the reload ($INCOMING/served), are still configured, and are now down.
-haproxy_unserved() {
-    haproxy_served >"$INCOMING/serves"
+haproxy_list_newly_down_backends() {
+    haproxy_list_up_backends >"$INCOMING/serves"
     awk '$1 == "backend" { print $2 }' "$HAPROXY_CONFIG" | grep -xF -f "$INCOMING/served" | grep -vxF -f "$INCOMING/serves" || :
 }
 
@@ -73,11 +73,11 @@ haproxy_set_server_state() {
     done
 }
 
-# known_servers STATE CONFIG: prints a state file for the servers in CONFIG, based on STATE.
+# render_server_state STATE CONFIG: prints a state file for the servers in CONFIG, based on STATE.
 # STATE is the output of "show servers state". A server keeps its state if its name and address are unchanged.
 # A new server starts as down if another server in its backend is up. Otherwise, such as after all were renamed, it
 # starts as healthy. Ports and check targets come from CONFIG. A server with a drain record always starts drained.
-known_servers() {
+render_server_state() {
     awk -v drain_records="$DRAIN_RECORDS" '
         BEGIN {
             while ((getline record <drain_records) > 0) { split(record, word, " "); drained[word[1]] }

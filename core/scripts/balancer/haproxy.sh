@@ -5,7 +5,7 @@ set -eu
 HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 HAPROXY_STATS=/run/haproxy/admin.sock # "stats socket" in haproxy.cfg
 HAPROXY_MASTER=/run/haproxy-master.sock # the -S option in Debian's systemd unit
-KEPT_SECONDS=10 # how long clients may reuse an idle connection (httpKeepAlive in plan/timers.ts)
+HTTP_KEEP_ALIVE_SECONDS=10 # how long clients may reuse an idle connection (httpKeepAlive in plan/timers.ts)
 LISTENERS=/etc/ha-cluster/listeners # lines "ADDRESS PORT"
 
 haproxy_apply() {
@@ -16,15 +16,15 @@ haproxy_apply() {
     if ! systemctl -q is-active haproxy; then
         haproxy_start
     elif package_changed haproxy || file_changed '/etc/haproxy/*'; then # a reload also re-executes the binary
-        haproxy_served >"$INCOMING/served"
-        haproxy_remember_servers
+        haproxy_list_up_backends >"$INCOMING/served"
+        haproxy_save_server_state
         haproxy_reload
-        haproxy_forget_servers
-        if [ -z "$WAY_BACK" ] && have_health_checks_changed; then check_backends_still_up; fi
+        haproxy_reset_server_state
+        if [ -z "$ROLLING_BACK" ] && have_health_checks_changed; then check_backends_still_up; fi
     elif [ -n "$HANDED_OVER" ] && file_owned "$RELAY_UNIT"; then # connections survive a handover only with a relay
-        haproxy_remember_servers
+        haproxy_save_server_state
         haproxy_end_keep_alive_connections
-        haproxy_forget_servers
+        haproxy_reset_server_state
     fi
     wait_for 15 haproxy_is_listening || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
@@ -47,7 +47,7 @@ print_health_check_config() { grep -E '^backend |^ +(option httpchk|http-check|t
 check_backends_still_up() {
     local down_backends
     sleep "$(haproxy_fall_seconds <$HAPROXY_CONFIG)"
-    down_backends=$(haproxy_unserved | paste -s -d ' ')
+    down_backends=$(haproxy_list_newly_down_backends | paste -s -d ' ')
     [ -z "$down_backends" ] || fail "no server of $down_backends passes the new health check. Check its path, host, status and timeout in the stack file."
 }
 
@@ -75,10 +75,10 @@ haproxy_fall_seconds() {
 
 # Waits for connections to removed servers to close. Those servers may be deleted as soon as every load balancer has
 # been updated, but workers from before the reload still send them the requests of existing clients.
-haproxy_finish_forgotten() {
+haproxy_drain_removed_servers() {
     list_removed_servers >"$INCOMING/forgotten"
-    if [ -n "$WAY_BACK" ] || [ ! -s "$INCOMING/forgotten" ]; then return 0; fi
-    wait_for "$KEPT_SECONDS" are_old_workers_idle || wait_for "$DRAIN_SECONDS" are_removed_servers_drained ||
+    if [ -n "$ROLLING_BACK" ] || [ ! -s "$INCOMING/forgotten" ]; then return 0; fi
+    wait_for "$HTTP_KEEP_ALIVE_SECONDS" are_old_workers_idle || wait_for "$DRAIN_SECONDS" are_removed_servers_drained ||
         log "haproxy: open connections that will break when the removed servers ($(paste -s -d ' ' "$INCOMING/forgotten")) are deleted: $(count_removed_server_connections)"
 }
 
@@ -101,7 +101,7 @@ count_removed_server_connections() { haproxy_old_worker_peers | sed 's/:[0-9]*$/
 # Prints the remote "ADDRESS:PORT" (client or server) of each connection held by a worker from before a reload.
 haproxy_old_worker_peers() {
     local worker
-    worker=$(haproxy_worker)
+    worker=$(haproxy_worker_pid)
     ss -tnp state established | awk -v worker="pid=$worker," '/"haproxy"/ && !index($0, worker) { print $4 }'
 }
 
@@ -109,7 +109,7 @@ haproxy_start() {
     keep_running_at_boot haproxy
     # systemd refuses to start a unit that has hit its start limit.
     systemctl reset-failed haproxy 2>/dev/null || :
-    haproxy_forget_servers
+    haproxy_reset_server_state
     systemctl restart haproxy || fail "haproxy failed to start:
 $(recent_logs haproxy)"
     log "haproxy: started"
@@ -118,14 +118,14 @@ $(recent_logs haproxy)"
 # `systemctl reload` succeeds as soon as the signal is sent. If the new worker cannot bind a port, it exits and the old
 # one silently keeps running. So check the master's counters of reloads and failures.
 haproxy_reload() {
-    if ! original_understands HAPROXY_MASTER; then
+    if ! original_daemon_supports HAPROXY_MASTER; then
         reload_their_legacy_haproxy
         return
     fi
     wait_for 10 read_reload_count || fail "the haproxy master process does not respond on $HAPROXY_MASTER. Run: systemctl restart haproxy"
     systemctl reload haproxy || fail "haproxy failed to reload:
 $(recent_logs haproxy)"
-    wait_for 20 haproxy_reloaded "$RELOAD_COUNT" || fail "haproxy failed to load the new configuration, and is still running the old one:
+    wait_for 20 is_haproxy_reload_complete "$RELOAD_COUNT" || fail "haproxy failed to load the new configuration, and is still running the old one:
 $(recent_logs haproxy)"
     keep_running_at_boot haproxy
     log "haproxy: reloaded"
@@ -148,38 +148,38 @@ haproxy_is_unit_active() { [ "$(unit_property haproxy ActiveState)" = active ]; 
 
 # Sets RELOAD_COUNT. Fails briefly after a reload, because the re-executed master does not respond at once.
 read_reload_count() {
-    RELOAD_COUNT=$(haproxy_master | master_reloads)
+    RELOAD_COUNT=$(haproxy_show_processes | parse_master_reload_count)
     [ -n "$RELOAD_COUNT" ]
 }
 
-haproxy_master() { "$HERE/ask.sh" unix $HAPROXY_MASTER 'show proc' 2>/dev/null; }
+haproxy_show_processes() { "$HERE/ask.sh" unix $HAPROXY_MASTER 'show proc' 2>/dev/null; }
 
 # The next two functions parse "show proc". Before HAProxy 2.5, it has a "<relative PID>" column before "<reloads>".
-master_reloads() {
+parse_master_reload_count() {
     awk '
         /^#<PID>/ { columns = split($0, name, ">"); for (i = 1; i <= columns; i++) if (name[i] ~ /<reloads$/) column = i }
         column && $2 == "master" { print $column }
     '
 }
 
-newest_worker() { awk '/^#/ { current = $0 == "# workers" } current && $2 == "worker" { print $1; exit }'; }
+parse_newest_worker_pid() { awk '/^#/ { current = $0 == "# workers" } current && $2 == "worker" { print $1; exit }'; }
 
-# haproxy_reloaded COUNT: succeeds if the master has reloaded more than COUNT times and the newest
+# is_haproxy_reload_complete COUNT: succeeds if the master has reloaded more than COUNT times and the newest
 # worker responds on the stats socket. Returns 2 if the reload failed.
-haproxy_reloaded() {
+is_haproxy_reload_complete() {
     local count worker
-    haproxy_master >"$INCOMING/haproxy-master" || return 1
-    count=$(master_reloads <"$INCOMING/haproxy-master")
+    haproxy_show_processes >"$INCOMING/haproxy-master" || return 1
+    count=$(parse_master_reload_count <"$INCOMING/haproxy-master")
     [ "${count:-0}" -gt "$1" ] || return 1
     if grep -q 'failed: [1-9]' "$INCOMING/haproxy-master"; then return 2; fi
-    worker=$(newest_worker <"$INCOMING/haproxy-master")
-    [ -n "$worker" ] && [ "$(haproxy_worker)" = "$worker" ]
+    worker=$(parse_newest_worker_pid <"$INCOMING/haproxy-master")
+    [ -n "$worker" ] && [ "$(haproxy_worker_pid)" = "$worker" ]
 }
 
-haproxy_worker() { "$HERE/ask.sh" unix $HAPROXY_STATS 'show info' 2>/dev/null | sed -n 's/^Pid: //p'; }
+haproxy_worker_pid() { "$HERE/ask.sh" unix $HAPROXY_STATS 'show info' 2>/dev/null | sed -n 's/^Pid: //p'; }
 
 haproxy_is_listening() {
-    systemctl -q is-active haproxy && [ -n "$(haproxy_worker)" ] && [ -z "$(haproxy_missing_listeners)" ]
+    systemctl -q is-active haproxy && [ -n "$(haproxy_worker_pid)" ] && [ -z "$(haproxy_missing_listeners)" ]
 }
 
 haproxy_missing_listeners() {

@@ -56,7 +56,7 @@ keepalived_end_handover() {
 keepalived_stay_in_maintenance() {
     [ -d "$RUN" ] || return 0
     [ -e "$MAINTENANCE_MARKER" ] || echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
-    settle_complain "This server keeps the maintenance marker $MAINTENANCE_MARKER, so it holds the VIPs only if no other load balancer is healthy."
+    settle_log_error "This server keeps the maintenance marker $MAINTENANCE_MARKER, so it holds the VIPs only if no other load balancer is healthy."
 }
 
 # Sets up, updates or removes the relay's network device, routes and rules.
@@ -106,7 +106,7 @@ $(recent_logs keepalived)"
 # comes from its BFD process, which runs only if BFD is configured.)
 keepalived_must_restart() {
     package_changed keepalived || ! systemctl -q is-active keepalived ||
-        { file_changed '/etc/keepalived/*' && ! original_understands KEEPALIVED_RELOAD; }
+        { file_changed '/etc/keepalived/*' && ! original_daemon_supports KEEPALIVED_RELOAD; }
 }
 
 # A reload does not change keepalived's PID, so wait for the confirmation in the journal.
@@ -114,18 +114,18 @@ keepalived_reload() {
     local cursor
     cursor=$(journal_cursor)
     systemctl reload keepalived
-    wait_for 20 keepalived_reloaded "$cursor" || fail "keepalived did not finish reloading within 20 s:
+    wait_for 20 is_keepalived_reload_complete "$cursor" || fail "keepalived did not finish reloading within 20 s:
 $(recent_logs keepalived)"
     keep_running_at_boot keepalived
     log "keepalived: reloaded"
 }
 
-keepalived_reloaded() { journal_after "$1" keepalived | grep -q 'Reload complete'; }
+is_keepalived_reload_complete() { journal_after "$1" keepalived | grep -q 'Reload complete'; }
 
 # keepalived deletes a VIP that was removed from its configuration only if the running process was managing that VIP.
 drop_removed_vips() {
     local interface address
-    files_gone "$VIPS" | while read -r interface address; do
+    files_list_removed_lines "$VIPS" | while read -r interface address; do
         ip addr del "$address" dev "$interface" 2>/dev/null || :
     done
 }

@@ -115,19 +115,19 @@ probe_record_baseline() { probe_all >"$INCOMING/probe-before"; }
 
 # Repeats the probes after a change. A timeout or gateway error (502 to 504) fails the push only if the listener
 # responded before. Any other HTTP status passes, and any other connection error fails.
-probe_after() {
+probe_check_listeners() {
     local started address port kind answer family failures
     [ -e $PROBES ] || return 0
     started=$(uptime_centiseconds)
     probe_all >"$INCOMING/probe-after"
     failures=$(while read -r address port kind answer; do
         case $answer in
-        "$PROBE_TIMED_OUT"* | 50[234]) answered_before "$address" "$port" || continue ;;
+        "$PROBE_TIMED_OUT"* | 50[234]) did_respond_before_push "$address" "$port" || continue ;;
         none:*) ;;
         *) continue ;;
         esac
         case $address in *:*) family=IPv6 ;; *) family=IPv4 ;; esac
-        echo "    $address port $port ($family, $kind): ${answer#none: }$(before_was "$address" "$port")"
+        echo "    $address port $port ($family, $kind): ${answer#none: }$(describe_probe_baseline "$address" "$port")"
     done <"$INCOMING/probe-after")
     [ -z "$failures" ] || fail "haproxy on this server failed the probes of these listeners:
 $failures
@@ -141,13 +141,13 @@ $(recent_logs haproxy)"
 # baseline_probe_result ADDRESS PORT: prints the listener's probe result from before the change.
 baseline_probe_result() { sed -n "s/^$1 $2 [a-z]* //p" "$INCOMING/probe-before"; }
 
-answered_before() {
+did_respond_before_push() {
     case $(baseline_probe_result "$1" "$2") in
     '' | none:* | 50[234]) return 1 ;;
     esac
 }
 
-before_was() {
+describe_probe_baseline() {
     local baseline
     baseline=$(baseline_probe_result "$1" "$2")
     case $baseline in '' | none:*) ;; *) echo "; before the push: $baseline" ;; esac

@@ -12,10 +12,10 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/haproxy-state.sh"
 
 [ ! -e "$JOURNAL" ] || files_restore_previous "$(head -n 1 "$JOURNAL")"
-[ ! -e "$HAPROXY_STATE_FILE" ] || haproxy_forget_servers
+[ ! -e "$HAPROXY_STATE_FILE" ] || haproxy_reset_server_state
 [ -e "$JOURNAL" ] || exit 0
 systemctl daemon-reload
-if [ -e "$NETWORKD_MARK" ] && ! file_owned "$INTERFACES"; then return_networkd; fi
+if [ -e "$NETWORKD_MARKER" ] && ! file_owned "$INTERFACES"; then reenable_networkd; fi
 # No reload is needed, unlike in a rollback during a push: the daemons have yet to start, and read the restored files.
 files_close_journal
 log "rolled back an interrupted push: the previous files are restored"

@@ -31,7 +31,7 @@ load_balancer_packages() {
         return
     fi
     for daemon in keepalived haproxy; do
-        if ! is_original "$daemon" || ! command -v "$daemon" >/dev/null; then echo "$daemon"; fi
+        if ! is_original_package "$daemon" || ! command -v "$daemon" >/dev/null; then echo "$daemon"; fi
     done
 }
 
@@ -48,19 +48,19 @@ load_balancer_validate() {
 # valid. `haproxy -dW` treats warnings as errors.
 validate_haproxy() {
     local strict_flag
-    validate_in_view /etc/haproxy/haproxy.cfg || return 0
+    validate_is_staged /etc/haproxy/haproxy.cfg || return 0
     # Use an empty state file, because even `haproxy -c` warns about each server that is listed as down or drained.
     echo 1 >"$VIEW/servers"
     sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
     strict_flag=
-    ! original_understands HAPROXY_STRICT || strict_flag=-dW
+    ! original_daemon_supports HAPROXY_STRICT || strict_flag=-dW
     # shellcheck disable=SC2086 # one word or none
     validate_by haproxy haproxy -c $strict_flag -f "$VIEW/etc/haproxy/haproxy.cfg"
 }
 
 validate_keepalived() {
-    validate_in_view /etc/keepalived/keepalived.conf || return 0
-    if original_understands KEEPALIVED_TEST; then
+    validate_is_staged /etc/keepalived/keepalived.conf || return 0
+    if original_daemon_supports KEEPALIVED_TEST; then
         validate_strictly_by keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
         validate_by keepalived check_their_keepalived_syntax "$VIEW/etc/keepalived/keepalived.conf"
@@ -121,9 +121,9 @@ balancer_apply() {
     ! file_owned "$HAPROXY_CONFIG" || haproxy_is_listening || fail "haproxy stopped serving: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
     if file_owned "$HAPROXY_CONFIG"; then
-        probe_after
+        probe_check_listeners
         probe_successor
-        haproxy_finish_forgotten
+        haproxy_drain_removed_servers
     fi
 }
 
@@ -140,7 +140,7 @@ is_relay_working() {
 }
 
 is_haproxy_up_to_date() {
-    is_running haproxy && haproxy_is_listening && ! changed_while_running "$(running_since "$(haproxy_worker)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
+    is_running haproxy && haproxy_is_listening && ! changed_while_running "$(running_since "$(haproxy_worker_pid)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
 }
 
 # A reload does not replace keepalived's processes, so take the time of the last reload from systemd.
@@ -193,5 +193,5 @@ load_balancer_resume_service() {
 
 load_balancer_post_push() {
     ! has_originals || successor_remove_grace_routes
-    if [ -z "$UNFIT" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
+    if [ -z "$LEFT_UNHEALTHY" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
 }

@@ -26,7 +26,7 @@ usage() {
 lock_and_check_haproxy() {
     mkdir -p "$STATE"
     lock_server
-    [ -n "$(haproxy_worker)" ] || fail "haproxy does not answer on its stats socket. See: systemctl status haproxy"
+    [ -n "$(haproxy_worker_pid)" ] || fail "haproxy does not answer on its stats socket. See: systemctl status haproxy"
 }
 
 show_rotation_state() {
@@ -62,7 +62,7 @@ update_drain_record() {
     [ $# -eq 0 ] || echo "$*" >>"$DRAIN_RECORDS.new"
     sync "$DRAIN_RECORDS.new"
     mv "$DRAIN_RECORDS.new" "$DRAIN_RECORDS"
-    haproxy_forget_servers
+    haproxy_reset_server_state
     # A reload that is in progress, such as after a handover, may have read the old state file.
     wait_for 20 haproxy_is_unit_active || fail "haproxy did not finish reloading within 20 s. See: systemctl status haproxy"
 }

@@ -66,7 +66,7 @@ roll_back_takeover() {
 # HAProxy before 2.0 has no master socket, so confirm the reload by a new worker PID on the stats socket.
 reload_their_legacy_haproxy() {
     local before
-    before=$(haproxy_worker)
+    before=$(haproxy_worker_pid)
     systemctl reload haproxy || fail "haproxy failed to reload:
 $(recent_logs haproxy)"
     wait_for 20 has_new_haproxy_worker "$before" || fail "haproxy failed to load the new configuration, and is still running the old one:
@@ -76,7 +76,7 @@ $(recent_logs haproxy)"
 
 has_new_haproxy_worker() {
     local worker
-    worker=$(haproxy_worker)
+    worker=$(haproxy_worker_pid)
     [ -n "$worker" ] && [ "$worker" != "$1" ]
 }
 

@@ -3,11 +3,11 @@
 # installed, so that it also works on a server whose installed scripts are damaged.
 #
 # operations/verify/gather/machine.ts prepends the functions show_addresses and status_lines, and these variables:
-#   ASK: the text of ask.pl
+#   ASK_PL_SOURCE: the text of ask.pl
 #   SYSCTLS: names or glob patterns of kernel settings
 #   UNITS, PACKAGES: names of systemd units and of packages
-#   WANTED: "SHA256 shown|secret PATH" for each pushed file
-#   LOOK: on a database server, the engine's script that prints its status
+#   EXPECTED_FILES: "SHA256 shown|secret PATH" for each pushed file
+#   DATABASE_INSPECT_SCRIPT: on a database server, the engine's script that prints its status
 # It appends the script for the server's role, if any, and the call that prints the output.
 #
 # Every section starts with "@NAME". The final "@end" shows that the output was not truncated.
@@ -21,7 +21,7 @@ trap 'rm -rf "$WORK"' EXIT
 # additional sections.
 take_initial_readings() { :; }
 list_role_pids() { :; }
-role_sections() { :; }
+print_role_sections() { :; }
 
 # Prints Unix time and uptime together, so that times measured since boot can be compared with file timestamps.
 print_clock() {
@@ -30,7 +30,7 @@ print_clock() {
     echo "$(date +%s.%N) $uptime"
 }
 
-sections() {
+print_sections() {
     local path marker pid name values
     echo @clock
     print_clock
@@ -87,12 +87,12 @@ sections() {
         dpkg-query -W -f='${Package} ${Version} ${db:Status-Status}\n' "$name" 2>/dev/null || :
     done
     echo @updates
-    due_updates
+    list_pending_updates
     echo @reboot
     if [ -e /run/reboot-required ]; then sort -u /run/reboot-required.pkgs 2>/dev/null | grep . || echo /run/reboot-required; fi
-    role_sections
+    print_role_sections
     echo @database
-    if [ -n "$LOOK" ]; then sh -c "$LOOK"; fi
+    if [ -n "$DATABASE_INSPECT_SCRIPT" ]; then sh -c "$DATABASE_INSPECT_SCRIPT"; fi
     echo @backup
     [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
     echo @end
@@ -102,7 +102,7 @@ sections() {
 # by its content if it differs and is not secret. Works in batches: one process per file takes seconds on a busy server.
 print_file_status() {
     local path facts
-    printf '%s\n' "$WANTED" >"$WORK/wanted-files"
+    printf '%s\n' "$EXPECTED_FILES" >"$WORK/wanted-files"
     cut -d ' ' -f 3 "$WORK/wanted-files" | xargs stat -c 'stat %n %a %U:%G %.9Z %F' >"$WORK/seen" 2>/dev/null || :
     awk '$6 == "regular" { print $2 }' "$WORK/seen" | xargs -r sha256sum 2>/dev/null | sed 's/^/sum /' >"$WORK/sums" || :
     awk '
@@ -123,7 +123,7 @@ print_start_time() { sed -n 's/^.*) //p' "/proc/$1/stat" 2>/dev/null | awk -v pi
 
 # Prints "NAME VERSION" for each update that unattended-upgrades leaves to `ha-cluster patch`, using apt's cached lists.
 # Skips packages that are pinned in the stack file or held by an operator.
-due_updates() {
+list_pending_updates() {
     local names name installed candidate
     cut -d ' ' -f 1 /etc/ha-cluster/packages >"$WORK/named" 2>/dev/null || :
     sed -n 's/^ *"\(.*\)";$/\1/p' /etc/apt/apt.conf.d/52ha-cluster >"$WORK/left" 2>/dev/null || :

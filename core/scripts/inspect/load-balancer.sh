@@ -2,7 +2,7 @@
 # The additional sections of inspect.sh for a load balancer.
 set -eu
 
-query_socket() { perl -e "$ASK" -- "$@" 2>/dev/null; }
+query_socket() { perl -e "$ASK_PL_SOURCE" -- "$@" 2>/dev/null; }
 
 # Counts the VRRP advertisements that the firewall dropped. A host that tries to take the VIPs sends several per second.
 count_dropped_adverts() {
@@ -13,7 +13,7 @@ take_initial_readings() { count_dropped_adverts >"$WORK/dropped"; }
 
 list_role_pids() { query_socket unix /run/haproxy/admin.sock 'show info' 2 | sed -n 's/^Pid: //p'; }
 
-role_sections() {
+print_role_sections() {
     local networkd_folders
     echo @dropped
     echo "$(cat "$WORK/dropped") $(count_dropped_adverts)"

@@ -39,7 +39,7 @@ successor_report_ties() {
 # three adverts after the master has dropped them. Until then neighbors still send here, where HAProxy is listening.
 start_vip_grace_period() {
     local interface address family
-    has_originals && original_understands LATE_SUCCESSOR || return 0
+    has_originals && original_daemon_supports LATE_SUCCESSOR || return 0
     setsid sh -c "sleep $VIP_GRACE_SECONDS; ip -4 route flush table $VIP_GRACE_TABLE; ip -6 route flush table $VIP_GRACE_TABLE" \
         </dev/null >/dev/null 2>&1 9>&- &
     VIP_GRACE_TIMER_PID=$!
@@ -84,7 +84,7 @@ successor_has_all_vips() {
 # configuration. A repeated push then only logs a warning.
 probe_successor() {
     local message
-    if [ -n "$WAY_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_any_vip; then return 0; fi
+    if [ -n "$ROLLING_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_any_vip; then return 0; fi
     if wait_for 10 has_no_unresponsive_vip; then
         log "probe: over the network, $(grep -c ' serves$' "$INCOMING/active") of $(wc -l <"$INCOMING/active") VIPs serve"
         return

@@ -18,7 +18,7 @@ OBSOLETE_SECRETS=$STATE/leaving
 
 # Addresses and routes that existed before this push and were not set by ha-cluster ("INTERFACE ADDRESS/LENGTH",
 # "INTERFACE via GATEWAY"). A rollback, especially of the first push, must not remove them. Deleted with the journal.
-FOUND=$STATE/found
+PREEXISTING_NETWORK=$STATE/found
 
 # Rollback data of a package upgrade, deleted with the journal; see packages.sh.
 REPLACED=$STATE/replaced-packages # one line "NAME VERSION" per package that the push replaces
@@ -125,7 +125,7 @@ files_open_journal() {
 }
 
 files_close_journal() {
-    rm -rf "$JOURNAL" "$STATE/interrupted" "$FOUND" "$REPLACED" "$OLD_PACKAGES"
+    rm -rf "$JOURNAL" "$STATE/interrupted" "$PREEXISTING_NETWORK" "$REPLACED" "$OLD_PACKAGES"
     sync "$STATE"
 }
 
@@ -208,9 +208,9 @@ files_recover_interrupted() {
     tail -n +2 "$JOURNAL"
 }
 
-# files_gone FILE: prints the lines that were in a replaced version of FILE but are not in the current one.
+# files_list_removed_lines FILE: prints the lines that were in a replaced version of FILE but are not in the current one.
 # $INCOMING/old-trees lists the directories with the replaced versions; see settle_list_old_trees.
-files_gone() {
+files_list_removed_lines() {
     local tree line
     while read -r tree; do
         [ ! -e "$tree$1" ] || cat "$tree$1"

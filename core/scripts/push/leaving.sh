@@ -6,11 +6,11 @@ set -eu
 # shellcheck disable=SC2034 # used by the role scripts
 DRAIN_SECONDS=60 # time for open connections to finish; longer downloads are aborted
 # shellcheck disable=SC2034 # used by role-app-server.sh
-SEEN_SECONDS=3 # time for every load balancer to read the agent's new weight (plan/timers.ts: inter)
+WEIGHT_UPDATE_SECONDS=3 # time for every load balancer to read the agent's new weight (plan/timers.ts: inter)
 # shellcheck disable=SC2034 # used by role-app-server.sh
 START_SECONDS=120 # time limit for an application to start; most need a few seconds
 # shellcheck disable=SC2034 # used by role-app-server.sh
-WRONG_SECONDS=20 # how long a started application may keep returning the wrong response
+BAD_RESPONSE_SECONDS=20 # how long a started application may keep returning the wrong response
 AGENT_POLL_SECONDS=1.3 # time for every load balancer to poll the agent once (plan/timers.ts: inter)
 
 # While this file exists, a database's status service reports "unavailable", and an application's agent reports "0%".
@@ -19,9 +19,9 @@ LEAVING_MARK=/run/ha-cluster/leaving
 STOPPED=/run/ha-cluster/stopped  # exists once the current leave_service hook has stopped the daemon
 LEAVING_TABLE=ha_cluster_leaving # the nftables table that rejects new connections to the application
 
-# leaving_refuse_new PORT…: makes the load balancers drain this server, then rejects new connections.
+# leaving_reject_connections PORT…: makes the load balancers drain this server, then rejects new connections.
 # A load balancer that has not noticed the drain retries on another server. Established connections continue.
-leaving_refuse_new() {
+leaving_reject_connections() {
     mkdir -p "${LEAVING_MARK%/*}"
     if [ ! -e "$LEAVING_MARK" ]; then
         : >"$LEAVING_MARK"
@@ -39,21 +39,21 @@ table inet $LEAVING_TABLE {
 NFT
 }
 
-leaving_accept_new() {
+leaving_accept_connections() {
     rm -f "$LEAVING_MARK"
     nft delete table inet $LEAVING_TABLE 2>/dev/null || :
 }
 
-leaving_clients() {
+leaving_count_connections() {
     local port
     for port in "$@"; do ss -tn state established "sport = :$port" not src 127.0.0.0/8 | sed 1d; done | wc -l
 }
 
-leaving_nobody_on() { [ "$(leaving_clients "$@")" -eq 0 ]; }
+leaving_is_drained() { [ "$(leaving_count_connections "$@")" -eq 0 ]; }
 
 # Returns the server to service if it was drained but never stopped.
 cancel_leaving() {
     [ -e "$LEAVING_MARK" ] || return 0
-    leaving_accept_new
+    leaving_accept_connections
     log "This server was drained for a shutdown, and is now back in service."
 }

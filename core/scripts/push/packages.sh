@@ -47,33 +47,33 @@ packages_allow_starts() {
     if [ -f $POLICY_RC_FILE ] && grep -qxF "$POLICY_MARK" $POLICY_RC_FILE; then rm -f $POLICY_RC_FILE; fi
 }
 
-APT_WORDS=$STATE/apt.log
+APT_LOG=$STATE/apt.log
 APT_LOCK_PATTERN='Could not get lock|locked by another process' # the messages of apt and dpkg
 APT_LOCK_SECONDS=240
 
 # packages_apt ARGUMENT…: runs apt-get non-interactively, waiting for its lock if necessary.
 packages_apt() {
-    if [ -e "$INCOMING/files$SOURCES" ] && [ -z "$WAY_BACK" ]; then
+    if [ -e "$INCOMING/files$SOURCES" ] && [ -z "$ROLLING_BACK" ]; then
         # Packages are installed before the bundle's files, so apt must read the staged sources file.
         mkdir -p "$INCOMING/sources"
         cp -rL "${SOURCES%/*}/." "$INCOMING/sources"
         cp "$INCOMING/files$SOURCES" "$INCOMING/sources"
         set -- -o "Dir::Etc::sourceparts=$INCOMING/sources" "$@"
     fi
-    packages_patiently apt-get -q -y -o Dpkg::Options::=--force-confold "$@"
+    packages_retry_while_locked apt-get -q -y -o Dpkg::Options::=--force-confold "$@"
 }
 
-# package_sources_answer: whether the bundle's apt repository is reachable and signed with the expected key.
-package_sources_answer() {
+# is_package_repository_usable: whether the bundle's apt repository is reachable and signed with the expected key.
+is_package_repository_usable() {
     [ -e "$INCOMING/files$SOURCES" ] || return 0
-    : >"$APT_WORDS"
+    : >"$APT_LOG"
     packages_apt -o "Dir::Etc::sourceparts=$INCOMING/files${SOURCES%/*}" -o Dir::Etc::sourcelist=/dev/null -o APT::Get::List-Cleanup=0 \
         -o APT::Update::Error-Mode=any update
 }
 
-# packages_patiently COMMAND…: retries while cloud-init or unattended-upgrades holds a lock, which can take
+# packages_retry_while_locked COMMAND…: retries while cloud-init or unattended-upgrades holds a lock, which can take
 # minutes. apt-get's own DPkg::Lock::Timeout covers neither "apt-get update" nor "dpkg --configure".
-packages_patiently() {
+packages_retry_while_locked() {
     LOCK_WAIT_LOGGED=
     wait_for $APT_LOCK_SECONDS try_package_command "$@"
 }
@@ -82,10 +82,10 @@ packages_patiently() {
 # reason. needrestart is set to list services without restarting them.
 try_package_command() {
     local old_line_count holder
-    old_line_count=$(wc -l <"$APT_WORDS")
+    old_line_count=$(wc -l <"$APT_LOG")
     # LC_ALL=C, because the lock errors are matched in English.
-    ! LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l "$@" >>"$APT_WORDS" 2>&1 </dev/null || return 0
-    holder=$(tail -n "+$((old_line_count + 1))" "$APT_WORDS" | grep -m 1 -E "$APT_LOCK_PATTERN") || return 2
+    ! LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l "$@" >>"$APT_LOG" 2>&1 </dev/null || return 0
+    holder=$(tail -n "+$((old_line_count + 1))" "$APT_LOG" | grep -m 1 -E "$APT_LOCK_PATTERN") || return 2
     [ -n "$LOCK_WAIT_LOGGED" ] || log "waiting up to $APT_LOCK_SECONDS s for a lock on the package database: $holder"
     LOCK_WAIT_LOGGED=yes
     sleep 1
@@ -110,7 +110,7 @@ update_apt_lists() {
     local update_status
     update_status=0
     packages_apt update || update_status=$?
-    [ $update_status -ne 2 ] || log "apt-get update failed: $(grep -m 1 '^E: ' "$APT_WORDS" || echo 'no error message')"
+    [ $update_status -ne 2 ] || log "apt-get update failed: $(grep -m 1 '^E: ' "$APT_LOG" || echo 'no error message')"
     [ $update_status -ne 1 ]
 }
 
@@ -124,7 +124,7 @@ install_packages() {
     [ -n "$missing" ] || return 0
     started=$(uptime_centiseconds)
     call_role_hook check_repositories
-    : >"$APT_WORDS"
+    : >"$APT_LOG"
     update_apt_lists || packages_fail "install $(echo "$missing" | paste -s -d ' ')"
     # shellcheck disable=SC2046 # one word per package
     set -- $(echo "$missing" | add_pinned_versions "$versions_file")
@@ -137,7 +137,7 @@ apt_without_daemon_starts() {
     local succeeded
     packages_forbid_starts
     succeeded=yes
-    { repair_broken_packages && originals_note_coming "$@" && packages_apt "$@"; } || succeeded=no
+    { repair_broken_packages && originals_record_new_packages "$@" && packages_apt "$@"; } || succeeded=no
     packages_allow_starts
     [ $succeeded = yes ]
 }
@@ -148,7 +148,7 @@ apt_without_daemon_starts() {
 repair_broken_packages() {
     local configure_status package download_dir
     configure_status=0
-    packages_patiently dpkg --configure -a || configure_status=$?
+    packages_retry_while_locked dpkg --configure -a || configure_status=$?
     [ $configure_status -ne 1 ] || return 1
     dpkg-query -W -f='${db:Status-Eflag} ${binary:Package}\n' | sed -n 's/^reinstreq //p' >"$INCOMING/reinstall"
     [ -s "$INCOMING/reinstall" ] || return 0
@@ -158,24 +158,24 @@ repair_broken_packages() {
         mkdir "$download_dir"
         # Prefer the installed version, but the repository may no longer have it.
         if (cd "$download_dir" && { packages_apt download "$package=$(package_version "$package")" || packages_apt download "$package"; }); then
-            packages_patiently dpkg --force-confold --unpack "$download_dir"/*.deb || :
+            packages_retry_while_locked dpkg --force-confold --unpack "$download_dir"/*.deb || :
         fi
     done <"$INCOMING/reinstall"
-    packages_patiently dpkg --configure -a || :
+    packages_retry_while_locked dpkg --configure -a || :
 }
 
 packages_fail() {
-    tail -n 12 "$APT_WORDS" | sed 's/^/    /' >&2
+    tail -n 12 "$APT_LOG" | sed 's/^/    /' >&2
     fail "cannot $1: fix apt on this server (apt-get update; apt-get $1), then run ${RETRY_COMMAND:-pulumi up} again$(
-        network_knows_name_server || echo "
+        network_has_name_server || echo "
 This server has no name server. Set \`nameservers\` in the stack file."
     )"
 }
 
 package_version() { dpkg-query -W -f='${Version}' "$1"; }
 
-# packages_of_other_versions FILE: prints the "NAME VERSION" lines of FILE that differ from the installed version.
-packages_of_other_versions() {
+# list_mismatched_packages FILE: prints the "NAME VERSION" lines of FILE that differ from the installed version.
+list_mismatched_packages() {
     local package version
     [ ! -e "$1" ] || while read -r package version; do
         [ "$(package_version "$package")" = "$version" ] || echo "$package $version"
@@ -186,11 +186,11 @@ packages_of_other_versions() {
 # versions for a rollback, if the repository still has them.
 fetch_packages() {
     local package version old
-    packages_of_other_versions "$1" >"$INCOMING/packages"
+    list_mismatched_packages "$1" >"$INCOMING/packages"
     [ -s "$INCOMING/packages" ] || return 0
     set --
     while read -r package version; do set -- "$@" "$package=$version"; done <"$INCOMING/packages"
-    : >"$APT_WORDS"
+    : >"$APT_LOG"
     if ! { update_apt_lists && packages_apt install --download-only --allow-downgrades --no-install-recommends "$@"; }; then
         packages_fail "install $*"
     fi
@@ -207,11 +207,11 @@ fetch_packages() {
 list_packages() {
     local package version
     : >"$INCOMING/versions"
-    if [ "$BUNDLE" = files ] && [ -z "$WAY_BACK" ] && [ -e $VERSIONS ]; then cp $VERSIONS "$INCOMING/versions"; fi
+    if [ "$BUNDLE" = files ] && [ -z "$ROLLING_BACK" ] && [ -e $VERSIONS ]; then cp $VERSIONS "$INCOMING/versions"; fi
     [ ! -e "$REPLACED" ] || while read -r package version; do
         grep -q "^$package " "$INCOMING/versions" || echo "$package $version" >>"$INCOMING/versions"
     done <"$REPLACED"
-    packages_of_other_versions "$INCOMING/versions" >"$INCOMING/packages"
+    list_mismatched_packages "$INCOMING/versions" >"$INCOMING/packages"
 }
 
 packages_differ() { [ -s "$INCOMING/packages" ]; }
@@ -230,7 +230,7 @@ change_package() {
     old=$(package_version "$1")
     grep -qs "^$1 " "$REPLACED" || echo "$1 $old" >>"$REPLACED"
     saved_deb=$(find_saved_package "$1" "$2")
-    : >"$APT_WORDS"
+    : >"$APT_LOG"
     apt_without_daemon_starts install --allow-downgrades --no-install-recommends "${saved_deb:-$1=$2}" || packages_fail "install $1=$2"
     systemctl daemon-reload # Debian's packages do this themselves, but a vendor's may not
     log "$1: $old replaced by $2"

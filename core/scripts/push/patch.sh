@@ -32,7 +32,7 @@ lock_and_prepare() {
     [ ! -e "$JOURNAL" ] || fail "Cannot patch this server, because its last push was interrupted. Run pulumi up first."
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
-    : >"$APT_WORDS"
+    : >"$APT_LOG"
     [ ! -e "$STATE/owned/secrets" ] || while read -r path; do register_secrets "$path"; done <"$STATE/owned/secrets"
 }
 
@@ -66,15 +66,15 @@ return_to_service() {
     settle_step start_services
     case $STEP_FAILED in
     '') log "$ROLE: back in service" ;;
-    "$GOES_ON") settle_say_reason ;;
+    "$EXIT_STILL_RUNNING") settle_print_step_error ;;
     *)
-        UNFIT=yes
-        settle_complain "$ROLE: failed to return to service:"
-        settle_say_reason
+        LEFT_UNHEALTHY=yes
+        settle_log_error "$ROLE: failed to return to service:"
+        settle_print_step_error
         ;;
     esac
     OUT_OF_SERVICE=
-    [ -z "$UNFIT" ]
+    [ -z "$LEFT_UNHEALTHY" ]
 }
 
 patch_server() {
@@ -86,8 +86,8 @@ patch_server() {
     settle_step updates_install
     if [ -n "$STEP_FAILED" ]; then
         PATCH_FAILED=yes
-        settle_complain "$ROLE: the updates failed:"
-        settle_say_reason
+        settle_log_error "$ROLE: the updates failed:"
+        settle_print_step_error
     else
         log "$ROLE: updated ($(seconds_since "$start_time") s)"
     fi
@@ -119,7 +119,7 @@ finish_patch() {
 
 [ $# -ge 2 ] || usage
 # BUNDLE=secrets makes the hooks ignore version pins and keep the installed versions, as in a secrets push.
-ROLE=$1 BUNDLE=secrets WAY_BACK='' OUT_OF_SERVICE='' BEGAN=$(uptime_centiseconds)
+ROLE=$1 BUNDLE=secrets ROLLING_BACK='' OUT_OF_SERVICE='' RUN_START_TIME=$(uptime_centiseconds)
 is_role || usage
 case $2 in
 look)

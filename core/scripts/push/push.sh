@@ -70,7 +70,7 @@ register_all_secrets() {
 }
 
 compare_with_disk() {
-    take_boot_over "$INCOMING/list" "$INCOMING/files"
+    add_boot_network_files "$INCOMING/list" "$INCOMING/files"
     set_bundle_permissions "$INCOMING/list" "$INCOMING/files"
     files_list_changes "$BUNDLE" "$INCOMING/list" "$INCOMING/files" >"$INCOMING/changes"
     list_boot_changes "$INCOMING/list" >>"$INCOMING/changes"
@@ -86,7 +86,7 @@ show_differences() {
     if ! has_originals || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
     while read -r kind path; do
         [ "$kind" = changed ] || continue
-        difference "$path" <"$INCOMING/files$path" || :
+        print_file_difference "$path" <"$INCOMING/files$path" || :
     done <"$INCOMING/changes" | redact
 }
 
@@ -97,7 +97,7 @@ validate_and_prepare() {
 
 # apply_previous_files: applies the restored files, and restores the previous package versions; see list_packages.
 apply_previous_files() {
-    WAY_BACK=yes
+    ROLLING_BACK=yes
     running_apply
 }
 
@@ -107,10 +107,10 @@ install_and_apply() {
 }
 
 [ $# -eq 2 ] || [ $# -eq 3 ] || usage
-ROLE=$1 BUNDLE=$2 WHO=${3:-} WAY_BACK=
+ROLE=$1 BUNDLE=$2 WHO=${3:-} ROLLING_BACK=
 is_role || usage
 case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
-BEGAN=$(uptime_centiseconds)
+RUN_START_TIME=$(uptime_centiseconds)
 
 lock_and_prepare
 trap settle_on_exit EXIT
@@ -136,7 +136,7 @@ if [ ! -s "$INCOMING/changes" ]; then
         files_prune_obsolete_list
     fi
     if [ -z "$STEP_FAILED" ] && [ "$BUNDLE" = files ]; then repair_running_state; fi
-    [ -n "$STEP_FAILED" ] || log "$ROLE $BUNDLE: $PUSH_OUTCOME ($(seconds_since "$BEGAN") s)"
+    [ -n "$STEP_FAILED" ] || log "$ROLE $BUNDLE: $PUSH_OUTCOME ($(seconds_since "$RUN_START_TIME") s)"
     [ -z "$STEP_FAILED" ] || exit 1
     exit 0
 fi
@@ -162,11 +162,11 @@ show_differences
 } | sort -u >"$INCOMING/paths"
 files_save_current "$BUNDLE" "$INCOMING/changes"
 settle_list_old_trees "$STATE/previous/$BUNDLE/root"
-network_note_found
+record_unmanaged_network_entries
 files_open_journal "$BUNDLE" "$INCOMING/paths"
 CHANGE_IN_PROGRESS=yes
 settle_step install_and_apply
-if [ "$STEP_FAILED" = "$GOES_ON" ]; then
+if [ "$STEP_FAILED" = "$EXIT_STILL_RUNNING" ]; then
     settle_without_rollback
     exit 1
 fi
@@ -179,4 +179,4 @@ files_close_journal
 files_prune_obsolete_list
 rm -rf "$STATE/refused/$BUNDLE"
 settle_record_push changed
-log "$ROLE $BUNDLE: done in $(seconds_since "$BEGAN") s"
+log "$ROLE $BUNDLE: done in $(seconds_since "$RUN_START_TIME") s"

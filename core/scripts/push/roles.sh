@@ -25,7 +25,7 @@ set -eu
 #   step_down               Hands over the writer role if this server holds it, and stays in service.
 #   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.
 #   post_push               Runs after every push, package update or release of a host, even a failed one.
-#                           $UNFIT is non-empty if the server was left unhealthy.
+#                           $LEFT_UNHEALTHY is non-empty if the server was left unhealthy.
 #
 # Hooks for roles that can adopt an existing host:
 #   check_adoptable FACTS   Checks that the host suits the role, given the stack's settings; see render/existing.ts.

@@ -12,7 +12,7 @@ list_unapplied() {
 }
 
 list_unapplied_network_files() {
-    ! file_owned "$ADDRESSES" || { are_addresses_set && ! others_set_network_up; } || echo "$ADDRESSES"
+    ! file_owned "$ADDRESSES" || { are_addresses_set && ! has_competing_network_manager; } || echo "$ADDRESSES"
     ! file_owned "$SYSCTL" || are_sysctls_set || echo "$SYSCTL"
     ! file_owned "$FIREWALL" || is_firewall_loaded || echo "$FIREWALL"
 }
@@ -49,7 +49,7 @@ is_firewall_loaded() {
     systemctl -q is-enabled nftables || return 1
     if [ ! -e "$FIREWALL" ] || ! unshare -n true 2>/dev/null; then return 0; fi
     unshare -n sh -c "nft -f $FIREWALL && nft -s list ruleset" >"$INCOMING/firewall-wanted" 2>/dev/null || return 0
-    network_tables_in "$FIREWALL" | sort -u | while read -r family table; do
+    network_list_nft_tables "$FIREWALL" | sort -u | while read -r family table; do
         nft -s list table "$family" "$table" 2>/dev/null || :
     done | cmp -s "$INCOMING/firewall-wanted"
 }
@@ -136,12 +136,12 @@ repair_running_state() {
     [ -n "$STEP_FAILED" ] || settle_step running_apply
     # shellcheck disable=SC2034 # used by push.sh
     PUSH_OUTCOME='configuration reapplied'
-    if [ "$STEP_FAILED" = "$GOES_ON" ]; then
-        settle_complain "$ROLE $BUNDLE: the files are up to date, but not in effect yet:"
-        settle_say_reason
+    if [ "$STEP_FAILED" = "$EXIT_STILL_RUNNING" ]; then
+        settle_log_error "$ROLE $BUNDLE: the files are up to date, but not in effect yet:"
+        settle_print_step_error
     elif [ -n "$STEP_FAILED" ]; then
-        settle_complain "$ROLE $BUNDLE: the files are up to date, but this server is unhealthy:"
-        settle_say_reason
+        settle_log_error "$ROLE $BUNDLE: the files are up to date, but this server is unhealthy:"
+        settle_print_step_error
     fi
 }
 

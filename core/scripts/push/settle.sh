@@ -7,8 +7,8 @@ REASON=/run/ha-cluster-push/reason # stderr of the last step; stored in /run bec
 RECOVERY_PENDING= # "yes" while daemons may still be using the files of an interrupted push
 CHANGE_IN_PROGRESS= # "yes" from the first rename until the push finishes or starts to roll back
 # shellcheck disable=SC2034 # used by push.sh
-GOES_ON=75 # exit code of a step whose work continues in the background and must not be rolled back
-UNFIT= # "yes" if a failure left the server unhealthy, even with the previous files
+EXIT_STILL_RUNNING=75 # exit code of a step whose work continues in the background and must not be rolled back
+LEFT_UNHEALTHY= # "yes" if a failure left the server unhealthy, even with the previous files
 STEP_FAILED= # exit code of the last settle_step, or empty if it succeeded
 
 # settle_step FUNCTION ARGUMENT…: runs the function in a subshell with `set -e`, and sets STEP_FAILED to its exit code,
@@ -24,10 +24,10 @@ settle_step() {
     [ $STEP_FAILED -ne 0 ] || STEP_FAILED=
 }
 
-# settle_complain TEXT…: like log, but prints to stderr.
-settle_complain() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
+# settle_log_error TEXT…: like log, but prints to stderr.
+settle_log_error() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
 
-settle_say_reason() { redact <"$REASON" >&2 || :; }
+settle_print_step_error() { redact <"$REASON" >&2 || :; }
 
 # settle_record_push OUTCOME: appends this push to the server's push history. Write errors (a full disk) are ignored.
 settle_record_push() {
@@ -45,9 +45,9 @@ settle_refuse() {
     cp "$REASON" "$REASON.refused"
     settle_interrupted
     mv "$REASON.refused" "$REASON"
-    save_rejected_files || settle_complain "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
-    settle_complain "$ROLE $BUNDLE: refused, nothing was touched: $1"
-    settle_say_reason
+    save_rejected_files || settle_log_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
+    settle_log_error "$ROLE $BUNDLE: refused, nothing was touched: $1"
+    settle_print_step_error
     exit 1
 }
 
@@ -71,9 +71,9 @@ settle_interrupted() {
         files_close_journal
         return
     fi
-    UNFIT=yes
-    settle_complain "The files from before the interrupted push were restored, but this server is still unhealthy:"
-    settle_say_reason
+    LEFT_UNHEALTHY=yes
+    settle_log_error "The files from before the interrupted push were restored, but this server is still unhealthy:"
+    settle_print_step_error
 }
 
 # settle_list_old_trees TREE…: records the directories with file versions that daemons may still have loaded.
@@ -87,27 +87,27 @@ settle_list_old_trees() {
 # settle_roll_back: restores and applies the previous files after a failed change. Saves the new files for debugging.
 settle_roll_back() {
     CHANGE_IN_PROGRESS=
-    UNFIT=yes
+    LEFT_UNHEALTHY=yes
     settle_record_push failed
-    settle_complain "$ROLE $BUNDLE: failed after $(seconds_since "$BEGAN") s:"
-    settle_say_reason
+    settle_log_error "$ROLE $BUNDLE: failed after $(seconds_since "$RUN_START_TIME") s:"
+    settle_print_step_error
     cp "$REASON" "$REASON.refused"
     files_restore_previous "$BUNDLE"
-    boot_as_before
+    restore_boot_network
     # Save the rejected files only now, because the disk may have just enough space for the rollback.
     mv "$REASON.refused" "$REASON"
-    save_rejected_files || settle_complain "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
+    save_rejected_files || settle_log_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
     settle_list_old_trees "$INCOMING/files"
     settle_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
-        UNFIT=
+        LEFT_UNHEALTHY=
         files_close_journal
-        settle_complain "The previous files were restored and applied. Fix the cause and run pulumi up again." \
+        settle_log_error "The previous files were restored and applied. Fix the cause and run pulumi up again." \
             "The rejected files are in $STATE/refused/$BUNDLE on this server."
     else
-        settle_complain "The previous files were restored, but this server is still unhealthy:"
-        settle_say_reason
-        settle_complain "Log in and repair the server (start with systemctl --failed), then run pulumi up again."
+        settle_log_error "The previous files were restored, but this server is still unhealthy:"
+        settle_print_step_error
+        settle_log_error "Log in and repair the server (start with systemctl --failed), then run pulumi up again."
     fi
 }
 
@@ -117,8 +117,8 @@ settle_without_rollback() {
     CHANGE_IN_PROGRESS=
     files_close_journal
     files_prune_obsolete_list
-    settle_complain "$ROLE $BUNDLE: not finished after $(seconds_since "$BEGAN") s:"
-    settle_say_reason
+    settle_log_error "$ROLE $BUNDLE: not finished after $(seconds_since "$RUN_START_TIME") s:"
+    settle_print_step_error
 }
 
 # settle_on_exit: EXIT trap that rolls back an unfinished change. After SIGKILL, the next push uses the journal.
@@ -135,11 +135,11 @@ settle_on_exit() {
         (
             set -e
             settle_roll_back
-            [ -z "$UNFIT" ]
+            [ -z "$LEFT_UNHEALTHY" ]
         )
         # "( … ) || …" would disable `set -e` inside the subshell.
         # shellcheck disable=SC2181
-        [ $? -eq 0 ] || UNFIT=yes
+        [ $? -eq 0 ] || LEFT_UNHEALTHY=yes
     fi
     call_role_hook post_push
     packages_allow_starts

@@ -37,14 +37,14 @@ updates_install() {
 updates_print_pending() {
     UPDATES_TEMP_DIR=$(mktemp -d)
     trap 'rm -rf "$UPDATES_TEMP_DIR"' EXIT
-    APT_WORDS=$UPDATES_TEMP_DIR/apt.log APT_PINS_FILE=$UPDATES_TEMP_DIR/preferences
-    : >"$APT_WORDS"
+    APT_LOG=$UPDATES_TEMP_DIR/apt.log APT_PINS_FILE=$UPDATES_TEMP_DIR/preferences
+    : >"$APT_LOG"
     updates_fetch_lists || packages_fail upgrade
     updates_write_pins
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |
         awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "half", $2, $1 }'
-    LC_ALL=C apt-get -s -o "Dir::Etc::preferences=$APT_PINS_FILE" upgrade --with-new-pkgs >"$UPDATES_TEMP_DIR/simulated" 2>"$APT_WORDS" ||
+    LC_ALL=C apt-get -s -o "Dir::Etc::preferences=$APT_PINS_FILE" upgrade --with-new-pkgs >"$UPDATES_TEMP_DIR/simulated" 2>"$APT_LOG" ||
         packages_fail upgrade
     # Inst NAME [OLD] (NEW ARCHIVE, … [ARCHITECTURE]); a new package has no [OLD].
     sed -n 's/^Inst //p' "$UPDATES_TEMP_DIR/simulated" | awk '

@@ -52,8 +52,8 @@ rewrite_paths() {
     ' {} +
 }
 
-# validate_in_view PATH: whether the file exists in the staging directory.
-validate_in_view() { [ -e "$VIEW$1" ]; }
+# validate_is_staged PATH: whether the file exists in the staging directory.
+validate_is_staged() { [ -e "$VIEW$1" ]; }
 
 # validate_by NAME COMMAND…: refuses the push if COMMAND fails, and prints its output with the real paths restored.
 validate_by() {
@@ -79,8 +79,8 @@ validate_refuse() {
 # "nft -c" takes the live ruleset into account, so rules that pass here will also load.
 # The relay's rules refer to a network device that does not exist before the first push.
 validate_nftables() {
-    ! validate_in_view /etc/nftables.conf || validate_by nft nft -c -f "$VIEW/etc/nftables.conf"
-    if validate_in_view "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_by nft nft -c -f "$VIEW$RELAY_RULES"; fi
+    ! validate_is_staged /etc/nftables.conf || validate_by nft nft -c -f "$VIEW/etc/nftables.conf"
+    if validate_is_staged "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_by nft nft -c -f "$VIEW$RELAY_RULES"; fi
 }
 
 validate_interfaces() {
@@ -89,7 +89,7 @@ validate_interfaces() {
         [ -d "/sys/class/net/$interface" ] ||
             fail "this server has no interface $interface; it has: $(ls /sys/class/net). Set \`interfaces\` in the stack file."
     done <"$VIEW$ADDRESSES"
-    if validate_in_view /etc/network/interfaces && command -v ifquery >/dev/null; then
+    if validate_is_staged /etc/network/interfaces && command -v ifquery >/dev/null; then
         validate_by ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
     fi
 }

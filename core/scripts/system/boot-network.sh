@@ -12,11 +12,11 @@ RESOLV_CONF=/etc/resolv.conf
 RESOLVED_UPSTREAMS=/run/systemd/resolve/resolv.conf # systemd-resolved's upstream name servers, including those from networkd
 
 NETWORKD_UNITS='systemd-networkd.socket systemd-networkd.service systemd-networkd-wait-online.service'
-NETWORKD_MARK=$STATE/networkd # exists if a push disabled networkd; contains the name servers in use at that time
+NETWORKD_MARKER=$STATE/networkd # exists if a push disabled networkd; contains the name servers in use at that time
 NETWORKD_DROPIN=/run/systemd/system/systemd-networkd.service.d/ha-cluster.conf
 
-# take_boot_over LIST TREE: if the bundle has /etc/network/interfaces, adds the files that ifupdown needs.
-take_boot_over() {
+# add_boot_network_files LIST TREE: if the bundle has /etc/network/interfaces, adds the files that ifupdown needs.
+add_boot_network_files() {
     file_listed $INTERFACES "$1" || return 0
     # cloud-init's file for the same interfaces would make ifup fail, so stop cloud-init from recreating it.
     if [ -d "${CLOUD_INIT_CONFIG%/*}" ]; then
@@ -38,12 +38,12 @@ list_name_servers_to_keep() {
         case $(readlink $RESOLV_CONF) in */systemd/resolve/*) resolv_file=$RESOLVED_UPSTREAMS ;; *) return 1 ;; esac
     fi
     # After a rolled-back push and a reboot, systemd-resolved has no name servers, so fall back to the saved list.
-    read_name_servers "$resolv_file" || read_name_servers "$NETWORKD_MARK"
+    read_name_servers "$resolv_file" || read_name_servers "$NETWORKD_MARKER"
 }
 
 read_name_servers() { awk '/^nameserver / && !seen[$2]++ { print; any = 1 } END { exit !any }' "$1" 2>/dev/null; }
 
-network_knows_name_server() {
+network_has_name_server() {
     local resolv_file
     resolv_file=$RESOLV_CONF
     [ ! -e $RESOLVED_UPSTREAMS ] || resolv_file=$RESOLVED_UPSTREAMS
@@ -60,7 +60,7 @@ list_boot_changes() {
 is_networkd_in_use() { systemctl -q is-active systemd-networkd || systemctl -q is-enabled systemd-networkd 2>/dev/null; }
 
 # Whether systemd-networkd is active or enabled although ha-cluster manages the network with ifupdown.
-others_set_network_up() { file_owned $INTERFACES && is_networkd_in_use; }
+has_competing_network_manager() { file_owned $INTERFACES && is_networkd_in_use; }
 
 # Prints the packages to install. Adopted hosts need none, because ha-cluster does not manage their network. A push of
 # secrets needs none, because it must also work while the package mirror is unreachable.
@@ -68,7 +68,7 @@ boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_originals || echo if
 
 # Refuses to replace working name servers with name servers that do not respond.
 boot_validate_name_servers() {
-    validate_in_view $RESOLV_CONF || return 0
+    validate_is_staged $RESOLV_CONF || return 0
     ! wait_for 6 any_name_server_responds "$VIEW$RESOLV_CONF" '[0-9]*' || return 0
     ! any_name_server_responds $RESOLV_CONF '[03]' || fail "none of the name servers in the stack file responds to this server, but a current one does. Check \`nameservers\`:
 $(sed 's/^/    /' "$VIEW$RESOLV_CONF")"
@@ -91,7 +91,7 @@ any_name_server_responds() {
 # networkd, because a push of secrets does not set addresses.
 boot_network_apply() {
     if ! file_owned $INTERFACES; then
-        if [ -e "$NETWORKD_MARK" ]; then roll_back_to_networkd; fi
+        if [ -e "$NETWORKD_MARKER" ]; then roll_back_to_networkd; fi
     elif [ "$BUNDLE" = files ]; then
         keep_running_at_boot networking
         if is_networkd_in_use; then disable_networkd; fi
@@ -101,7 +101,7 @@ boot_network_apply() {
 # Whenever networkd starts, for example after a systemd update, it removes the VIPs and routes that it did not add.
 # It is stopped with SIGKILL, because a clean stop would release its DHCP addresses and break this push's connection.
 disable_networkd() {
-    read_name_servers $RESOLV_CONF >"$NETWORKD_MARK" || :
+    read_name_servers $RESOLV_CONF >"$NETWORKD_MARKER" || :
     mkdir -p "${NETWORKD_DROPIN%/*}"
     printf '[Service]\nKillSignal=SIGKILL\n' >$NETWORKD_DROPIN
     systemctl daemon-reload
@@ -116,9 +116,9 @@ disable_networkd() {
 
 # Runs after a rollback has restored the files. If that removed ha-cluster's /etc/network/interfaces, networkd must be
 # unmasked, or the server would have no network after a reboot.
-boot_as_before() {
+restore_boot_network() {
     # shellcheck disable=SC2086 # one word per unit
-    [ ! -e "$NETWORKD_MARK" ] || file_owned $INTERFACES || systemctl -q unmask $NETWORKD_UNITS
+    [ ! -e "$NETWORKD_MARKER" ] || file_owned $INTERFACES || systemctl -q unmask $NETWORKD_UNITS
 }
 
 # Starts networkd again, and then re-adds the unmanaged addresses and routes that networkd removes when it starts.
@@ -126,7 +126,7 @@ roll_back_to_networkd() {
     local interface address gateway
     # The state files of the killed networkd still report every link as configured.
     rm -f /run/systemd/netif/links/*
-    return_networkd
+    reenable_networkd
     wait_for 20 is_networkd_configured || :
     while read -r interface address gateway; do
         if [ "$address" != via ]; then
@@ -134,7 +134,7 @@ roll_back_to_networkd() {
         elif ! ip route show default dev "$interface" | grep -qF "via $gateway "; then
             ip route add default via "$gateway" dev "$interface" 2>/dev/null || :
         fi
-    done <"$FOUND"
+    done <"$PREEXISTING_NETWORK"
 }
 
 is_networkd_configured() {
@@ -144,9 +144,9 @@ is_networkd_configured() {
 }
 
 # Unmasks and starts networkd. Also runs at boot, after an interrupted first push.
-return_networkd() {
+reenable_networkd() {
     # shellcheck disable=SC2086 # one word per unit
     systemctl -q unmask $NETWORKD_UNITS
     systemctl start --no-block systemd-networkd
-    rm "$NETWORKD_MARK"
+    rm "$NETWORKD_MARKER"
 }

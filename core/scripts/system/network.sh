@@ -25,7 +25,7 @@ network_apply() {
 # Adds the new addresses before removing the old ones, so that the server stays reachable.
 apply_addresses() {
     local interface address gateway
-    files_gone $ADDRESSES >"$INCOMING/gone-addresses"
+    files_list_removed_lines $ADDRESSES >"$INCOMING/gone-addresses"
     [ ! -e $ADDRESSES ] || set_addresses
     while read -r interface address gateway; do
         # Another line of the file may still use this address or gateway.
@@ -38,7 +38,7 @@ apply_addresses() {
     set_addresses
     wait_for 10 are_ipv6_addresses_usable ||
         fail "duplicate address detection has not finished after 10 s for these IPv6 addresses: $(ip -6 -o addr show tentative | awk '{ print $2, $4 }')"
-    [ -n "$WAY_BACK" ] || check_changed_gateways
+    [ -n "$ROLLING_BACK" ] || check_changed_gateways
     log "addresses: $(wc -l <$ADDRESSES) set, $(wc -l <"$INCOMING/gone-addresses") removed"
 }
 
@@ -57,23 +57,23 @@ check_changed_gateways() {
 
 # Records the addresses and default routes that ha-cluster did not add. Runs before a push changes anything. A record
 # left by an interrupted push is kept.
-network_note_found() {
-    [ ! -e "$FOUND" ] || return 0
+record_unmanaged_network_entries() {
+    [ ! -e "$PREEXISTING_NETWORK" ] || return 0
     list_managed_network_entries >"$INCOMING/set-by-us"
     {
         ip -o addr show | awk '{ print $2, $4 }'
         { ip -4 route show default && ip -6 route show default; } |
             awk '$2 == "via" && $4 == "dev" { print $5, "via", $3 }'
-    } | { grep -vxF -f "$INCOMING/set-by-us" || :; } >"$FOUND"
+    } | { grep -vxF -f "$INCOMING/set-by-us" || :; } >"$PREEXISTING_NETWORK"
 }
 
-# Prints the addresses and default routes in $ADDRESSES, in the format of $FOUND.
+# Prints the addresses and default routes in $ADDRESSES, in the format of $PREEXISTING_NETWORK.
 list_managed_network_entries() {
     [ ! -e $ADDRESSES ] || awk '{ print $1, $2; if ($3 != "-") print $1, "via", $3 }' $ADDRESSES
 }
 
 # Avoids grep -q, which could exit before cat finishes and make cat report a broken pipe.
-should_keep_network_entry() { { list_managed_network_entries && cat "$FOUND"; } | grep -xF "$1" >/dev/null; }
+should_keep_network_entry() { { list_managed_network_entries && cat "$PREEXISTING_NETWORK"; } | grep -xF "$1" >/dev/null; }
 
 set_addresses() {
     local interface address gateway
@@ -149,12 +149,12 @@ are_ipv6_addresses_usable() {
 # by name. Debian's default nftables.conf flushes the whole ruleset, so it is never loaded here.
 apply_firewall() {
     local tree family table
-    while read -r tree; do network_tables_in "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
+    while read -r tree; do network_list_nft_tables "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
     if file_owned $FIREWALL; then
         nft -f $FIREWALL
         "$HERE/connection-table.sh" 2>/dev/null || : # fails in a container, which uses the host's limit
         keep_running_at_boot nftables
-        network_tables_in $FIREWALL >"$INCOMING/tables"
+        network_list_nft_tables $FIREWALL >"$INCOMING/tables"
         log "firewall: loaded"
     else
         systemctl -q disable nftables
@@ -165,8 +165,8 @@ apply_firewall() {
     done <"$INCOMING/old-tables"
 }
 
-# network_tables_in FILE: prints "FAMILY NAME" for each table. Skips Debian's default file ("flush ruleset").
-network_tables_in() {
+# network_list_nft_tables FILE: prints "FAMILY NAME" for each table. Skips Debian's default file ("flush ruleset").
+network_list_nft_tables() {
     if [ -e "$1" ] && ! grep -q '^flush ruleset' "$1"; then
         sed -n 's/^\(add \)\{0,1\}table \([a-z0-9]*\) \([A-Za-z0-9_]*\).*/\2 \3/p' "$1"
     fi

@@ -5,19 +5,19 @@
 # the numbers back and deletes them. OUTPUT gets "SENT_AT NUMBER MILLISECONDS" for each write, with "-" as the duration
 # if it was not acknowledged. The last line is "kept NUMBER...", unless the numbers cannot be read back.
 #
-# The tier's on-demand/writes.sh is prepended. Its functions connect to VIP:VIP_PORT with a timeout of PATIENCE seconds:
+# The tier's on-demand/writes.sh is prepended. Its functions connect to VIP:VIP_PORT and stop after TIMEOUT_SECONDS:
 #   writes_begin        creates an empty test table, or the store's equivalent
 #   writes_one NUMBER   writes NUMBER, and succeeds if the write was acknowledged
-#   writes_kept         prints the stored numbers
+#   writes_read_back    prints the stored numbers
 #   writes_end          deletes the test table
 set -eu
 
 # shellcheck disable=SC2034 # used by the tier's functions
-OUTPUT=$1 END_TIME=$(($(date +%s) + $2)) INTERVAL=$3 VIP=$4 VIP_PORT=$5 PATIENCE=10
+OUTPUT=$1 END_TIME=$(($(date +%s) + $2)) INTERVAL=$3 VIP=$4 VIP_PORT=$5 TIMEOUT_SECONDS=10
 
 measure_write() {
     # shellcheck disable=SC2034 # used by the tier's functions
-    PATIENCE=2 sent_at=$(date +%s%3N) duration_ms=-
+    TIMEOUT_SECONDS=2 sent_at=$(date +%s%3N) duration_ms=-
     if writes_one "$1" >/dev/null 2>&1; then duration_ms=$(($(date +%s%3N) - sent_at)); fi
     echo "$sent_at $1 $duration_ms" >>"$OUTPUT"
 }
@@ -34,7 +34,7 @@ retry_during_failover() {
 read_back_and_clean_up() {
     trap '' TERM
     wait
-    if kept=$(retry_during_failover writes_kept); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
+    if kept=$(retry_during_failover writes_read_back); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
     retry_during_failover writes_end
 }
 

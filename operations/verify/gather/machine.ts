@@ -108,15 +108,15 @@ export function buildInspectionScript(machine: DeployedMachine): string {
   return [
     `show_addresses() { ${SHOW_ADDRESSES}; }`,
     `status_lines() { ${STATUS_LINE_FILTER}; }`,
-    `ASK=${quoteForShell(readScript(join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl")))}`,
+    `ASK_PL_SOURCE=${quoteForShell(readScript(join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl")))}`,
     `SYSCTLS=${quoteForShell([...getDeployedSysctls(machine).keys()].join(" "))}`,
     `UNITS=${quoteForShell(units.join(" "))}`,
     `PACKAGES=${quoteForShell(listComparedPackages(machine).join(" "))}`,
-    `WANTED=${quoteForShell(wanted.join("\n"))}`,
-    `LOOK=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "inspect.sh")))}`,
+    `EXPECTED_FILES=${quoteForShell(wanted.join("\n"))}`,
+    `DATABASE_INSPECT_SCRIPT=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "inspect.sh")))}`,
     readScript(join(SERVER_SCRIPTS_FOLDER, "inspect", "inspect.sh")),
     existsSync(roleScript) ? readScript(roleScript) : "",
-    "sections\n",
+    "print_sections\n",
   ].join("\n");
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# bare.sh SUITE PACKAGE…: prints the folder of a Debian as its installer leaves it, with what the docs ask of a host. It has none of the packages; its
-# apt finds them, and all that they need, in /archive. Built when it is missing, and kept; run it as root.
-# HA_CLUSTER_DEBIAN_MIRROR: where to take Debian from, when the official mirrors can't be reached.
+# bare.sh SUITE PACKAGE…: builds and caches a minimal Debian root file system, and prints its path. Needs root.
+# The packages are not installed; apt finds them and their dependencies in a local repository, /archive.
+# Set HA_CLUSTER_DEBIAN_MIRROR if the official Debian mirrors are unreachable.
 set -euo pipefail
 
 suite=$1
@@ -12,7 +12,7 @@ building=$target.building
 
 build() {
     local file
-    # shellcheck disable=SC2016 # mmdebstrap's own
+    # shellcheck disable=SC2016 # mmdebstrap sets these variables
     unshare --mount --propagation private mmdebstrap --quiet --mode=root --variant=important \
         --aptopt='Acquire::Check-Valid-Until "false"' --dpkgopt=force-unsafe-io \
         --include=ca-certificates,dbus,openssh-server,python3,sudo \

@@ -49,7 +49,7 @@ export async function buildImage(release: string): Promise<void> {
 export async function bareImage(): Promise<string> {
   const { scripts } = readNodeFiles();
   const asking = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
-  const packages = await execOrThrow("sh", ["-c", `app_driver() { echo "$1"; }\n${asking.join("")}`]);
+  const packages = await execOrThrow("sh", ["-c", `app_database_driver() { echo "$1"; }\n${asking.join("")}`]);
   const words = [
     RELEASE === FIRST ? "bookworm" : "trixie",
     "apache2",

@@ -162,7 +162,7 @@ export class StoreServers {
   async assertAccountMended(drifts: ((server: Machine) => Promise<unknown>)[]): Promise<void> {
     const at = await this.writer();
     const server = this.servers[at]!;
-    const seen = () => server.run("sh -s", `${readFileSync(INSPECTS, "utf8")}\nrole_sections`);
+    const seen = () => server.run("sh -s", `${readFileSync(INSPECTS, "utf8")}\nprint_role_sections`);
     const pid = () => server.output(`systemctl show -p MainPID ${storeOf(this.name).daemons[0]!.unit}`);
     const running = await pid();
     for (const drift of drifts) {

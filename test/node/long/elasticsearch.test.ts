@@ -55,7 +55,7 @@ test("an index without a replica causes a warning, and its server refuses to sto
 test("a rollback keeps a newer version that has already started, and a later downgrade is refused", async () => {
   const [good, server] = [store().keys, store().servers[2]!];
   const kind = "/opt/ha-cluster/kind-elasticsearch.sh";
-  await server.output(`echo 'elasticsearch_apply_cluster_settings() { [ -n "$WAY_BACK" ]; }' >>${kind}`);
+  await server.output(`echo 'elasticsearch_apply_cluster_settings() { [ -n "$ROLLING_BACK" ]; }' >>${kind}`);
   store().keys = { ...good, version: "8.19.21" };
   assert.match((await store().push(2)).stderr, /The previous files were restored and applied/);
   await server.output(`sed -i '$d' ${kind}`);

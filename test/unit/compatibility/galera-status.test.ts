@@ -74,7 +74,7 @@ describe("the data-loss guard, with a peer that runs the released scripts", () =
       "bin/galera-status.sh",
       `#!/bin/sh\nif [ -e ${newest.root}/run/ha-cluster-founds ]; then cat $ROOT/after; else cat $ROOT/before; fi\n`,
     );
-    return newest.goesOn() === "founds";
+    return newest.goesOn() === "bootstraps";
   }
 
   const writer = [...POWER_CUT_LINES, "wrote last"];

@@ -2,7 +2,7 @@
 # Runtime hooks for Java applications on Tomcat. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
-java_packages() { printf '%s\n' tomcat10 "$(app_driver libmariadb-java libpostgresql-jdbc-java)"; }
+java_packages() { printf '%s\n' tomcat10 "$(app_database_driver libmariadb-java libpostgresql-jdbc-java)"; }
 
 java_config_files() { echo /etc/app/tomcat.xml; }
 

@@ -58,7 +58,7 @@ release_switch_to_configured() {
         rm -f "$ROLLBACK_RELEASE_FILE"
         RELEASE_SWITCHED=yes
     fi
-    [ -z "$WAY_BACK" ] || return 0
+    [ -z "$ROLLING_BACK" ] || return 0
     wanted=$(cat $RELEASE_FILE 2>/dev/null) || return 0
     if [ "$wanted" = "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT_LINK")" ]; then return 0; fi
     release_migrate "$wanted"

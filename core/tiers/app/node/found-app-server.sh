@@ -47,12 +47,12 @@ app_server_pre_release() {
 
 app_server_restore_original_state() {
     systemctl daemon-reload
-    leaving_accept_new
+    leaving_accept_connections
     rm -rf "${APP_ROOT:?}"
     [ ! -e "$ORIGINAL/folder" ] || xargs rm -rf <"$ORIGINAL/folder"
-    originals_remove_installed
+    originals_purge_new_packages
 }
 
 # app_disable_default_service PACKAGE: disables the package's default service, which would otherwise start at the next
 # boot in addition to the application. A package that was installed before adoption has other users and is left alone.
-app_disable_default_service() { is_original "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }
+app_disable_default_service() { is_original_package "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }

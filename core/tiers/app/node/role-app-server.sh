@@ -38,8 +38,8 @@ app_runtime() {
     sed -n 's/^Description=Application (\([a-z]*\))$/\1/p' "$unit" 2>/dev/null || :
 }
 
-# app_driver MARIADB_PACKAGE POSTGRESQL_PACKAGE: prints the driver package for this cluster's database engine.
-app_driver() {
+# app_database_driver MARIADB_PACKAGE POSTGRESQL_PACKAGE: prints the driver package for this cluster's database engine.
+app_database_driver() {
     local settings
     settings=$INCOMING/files$APP_ENV
     [ -e "$settings" ] || settings=$APP_ENV
@@ -55,10 +55,10 @@ app_server_packages() {
 app_server_daemons() {
     local path
     echo app
-    for path in $APP_AGENT_UNIT "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
+    for path in $APP_AGENT_UNIT "$WORKER_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
-app_server_validate() { ! validate_in_view $APP_UNIT || "$(app_runtime)_validate"; }
+app_server_validate() { ! validate_is_staged $APP_UNIT || "$(app_runtime)_validate"; }
 
 # While ROLLBACK_RELEASE_FILE exists, an interrupted push may have left its release running. The baseline of that push
 # still applies.
@@ -100,12 +100,12 @@ $(recent_logs app-agent)"
     fi
     was_out_of_rotation=$RELEASE_SWITCHED
     if [ -e "$LEAVING_MARK" ] || is_pending_release_linked; then was_out_of_rotation=yes; fi
-    [ -z "$WAY_BACK" ] || rm -f "$APP_BASELINE"
+    [ -z "$ROLLING_BACK" ] || rm -f "$APP_BASELINE"
     is_healthy=yes
     app_wait_until_healthy || is_healthy=
     # Accept connections even if the health check failed: the application may recover, and a leftover firewall rule
     # would be hard to diagnose. The exception is a failing new release or a regression, which is rolled back first.
-    if [ -n "$is_healthy" ] || [ -z "$RELEASE_SWITCHED$APP_REGRESSED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
+    if [ -n "$is_healthy" ] || [ -z "$RELEASE_SWITCHED$APP_REGRESSED" ] || [ -n "$ROLLING_BACK" ]; then leaving_accept_connections; fi
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     log "app: healthy on $(app_address)"
@@ -125,7 +125,7 @@ $(recent_logs 'app-release*')"
 app_stop_removed_agent() {
     ! file_owned $APP_AGENT_UNIT && systemctl -q is-active app-agent || return 0
     [ ! -e "$LEAVING_MARK" ] || mv "$LEAVING_MARK" "$INCOMING/leaving"
-    sleep "$SEEN_SECONDS"
+    sleep "$WEIGHT_UPDATE_SECONDS"
     systemctl stop app-agent
     [ ! -e "$INCOMING/leaving" ] || mv "$INCOMING/leaving" "$LEAVING_MARK"
 }
@@ -136,7 +136,7 @@ app_server_unapplied_files() {
     local path
     ! file_owned "$APP_UNIT" || app_is_healthy_and_current || echo "$APP_UNIT"
     ! file_owned "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
-    for path in "$APP_AGENT_UNIT" "$WORKERS"*.service; do
+    for path in "$APP_AGENT_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
         if [ -e "$path" ] && ! is_running "${path##*/}"; then echo "$path"; fi
     done
 }
@@ -152,9 +152,9 @@ app_server_health_problem() { app_is_healthy || echo "the application fails its 
 app_server_leave_service() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
-    leaving_refuse_new "$port"
+    leaving_reject_connections "$port"
     app_wait_until_down
-    wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || log "drain timed out; connections still open: $(leaving_clients "$port")"
+    wait_for "$DRAIN_SECONDS" leaving_is_drained "$port" || log "drain timed out; connections still open: $(leaving_count_connections "$port")"
     : >"$STOPPED"
     systemctl stop app
 }
@@ -210,12 +210,12 @@ app_restart() {
     if systemctl -q is-active app; then
         # shellcheck disable=SC2046 # one word per port
         set -- $(app_ports)
-        leaving_refuse_new "$@"
-        wait_for "$DRAIN_SECONDS" leaving_nobody_on "$@" || log "drain timed out; the restart closes these connections: $(leaving_clients "$@")"
+        leaving_reject_connections "$@"
+        wait_for "$DRAIN_SECONDS" leaving_is_drained "$@" || log "drain timed out; the restart closes these connections: $(leaving_count_connections "$@")"
     fi
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
-        leaving_accept_new
+        leaving_accept_connections
         fail "the application failed to start:
 $(recent_logs app)"
     }
@@ -263,11 +263,11 @@ app_wait_until_healthy() {
     wait_for "$START_SECONDS" app_poll_health
 }
 
-# One attempt for wait_for. Returns 2 (give up) once the HTTP status has been wrong for WRONG_SECONDS.
+# One attempt for wait_for. Returns 2 (give up) once the HTTP status has been wrong for BAD_RESPONSE_SECONDS.
 app_poll_health() {
     ! app_is_healthy "$APP_BASELINE" || return 0
     case $APP_CHECK_RESULT in [1-5]??) ;; *) return 1 ;; esac
     BAD_STATUS_SINCE=${BAD_STATUS_SINCE:-$(uptime_centiseconds)}
-    [ $(($(uptime_centiseconds) - BAD_STATUS_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
+    [ $(($(uptime_centiseconds) - BAD_STATUS_SINCE)) -lt $((BAD_RESPONSE_SECONDS * 100)) ] || return 2
     return 1
 }

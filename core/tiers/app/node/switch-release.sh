@@ -22,7 +22,7 @@ start_linked_release() {
     [ -z "$1" ] || rm -f "$APP_BASELINE"
     is_healthy=yes
     app_wait_until_healthy || is_healthy=
-    if [ -n "$is_healthy$1" ]; then leaving_accept_new; fi
+    if [ -n "$is_healthy$1" ]; then leaving_accept_connections; fi
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     # The next server may only be drained after load balancers send requests here again.
@@ -32,12 +32,12 @@ $(app_failure_logs)"
 # A failing worker is reported but does not undo the switch: the stack file may define workers for a newer release.
 restart_all_workers() {
     local path
-    for path in "$WORKERS"*.service; do
+    for path in "$WORKER_UNIT_PREFIX"*.service; do
         [ -e "$path" ] || continue
         settle_step worker_restart "${path##*/}"
         if [ -n "$STEP_FAILED" ]; then
-            settle_complain "a worker fails with $(readlink "$CURRENT_LINK"):"
-            settle_say_reason
+            settle_log_error "a worker fails with $(readlink "$CURRENT_LINK"):"
+            settle_print_step_error
         fi
     done
 }
@@ -97,15 +97,15 @@ if [ -z "$STEP_FAILED" ]; then
     log "switched from $previous_release to $release"
     exit 0
 fi
-settle_complain "cannot switch to $release:"
-settle_say_reason
+settle_log_error "cannot switch to $release:"
+settle_print_step_error
 SWITCH_IN_PROGRESS=
 link_release "$previous_release"
 settle_step start_linked_release BACK
 if [ -n "$STEP_FAILED" ]; then
-    settle_complain "the previous release, $previous_release, also fails after the rollback:"
-    settle_say_reason
+    settle_log_error "the previous release, $previous_release, also fails after the rollback:"
+    settle_print_step_error
 else
-    settle_complain "rolled back to $previous_release, which is serving again"
+    settle_log_error "rolled back to $previous_release, which is serving again"
 fi
 exit 1

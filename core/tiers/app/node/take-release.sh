@@ -129,7 +129,7 @@ release_link_initial() {
     local path
     if release_is_linked; then return 0; fi
     # Keep the link during a rollback, because there is no earlier release to return to.
-    if [ -n "$WAY_BACK" ] && file_exists $CURRENT_LINK; then return 0; fi
+    if [ -n "$ROLLING_BACK" ] && file_exists $CURRENT_LINK; then return 0; fi
     [ -s "$INCOMING/release" ] || fail "this server has no release: $CURRENT_LINK is missing"
     release_discard_pending
     path=$(cat "$INCOMING/release")

@@ -2,13 +2,13 @@
 # Manages the background workers, which share the application's release and environment. Sourced by role-app-server.sh.
 set -eu
 
-WORKERS=/etc/systemd/system/app-worker- # followed by NAME.service
+WORKER_UNIT_PREFIX=/etc/systemd/system/app-worker- # followed by NAME.service
 
 # Stops the workers whose unit files this push removed. Deletes their boot symlinks directly, because systemd cannot
 # disable a unit that has no file.
 workers_stop_removed() {
     local path unit
-    grep -s "^$WORKERS" "$INCOMING/paths" | while read -r path; do
+    grep -s "^$WORKER_UNIT_PREFIX" "$INCOMING/paths" | while read -r path; do
         unit=${path##*/}
         if [ -e "$path" ] || [ "${unit##*.}" != service ]; then continue; fi
         systemctl -q stop "$unit" 2>/dev/null || :
@@ -22,7 +22,7 @@ workers_stop_removed() {
 workers_apply() {
     local path unit
     workers_stop_removed
-    for path in "$WORKERS"*.service; do
+    for path in "$WORKER_UNIT_PREFIX"*.service; do
         [ -e "$path" ] || continue
         unit=${path##*/}
         keep_running_at_boot "${unit%.service}"

@@ -3,7 +3,7 @@
 set -eu
 
 # Uses apache2-bin, because the apache2 package would add a second web server service.
-php_packages() { printf '%s\n' apache2-bin media-types php-fpm "$(app_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
+php_packages() { printf '%s\n' apache2-bin media-types php-fpm "$(app_database_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
 
 php_config_files() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/systemd/system/app-php.service; }
 

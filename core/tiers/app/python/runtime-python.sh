@@ -4,7 +4,7 @@ set -eu
 
 GUNICORN_CONFIG=/etc/gunicorn.conf.py
 
-python_packages() { printf '%s\n' gunicorn python3-flask "$(app_driver python3-pymysql python3-psycopg2)"; }
+python_packages() { printf '%s\n' gunicorn python3-flask "$(app_database_driver python3-pymysql python3-psycopg2)"; }
 
 python_config_files() { echo $GUNICORN_CONFIG; }
 

@@ -2,7 +2,7 @@
 # Runtime hooks for Ruby applications on Puma. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
-rails_packages() { printf '%s\n' puma ruby-rails "$(app_driver ruby-mysql2 ruby-pg)" ruby-bundler; }
+rails_packages() { printf '%s\n' puma ruby-rails "$(app_database_driver ruby-mysql2 ruby-pg)" ruby-bundler; }
 
 rails_config_files() { echo /etc/app/puma.rb; }
 

@@ -5,7 +5,7 @@ set -eu
 
 . "$HERE/backup-repository.sh"
 
-# Identifies the destination that the key and password belong to, with the same PLACE=… line as in BACKUP_FACTS.
+# Identifies the destination that the key and password belong to, with the same PLACE=… line as in BACKUP_SETTINGS.
 BACKUP_SECRETS_DESTINATION=/etc/ha-cluster/secrets/backup-place
 # Keeps the old password after a push of secrets that could not be tested, until the matching settings arrive.
 BACKUP_PREVIOUS_PASSWORD=$STATE/backup-former-password
@@ -14,17 +14,17 @@ BACKUP_PREVIOUS_PASSWORD=$STATE/backup-former-password
 incoming_or_installed() { if [ -e "$INCOMING/files$1" ]; then echo "$INCOMING/files$1"; else echo "$1"; fi; }
 
 # backup_packages EXTRA_PACKAGE…: prints the packages to install if backups are enabled.
-backup_packages() { [ ! -e "$(incoming_or_installed "$BACKUP_FACTS")" ] || echo "restic openssh-client $*" | xargs -n 1; }
+backup_packages() { [ ! -e "$(incoming_or_installed "$BACKUP_SETTINGS")" ] || echo "restic openssh-client $*" | xargs -n 1; }
 
-# backup_take: rejects settings that would break backups. Skipped on a new server, which must be
+# backup_validate_settings: rejects settings that would break backups. Skipped on a new server, which must be
 # deployable while the backup host is down.
-backup_take() (
+backup_validate_settings() (
     grep -qE '^(new|changed) /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" && [ -s "$STATE/owned/files" ] || exit 0
     old_password_file=$BACKUP_PASSWORD
-    BACKUP_FACTS=$(incoming_or_installed "$BACKUP_FACTS") BACKUP_HOST_KEY=$(incoming_or_installed "$BACKUP_HOST_KEY")
+    BACKUP_SETTINGS=$(incoming_or_installed "$BACKUP_SETTINGS") BACKUP_HOST_KEY=$(incoming_or_installed "$BACKUP_HOST_KEY")
     BACKUP_KEY=$(incoming_or_installed "$BACKUP_KEY") BACKUP_PASSWORD=$(incoming_or_installed "$BACKUP_PASSWORD")
     # Secrets are pushed first. Those for a new destination are tested later, when its settings arrive.
-    [ -e "$BACKUP_FACTS" ] || exit 0
+    [ -e "$BACKUP_SETTINGS" ] || exit 0
     if [ "$(setting "$(incoming_or_installed $BACKUP_SECRETS_DESTINATION)" PLACE)" != "$(backup_setting PLACE)" ]; then
         [ -e "$BACKUP_PREVIOUS_PASSWORD" ] || [ ! -e "$old_password_file" ] || cp "$old_password_file" "$BACKUP_PREVIOUS_PASSWORD"
         exit 0
@@ -43,8 +43,8 @@ repository_add_password() (
 )
 
 backup_apply() {
-    if ! file_owned "$BACKUP_FACTS"; then
-        file_changed "$BACKUP_FACTS" || return 0
+    if ! file_owned "$BACKUP_SETTINGS"; then
+        file_changed "$BACKUP_SETTINGS" || return 0
         systemctl stop 'ha-cluster-backup.*'
         rm -rf "/etc/systemd/system/timers.target.wants/$BACKUP_TIMER" "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup"
         systemctl daemon-reload
@@ -52,9 +52,9 @@ backup_apply() {
         return
     fi
     running_unit_apply "$BACKUP_TIMER"
-    if [ -z "$WAY_BACK" ] && file_changed "$BACKUP_FACTS" && ! repository_ensure_exists; then
+    if [ -z "$ROLLING_BACK" ] && file_changed "$BACKUP_SETTINGS" && ! repository_ensure_exists; then
         log "backups: WARNING: cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     fi
 }
 
-backup_unapplied() { ! file_owned "$BACKUP_FACTS" || is_running "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }
+backup_unapplied_files() { ! file_owned "$BACKUP_SETTINGS" || is_running "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }

@@ -2,7 +2,7 @@
 # Access to the restic repository that is configured in the stack file. Source common.sh first.
 set -eu
 
-BACKUP_FACTS=/etc/ha-cluster/backup
+BACKUP_SETTINGS=/etc/ha-cluster/backup
 BACKUP_HOST_KEY=/etc/ha-cluster/backup-host-key
 BACKUP_KEY=/etc/ha-cluster/secrets/backup-key
 # Has the form PASSWORD=…, so that a push redacts the password as a whole rather than word by word.
@@ -12,7 +12,7 @@ BACKUP_TIMER=ha-cluster-backup.timer
 
 RESTIC_CACHE_OPTION=--no-cache # a cache would hide that the repository has lost data
 
-backup_setting() { setting "$BACKUP_FACTS" "$1"; }
+backup_setting() { setting "$BACKUP_SETTINGS" "$1"; }
 
 is_ssh_repository() { [ -n "$(backup_setting HOST)" ]; }
 

@@ -31,24 +31,24 @@ restore_scratch_stop() {
     rm -rf $SCRATCH
 }
 
-# scratch_watch: stops the scratch instance before it fills the disk, and writes the error to WORK/short. The
+# watch_scratch_disk: stops the scratch instance before it fills the disk, and writes the error to WORK/short. The
 # space that a dump needs is not known in advance.
-scratch_watch() {
+watch_scratch_disk() {
     while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_kib)" -ge $RESERVED_DISK_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0
     echo "The scratch instance on $(uname -n) was stopped: less than $((RESERVED_DISK_KIB / 1024)) MiB of disk space was left. $SCRATCH_FULL_CODE" >"$WORK/short"
     restore_scratch_stop
 }
 
-restore_scratch_room() {
+restore_create_scratch_dir() {
     [ ! -e $SCRATCH ] || return 0
     [ "$(restore_free_kib)" -ge $((RESERVED_DISK_KIB * 2)) ] || fail "Cannot start a scratch instance on $(uname -n): only $(($(restore_free_kib) / 1024)) MiB of disk space is free. $SCRATCH_FULL_CODE"
     mkdir $SCRATCH
-    scratch_watch 8>&- 9>&- >/dev/null 2>&1 &
+    watch_scratch_disk 8>&- 9>&- >/dev/null 2>&1 &
 }
 
 restore_scratch_begin() {
-    restore_scratch_room
+    restore_create_scratch_dir
     # shellcheck disable=SC2034 # used by the engine scripts
     IN_SCRATCH=yes
 }
@@ -122,7 +122,7 @@ restore_replace() {
     : >"$PARTIAL_RESTORE_MARKER"
     run_step recreate_and_load "$1"
     # Retry after a read error. The backup was just readable, so another server has pruned the repository meanwhile.
-    if [ -n "$STEP_FAILED" ]; then
+    if [ -n "$BACKUP_STEP_FAILED" ]; then
         [ -e "$WORK/unread" ] || exit 1
         recreate_and_load "$1"
     fi

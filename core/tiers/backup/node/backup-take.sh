@@ -96,7 +96,7 @@ take_backup() {
     backup_upload "$DUMP_FILE" "ha-cluster,why=$1" dump_for_backup "$1" || fail_backup "$1"
     rm -f "$FAILED_ATTEMPTS_FILE"
     case $1 in schedule | operator) [ -e "$PRUNE_DUE_MARKER" ] || : >"$PRUNE_DUE_MARKER" ;; esac
-    log "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
+    log "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMP_LABEL$DATABASE"
     omitted=$(call_backup_hook list_omitted | paste -s -d ' ')
     [ -z "$omitted" ] || log "WARNING: $OMITTED_MESSAGE: $omitted"
 }
@@ -145,7 +145,7 @@ take_all_backups() {
     backup_require_dataset_id
     backup_listing 300 >"$WORK/listing"
     run_step logs_archive "$1"
-    LOGS_FAILED=$STEP_FAILED retry_delayed='' # while base backups fail, the last good one must not expire
+    LOGS_FAILED=$BACKUP_STEP_FAILED retry_delayed='' # while base backups fail, the last good one must not expire
     for name in $(list_databases); do
         select_database "$name"
         if [ "$1" = schedule ]; then
@@ -156,7 +156,7 @@ take_all_backups() {
     done
     # Don't prune during a restore, which may be reading the oldest backup.
     [ ! -e "$PRUNE_DUE_MARKER" ] || [ -n "$(list_locked_databases)" ] || prune_expired_backups
-    [ -z "$STEP_FAILED" ] || exit 1
+    [ -z "$BACKUP_STEP_FAILED" ] || exit 1
     [ -n "$retry_delayed" ] || rm -f "$LAST_FAILURE"
 }
 

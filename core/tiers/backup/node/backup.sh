@@ -36,7 +36,7 @@
 #   NODE, NODES              the address of this server, and those of all servers of its tier
 #   DEFAULT_DATABASE         the application's database
 #   TARGET_NOUN              "database" or "store", for messages
-#   DUMPED                   the text that precedes the database name in the report of a new backup
+#   DUMP_LABEL                   the text that precedes the database name in the report of a new backup
 #   OMITTED_MESSAGE          introduces the list of objects that a dump omits
 #   VERIFIED_MESSAGE         reports what load_and_verify has confirmed
 #   list_databases           prints the names of all databases
@@ -73,7 +73,7 @@ WORK=$STATE/backup/work # temporary files, such as `words` (a command's error ou
 LAST_FAILURE=$STATE/backup/failed             # the error of the last scheduled backup, if it failed
 DUMP_TRAILER='-- ha-cluster: this dump is whole' # ends every dump. Part of the backup format, so it must not change
 IN_SCRATCH=
-STEP_FAILED=
+BACKUP_STEP_FAILED=
 
 # select_database DB: sets the database on which the other functions act.
 select_database() {
@@ -88,7 +88,7 @@ require_declared_database() {
     case " $(list_databases) " in *" $DATABASE "*) ;; *) fail "This cluster has no database $DATABASE: add it to \`database.databases\`, then run: pulumi up" ;; esac
 }
 
-# run_step COMMAND…: runs the command in a subshell, and sets STEP_FAILED instead of exiting if it fails.
+# run_step COMMAND…: runs the command in a subshell, and sets BACKUP_STEP_FAILED instead of exiting if it fails.
 # "( … ) || …" would not work, because the shell ignores `set -e` inside a condition.
 run_step() {
     local code
@@ -96,7 +96,7 @@ run_step() {
     (set -e && "$@")
     code=$?
     set -e
-    [ $code -eq 0 ] || STEP_FAILED=yes
+    [ $code -eq 0 ] || BACKUP_STEP_FAILED=yes
 }
 
 # acquire_backup_lock SECONDS: allows one backup operation per server at a time. Also lowers this process's priority, so
@@ -171,9 +171,9 @@ print_backup_status() {
 if [ "${1-}" = --engine ]; then
     ENGINE=$2
     shift 2
-    [ ! -e "$BACKUP_FACTS" ] || CLUSTER=$(backup_setting CLUSTER)
+    [ ! -e "$BACKUP_SETTINGS" ] || CLUSTER=$(backup_setting CLUSTER)
 else
-    [ -e "$BACKUP_FACTS" ] || fail "This cluster has no backups. Add \`backup\` to the stack file (docs/backups.md), then run: pulumi up"
+    [ -e "$BACKUP_SETTINGS" ] || fail "This cluster has no backups. Add \`backup\` to the stack file (docs/backups.md), then run: pulumi up"
     ENGINE=$(backup_setting ENGINE) CLUSTER=$(backup_setting CLUSTER)
 fi
 # shellcheck source=/dev/null
@@ -196,7 +196,7 @@ case "${1-} $#" in
 'data 1') backup_require_dataset_id && echo "$DATASET_ID" ;;
 'due 1')
     run_step sync_lockout
-    STEP_FAILED=
+    BACKUP_STEP_FAILED=
     logs_purge_if_disk_low
     if [ "$(find_backup_node)" != "$NODE" ]; then
         rm -f "$LAST_FAILURE"
@@ -206,7 +206,7 @@ case "${1-} $#" in
     fi
     acquire_backup_lock 0 || exit 0
     run_step take_scheduled_backups 2>"$WORK/reason"
-    [ -z "$STEP_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
+    [ -z "$BACKUP_STEP_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
     ;;
 'now 1')
     require_backup_lock

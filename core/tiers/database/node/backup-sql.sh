@@ -14,7 +14,7 @@ NODE=$(setting "$FACTS" NODE)
 NODES=$(setting "$FACTS" NODES)
 DEFAULT_DATABASE=$(setting "$FACTS" DATABASE)
 TARGET_NOUN=database
-DUMPED='SQL of '
+DUMP_LABEL='SQL of '
 OMITTED_MESSAGE='the rows of these tables are not replicated, and may be missing from the backup'
 VERIFIED_MESSAGE='every table matches the backup'
 
@@ -61,9 +61,9 @@ $(sed -n 's/^</    in the backup/p; s/^>/    restored     /p' "$WORK/differences
 # sql_sync_users: reapplies the stack file's privileges on DATABASE, because a dump may contain outdated ones. Also
 # locks or unlocks the database's users to match its lockout state.
 sql_sync_users() (
-    [ -e "$USERS_FACTS" ] || exit 0
-    user_pattern=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_FACTS" | paste -s -d '|')
-    users_mend "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($user_pattern)\$" >/dev/null
+    [ -e "$USERS_SETTINGS" ] || exit 0
+    user_pattern=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_SETTINGS" | paste -s -d '|')
+    users_reconcile "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($user_pattern)\$" >/dev/null
 )
 
 # sql_sync_users_or_warn: a failure is only a warning, because the data is already fully restored.

@@ -79,7 +79,7 @@ import_replace() {
     count=$(call_backup_hook import_count)
     if [ "$count" != 0 ]; then
         [ "$1" = force ] || fail "Database $DATABASE is no longer empty. Add --replace to overwrite it."
-        if [ -e "$BACKUP_FACTS" ]; then
+        if [ -e "$BACKUP_SETTINGS" ]; then
             backup_require_dataset_id
             take_backup restore
         fi

@@ -58,7 +58,7 @@ print_engine_mismatch() {
 database_pre_install() {
     [ -z "$(print_engine_mismatch)" ] || fail "$(print_engine_mismatch)"
     call_engine_hook pre_install
-    backup_take
+    backup_validate_settings
 }
 
 database_apply() {
@@ -72,8 +72,8 @@ database_apply() {
 database_unapplied_files() {
     call_engine_hook unapplied_files
     # Skip this during a package update: after an interrupted run, this node's files are older than the cluster's users.
-    [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(detect_database_engine)")" ] || echo "$USERS_FACTS"
-    backup_unapplied
+    [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(detect_database_engine)")" ] || echo "$USERS_SETTINGS"
+    backup_unapplied_files
 }
 
 # upgrade.sh calls this hook in the new scripts before they replace the installed ones.

@@ -50,7 +50,7 @@ export function usersSecretFiles(
   return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${accessFingerprint(access)}\n`)];
 }
 
-/** A fingerprint that shows whether the user list and the passwords belong together; see users_agree in database-users.sh. */
+/** A fingerprint that shows whether the user list and the passwords belong together; see users_secrets_match in database-users.sh. */
 function accessFingerprint(access: DatabaseAccess): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }

@@ -23,24 +23,24 @@ elasticsearch_master() { elasticsearch_request "$1" '_cat/master?h=ip&master_tim
 # elasticsearch_shards ADDRESS: prints one line "INDEX SHARD STATE ADDRESS" per shard copy.
 elasticsearch_shards() { elasticsearch_request "$1" '_cat/shards?h=index,shard,state,ip' 2>/dev/null; }
 
-# elasticsearch_own ADDRESS: prints the cluster UUID from the node's local state, which needs no master.
-elasticsearch_own() { elasticsearch_request "$1" '_cluster/state/version?local=true&filter_path=cluster_uuid' 2>/dev/null; }
+# elasticsearch_local_state ADDRESS: prints the cluster UUID from the node's local state, which needs no master.
+elasticsearch_local_state() { elasticsearch_request "$1" '_cluster/state/version?local=true&filter_path=cluster_uuid' 2>/dev/null; }
 
-elasticsearch_is_member() { elasticsearch_own "$1" | grep cluster_uuid | grep -qv _na_; }
+elasticsearch_is_member() { elasticsearch_local_state "$1" | grep cluster_uuid | grep -qv _na_; }
 
 elasticsearch_has_initializing_shards() { elasticsearch_shards "$1" | awk -v node="$1" '$3 == "INITIALIZING" && $4 == node' | grep -q .; }
 
 # Before the master allocates shards to a node that has just joined, it fetches the list of shards on that node's disk.
-elasticsearch_has_placed() {
+elasticsearch_has_allocated_shards() {
     elasticsearch_request "$1" '_cluster/health?wait_for_events=languid&timeout=3s' 2>/dev/null | grep -qF '"number_of_in_flight_fetch":0,'
 }
 
 elasticsearch_node_problem() {
-    if ! elasticsearch_own "$1" >/dev/null; then
+    if ! elasticsearch_local_state "$1" >/dev/null; then
         echo "Elasticsearch does not answer"
     elif ! elasticsearch_master "$1" >/dev/null; then
         echo "the node has not discovered a master"
-    elif ! elasticsearch_has_placed "$1" || elasticsearch_has_initializing_shards "$1"; then
+    elif ! elasticsearch_has_allocated_shards "$1" || elasticsearch_has_initializing_shards "$1"; then
         echo "the node does not have all of its shards $STORE_SYNCING_SUFFIX"
     fi
 }
@@ -109,9 +109,9 @@ elasticsearch_hand_over() {
         fail "Cannot exclude this node from the Elasticsearch voting configuration. Check the other server with: ha-cluster verify"
 }
 
-# elasticsearch_leads_alone: returns 2 if there is no master. It also checks the node count, because a node still
+# elasticsearch_is_sole_master: returns 2 if there is no master. It also checks the node count, because a node still
 # reports itself as the master until it notices that its peers are gone.
-elasticsearch_leads_alone() {
+elasticsearch_is_sole_master() {
     elasticsearch_has_clients || return 2
     elasticsearch_request "$(store_fact NODE)" _cluster/health 2>/dev/null | grep -qF '"number_of_nodes":1,'
 }
@@ -121,7 +121,7 @@ elasticsearch_leads_alone() {
 elasticsearch_force_quorum() {
     local output
     elasticsearch_is_member "$(store_fact NODE)" || fail "Cannot promote this server: Elasticsearch is not running here, or never had the data. Nothing was changed."
-    if ! wait_for "$STORE_SYNC_SECONDS" elasticsearch_leads_alone; then
+    if ! wait_for "$STORE_SYNC_SECONDS" elasticsearch_is_sole_master; then
         # A node without a master can hang on shutdown until systemd kills it after 90 s.
         timeout 10 systemctl stop elasticsearch || store_systemctl kill -s KILL || :
         store_systemctl stop
@@ -140,7 +140,7 @@ elasticsearch_force_quorum() {
 
 # Only the master reports the cluster-wide warnings, so that each appears once.
 elasticsearch_warnings() {
-    store_disk_warns /var/lib/elasticsearch
+    store_warn_disk_usage /var/lib/elasticsearch
     [ "$(elasticsearch_master "$(store_fact NODE)" | tr -d ' ')" = "$(store_fact NODE)" ] || return 0
     elasticsearch_shards "$(store_fact NODE)" | awk -v "lost=$ELASTICSEARCH_SHARD_LOST" '
         { copies[$1, $2]++; index_of[$1, $2] = $1; started[$1, $2] += $3 ~ /^(STARTED|RELOCATING)$/ }

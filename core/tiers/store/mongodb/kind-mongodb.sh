@@ -12,7 +12,7 @@ mongodb_is_loading_data() { "$HERE/mongodb.py" takes_data; }
 
 mongodb_rejects_login() { "$HERE/mongodb.py" refuses; }
 
-mongodb_warnings() { store_disk_warns /var/lib/mongodb; }
+mongodb_warnings() { store_warn_disk_usage /var/lib/mongodb; }
 
 mongodb_next_key() { [ ! -e "$STORE_EXTRA_PASSWORDS" ] || setting "$STORE_EXTRA_PASSWORDS" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }
 

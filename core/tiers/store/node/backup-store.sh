@@ -26,7 +26,7 @@ DEFAULT_DATABASE=$ENGINE
 TARGET_NOUN=store
 FLAVOR_KEY=stores.$ENGINE.flavor
 COPY_BACKUP_ID=
-DUMPED=
+DUMP_LABEL=
 OMITTED_MESSAGE=
 VERIFIED_MESSAGE='the restored data matches the backup'
 
@@ -90,12 +90,12 @@ restore_as_copy() {
     log "backup $1: restored as $COPY_NAME in $(seconds_since "$began") s; the live data is unchanged"
 }
 
-store_backup_lockout_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else run_backup_python state 2>/dev/null || :; fi; }
+store_backup_lockout_state() { if [ -e "$STORE_BLOCK_CLIENTS_UNIT" ]; then echo shut; else run_backup_python state 2>/dev/null || :; fi; }
 
 # The firewall rule is a systemd unit, so that it survives a reboot. It restarts with nftables.service, which flushes
 # all tables when it stops.
 enable_lockout_firewall() {
-    cat >"$STORE_SHUT.new" <<END
+    cat >"$STORE_BLOCK_CLIENTS_UNIT.new" <<END
 [Unit]
 Description=Keeps applications out until a restore has come to its end
 After=nftables.service
@@ -112,16 +112,16 @@ ExecStop=-/usr/sbin/nft delete table ip ha_cluster_shut
 [Install]
 WantedBy=multi-user.target
 END
-    chmod 0644 "$STORE_SHUT.new"
-    mv "$STORE_SHUT.new" "$STORE_SHUT"
-    systemctl -q enable --now "${STORE_SHUT##*/}"
-    sync "$STORE_SHUT" "${STORE_SHUT%/*}" "${STORE_SHUT%/*}/multi-user.target.wants"
+    chmod 0644 "$STORE_BLOCK_CLIENTS_UNIT.new"
+    mv "$STORE_BLOCK_CLIENTS_UNIT.new" "$STORE_BLOCK_CLIENTS_UNIT"
+    systemctl -q enable --now "${STORE_BLOCK_CLIENTS_UNIT##*/}"
+    sync "$STORE_BLOCK_CLIENTS_UNIT" "${STORE_BLOCK_CLIENTS_UNIT%/*}" "${STORE_BLOCK_CLIENTS_UNIT%/*}/multi-user.target.wants"
 }
 
 disable_lockout_firewall() {
-    [ -e "$STORE_SHUT" ] || return 0
-    systemctl -q disable --now "${STORE_SHUT##*/}"
-    rm "$STORE_SHUT"
+    [ -e "$STORE_BLOCK_CLIENTS_UNIT" ] || return 0
+    systemctl -q disable --now "${STORE_BLOCK_CLIENTS_UNIT##*/}"
+    rm "$STORE_BLOCK_CLIENTS_UNIT"
     systemctl daemon-reload
 }
 
@@ -139,7 +139,7 @@ store_backup_lock_out() {
 
 store_backup_disconnect_clients() {
     (flock 6 && enable_lockout_firewall) 6>"$STATE/shut-lock"
-    ! store_serves || run_backup_python dismiss
+    ! store_is_healthy || run_backup_python dismiss
 }
 
 store_backup_end_lockout() {

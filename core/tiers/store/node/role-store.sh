@@ -32,7 +32,7 @@ STORE_SYNC_SECONDS=240 # time allowed for a full copy from a peer
 STORE_PEER_WAIT_SECONDS=35
 STORE_SYNCING_SUFFIX='yet' # see NAME_node_problem; mongodb.py prints it too
 # This unit exists while a restore blocks application connections; see backup-store.sh.
-STORE_SHUT=/etc/systemd/system/ha-cluster-shut.service
+STORE_BLOCK_CLIENTS_UNIT=/etc/systemd/system/ha-cluster-shut.service
 
 . "$HERE/backup-push.sh"
 . "$HERE/elected-push.sh"
@@ -72,9 +72,9 @@ store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
 store_version_key() { echo "stores.$(store_fact STORE).version"; }
 
 store_check_repositories() {
-    package_sources_answer || fail "apt cannot read the repository:
-$(tail -n 6 "$APT_WORDS" | sed 's/^/    /')
-Check stores.$(store_fact STORE).repository, its repositoryKey, and this server's network access$(network_knows_name_server || echo ": it has no name server, see \`nameservers\`")"
+    is_package_repository_usable || fail "apt cannot read the repository:
+$(tail -n 6 "$APT_LOG" | sed 's/^/    /')
+Check stores.$(store_fact STORE).repository, its repositoryKey, and this server's network access$(network_has_name_server || echo ": it has no name server, see \`nameservers\`")"
 }
 
 store_exists_on_peers() {
@@ -93,8 +93,8 @@ store_require_data_source() {
 If they are permanently lost, see \"Recover lost servers\" in docs/$(store_fact STORE).md."
 }
 
-# store_disk_warns PATH: prints a warning if the file system of PATH is at least 80% full.
-store_disk_warns() {
+# store_warn_disk_usage PATH: prints a warning if the file system of PATH is at least 80% full.
+store_warn_disk_usage() {
     df --output=pcent "$1" | awk -v hint="set stores.$(store_fact STORE).flavor to a flavor with a larger disk, or delete data" '
         NR == 2 && $1 + 0 >= 80 { print "the disk is " $1 " full => " hint }
     '
@@ -102,7 +102,7 @@ store_disk_warns() {
 
 store_health_problem() { call_store_hook node_problem "$(store_fact NODE)"; }
 
-store_serves() { [ -z "$(store_health_problem)" ]; }
+store_is_healthy() { [ -z "$(store_health_problem)" ]; }
 
 # store_peers_are_healthy: succeeds if all peers are healthy. Otherwise STORE_PEER_PROBLEMS holds the reasons.
 store_peers_are_healthy() {
@@ -112,7 +112,7 @@ store_peers_are_healthy() {
 }
 
 # For wait_for: returns 0 if all peers are healthy, 1 if they are only syncing, and 2 if any has another problem.
-store_peers_will_serve() {
+store_poll_syncing_peers() {
     ! store_peers_are_healthy || return 0
     if echo "$STORE_PEER_PROBLEMS" | grep -qv "$STORE_SYNCING_SUFFIX\$"; then return 2; fi
     return 1
@@ -123,7 +123,7 @@ store_time_left() { echo $((STORE_DEADLINE - $(uptime_centiseconds) / 100)); }
 # All waits share one deadline: a decommission is killed without a message after 300 s (components/oneTimeCommands.ts).
 store_require_safe_to_stop() {
     STORE_DEADLINE=$(($(uptime_centiseconds) / 100 + STORE_SYNC_SECONDS))
-    wait_for $STORE_PEER_WAIT_SECONDS store_peers_are_healthy || wait_for "$(store_time_left)" store_peers_will_serve || fail "Cannot stop this server while a peer is unhealthy:
+    wait_for $STORE_PEER_WAIT_SECONDS store_peers_are_healthy || wait_for "$(store_time_left)" store_poll_syncing_peers || fail "Cannot stop this server while a peer is unhealthy:
 $STORE_PEER_PROBLEMS
 Restore the previous stack file and repair the peers first: ha-cluster verify --repair"
     wait_for "$(store_time_left)" store_is_removable || fail "Cannot stop this server, because it holds data that no peer has:
@@ -138,16 +138,16 @@ store_is_removable() {
 
 store_is_in_service() {
     [ -e "$STORE_DEPLOYED_MARKER" ] || return 1
-    store_serves || "$(store_fact STORE)_has_clients" 2>/dev/null
+    store_is_healthy || "$(store_fact STORE)_has_clients" 2>/dev/null
 }
 
 store_pre_install() {
     local package version path
-    [ ! -e $STORE_SHUT ] || ! grep -qE '^removed /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" ||
+    [ ! -e $STORE_BLOCK_CLIENTS_UNIT ] || ! grep -qE '^removed /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" ||
         fail "Cannot remove the backup configuration: an unfinished restore blocks applications on this server, and unblocking them needs that configuration. First run: ha-cluster restore --reopen"
-    backup_take
+    backup_validate_settings
     if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_check_repositories; fi
-    [ "$(store_fact ONE_WAY)" != yes ] || packages_of_other_versions "$INCOMING/files$VERSIONS" | while read -r package version; do
+    [ "$(store_fact ONE_WAY)" != yes ] || list_mismatched_packages "$INCOMING/files$VERSIONS" | while read -r package version; do
         dpkg --compare-versions "$version" gt "$(package_version "$package")" ||
             fail "Cannot downgrade $package from $(package_version "$package"): older versions cannot read its data. Set $(store_version_key) to the installed version."
     done
@@ -198,13 +198,13 @@ store_apply() {
     # A server that is created during a restore must block applications as the writer does.
     # Errors are ignored, because the first servers of a store have no writer to query.
     # shellcheck disable=SC2031 # the installed file is intended, not the path that a subshell sets
-    ! file_owned "$BACKUP_FACTS" || "$HERE/backup.sh" follow 2>/dev/null || :
+    ! file_owned "$BACKUP_SETTINGS" || "$HERE/backup.sh" follow 2>/dev/null || :
 }
 
 store_wait_until_healthy() {
     local daemon
     ! wait_for $STORE_SYNC_SECONDS store_poll_startup || return 0
-    ! store_background_task | grep . >&2 || exit "$GOES_ON"
+    ! store_background_task | grep . >&2 || exit "$EXIT_STILL_RUNNING"
     fail "$(store_fact STORE) did not become healthy: $(store_health_problem)
 $(for daemon in $(store_daemons); do recent_logs "$daemon"; done)"
 }
@@ -217,7 +217,7 @@ store_background_task() { ! store_is_loading_data || echo "This server is still 
 
 # For wait_for: returns 2 if a daemon has exited with an error, because waiting will not help.
 store_poll_startup() {
-    ! store_serves || return 0
+    ! store_is_healthy || return 0
     ! store_systemctl show -p Result | grep -qx Result=exit-code || return 2
     call_store_hook join || :
     return 1
@@ -226,7 +226,7 @@ store_poll_startup() {
 store_unapplied_files() {
     local daemon path
     file_owned $STORE_FACTS || return 0
-    backup_unapplied
+    backup_unapplied_files
     elected_unapplied_files
     for daemon in $(store_daemons); do
         if ! is_running "$daemon"; then
@@ -237,9 +237,9 @@ store_unapplied_files() {
             ! changed_while_running "$(running_since "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
-    if ! store_is_loading_data && ! wait_for 5 store_serves; then
+    if ! store_is_loading_data && ! wait_for 5 store_is_healthy; then
         store_fact RESTARTS_FOR | xargs -n 1
-    elif [ ! -e "$STORE_DEPLOYED_MARKER" ] || ! store_serves || store_rejects_login; then
+    elif [ ! -e "$STORE_DEPLOYED_MARKER" ] || ! store_is_healthy || store_rejects_login; then
         echo $STORE_FACTS # makes the push wait for the server without restarting it
     fi
 }
@@ -253,7 +253,7 @@ store_leave_service() {
 store_resume_service() { store_systemctl start --no-block || :; }
 
 store_step_down() {
-    [ ! -e $STORE_SHUT ] && call_store_hook is_writer || return 0
+    [ ! -e $STORE_BLOCK_CLIENTS_UNIT ] && call_store_hook is_writer || return 0
     store_peers_are_healthy || fail "Cannot hand over the writer role while a peer is unhealthy:
 $STORE_PEER_PROBLEMS"
     trap store_resume_service EXIT

@@ -18,7 +18,7 @@ store_backup_dump() {
 }
 
 store_backup_read() {
-    restore_scratch_room
+    restore_create_scratch_dir
     cat >"$SCRATCH/dump.rdb" || return 1
     chown -R redis "$SCRATCH"
     runuser -u redis -- redis-check-rdb "$SCRATCH/dump.rdb" >"$WORK/checked" || fail "$(grep -A 1 'RDB ERROR' "$WORK/checked" | tail -n 1)"

@@ -100,7 +100,7 @@ redis_has_reached_offset() { [ "$(redis_replication_field "$(store_fact NODE)" m
 redis_warn_replication_lag() {
     local source writer_offset
     source=$(redis_replication_field "$(store_fact NODE)" master_host)
-    [ -n "$source" ] && store_serves || return 0
+    [ -n "$source" ] && store_is_healthy || return 0
     writer_offset=$(redis_replication_field "$source" master_repl_offset)
     wait_for $REDIS_MAX_LAG_SECONDS redis_has_reached_offset "${writer_offset:-0}" ||
         echo "the replica is more than $REDIS_MAX_LAG_SECONDS s behind the writer, so a failover may lose writes => check its load, its disk and its connection to $source"
@@ -108,7 +108,7 @@ redis_warn_replication_lag() {
 
 # Replicas are checked too: they copy all data regardless of maxmemory, and would reject writes once promoted.
 redis_warn_memory_usage() {
-    redis_info "$(store_fact NODE)" memory | awk -F : -v backups="$([ ! -e "$BACKUP_FACTS" ] || echo yes)" '
+    redis_info "$(store_fact NODE)" memory | awk -F : -v backups="$([ ! -e "$BACKUP_SETTINGS" ] || echo yes)" '
         { info[$1] = $2 }
         END {
             no_eviction = info["maxmemory_policy"] == "noeviction"

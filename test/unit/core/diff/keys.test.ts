@@ -206,7 +206,7 @@ test("the summary describes an SSH key rotation", () => {
     standing,
     renderBundles(BUILT, SAMPLES),
   );
-  assert.equal(lines[0], "dc1  app-dc1-1: debian lets debian with key 2 in; nothing stops");
+  assert.equal(lines[0], "dc1  app-dc1-1: the new SSH user or key is authorized; nothing stops");
   assert.deepEqual(lines.slice(-2), [
     "ssh: key version 1 is revoked once all servers accept the new key",
     "customers: no impact",
@@ -217,7 +217,7 @@ test("the summary describes a host key rotation, and rotating to the same key ty
   const standing = new World().standing();
   const now = withKeys({ hostKeys: 2 });
   const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
-  assert.equal(lines[0], "dc1  app-dc1-1: shows host key 2 beside 1; nothing stops");
+  assert.equal(lines[0], "dc1  app-dc1-1: the new SSH host key is added; nothing stops");
   assert.deepEqual(lines.slice(-2), [
     "ssh: host key version 1 is removed once all servers have the new host key",
     "customers: no impact",

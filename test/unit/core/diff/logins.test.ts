@@ -155,7 +155,7 @@ describe("changing the SSH user", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(as("debian")))));
     const planned = createPlan(validate(as("ops"), "dev", deployedLayout(standing)).spec!);
     const lines = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
-    assert.equal(lines[0], "dc1  app-dc1-1: debian lets ops in; nothing stops");
+    assert.equal(lines[0], "dc1  app-dc1-1: the new SSH user or key is authorized; nothing stops");
     assert.equal(lines.length, 10);
     assert.equal(lines.at(-1), "customers: no impact");
   });

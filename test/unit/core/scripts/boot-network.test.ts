@@ -14,7 +14,7 @@ test("rolling back the first push unmasks systemd-networkd, and rolling back a l
     const script = `STATE=${folder.path}; . ${join(ROOT, "core", "scripts", "system", "boot-network.sh")}
       file_owned() { ${ours}; }
       systemctl() { echo "$*"; }
-      boot_as_before`;
+      restore_boot_network`;
     const { status, stdout, stderr } = spawnSync("sh", ["-euc", script], { encoding: "utf8" });
     assert.deepEqual([status, stderr], [0, ""]);
     return /^-q unmask .*systemd-networkd\.service/.test(stdout);

@@ -32,7 +32,7 @@ backend web
 `;
 
 function sh(script: string): string {
-  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} WAY_BACK=; . ${join(NODE, "balancer", "haproxy-state.sh")}`;
+  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; . ${join(NODE, "balancer", "haproxy-state.sh")}`;
   const { stdout, stderr, status } = spawnSync("sh", ["-ec", `${start}; ${script}`], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
   return stdout;
@@ -42,7 +42,7 @@ function knownServers(header: string, lines: string[]): string[] {
   const [state, config] = ["state", "config"].map((name) => join(folder.path, name));
   writeFileSync(state!, `1\n# ${header}\n${lines.join("\n")}\n\n`);
   writeFileSync(config!, CONFIG);
-  const [version, columns, ...servers] = sh(`known_servers ${state!} ${config!}`).trimEnd().split("\n");
+  const [version, columns, ...servers] = sh(`render_server_state ${state!} ${config!}`).trimEnd().split("\n");
   assert.deepEqual([version, columns], ["1", `# ${header}`]);
   return servers;
 }
@@ -86,9 +86,9 @@ describe("a server drained by an operator", () => {
 
   test("is the only entry in the state file for a fresh start, which has no entries if haproxy.cfg is missing", () => {
     writeFileSync(notes, "app1 2026-12-22T03:00:00Z ann@admin1 -\n");
-    sh("haproxy_forget_servers");
+    sh("haproxy_reset_server_state");
     assert.deepEqual(servers(), ["1", app1]);
-    sh("HAPROXY_CONFIG=$STATE/none; haproxy_forget_servers");
+    sh("HAPROXY_CONFIG=$STATE/none; haproxy_reset_server_state");
     assert.deepEqual(servers(), ["1"]);
   });
 
@@ -97,10 +97,10 @@ describe("a server drained by an operator", () => {
       `HERE=$STATE HAPROXY_STATS=none INCOMING=$STATE; printf '#!/bin/sh\\necho "${running}"' >$STATE/ask.sh; chmod +x $STATE/ask.sh`;
     for (const { running, set = "", left } of [
       { running: "4 web 1 app1 x", left: /^app1 / },
-      { running: "4 web 1 app2 x", set: "WAY_BACK=yes;", left: /^app1 / },
+      { running: "4 web 1 app2 x", set: "ROLLING_BACK=yes;", left: /^app1 / },
       { running: "4 web 1 app2 x", left: /^$/ },
     ]) {
-      sh(`${asks(running)}; ${set} haproxy_remember_servers`);
+      sh(`${asks(running)}; ${set} haproxy_save_server_state`);
       assert.match(readFileSync(notes, "utf8"), left);
     }
   });
@@ -113,7 +113,7 @@ test("validation uses an empty server state file and leaves the real one unchang
   writeFileSync(judged, "global\n    server-state-file /var/lib/ha-cluster/haproxy-servers\n");
   const known = `1\n# ${COLUMNS}\n${KNOWN.join("\n")}\n`;
   writeFileSync(remembered, known);
-  const stubs = "validate_in_view() { :; }; original_understands() { :; }; validate_by() { :; }";
+  const stubs = "validate_is_staged() { :; }; original_daemon_supports() { :; }; validate_by() { :; }";
   sh(`${sourcedRole("load-balancer", folder.path)}; . "$HERE/validate.sh"; ${stubs}; validate_haproxy`);
   const [, read] = /server-state-file (.*)/.exec(readFileSync(judged, "utf8"))!;
   assert.equal(readFileSync(read!, "utf8"), "1\n");
@@ -126,9 +126,9 @@ test("a backend that loses its last healthy server is reported, but one that was
   const config = `printf 'backend web\\n server app1\\nbackend api\\n' >$STATE/asked; HAPROXY_CONFIG=$STATE/asked INCOMING=$STATE`;
   const seen = (web: string): string =>
     sh(
-      `${config}; haproxy_statistics() { printf '${of("UP", "DOWN")}'; }; haproxy_served >$INCOMING/served; haproxy_statistics() { printf '${of(web, "DOWN")}'; }; haproxy_unserved`,
+      `${config}; haproxy_statistics() { printf '${of("UP", "DOWN")}'; }; haproxy_list_up_backends >$INCOMING/served; haproxy_statistics() { printf '${of(web, "DOWN")}'; }; haproxy_list_newly_down_backends`,
     );
   assert.equal(seen("DOWN"), "web\n");
   assert.equal(seen("UP 1/2"), "");
-  assert.equal(sh(`haproxy_statistics() { echo redis.writer,a,${"0,".repeat(15)}UP; }; haproxy_served`), "");
+  assert.equal(sh(`haproxy_statistics() { echo redis.writer,a,${"0,".repeat(15)}UP; }; haproxy_list_up_backends`), "");
 });

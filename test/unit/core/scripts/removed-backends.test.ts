@@ -15,8 +15,8 @@ const [GONE, STAYS] = ["198.51.100.31:8080", "198.51.100.32:8080"];
 /** Runs the function under test with HAProxy's files and the stub commands in the working directory. */
 const SCRIPT = `. ${join(ROOT, "core/scripts/push/common.sh")}
 . ${join(ROOT, "core/scripts/balancer/haproxy.sh")}
-HERE=$PWD INCOMING=$PWD HAPROXY_CONFIG=config KEPT_SECONDS=0 DRAIN_SECONDS=1
-haproxy_finish_forgotten`;
+HERE=$PWD INCOMING=$PWD HAPROXY_CONFIG=config HTTP_KEEP_ALIVE_SECONDS=0 DRAIN_SECONDS=1
+haproxy_drain_removed_servers`;
 
 /**
  * Simulates a push that removes a backend server. Returns the output and how often the connections were polled.
@@ -45,7 +45,7 @@ echo >>looks
 cat moment$now
 `,
   );
-  const { stdout, stderr, status } = spawnSync("sh", ["-ec", `WAY_BACK=${wayBack}\n${SCRIPT}\nwc -l <looks`], {
+  const { stdout, stderr, status } = spawnSync("sh", ["-ec", `ROLLING_BACK=${wayBack}\n${SCRIPT}\nwc -l <looks`], {
     cwd: folder.path,
     encoding: "utf8",
     env: { ...process.env, PATH: `${join(folder.path, "bin")}:${process.env["PATH"]!}` },

@@ -33,11 +33,11 @@ function lineUsing(script: string, constant: string): string {
 test("a store waits for peers that are syncing, and not for peers that are down", async () => {
   const verdict = async (stubs: string): Promise<number> => {
     const facts = "store_fact() { case $1 in STORE) echo elasticsearch ;; PEERS) echo 192.0.2.1 ;; esac; }";
-    return (await shell(["role-store.sh"], `${facts}\n${stubs}\nstore_peers_will_serve`)).code;
+    return (await shell(["role-store.sh"], `${facts}\n${stubs}\nstore_poll_syncing_peers`)).code;
   };
-  const syncing = "elasticsearch_own() { :; }; elasticsearch_master() { :; }; elasticsearch_has_placed() { false; }";
+  const syncing = "elasticsearch_local_state() { :; }; elasticsearch_master() { :; }; elasticsearch_has_allocated_shards() { false; }";
   assert.equal(await verdict(syncing), 1);
-  assert.equal(await verdict("elasticsearch_own() { false; }"), 2);
+  assert.equal(await verdict("elasticsearch_local_state() { false; }"), 2);
   const [, mongodb] = /said\["secondary"\]\):\n +print\("(.*)"\)/.exec(scripts["mongodb.py"]!)!;
   assert.equal(await verdict(`elasticsearch_node_problem() { echo '${mongodb!}'; }`), 1);
 });
@@ -45,8 +45,8 @@ test("a store waits for peers that are syncing, and not for peers that are down"
 test("promoting an Elasticsearch server reports the indices that lost a shard", async () => {
   const { stdout } = await shell(
     ["role-store.sh"],
-    `store_fact() { echo 192.0.2.1; }; store_disk_warns() { :; }; elasticsearch_master() { echo 192.0.2.1; }
-elasticsearch_is_member() { :; }; elasticsearch_leads_alone() { :; }
+    `store_fact() { echo 192.0.2.1; }; store_warn_disk_usage() { :; }; elasticsearch_master() { echo 192.0.2.1; }
+elasticsearch_is_member() { :; }; elasticsearch_is_sole_master() { :; }
 elasticsearch_shards() { printf 'orders 0 UNASSIGNED\\ninvoices 0 STARTED\\n'; }
 elasticsearch_force_quorum`,
   );
@@ -60,9 +60,9 @@ test("a PostgreSQL node promotes its etcd member if that is a learner", async ()
     const { stdout } = await shell(
       ["engine-postgresql.sh"],
       `mkdir -p stubs; printf '#!/bin/sh\\necho open\\n' >stubs/ask.sh; chmod +x stubs/ask.sh; cp postgresql-etcd.sh stubs; HERE=$PWD/stubs
-pg_fact() { echo 192.0.2.1; }; pg_part() { echo standby; }; etcd_agrees() { ${hasMajority}; }; etcd_members() { false; }
-wait_for() { shift; "$@"; }; pg_renew() { exit; }
-pg_wait`,
+pg_fact() { echo 192.0.2.1; }; pg_part() { echo standby; }; etcd_has_quorum() { ${hasMajority}; }; etcd_members() { false; }
+wait_for() { shift; "$@"; }; pg_reinit_stale_standby() { exit; }
+pg_wait_until_healthy`,
     );
     return stdout.includes("etcd script: vote");
   };
@@ -76,8 +76,8 @@ test("a probe that times out fails a push only if the service answered before", 
   const { port } = silent.address() as AddressInfo;
   const { stdout: timeout } = await shell([], `"$HERE/ask.sh" status 127.0.0.1 ${port} / 1 ''`);
   const passes = async (answeredBefore: boolean): Promise<boolean> => {
-    const stubs = `probe_all() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; answered_before() { ${answeredBefore}; }; before_was() { :; }; recent_logs() { :; }`;
-    return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_after`)).code === 0;
+    const stubs = `probe_all() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; did_respond_before_push() { ${answeredBefore}; }; describe_probe_baseline() { :; }; recent_logs() { :; }`;
+    return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_check_listeners`)).code === 0;
   };
   assert.deepEqual([await passes(false), await passes(true)], [true, false]);
 });
@@ -87,9 +87,9 @@ test("the reason of a refused user change is shown, and other database output is
     const refusal = scripts[script]!.split("\n").find((line) => line.includes("${USERS_REASON_PREFIX}"))!;
     const { stderr } = await shell(
       ["database-users.sh"],
-      `users_due() { echo remove login ann reports; }; pg_owner_of() { echo owner; }
+      `users_pending_changes() { echo remove login ann reports; }; pg_owner_of() { echo owner; }
 stub_users_remove() { echo 'IDENTIFIED BY hunter2'; ${refusal}; }
-users_mend stub`,
+users_reconcile stub`,
     );
     assert.ok(stderr.includes(/PREFIX\}([^$"]+)/.exec(refusal)![1]!), stderr);
     assert.doesNotMatch(stderr, /hunter2/);
@@ -99,8 +99,8 @@ users_mend stub`,
 test("`restore` suggests --skip-test-restore when the scratch instance does not fit", async () => {
   const stubs = "restore_free_kib() { echo 1000; }; restore_scratch_stop() { :; }";
   for (const code of [
-    "SCRATCH=$WORK/absent; restore_scratch_room",
-    "SCRATCH=$WORK; scratch_watch; fail $(cat short)",
+    "SCRATCH=$WORK/absent; restore_create_scratch_dir",
+    "SCRATCH=$WORK; watch_scratch_disk; fail $(cat short)",
   ]) {
     const writer = { name: "db1", is: ["writer"], ask: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
     const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
@@ -112,7 +112,7 @@ test("`restore` suggests --skip-test-restore when the scratch instance does not 
 });
 
 test("the id of a new backup is read from the line that the server prints", async () => {
-  const variables = "SNAPSHOT=0123abcd began=0 DUMPED= DATABASE=app; : >restic";
+  const variables = "SNAPSHOT=0123abcd began=0 DUMP_LABEL= DATABASE=app; : >restic";
   const { stdout } = await shell(
     ["backup-take.sh"],
     `${variables}\n${lineUsing("backup-take.sh", "BACKUP_TAKEN_TOKEN")}`,

@@ -51,12 +51,12 @@ test("an update is reported as pending if the package is excluded from unattende
   writeFileSync(join(folder.path, "apt-cache"), APT, { mode: 0o755 });
   writeFileSync(join(folder.path, "packages"), "keepalived 1\n");
   const inspect = readFileSync(join(ROOT, "core", "scripts", "inspect", "inspect.sh"), "utf8");
-  const [defined] = /^due_updates\(\) \{[^]*?^\}$/m.exec(inspect)!;
+  const [defined] = /^list_pending_updates\(\) \{[^]*?^\}$/m.exec(inspect)!;
   const script = defined.replace("/etc/ha-cluster", folder.path).replace("/etc/apt/apt.conf.d", folder.path);
   const waiting = (text: string): string => {
     writeFileSync(join(folder.path, "52ha-cluster"), text);
     const env = { PATH, WORK: folder.path };
-    const { stdout, stderr, status } = spawnSync("sh", ["-euc", `${script}\ndue_updates`], { encoding: "utf8", env });
+    const { stdout, stderr, status } = spawnSync("sh", ["-euc", `${script}\nlist_pending_updates`], { encoding: "utf8", env });
     assert.equal(status, 0, stderr);
     return stdout;
   };

@@ -122,11 +122,11 @@ describe("upgrading the scripts on a server", () => {
     },
     "every script exits immediately": {
       change: Object.fromEntries(Object.keys(FEW).map((name) => [name, "#!/bin/sh\nexit 1\n"])),
-      words: /upgrade\.sh ended before its end \(exit code 1\)/,
+      words: /upgrade\.sh exited unexpectedly \(exit code 1\)/,
     },
     "an upgrade.sh that does nothing": {
       change: { "upgrade.sh": "#!/bin/sh\nexit 0\n" },
-      words: /upgrade\.sh ended before/,
+      words: /upgrade\.sh exited unexpectedly/,
     },
   };
   for (const [what, { change, words }] of Object.entries(refusals)) {

@@ -37,7 +37,7 @@ const OTHERS = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "medi
 for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
   test(`${name}: the runtime's packages are excluded from automatic updates, but only on servers that use the runtime`, () => {
     const script = join(ROOT, "core", "tiers", "app", name, `runtime-${name}.sh`);
-    const needed = sh(`app_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(
+    const needed = sh(`app_database_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(
       (each) => !OTHERS.includes(each),
     );
     for (const each of [...needed, ...BROUGHT[name]!])
@@ -48,7 +48,7 @@ for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
 test("application workers count as role daemons, so that patching restarts them", () => {
   for (const name of ["queue", "mail-out"]) writeFileSync(join(folder.path, `app-worker-${name}.service`), "");
   const role = sourcedRole("app-server", folder.path);
-  const daemons = (prefix: string): string[] => sh(`${role}; WORKERS=${folder.path}/${prefix}; app_server_daemons`);
+  const daemons = (prefix: string): string[] => sh(`${role}; WORKER_UNIT_PREFIX=${folder.path}/${prefix}; app_server_daemons`);
   assert.deepEqual(daemons("app-worker-"), ["app", "app-worker-mail-out", "app-worker-queue"]);
   assert.deepEqual(daemons("none-"), ["app"]);
 });

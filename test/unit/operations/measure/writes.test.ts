@@ -126,7 +126,7 @@ describe("a drill's test writes", () => {
       script,
       `writes_begin() { : >data; }
 writes_one() { case $1 in 2) false ;; 3) true ;; *) echo "$1" >>data ;; esac; }
-writes_kept() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
+writes_read_back() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
 writes_end() { rm data; }\n`,
     );
     writeFileSync(seen, "");

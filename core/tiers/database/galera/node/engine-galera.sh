@@ -26,7 +26,7 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 galera_validate() {
     local options
     for options in "$GALERA_CONFIG" "$GALERA_SETTINGS"; do
-        validate_in_view "$options" || continue
+        validate_is_staged "$options" || continue
         validate_by mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
         sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
         [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd reports errors in the new configuration"

@@ -34,7 +34,7 @@ return_to_cluster() {
     local closed_port_meaning reason
     history_recover_position
     closed_port_meaning=silent
-    [ $(($(uptime_centiseconds) - BEGAN)) -lt $((PEER_BOOT_SECONDS * 100)) ] || closed_port_meaning=nothing
+    [ $(($(uptime_centiseconds) - RUN_START_TIME)) -lt $((PEER_BOOT_SECONDS * 100)) ] || closed_port_meaning=nothing
     history_decide $closed_port_meaning
     case $START_ACTION in
     join)
@@ -55,8 +55,8 @@ return_to_cluster() {
     esac
 }
 
-BEGAN=$(uptime_centiseconds)
-while [ $(($(uptime_centiseconds) - BEGAN)) -lt $((REJOIN_TIMEOUT_SECONDS * 100)) ]; do
+RUN_START_TIME=$(uptime_centiseconds)
+while [ $(($(uptime_centiseconds) - RUN_START_TIME)) -lt $((REJOIN_TIMEOUT_SECONDS * 100)) ]; do
     case $(systemctl show -p ActiveState --value mariadb) in
     active) exit 0 ;;
     failed | inactive) return_to_cluster ;;

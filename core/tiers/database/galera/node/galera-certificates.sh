@@ -9,7 +9,7 @@ trap '' HUP PIPE
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
-BEGAN=$(uptime_centiseconds)
+RUN_START_TIME=$(uptime_centiseconds)
 # shellcheck disable=SC2034 # for galera-tls.sh
 [ ! -e "$WITNESS_FACTS" ] || GALERA_FACTS=$WITNESS_FACTS
 

@@ -66,7 +66,7 @@ $(recent_logs mariadb)"; fi
         progress=$(read_transfer_progress)
         if [ "$progress" != "$last_progress" ]; then last_progress=$progress last_progress_at=$(uptime_centiseconds); fi
         [ $(($(uptime_centiseconds) - last_progress_at)) -lt $((SYNC_STALL_SECONDS * 100)) ] || fail_stalled_sync
-        [ $(($(uptime_centiseconds) - BEGAN)) -lt $((JOIN_DEADLINE_SECONDS * 100)) ] || exit_at_join_deadline
+        [ $(($(uptime_centiseconds) - RUN_START_TIME)) -lt $((JOIN_DEADLINE_SECONDS * 100)) ] || exit_at_join_deadline
     done
 }
 
@@ -99,7 +99,7 @@ exit_at_join_deadline() {
     galera_is_joining || fail "MariaDB is not synced after $JOIN_DEADLINE_SECONDS s:
 $(recent_logs mariadb)"
     sync_progress_message >&2
-    exit "$GOES_ON"
+    exit "$EXIT_STILL_RUNNING"
 }
 
 sync_progress_message() {

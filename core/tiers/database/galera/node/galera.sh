@@ -144,7 +144,7 @@ mariadb_apply() {
         fi
         ;;
     *)
-        if [ -z "$WAY_BACK" ] && galera_is_receiving_sst; then
+        if [ -z "$ROLLING_BACK" ] && galera_is_receiving_sst; then
             log "mariadb: waiting for a state transfer that started before this push"
             wait_for_sync 0
         else
@@ -183,7 +183,7 @@ mariadb_is_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 
 galera_drain_clients() {
     (umask 022 && mkdir -p "$RUN" && : >"$LEAVING_MARK")
     sleep $GALERA_MARK_DOWN_SECONDS
-    wait_for 8 leaving_nobody_on 3306 || :
+    wait_for 8 leaving_is_drained 3306 || :
 }
 
 mariadb_is_unsynced() { ! mariadb_is_synced; }

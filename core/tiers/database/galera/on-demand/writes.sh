@@ -4,7 +4,7 @@
 . /etc/ha-cluster/galera && . /etc/ha-cluster/secrets/database
 
 writes_sql() {
-    MYSQL_PWD=$DATABASE_PASSWORD timeout "$PATIENCE" mariadb --no-defaults --host="$VIP" --port="$VIP_PORT" --user="$DATABASE_USER" \
+    MYSQL_PWD=$DATABASE_PASSWORD timeout "$TIMEOUT_SECONDS" mariadb --no-defaults --host="$VIP" --port="$VIP_PORT" --user="$DATABASE_USER" \
         ${TLS:+--ssl-ca=/etc/mysql/ha-cluster-tls/ca.pem --ssl-verify-server-cert} --batch --skip-column-names --execute "$1" "$DATABASE"
 }
 
@@ -12,6 +12,6 @@ writes_begin() { writes_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (number IN
 
 writes_one() { writes_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
 
-writes_kept() { writes_sql 'SET wsrep_sync_wait = 1; SELECT number FROM ha_cluster_drill'; }
+writes_read_back() { writes_sql 'SET wsrep_sync_wait = 1; SELECT number FROM ha_cluster_drill'; }
 
 writes_end() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }

@@ -15,19 +15,19 @@ run_postgres_client() {
     program=$1 host=$DUMP_HOST
     shift
     [ -z "$IN_SCRATCH" ] || host=$SCRATCH
-    PGCONNECT_TIMEOUT=5 "$(pg_programs)/$program" --no-password --host "$host" --username postgres "$@"
+    PGCONNECT_TIMEOUT=5 "$(pg_bin_dir)/$program" --no-password --host "$host" --username postgres "$@"
 }
 
 # postgresql_run_sql DB: runs the SQL on standard input.
 postgresql_run_sql() { run_postgres_client psql --no-psqlrc --quiet --tuples-only --no-align --set ON_ERROR_STOP=1 --set VERBOSITY=terse "$1"; }
 
-postgresql_query_untrusted_db() (export PGOPTIONS="$PG_NOTHING_OF_THEIRS" && postgresql_run_sql "$1")
+postgresql_query_untrusted_db() (export PGOPTIONS="$PG_SAFE_SEARCH_PATH" && postgresql_run_sql "$1")
 
 postgresql_admin_query() { printf '%s\n' "$1" | postgresql_run_sql postgres; }
 
 postgresql_is_healthy() { case $(pg_part "$1") in primary | standby) ;; *) return 1 ;; esac }
 
-postgresql_find_writer() { patroni_find primary; }
+postgresql_find_writer() { patroni_find_node primary; }
 
 postgresql_dataset_id() { pg_value "$NODE" 'SELECT system_identifier FROM pg_control_system()' || :; }
 
@@ -103,7 +103,7 @@ postgresql_create_database() {
 
 postgresql_start_scratch() {
     chown postgres "$SCRATCH" &&
-        runuser -u postgres -- "$(pg_programs)/initdb" --no-sync --auth trust --encoding UTF8 --locale C.UTF-8 "$SCRATCH/data" >/dev/null &&
+        runuser -u postgres -- "$(pg_bin_dir)/initdb" --no-sync --auth trust --encoding UTF8 --locale C.UTF-8 "$SCRATCH/data" >/dev/null &&
         postgresql_scratch_run &&
         wait_for 60 postgresql_is_scratch_ready && postgresql_admin_query "CREATE ROLE $OWNER"
 }
@@ -111,7 +111,7 @@ postgresql_start_scratch() {
 # postgresql_scratch_run OPTION…: starts the scratch instance with additional server options.
 # shellcheck disable=SC2120 # logs-postgresql.sh passes options
 postgresql_scratch_run() {
-    restore_scratch_run postgres "$(pg_programs)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
+    restore_scratch_run postgres "$(pg_bin_dir)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
         -c shared_buffers=32MB -c max_wal_size=128MB -c dynamic_shared_memory_type=mmap "$@"
 }
 

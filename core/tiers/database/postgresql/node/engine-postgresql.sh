@@ -19,7 +19,7 @@ postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
 # `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
 postgresql_validate() {
-    ! validate_in_view "$PATRONI_CONFIG" ||
+    ! validate_is_staged "$PATRONI_CONFIG" ||
         validate_by patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
@@ -31,7 +31,7 @@ postgresql_pre_install() {
 
 # Succeeds if other nodes may depend on this one, because it is in the etcd quorum or is the primary.
 pg_is_active_member() {
-    [ -e "$PG_FACTS" ] && { etcd_agrees "$(pg_fact NODE)" || patroni_is "$(pg_fact NODE)" primary; }
+    [ -e "$PG_FACTS" ] && { etcd_has_quorum "$(pg_fact NODE)" || patroni_is "$(pg_fact NODE)" primary; }
 }
 
 postgresql_apply() {
@@ -45,14 +45,14 @@ postgresql_apply() {
         systemctl -q disable --now postgresql
         systemctl stop 'postgresql@*'
         # During a rollback there may be no standby to switch over to, so a failure is ignored.
-        if [ -z "$WAY_BACK" ]; then pg_switch_over; else (pg_switch_over) || :; fi
+        if [ -z "$ROLLING_BACK" ]; then pg_switch_over; else (pg_switch_over) || :; fi
         pg_stop
     fi
     pg_check_bootstrap_permission
     keep_running_at_boot etcd
     keep_running_at_boot patroni
     systemctl start --no-block etcd patroni
-    pg_wait
+    pg_wait_until_healthy
     rm -f "$PG_BOOTSTRAP_PERMIT"
     pg_remove_former_members
     pg_apply_settings
@@ -95,29 +95,29 @@ pg_probe_peer() {
     [ "$PG_PORT_STATE" != silent ]
 }
 
-# pg_wait: waits until this node is healthy. It keeps waiting while data is being copied or replayed.
-pg_wait() {
+# pg_wait_until_healthy: waits until this node is healthy. It keeps waiting while data is being copied or replayed.
+pg_wait_until_healthy() {
     local node started last_progress_at last_progress progress
     node=$(pg_fact NODE) started=$(uptime_centiseconds) last_progress_at=$(uptime_centiseconds) last_progress=
     until wait_for 3 pg_is_healthy "$node"; do
         case $PG_PROBLEMS in *"$ETCD_IS_LEARNER"*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
-        pg_renew
+        pg_reinit_stale_standby
         progress="$(du -s "$PG_DATA" 2>/dev/null | cut -f 1) $(pg_value "$node" 'SELECT pg_last_wal_replay_lsn()' || :)"
         [ "$progress" = "$last_progress" ] || last_progress=$progress last_progress_at=$(uptime_centiseconds)
         [ $(($(uptime_centiseconds) - last_progress_at)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "This database has made no progress for $PG_STUCK_SECONDS s: $PG_PROBLEMS. See \"Troubleshooting\" in docs/postgresql.md. Recent logs:
 $(recent_logs etcd)
 $(recent_logs patroni)"
-        if [ $(($(uptime_centiseconds) - BEGAN)) -ge $((PG_JOIN_SECONDS * 100)) ]; then
+        if [ $(($(uptime_centiseconds) - RUN_START_TIME)) -ge $((PG_JOIN_SECONDS * 100)) ]; then
             pg_print_still_copying >&2
-            exit "$GOES_ON"
+            exit "$EXIT_STILL_RUNNING"
         fi
     done
     log "postgresql: running as $(pg_part "$node") ($(seconds_since "$started") s)"
 }
 
-# pg_renew: reinitializes a standby that needs WAL which the primary has removed (wal_keep_size).
+# pg_reinit_stale_standby: reinitializes a standby that needs WAL which the primary has removed (wal_keep_size).
 # It would otherwise request that WAL forever. No data is lost, because the standby only holds a copy.
-pg_renew() {
+pg_reinit_stale_standby() {
     [ "$(pg_source "$node" || :)" = nobody ] || return 0
     journalctl -q -o cat -u patroni --since -2s | grep 'requested WAL segment .* has already been removed' >/dev/null || return 0
     log "postgresql: the primary no longer has the WAL that this standby needs; taking a full copy"
@@ -183,7 +183,7 @@ postgresql_leave_service() {
 }
 
 # Does not wait for a synchronous standby or a long checkpoint: by then, clients may reach this primary again.
-postgresql_step_down() { ! patroni_find sync >/dev/null || pg_switch_over 1; }
+postgresql_step_down() { ! patroni_find_node sync >/dev/null || pg_switch_over 1; }
 
 postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 

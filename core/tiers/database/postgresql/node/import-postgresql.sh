@@ -48,7 +48,7 @@ postgresql_import_load() (
     # \\ ends the meta-command without a line break, so that error messages have the line numbers of the dump.
     { printf '\\restrict %s \\\\ ' "$(import_random)" && import_read "$1" && : >"$WORK/sent"; } |
         PGPASSWORD=$password PGOPTIONS='-c client_min_messages=error' setpriv --reuid postgres --regid postgres --clear-groups --no-new-privs \
-            "$(pg_programs)/psql" --no-psqlrc --no-password --quiet --set ON_ERROR_STOP=1 --file - \
+            "$(pg_bin_dir)/psql" --no-psqlrc --no-password --quiet --set ON_ERROR_STOP=1 --file - \
             --host "$host" --username $PG_IMPORT $PG_IMPORT 3>&- 8>&- 9>&- &&
         [ -e "$WORK/sent" ] && postgresql_admin_query "DROP ROLE $PG_IMPORT"
 )

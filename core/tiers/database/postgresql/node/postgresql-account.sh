@@ -14,7 +14,7 @@ pg_login() { echo "$(pg_fact DATABASE_USER)_$(printf '%s' "$1" | sha256sum | cut
 # Prints nothing if the role is correct, or if no primary answers.
 pg_account_lacks() {
     local password login owner primary login_state
-    [ -e "$1" ] && primary=$(patroni_find primary) || return 0
+    [ -e "$1" ] && primary=$(patroni_find_node primary) || return 0
     password=$(setting "$1" DATABASE_PASSWORD) owner=$(pg_fact DATABASE_USER)
     login=$(pg_login "$password")
     login_state=$(pg_value "$primary" "SELECT CASE WHEN NOT rolcanlogin OR rolconnlimit = 0 OR rolvaliduntil < now() THEN 'may not log in'
@@ -22,7 +22,7 @@ pg_account_lacks() {
         FROM pg_roles WHERE rolname = '$login'") || return 0
     if [ "$login_state" != ok ]; then
         echo "the login role ${login_state:-does not exist}"
-    elif pg_refuses "$primary" "$login" "$password"; then
+    elif pg_rejects_password "$primary" "$login" "$password"; then
         echo 'the login role has a different password'
     fi
 }
@@ -33,7 +33,7 @@ pg_accept() {
     local owner database statements primary answer
     owner=$(pg_fact DATABASE_USER) database=$(pg_fact DATABASE)
     statements=$(pg_account_sql "$1")
-    primary=$(wait_for 30 patroni_find primary) || fail "Cannot set the database passwords: PostgreSQL has no primary. Run: ha-cluster verify"
+    primary=$(wait_for 30 patroni_find_node primary) || fail "Cannot set the database passwords: PostgreSQL has no primary. Run: ha-cluster verify"
     # Report only the SQLSTATE, because the full error may quote a statement that contains a password.
     answer=$(printf '%s\n' "$statements" | pg_sql "$primary" 30 2>&1) ||
         fail "Cannot set the passwords of $owner on $primary ($(printf '%s\n' "$answer" | grep -o 'ERROR: *[0-9A-Z]*' || echo 'no answer')). Check journalctl -u patroni there."

@@ -10,11 +10,11 @@ PG_DATA=/var/lib/postgresql/ha-cluster
 PG_BOOTSTRAP_PERMIT=$STATE/postgresql-may-found
 PATRONI_CONFIG=/etc/patroni/config.yml
 ETCD_DATA=/var/lib/etcd/ha-cluster
-ETCD_IS_LEARNER='is still a learner' # printed by etcd_part; pg_wait then promotes the member
+ETCD_IS_LEARNER='is still a learner' # printed by etcd_part; pg_wait_until_healthy then promotes the member
 PG_MAX_LAG_SECONDS=30 # a standby with more replay lag is unhealthy
 # PGOPTIONS for the superuser in a user's database. Without it, the superuser could run operators and functions that
 # the database owner has defined (CVE-2018-1058).
-PG_NOTHING_OF_THEIRS='-c search_path=pg_catalog,pg_temp'
+PG_SAFE_SEARCH_PATH='-c search_path=pg_catalog,pg_temp'
 
 pg_fact() { setting "$PG_FACTS" "$1"; }
 
@@ -23,8 +23,8 @@ pg_peers() {
     for each in $(pg_fact NODES); do [ "$each" = "$(pg_fact NODE)" ] || echo "$each"; done
 }
 
-# pg_programs: prints the bin directory of the data's major version, or of the newest version if there is no data.
-pg_programs() {
+# pg_bin_dir: prints the bin directory of the data's major version, or of the newest version if there is no data.
+pg_bin_dir() {
     if [ -s $PG_DATA/PG_VERSION ]; then
         echo "/usr/lib/postgresql/$(tr -cd 0-9 <$PG_DATA/PG_VERSION)/bin"
     else
@@ -35,25 +35,25 @@ pg_programs() {
 # pg_sql ADDRESS [SECONDS]: runs the SQL on standard input as the superuser, and stops at the first error.
 # It times out after SECONDS, so a frozen node cannot block the caller.
 pg_sql() {
-    PGCONNECT_TIMEOUT=2 timeout -k 1 "${2:-4}" "$(pg_programs)/psql" --no-psqlrc --no-password --quiet --tuples-only --no-align \
+    PGCONNECT_TIMEOUT=2 timeout -k 1 "${2:-4}" "$(pg_bin_dir)/psql" --no-psqlrc --no-password --quiet --tuples-only --no-align \
         --field-separator ' ' --set ON_ERROR_STOP=1 --host "$1" --username postgres postgres
 }
 
 # pg_value ADDRESS QUERY: prints the result of QUERY, and discards error messages.
 pg_value() { { printf '%s\n' "$2" | pg_sql "$1"; } 2>/dev/null; }
 
-# pg_refuses ADDRESS USER PASSWORD: succeeds if the password is wrong.
+# pg_rejects_password ADDRESS USER PASSWORD: succeeds if the password is wrong.
 # It attempts a login, because PostgreSQL stores only a salted hash.
-pg_refuses() {
-    PGPASSWORD=$3 PGCONNECT_TIMEOUT=2 "$(pg_programs)/psql" --no-psqlrc --no-password --host "$1" --username "$2" postgres \
+pg_rejects_password() {
+    PGPASSWORD=$3 PGCONNECT_TIMEOUT=2 "$(pg_bin_dir)/psql" --no-psqlrc --no-password --host "$1" --username "$2" postgres \
         2>&1 </dev/null | grep 'password authentication failed' >/dev/null
 }
 
 # patroni_is ADDRESS primary|replica|sync: succeeds if Patroni reports that role for the node.
 patroni_is() { "$HERE/ask.sh" http "$1" 8008 "/$2" 2 >/dev/null 2>&1; }
 
-# patroni_find primary|sync: prints the address of the primary or of the synchronous standby.
-patroni_find() {
+# patroni_find_node primary|sync: prints the address of the primary or of the synchronous standby.
+patroni_find_node() {
     local each
     for each in $(pg_fact NODE) $(pg_peers); do
         patroni_is "$each" "$1" || continue
@@ -73,8 +73,8 @@ run_etcdctl() {
     ETCDCTL_API=3 etcdctl --endpoints "$endpoint" --dial-timeout 2s --command-timeout 3s "$@"
 }
 
-# etcd_agrees ADDRESS: succeeds if that member can currently reach a quorum.
-etcd_agrees() { "$HERE/ask.sh" http "$1" 2379 /health 2 >/dev/null 2>&1; }
+# etcd_has_quorum ADDRESS: succeeds if that member can currently reach a quorum.
+etcd_has_quorum() { "$HERE/ask.sh" http "$1" 2379 /health 2 >/dev/null 2>&1; }
 
 # etcd_read_key ADDRESS KEY: prints the value of one of Patroni's keys, which are stored through etcd's v2 API.
 etcd_read_key() {
@@ -104,14 +104,14 @@ etcd_members() {
 
 # pg_id: prints the system identifier of the local data, which is unique per cluster. Prints nothing without data.
 pg_id() {
-    LC_ALL=C "$(pg_programs)/pg_controldata" $PG_DATA 2>/dev/null | sed -n 's/^Database system identifier: *//p'
+    LC_ALL=C "$(pg_bin_dir)/pg_controldata" $PG_DATA 2>/dev/null | sed -n 's/^Database system identifier: *//p'
 }
 
 # etcd_part ADDRESS: prints "votes" for a healthy voting member (postgresql.ts parses this), or else the problem.
 etcd_part() {
     if [ "$("$HERE/ask.sh" tcp "$1" 2379 2)" != open ]; then
         echo 'does not answer'
-    elif ! etcd_agrees "$1"; then
+    elif ! etcd_has_quorum "$1"; then
         echo 'has no quorum'
     elif ! etcd_members "$1" >/dev/null; then
         echo "$ETCD_IS_LEARNER"

@@ -17,7 +17,7 @@ JOIN_ENV_FILE=/run/etcd-joining # the unit's EnvironmentFile
 find_cluster() {
     local members
     for QUORUM_PEER in $(pg_peers); do
-        etcd_agrees "$QUORUM_PEER" || continue
+        etcd_has_quorum "$QUORUM_PEER" || continue
         members=$(etcd_members "$QUORUM_PEER") || continue
         OWN_MEMBERSHIP=$(printf '%s\n' "$members" | awk -v node="$NODE" '$2 == node { print $1, $3 }')
         return

@@ -7,6 +7,6 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
 
-ln -sfn "$(pg_programs)" /run/postgresql-programs
+ln -sfn "$(pg_bin_dir)" /run/postgresql-programs
 [ -n "$(pg_id)" ] || [ -e "$PG_BOOTSTRAP_PERMIT" ] || [ -n "$(etcd_read_key "$(pg_fact NODE)" initialize)" ] ||
     fail "Cannot start Patroni: this server has no data, and etcd lists no cluster to copy it from. See \"Troubleshooting\" in docs/postgresql.md."

@@ -35,19 +35,19 @@ pg_switch_over() {
     patroni_is "$node" primary || return 0
     # A checkpoint now shortens the shutdown checkpoint, during which clients cannot write.
     echo CHECKPOINT | pg_sql "$node" "${1:-120}" >/dev/null 2>&1 || :
-    standby=$(wait_for 20 patroni_find sync) || fail "Cannot switch over: this database is the primary and has no synchronous standby. Cluster members:
+    standby=$(wait_for 20 patroni_find_node sync) || fail "Cannot switch over: this database is the primary and has no synchronous standby. Cluster members:
 $(run_patronictl list 2>&1)"
     name=$(pg_value "$node" "SELECT application_name FROM pg_stat_replication WHERE client_addr = '$standby' LIMIT 1")
     # patronictl exits with 0 even if the switchover fails.
     output=$(run_patronictl switchover --force --candidate "$name" "$(pg_fact CLUSTER)" 2>&1) || :
     wait_for 30 pg_peer_is_primary || fail "The PostgreSQL switchover to $name failed:
 $output"
-    log "postgresql: $(patroni_find primary) is the writer now"
+    log "postgresql: $(patroni_find_node primary) is the writer now"
 }
 
 pg_peer_is_primary() {
     local leader
-    leader=$(patroni_find primary) && [ "$leader" != "$node" ]
+    leader=$(patroni_find_node primary) && [ "$leader" != "$node" ]
 }
 
 # pg_stop: stops Patroni and etcd. In a two-member etcd cluster the node leaves first, because the other member would
@@ -56,7 +56,7 @@ pg_stop() {
     local node
     node=$(pg_fact NODE)
     # In Patroni 3.0.2, a primary waits forever if its last standby stops while it is being made synchronous.
-    if [ -n "$(pg_id)" ] && systemctl -q is-active patroni && pg_peer_is_primary; then wait_for 20 patroni_find sync >/dev/null || :; fi
+    if [ -n "$(pg_id)" ] && systemctl -q is-active patroni && pg_peer_is_primary; then wait_for 20 patroni_find_node sync >/dev/null || :; fi
     systemctl stop patroni
     etcd_step_down 2
     systemctl stop etcd

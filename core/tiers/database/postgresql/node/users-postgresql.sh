@@ -16,8 +16,8 @@ pg_create_role_sql() { printf '%s\n' "SELECT 'CREATE ROLE \"$1\"' WHERE to_regro
 # pg_users_sql STATEMENTS [DB]: runs them on the writer, and keeps them out of command lines and logs. Commits locally
 # if there is no standby to wait for, as during bootstrap.
 pg_users_sql() (
-    primary=$(wait_for 5 patroni_find primary) || exit 1
-    export PGOPTIONS="$PG_NOTHING_OF_THEIRS"
+    primary=$(wait_for 5 patroni_find_node primary) || exit 1
+    export PGOPTIONS="$PG_SAFE_SEARCH_PATH"
     pg_sql "$primary" 30 <<SQL
 ${2:+\\connect $2}
 \\set VERBOSITY sqlstate
@@ -43,7 +43,7 @@ postgresql_users_actual_state() (
 SELECT DISTINCT $$readable \1$$ FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = to_regrole($$\1_reader$$);/p')"
 )
 
-postgresql_users_has_password() { ! pg_refuses "$(patroni_find primary)" "$1" "$2"; }
+postgresql_users_has_password() { ! pg_rejects_password "$(patroni_find_node primary)" "$1" "$2"; }
 
 postgresql_users_add() {
     case $1 in

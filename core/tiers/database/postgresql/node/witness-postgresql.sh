@@ -23,6 +23,6 @@ postgresql_witness_leave_cluster() {
     local peer
     PG_FACTS=$1
     # Stay a member if one database is down, because the other would be left without a quorum.
-    for peer in $(pg_peers); do etcd_agrees "$peer" || return 0; done
+    for peer in $(pg_peers); do etcd_has_quorum "$peer" || return 0; done
     etcd_step_down 3
 }

@@ -19,7 +19,7 @@
 #   end_sessions                 closes the sessions of locked users on this node
 set -eu
 
-USERS_FACTS=/etc/ha-cluster/database-users
+USERS_SETTINGS=/etc/ha-cluster/database-users
 USERS_SECRET=/etc/ha-cluster/secrets/database-users
 USERS_REASON_PREFIX='why: ' # marks a line that contains no password and may be shown
 
@@ -28,20 +28,20 @@ for each in "$HERE"/users-*.sh; do
     . "$each"
 done
 
-users_setting() { [ ! -e $USERS_FACTS ] || setting $USERS_FACTS "$1"; }
+users_setting() { [ ! -e $USERS_SETTINGS ] || setting $USERS_SETTINGS "$1"; }
 
 users_password() { setting $USERS_SECRET "PASSWORD_$1"; }
 
-# users_agree: whether the installed passwords belong to the installed user list. They arrive in separate
+# users_secrets_match: whether the installed passwords belong to the installed user list. They arrive in separate
 # pushes. Applying them in between would revert the cluster-wide changes that the previous node made.
-users_agree() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
+users_secrets_match() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
 
 # users_desired_state ENGINE: prints the state lines that the stack file asks for.
 users_desired_state() (
     for name in $(users_setting DATABASES); do echo "database $name"; done
     for user in $(users_setting USERS); do
         echo "user $user"
-        ! users_agree || echo "password $user"
+        ! users_secrets_match || echo "password $user"
         is_locked=
         for name in $(users_setting "READS_$user"); do
             printf '%s\n' "readable $name" "reads $user $name"
@@ -52,14 +52,14 @@ users_desired_state() (
     done
 )
 
-# users_due ENGINE: prints "add LINE" entries before "remove LINE" entries, so that a failure midway leaves
+# users_pending_changes ENGINE: prints "add LINE" entries before "remove LINE" entries, so that a failure midway leaves
 # no user without access. A user removed from the stack file keeps its privileges, which its views and triggers need.
-users_due() (
+users_pending_changes() (
     actual=$("$1_users_actual_state") || exit 1
     {
         users_desired_state "$1" | sed 's/^/wanted /'
         printf '%s\n' "$actual" | sed 's/^/actual /'
-        ! users_agree || for user in $(users_setting USERS); do
+        ! users_secrets_match || for user in $(users_setting USERS); do
             ! "$1_users_has_password" "$user" "$(users_password "$user")" || echo "actual password $user"
         done
     } | awk '
@@ -71,7 +71,7 @@ users_due() (
         END { for (i = 1; i <= count; i++) if (!(order[i] in actual)) print "add " order[i]; printf "%s", removals }'
 )
 
-# users_describe_drift: turns the output of users_due into a one-line list of problems.
+# users_describe_drift: turns the output of users_pending_changes into a one-line list of problems.
 users_describe_drift() {
     sed -E 's/^add (database|user) (.*)/\1 \2 is missing or was created manually/
         s/^add readable (.*)/\1 is not accessible to its read-only users/
@@ -84,12 +84,12 @@ users_describe_drift() {
 
 # users_lacks ENGINE: describes manual changes to the users. Prints nothing if this node cannot query them.
 # The name must stay: the on-demand inspect.sh also calls it on servers that have the scripts of release 1ccc81ab.
-users_lacks() { ! users_agree || users_due "$1" 2>/dev/null | users_describe_drift; }
+users_lacks() { ! users_secrets_match || users_pending_changes "$1" 2>/dev/null | users_describe_drift; }
 
-# users_mend ENGINE [PATTERN]: applies the pending changes that match PATTERN, for the whole cluster. Reports only
+# users_reconcile ENGINE [PATTERN]: applies the pending changes that match PATTERN, for the whole cluster. Reports only
 # the code of a database error, because its text may contain a password.
-users_mend() (
-    changes=$(users_due "$1") || fail "Cannot query the database for its users. To find the cause, run: ha-cluster verify"
+users_reconcile() (
+    changes=$(users_pending_changes "$1") || fail "Cannot query the database for its users. To find the cause, run: ha-cluster verify"
     printf '%s\n' "$changes" | grep -E "${2:-.}" | while read -r action line; do
         # shellcheck disable=SC2086 # the line must be split into arguments
         output=$("$1_users_$action" $line 2>&1) || {
@@ -102,12 +102,12 @@ users_mend() (
 
 # users_apply ENGINE: updates the users during a push. Skipped in a rollback, because other nodes have the new files.
 users_apply() {
-    [ -z "$WAY_BACK" ] || return 0
-    if [ -e $USERS_FACTS ]; then
-        users_agree && file_changed $USERS_FACTS $USERS_SECRET || return 0
+    [ -z "$ROLLING_BACK" ] || return 0
+    if [ -e $USERS_SETTINGS ]; then
+        users_secrets_match && file_changed $USERS_SETTINGS $USERS_SECRET || return 0
     else
-        file_changed $USERS_FACTS || return 0
+        file_changed $USERS_SETTINGS || return 0
     fi
-    users_mend "$1"
+    users_reconcile "$1"
     "$1_users_end_sessions"
 }

@@ -7,7 +7,7 @@ WRITES_USER=app-$(printf %s "$CLIENT_PASSWORD" | sha256sum | cut -c 1-8)
 # writes_request METHOD PATH [JSON]
 writes_request() {
     echo "user = $WRITES_USER:$CLIENT_PASSWORD" |
-        curl -K - -fsS --noproxy '*' --max-time "$PATIENCE" -X "$1" ${3:+--json "$3"} "http://$VIP:$VIP_PORT/ha_cluster_drill$2"
+        curl -K - -fsS --noproxy '*' --max-time "$TIMEOUT_SECONDS" -X "$1" ${3:+--json "$3"} "http://$VIP:$VIP_PORT/ha_cluster_drill$2"
 }
 
 # The index has a copy on every server, so that each write involves the server that the drill disrupts.
@@ -19,7 +19,7 @@ writes_begin() {
 # Writes through an alias. Otherwise a write that a frozen server handles after the drill would recreate the index.
 writes_one() { writes_request PUT "_open/_doc/$1?require_alias=true" '{}'; }
 
-writes_kept() {
+writes_read_back() {
     local found
     found=$(writes_request POST /_refresh && writes_request GET '/_search?size=100000&allow_partial_search_results=false&filter_path=hits.hits._id') || return 1
     echo "$found" | grep -o '"_id":"[0-9]*' | cut -d '"' -f 4

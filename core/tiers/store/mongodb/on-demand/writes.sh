@@ -7,7 +7,7 @@ WRITES_USER=app-$(printf %s "$CLIENT_PASSWORD" | sha256sum | cut -c 1-8)
 # writes_request PYTHON: runs Python code in which "numbers" is the test collection. It ends with os._exit, because a
 # normal exit waits for the driver's threads, and that would count as write latency.
 writes_request() {
-    URL="mongodb://$WRITES_USER:$CLIENT_PASSWORD@$VIP:$VIP_PORT/app?directConnection=true" nice timeout "$PATIENCE" \
+    URL="mongodb://$WRITES_USER:$CLIENT_PASSWORD@$VIP:$VIP_PORT/app?directConnection=true" nice timeout "$TIMEOUT_SECONDS" \
         python3 -Bc "import os, pymongo; numbers = pymongo.MongoClient(os.environ['URL']).app.ha_cluster_drill; $1; os._exit(0)"
 }
 
@@ -15,6 +15,6 @@ writes_begin() { writes_request 'numbers.drop(); numbers.database.create_collect
 
 writes_one() { writes_request "numbers.insert_one({'_id': $1})"; }
 
-writes_kept() { writes_request "print(*numbers.distinct('_id'), flush=True)"; }
+writes_read_back() { writes_request "print(*numbers.distinct('_id'), flush=True)"; }
 
 writes_end() { writes_request 'numbers.drop()'; }
