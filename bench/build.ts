@@ -1,6 +1,6 @@
 import { removeLeftovers } from "../test/lab/leftovers";
-import { resources } from "../test/lab/deployedResources";
-import { open, stackFile } from "../test/lab/support";
+import { readStateResources } from "../test/lab/deployedResources";
+import { openTestStack, stackFile } from "../test/lab/support";
 import { temporaryFolder } from "../test/support/folder";
 import { computeSpread } from "./report";
 import { splitIntoServerGroups, NON_APP_SERVER_COUNT } from "./stack";
@@ -13,18 +13,18 @@ export async function measureBuild(servers: number): Promise<UpBenchmarkResult> 
   const folder = temporaryFolder();
   try {
     await removeLeftovers();
-    const stack = await open(
+    const stack = await openTestStack(
       stackFile().set("appServers.app.perDatacenter", splitIntoServerGroups(servers - NON_APP_SERVER_COUNT)[0]),
       folder.path,
     );
     const began = performance.now();
     await stack.up();
     const milliseconds = performance.now() - began;
-    const { size } = await resources(stack);
+    const { size } = await readStateResources(stack);
     return {
       servers,
       resources: size,
-      each: computeSpread([milliseconds / size]),
+      msPerResource: computeSpread([milliseconds / size]),
       state: stateFileSize(stack) / servers,
     };
   } finally {

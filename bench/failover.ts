@@ -87,11 +87,11 @@ async function benchmarkFaults(
     for (let run = 1; run <= runs; run++)
       for (const name of names) {
         const result = await conductDrill({ ...setup, hold, perSecond: rate }, faultByName(name));
-        const { record, after } = result;
+        const { record, finalHealth } = result;
         const metrics = computeDrillMetrics(record);
-        measured.push({ fault: name, figures: metrics, lag: record.lag, problems: after.problems });
+        measured.push({ fault: name, figures: metrics, lag: record.lag, problems: finalHealth.problems });
         console.error(
-          `run ${run} ${name}: ${metrics.ipv4?.longest} / ${metrics.ipv6?.longest} ms ${after.problems.join(", ")}`,
+          `run ${run} ${name}: ${metrics.ipv4?.longest} / ${metrics.ipv6?.longest} ms ${finalHealth.problems.join(", ")}`,
         );
         if (records === undefined) continue;
         mkdirSync(records, { recursive: true });

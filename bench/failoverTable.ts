@@ -19,9 +19,9 @@ const COLUMNS: [name: string, of: (run: FaultRunResult) => number | undefined][]
   ["failed IPv4", ({ figures }) => figures.ipv4?.failed],
   ["sent IPv6", ({ figures }) => figures.ipv6?.sent],
   ["failed IPv6", ({ figures }) => figures.ipv6?.failed],
-  ["two masters", ({ figures }) => figures.twoMasters],
-  ["IPv4/IPv6 split", ({ figures }) => figures.apart],
-  ["moves", ({ figures }) => figures.moves],
+  ["two masters", ({ figures }) => figures.splitBrainMs],
+  ["IPv4/IPv6 split", ({ figures }) => figures.familiesSplitMs],
+  ["moves", ({ figures }) => figures.vipMoves],
   ["recovery", ({ figures }) => figures.heal],
   ["client lag", ({ lag }) => lag],
 ];

@@ -112,10 +112,10 @@ function formatResults({ facts: environment, push, plan, preview, up, build }: B
   }
   for (const [variant, figures] of Object.entries({ "with stub providers": up, "in the cloud": build })) {
     if (!figures) continue;
-    const rows = figures.map(({ servers, resources, each, state }) => [
+    const rows = figures.map(({ servers, resources, msPerResource, state }) => [
       String(servers),
       String(resources),
-      formatSpread(each, 0),
+      formatSpread(msPerResource, 0),
       `${(state / 1000).toFixed(1)} kB`,
     ]);
     parts.push(

@@ -41,10 +41,10 @@ export function formatReleasesJson(servers: readonly ServerReleases[], errors: r
   return formatJson({
     servers: servers.map((server) => ({
       name: server.name,
-      running: server.runs,
+      running: server.running,
       previous: server.previous ?? null,
-      inStackFile: server.file ?? null,
-      installed: server.has,
+      inStackFile: server.inStackFile ?? null,
+      installed: server.installed,
     })),
     errors,
   });
@@ -59,7 +59,7 @@ export function formatRotationJson(statesByBalancer: RotationStates, servers: re
         name,
         drained: isDrained(state, server),
         connections: countOpenConnections(state, server),
-        backends: state.places
+        backends: state.backendServers
           .filter((entry) => entry.server === server)
           .map(({ backend, status }) => ({ name: backend, status })),
       })),

@@ -11,9 +11,9 @@ export class InterruptedError extends Error {
 
 /** A command's own signal handlers, for work in progress that Pulumi does not track. */
 export interface InterruptHandlers {
-  first: () => void;
+  onFirstSignal: () => void;
   /** Called for the second and every later signal. */
-  later: () => void;
+  onRepeatedSignal: () => void;
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -37,7 +37,7 @@ let handlersInstalled = false;
 let firstSignal: (typeof SIGNALS)[number] | undefined;
 let lastSignalAt = -Infinity;
 let interruptHandlers: InterruptHandlers = {
-  first: () => {
+  onFirstSignal: () => {
     const waitMessages = new Set(runningChildren.values());
     console.error(
       waitMessages.size > 0
@@ -45,7 +45,7 @@ let interruptHandlers: InterruptHandlers = {
         : "interrupted: finishing the current step; press Ctrl-C again to exit immediately",
     );
   },
-  later: () => {
+  onRepeatedSignal: () => {
     if (runningChildren.size === 0) process.exit(getSignalExitCode());
   },
 };
@@ -113,7 +113,7 @@ function handleSignal(signal: (typeof SIGNALS)[number]): void {
   lastSignalAt = now;
   const first = firstSignal === undefined;
   firstSignal ??= signal;
-  (first ? interruptHandlers.first : interruptHandlers.later)();
+  (first ? interruptHandlers.onFirstSignal : interruptHandlers.onRepeatedSignal)();
   for (const child of runningChildren.keys()) child.kill("SIGINT");
   if (first) controller.abort(new InterruptedError());
 }

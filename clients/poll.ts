@@ -5,7 +5,7 @@ export async function until<T>(
   what: string,
   poll: () => Promise<T>,
   isAccepted: (result: T) => boolean,
-  { seconds = 30, every = 200 }: { seconds?: number; every?: number } = {},
+  { seconds = 30, intervalMs = 200 }: { seconds?: number; intervalMs?: number } = {},
 ): Promise<T> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
@@ -21,7 +21,7 @@ export async function until<T>(
       const lastResult = last instanceof Error ? last.message : JSON.stringify(last, expandCollections);
       throw new Error(`waited ${seconds} s for ${what}; last seen: ${lastResult}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, every));
+    await new Promise((resolve) => setTimeout(resolve, intervalMs));
   }
 }
 

@@ -16,7 +16,7 @@ export interface DeployedReleases {
   servers: readonly { id: string }[];
   releases: RecordedReleases;
   /** The release last deployed to each server, by server ID. */
-  brought: Readonly<Record<string, string>>;
+  uploadedReleases: Readonly<Record<string, string>>;
 }
 
 export interface ReleaseReadResult {
@@ -65,14 +65,14 @@ export async function readReleases(
       const before = deployed.releases[name];
       const group = plan.appServers.filter((each) => each.group === name);
       const serversWithoutRelease = deployed.servers.filter(
-        ({ id }) => group.some((each) => each.id === id) && deployed.brought[id] !== before?.path,
+        ({ id }) => group.some((each) => each.id === id) && deployed.uploadedReleases[id] !== before?.path,
       );
       if (before?.from === from && serversWithoutRelease.length === 0) {
         result.releases[name] = before;
         result.warnings.push({
           path,
           cause: `${quote(from)} does not exist on this machine, so the servers keep ${before.path}, which was deployed from that path`,
-          mend: "build the release on this machine to deploy a new one",
+          hint: "build the release on this machine to deploy a new one",
         });
       } else {
         const ids = serversWithoutRelease.map(({ id }) => id).join(", ");
@@ -81,14 +81,14 @@ export async function readReleases(
         result.problems.push({
           path,
           cause: `${quote(from)} does not exist (${file})${missingNote}`,
-          mend: `give the path of ${SUPPORTED_FORMATS}`,
+          hint: `give the path of ${SUPPORTED_FORMATS}`,
         });
       }
       continue;
     }
     const found = await readReleaseContents(file, stats).catch(describeReadError);
     if (typeof found === "string") {
-      result.problems.push({ path, cause: `${quote(from)} ${found}`, mend: `give the path of ${SUPPORTED_FORMATS}` });
+      result.problems.push({ path, cause: `${quote(from)} ${found}`, hint: `give the path of ${SUPPORTED_FORMATS}` });
     } else {
       result.releases[name] = {
         from,

@@ -11,15 +11,15 @@ export class AppServer extends pulumi.ComponentResource {
     super("ha-cluster:index:AppServer", name, {}, opts);
     const { change, releases } = args.context;
     const release = releases[args.node.group];
-    const { serversNamed } = args.node;
+    const { serverNamePrefix } = args.node;
     const { machine, done } = declareInternalServer(this, args, {
-      ...(release && { delivery: { release, supplied: change.supplied.includes(args.node.id) } }),
-      ...(args.node.founder && {
-        founding: {
-          name: `${serversNamed}-founding`,
+      ...(release && { delivery: { release, isAlreadyUploaded: change.serversWithRelease.includes(args.node.id) } }),
+      ...(args.node.isBootstrapNode && {
+        bootstrapStep: {
+          name: `${serverNamePrefix}-founding`,
           script: "app-founding.sh",
-          what: "the group has a release",
-          founded: change.foundedGroups.includes(serversNamed),
+          skipMessage: "the group has a release",
+          isBootstrapped: change.bootstrappedGroups.includes(serverNamePrefix),
         },
       }),
     });

@@ -70,7 +70,7 @@ export class Cluster extends pulumi.ComponentResource {
     const secrets = DerivedSecrets.of(args.secrets, plan);
     const machines = this.createMachineSource(name, args, secrets);
     const { change, signatures = {} } = args;
-    const { founded } = change;
+    const { isBootstrapped } = change;
     const context: ClusterContext = {
       plan,
       secrets,
@@ -79,7 +79,7 @@ export class Cluster extends pulumi.ComponentResource {
       machines,
       change,
       signatures,
-      founded,
+      isBootstrapped,
       releases,
       content: (node) => ({
         files: renderServerFiles(plan, node, nodeFiles.samples),
@@ -136,7 +136,7 @@ export class Cluster extends pulumi.ComponentResource {
     const connect: ConnectToDeployed = ({ id, user }, route) => machines.connectionTo(id, route, user);
     const decommissioned = decommissionDepartingServers(context.change, connect, { parent: this });
     // The security groups must allow the enlarged network before any server in it contacts a gateway.
-    const networkChanges = context.change.otherLength.length > 0 ? machines.shared : [];
+    const networkChanges = context.change.outdatedPrefixLength.length > 0 ? machines.shared : [];
     const accepted = acceptOldAndNewPasswords(context, connect, { parent: this }, [
       ...decommissioned,
       ...networkChanges,

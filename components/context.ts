@@ -19,7 +19,7 @@ export interface ClusterContext {
   /** The author of the last change to each server's files, by server id. */
   signatures: Readonly<Record<string, string>>;
   /** Whether a database server was configured before. If so, the database cluster exists and must not be bootstrapped again. */
-  founded: boolean;
+  isBootstrapped: boolean;
   /** Renders the files that are pushed to a server. The secrets are in plain text. */
   content: (node: PlannedServer) => { files: ConfigFile[]; secrets: ConfigFile[] };
   /** The application releases that the stack file specifies, by group. */

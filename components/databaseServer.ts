@@ -11,15 +11,15 @@ export class DatabaseServer extends pulumi.ComponentResource {
 
   constructor(name: string, args: InternalServerArgs<PlannedDatabase>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:DatabaseServer", name, {}, opts);
-    const { plan, founded } = args.context;
+    const { plan, isBootstrapped } = args.context;
     const cluster = databaseOf(plan);
     const { machine, done } = declareInternalServer(this, args, {
-      ...(args.node.founder && {
-        founding: {
+      ...(args.node.isBootstrapNode && {
+        bootstrapStep: {
           name: "database-founding",
           script: engineOf(cluster).bootstrapScript,
-          what: "the cluster exists",
-          founded,
+          skipMessage: "the cluster exists",
+          isBootstrapped,
         },
       }),
     });

@@ -21,13 +21,13 @@ export function prepareForStop(
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
-  const { farewells, resized, replaced, kept } = context.change;
+  const { decommissionReasons, resized, replaced, kept } = context.change;
   const loginSteps = updateSshAccess(id, ssh, context, opts, dependencies);
-  const reason = farewells[id];
+  const reason = decommissionReasons[id];
   const isThisServer = ({ planned }: ServerPair): boolean => planned.id === id;
   if (reason !== undefined)
     return [
-      drainServer(id, { role, ssh, words: reason, due: [...resized, ...replaced].some(isThisServer) }, opts, [
+      drainServer(id, { role, ssh, label: reason, isDue: [...resized, ...replaced].some(isThisServer) }, opts, [
         ...dependencies,
         ...loginSteps,
       ]),
@@ -48,17 +48,17 @@ export type ConnectToDeployed = (current: DeployedServer, route: Pick<SshConnect
 export function decommissionDepartingServers(
   {
     leaving: all,
-    away,
-    farewells,
-    forgotten,
+    unreachable,
+    decommissionReasons,
+    removedByPeers,
     kept,
-  }: Pick<Change, "leaving" | "away" | "farewells" | "forgotten" | "kept">,
+  }: Pick<Change, "leaving" | "unreachable" | "decommissionReasons" | "removedByPeers" | "kept">,
   connect: ConnectToDeployed,
   opts: { parent: pulumi.Resource },
 ): pulumi.Resource[] {
   const isReachableBalancer = (server: DeployedServer): boolean =>
-    server.role === "load-balancer" && server.pushed && server.way !== undefined;
-  const leaving = all.filter(({ id }) => !away.includes(id));
+    server.role === "load-balancer" && server.pushed && server.sshAddress !== undefined;
+  const leaving = all.filter(({ id }) => !unreachable.includes(id));
   const balancers = leaving.filter(isReachableBalancer);
   // If a whole store is removed, no server remains to take over.
   const hasPeers = (server: DeployedServer): boolean =>
@@ -69,12 +69,12 @@ export function decommissionDepartingServers(
   );
   const others = kept.map(({ current }) => current).filter(isReachableBalancer);
   const connections = new Map(
-    [...balancers, ...others].map((server) => [server.id, connect(server, { host: server.way! })]),
+    [...balancers, ...others].map((server) => [server.id, connect(server, { host: server.sshAddress! })]),
   );
   const steps: pulumi.Resource[] = [];
   const decommission = ({ id, role }: DeployedServer, route: SshConnection): void => {
-    const due = !forgotten.includes(id);
-    steps.push(drainServer(id, { role, ssh: route, words: farewells[id]!, due }, opts, steps.slice(-1)));
+    const isDue = !removedByPeers.includes(id);
+    steps.push(drainServer(id, { role, ssh: route, label: decommissionReasons[id]!, isDue }, opts, steps.slice(-1)));
   };
   for (const server of internalServers) {
     const jump = connections.get(`lb-${datacenterOf(server.id)}`) ?? [...connections.values()][0];

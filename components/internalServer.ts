@@ -21,7 +21,7 @@ export interface InternalServerArgs<Node> {
 export function declareInternalServer(
   parent: pulumi.Resource,
   { context, node, jump, gate: dependencies }: InternalServerArgs<InternalServer>,
-  extraSteps: Pick<PushArgs, "founding" | "delivery"> = {},
+  extraSteps: Pick<PushArgs, "bootstrapStep" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
   // The jump host must be finished first. When its firewall is loaded for the first time, connections that conntrack
   // has not seen start are dropped and hang. The load balancer is also the gateway to the package repositories.

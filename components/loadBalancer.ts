@@ -50,9 +50,9 @@ export class LoadBalancer extends pulumi.ComponentResource {
       afterHostKeyInstalled(node.id, machine, context, args.gate),
     );
     const transition = context.change.healthTransition;
-    const due = isTransitionDue(transition);
+    const isDue = isTransitionDue(transition);
     const relaxed =
-      transition && (due || transition.earlier.includes(node.id))
+      transition && (isDue || transition.previouslyTransitioned.includes(node.id))
         ? runOnce(
             `${node.id}-relaxed-checks`,
             {
@@ -60,14 +60,14 @@ export class LoadBalancer extends pulumi.ComponentResource {
               script: pushCommand(node.role, "files"),
               stdin: bundleFiles(context.content(withRelaxedChecks(node, transition)).files),
               attempts: CONNECT_ATTEMPTS.booting,
-              words: transition.label,
-              due,
+              label: transition.label,
+              isDue,
             },
             { parent: this },
             prerequisites,
           )
         : undefined;
-    if (relaxed && due) {
+    if (relaxed && isDue) {
       this.done = relaxed;
       this.finishTransition = pushConfig;
     } else {

@@ -20,7 +20,7 @@ export function afterHostKeyInstalled(
     if (firstKey === undefined) return dependencies;
     const permanentKey = secrets.hostKey(id, decodeLogin(ssh.login!).hostKeys);
     await replaceFirstHostKey(
-      { ssh, own: permanentKey, first: firstKey, script: nodeFiles.hostKey },
+      { ssh, permanentKey, firstBootFingerprint: firstKey, script: nodeFiles.hostKey },
       { waits: createWaitLogger(id) },
     ).catch((error: unknown) => {
       throw new pulumi.RunError(
@@ -66,24 +66,29 @@ export function updateSshAccess(
     };
   };
   const steps: pulumi.Resource[] = [];
-  const whenReady = ({ by, due }: LoginStep): pulumi.Input<pulumi.Resource[]> => {
-    const firstKey = due ? change.firstHostKeys[id] : undefined;
-    const machine = { ssh: connectAs(by), ...(firstKey !== undefined && { firstHostKey: pulumi.output(firstKey) }) };
+  const whenReady = ({ previousLogin, isDue }: LoginStep): pulumi.Input<pulumi.Resource[]> => {
+    const firstKey = isDue ? change.firstHostKeys[id] : undefined;
+    const machine = {
+      ssh: connectAs(previousLogin),
+      ...(firstKey !== undefined && { firstHostKey: pulumi.output(firstKey) }),
+    };
     return afterHostKeyInstalled(id, machine, context, [...dependencies, ...steps]);
   };
   const user = change.logins[id];
   if (user) {
     const { publicKey } = secrets.clientKey();
-    const { by, ...step } = user;
-    const args = { ssh: connectAs(by), user: ssh.user, publicKey, stdin: nodeFiles.login, ...step };
+    const { previousLogin, ...step } = user;
+    const args = { ssh: connectAs(previousLogin), user: ssh.user, publicKey, stdin: nodeFiles.login, ...step };
     steps.push(authorizeUser(id, args, opts, whenReady(user)));
   }
   const hostKey = change.hostKeys[id];
   if (hostKey) {
     const key = secrets.hostKey(id);
-    const { by, ...step } = hostKey;
+    const { previousLogin, ...step } = hostKey;
     const stdin = pulumi.secret(withHostKey(key, nodeFiles.hostKey));
-    steps.push(addHostKey(id, { ssh: connectAs(by), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)));
+    steps.push(
+      addHostKey(id, { ssh: connectAs(previousLogin), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)),
+    );
   }
   return steps;
 }
@@ -101,19 +106,19 @@ export function removeOldSshKeys(
     const jump = balancers.find((each) => each.datacenter === jumpDatacenterOf(node))!.ssh;
     const route = id === `lb-${datacenter}` ? jump : connect(id, { host: internal, jump });
     const steps: pulumi.Resource[] = [];
-    const [clientKeyRemoval, hostKeyRemoval] = [change.forgetting[id], change.hiding[id]];
+    const [clientKeyRemoval, hostKeyRemoval] = [change.clientKeyRemovals[id], change.hostKeyRemovals[id]];
     if (clientKeyRemoval) {
       const { versions, ...step } = clientKeyRemoval;
       const publicKeys = versions.map((version) => secrets.clientKey(version).publicKey);
       steps.push(
-        revokeClientKeys(id, { ssh: route, publicKeys, stdin: nodeFiles.forget, ...step }, opts, dependencies),
+        revokeClientKeys(id, { ssh: route, publicKeys, stdin: nodeFiles.revokeKey, ...step }, opts, dependencies),
       );
     }
     if (hostKeyRemoval) {
-      const { words, due } = hostKeyRemoval;
+      const { label, isDue } = hostKeyRemoval;
       const { kind } = secrets.hostKey(id);
       steps.push(
-        removeOtherHostKeys(id, { ssh: route, kind, stdin: nodeFiles.hostKey, words, due }, opts, dependencies),
+        removeOtherHostKeys(id, { ssh: route, kind, stdin: nodeFiles.hostKey, label, isDue }, opts, dependencies),
       );
     }
     return steps;

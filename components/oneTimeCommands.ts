@@ -103,7 +103,7 @@ export function setPasswords(
   return runOnce(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
 }
 
-/** Pushes transitional files, which apply until the other servers have changed. {@link push} delivers the final ones. */
+/** Pushes transitional files, which apply until the other servers have changed. {@link pushToServer} delivers the final ones. */
 export function pushTransitionalFiles(
   name: string,
   { role, files, ...step }: OneTimeStep & { role: Role; files: ConfigFile[] },

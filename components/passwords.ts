@@ -34,8 +34,8 @@ export function acceptOldAndNewPasswords(
   const target = findPasswordRotationTarget(context.change);
   // If a rotation is due, a database server is available for it: the checks have refused the run otherwise.
   if (!password || !target) return dependencies;
-  const { database, way: balancer } = target;
-  const host = { host: database.addresses.internal![0]!, jump: connect(balancer, { host: balancer.way! }) };
+  const { database, jumpHost: balancer } = target;
+  const host = { host: database.addresses.internal![0]!, jump: connect(balancer, { host: balancer.sshAddress! }) };
   const done = updateDatabasePasswords(
     "database-passwords",
     password.versions,
@@ -47,9 +47,9 @@ export function acceptOldAndNewPasswords(
   const jumps = jumpHostLookup(context.change);
   const perServer = updateLocalCredentials("passwords", context, opts, dependencies, ({ planned, current }) => {
     const jumpHost = jumps(planned.datacenter)!;
-    return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.way! }) });
+    return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.sshAddress! }) });
   });
-  return password.due ? [done, ...perServer] : dependencies;
+  return password.isDue ? [done, ...perServer] : dependencies;
 }
 
 /** Last step of a password rotation: revokes the old passwords once all applications have the new one. */
@@ -95,15 +95,15 @@ function updateLocalCredentials(
   const last = new Map<string, pulumi.Resource[]>();
   return change.kept.flatMap((server) => {
     const { planned, current } = server;
-    const previousLabel = step === "passwords" ? current.acceptsAll : current.acceptsOne;
-    const due = change.password!.due && (step === "password" || !change.away.includes(planned.id));
-    const words = due ? distinctLabel(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
+    const previousLabel = step === "passwords" ? current.acceptPasswordsLabel : current.revokePasswordsLabel;
+    const isDue = change.password!.isDue && (step === "password" || !change.unreachable.includes(planned.id));
+    const label = isDue ? distinctLabel(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
     const credentials = localCredentialsOf(step, context, planned);
-    if (!credentials || words === undefined) return [];
+    if (!credentials || label === undefined) return [];
     const [script, stdin] = [withTimeout(`${SCRIPTS}/${credentials.script}`), pulumi.secret(credentials.text)];
     const prerequisites = [...dependencies, ...(last.get(credentials.tier) ?? [])];
     const commands = [
-      runOnce(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, words, due }, opts, prerequisites),
+      runOnce(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, label, isDue }, opts, prerequisites),
     ];
     last.set(credentials.tier, commands);
     return commands;
@@ -136,8 +136,8 @@ function updateDatabasePasswords(
   dependencies: Dependencies,
 ): pulumi.Resource {
   const { user, engine } = databaseOf(plan);
-  const { words, due } = change.password!;
+  const { labels, isDue } = change.password!;
   const passwords = versions.map((version) => secrets.databasePassword(user, version)).join("\n");
   const stdin = pulumi.secret(`passwords='${passwords}'\n${nodeFiles.passwords[engine]!}`);
-  return setPasswords(step, { ssh, user, words: words[step], due, stdin }, opts, dependencies);
+  return setPasswords(step, { ssh, user, label: labels[step], isDue, stdin }, opts, dependencies);
 }

@@ -16,11 +16,11 @@ export interface PushArgs {
   files: ConfigFile[];
   secrets: ConfigFile[];
   /** The events since the server's creation, such as a resize, that force another push. */
-  change: Pick<Change, "after" | "othersAfter">;
+  change: Pick<Change, "pushTriggers" | "preliminaryPushTriggers">;
   /** The author of the last change to the files, which the server records. */
   signature: string | undefined;
   /** Set for the database node that bootstraps the cluster, and for the first server of an application group or store. */
-  founding?: BootstrapStep;
+  bootstrapStep?: BootstrapStep;
   /** The release for an application server, if the stack file specifies one. */
   delivery?: ReleaseDelivery;
 }
@@ -31,9 +31,9 @@ export interface BootstrapStep {
   /** The script on the server that permits the bootstrap. */
   script: string;
   /** The text that is echoed instead if the bootstrap has already happened. Stored in the state. */
-  what: string;
+  skipMessage: string;
   /** Whether the bootstrap has already happened, even if the Pulumi state has no record of it. */
-  founded: boolean;
+  isBootstrapped: boolean;
 }
 
 /**
@@ -68,28 +68,29 @@ export function preparePush(
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): PreparedPush {
   const sudo = sudoPrefix(args.machine.ssh);
-  const { after, othersAfter } = args.change;
+  const { pushTriggers, preliminaryPushTriggers } = args.change;
   const scripts = installScripts(name, args, opts, dependencies);
   const adoption = adoptExistingHost(name, args, { ...opts, dependsOn: [scripts] });
   const ready = adoption ? [scripts, adoption] : [scripts];
   const secrets = runRemote(
     `${name}-secrets`,
     {
-      script: `${sudo}${pushCommand(args.role, "secrets")}${rerunComment(othersAfter.secrets[name])}`,
+      script: `${sudo}${pushCommand(args.role, "secrets")}${rerunComment(preliminaryPushTriggers.secrets[name])}`,
       stdin: pulumi.secret(bundleFiles(args.secrets)),
       logging: "none",
     },
     args.machine,
     { ...opts, dependsOn: ready, additionalSecretOutputs: ["stdout", "stderr"] },
   );
-  const bootstrap = args.founding && permitBootstrap(args.machine, args.founding, { ...opts, dependsOn: ready });
+  const bootstrap =
+    args.bootstrapStep && permitBootstrap(args.machine, args.bootstrapStep, { ...opts, dependsOn: ready });
   const release = args.delivery && uploadRelease(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
   const prerequisites = [secrets, bootstrap, release].filter((each) => each !== undefined);
   const pushConfig = (others: pulumi.Resource[]): pulumi.Resource =>
     runRemote(
       `${name}-config`,
       {
-        script: `${sudo}${pushCommand(args.role, "files", args.signature)}${rerunComment(after[name])}`,
+        script: `${sudo}${pushCommand(args.role, "files", args.signature)}${rerunComment(pushTriggers[name])}`,
         stdin: args.scripts.abridgeBundle(bundleFiles(args.files)),
         attempts: CONNECT_ATTEMPTS.booting,
       },
@@ -112,7 +113,7 @@ function installScripts(
   const { ssh } = args.machine;
   // Connections are encrypted in the state, so the command's comment records the login. It must come last, where
   // earlier releases also look for it. See core/diff/parseServer.ts.
-  const comment = `${rerunComment(args.change.othersAfter.scripts[name])} # as ${ssh.login ?? ssh.user}`;
+  const comment = `${rerunComment(args.change.preliminaryPushTriggers.scripts[name])} # as ${ssh.login ?? ssh.user}`;
   const source = args.scripts.file(comment);
   const copied = copyToServer(`${name}-copy`, { source, to: SCRIPTS_UPLOAD_PATH }, args.machine, {
     ...opts,
@@ -132,10 +133,15 @@ function installScripts(
  */
 function permitBootstrap(
   machine: Machine,
-  { name, script, what, founded }: BootstrapStep,
+  { name, script, skipMessage, isBootstrapped }: BootstrapStep,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
-  return runOnCreateOnly(name, { script: `/opt/ha-cluster/${script}`, what, done: founded }, machine, opts);
+  return runOnCreateOnly(
+    name,
+    { script: `/opt/ha-cluster/${script}`, what: skipMessage, done: isBootstrapped },
+    machine,
+    opts,
+  );
 }
 
 /**
@@ -150,7 +156,7 @@ function adoptExistingHost(
   const { adoption, ssh } = args.machine;
   if (adoption === undefined) return undefined;
   const sudo = sudoPrefix(ssh);
-  const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${rerunComment(args.change.othersAfter.adoption[name])}`;
+  const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${rerunComment(args.change.preliminaryPushTriggers.adoption[name])}`;
   // A release of the host that was interrupted at its very end has already removed the script.
   const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
   return runRemote(`${name}-adoption`, { script, stdin: adoption, onDelete: releaseCommand }, args.machine, opts);

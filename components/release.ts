@@ -6,7 +6,7 @@ import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, INPUT_NAMES, withTimeout, r
 export interface ReleaseDelivery {
   release: Release;
   /** Whether the server already has the release. If so, nothing is copied, even if the connection to it changes. */
-  supplied: boolean;
+  isAlreadyUploaded: boolean;
 }
 
 /** Relative to the login user's home directory. */
@@ -35,14 +35,14 @@ const PLACEHOLDER_STEPS: UploadSteps = {
  */
 export function uploadRelease(
   id: string,
-  { release, supplied }: ReleaseDelivery,
+  { release, isAlreadyUploaded }: ReleaseDelivery,
   machine: Machine,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {
-  const steps = supplied ? PLACEHOLDER_STEPS : buildUploadSteps(release, sudoPrefix(machine.ssh));
+  const steps = isAlreadyUploaded ? PLACEHOLDER_STEPS : buildUploadSteps(release, sudoPrefix(machine.ssh));
   if (!steps) return undefined;
   const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
-    supplied ? { ignoreChanges: inputs } : {};
+    isAlreadyUploaded ? { ignoreChanges: inputs } : {};
   const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions): pulumi.Resource =>
     runRemote(name, { script, attempts: CONNECT_ATTEMPTS.booting }, machine, {
       ...opts,

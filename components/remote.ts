@@ -12,9 +12,9 @@ const ROLLBACK_SECONDS = 300;
 export interface OneTimeStep {
   ssh: SshConnection;
   /** The label, appended to the command as a shell comment. */
-  words: string;
+  label: string;
   /** Whether the command is to run in this update. If not, Pulumi ignores changes to its inputs. */
-  due: boolean;
+  isDue: boolean;
 }
 
 export interface RemoteScript {
@@ -91,8 +91,8 @@ export function runOnce(
     ssh,
     script,
     stdin,
-    words: label,
-    due,
+    label,
+    isDue,
     attempts = CONNECT_ATTEMPTS.up,
   }: OneTimeStep & Pick<RemoteScript, "stdin" | "attempts"> & { script: string },
   opts: { parent: pulumi.Resource },
@@ -108,7 +108,7 @@ export function runOnce(
       ...(stdin !== undefined && { stdin }),
       addPreviousOutputInEnv: false,
     },
-    { ...opts, dependsOn: dependencies, ...(due ? {} : { ignoreChanges: [...COMMAND_INPUTS, "stdin"] }) },
+    { ...opts, dependsOn: dependencies, ...(isDue ? {} : { ignoreChanges: [...COMMAND_INPUTS, "stdin"] }) },
   );
 }
 

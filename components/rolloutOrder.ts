@@ -61,12 +61,12 @@ export function declareInRolloutOrder<
     Change,
     | "created"
     | "kept"
-    | "held"
-    | "served"
+    | "protectedServers"
+    | "configuredServers"
     | "resized"
     | "replaced"
     | "pause"
-    | "otherLength"
+    | "outdatedPrefixLength"
     | "healthTransition"
     | keyof UpdateOrderFacts
   >,
@@ -118,13 +118,13 @@ export function declareInRolloutOrder<
   addBalancers(oldBalancers, []);
   // A database in the datacenter of a new load balancer is reached through it, so that load balancer cannot wait for
   // the database.
-  const [reached, unreached] = partitionByReachability(plan.databases, change);
+  const [reached, unreachable] = partitionByReachability(plan.databases, change);
   const [storesReached, storesUnreached] = orderStoreServers(plan.stores, change);
   const isWitnessEarly = !isSequential && isWitnessFirst(plan, change);
   addDatabases(isWitnessEarly ? [plan.witness!, ...reached] : reached);
   addStores(storesReached);
   addBalancers(newBalancers, [...lastDone(databases), ...lastDone(stores)]);
-  addDatabases(unreached);
+  addDatabases(unreachable);
   // Once the witness is deployed, the next run treats its datacenter as existing. The store servers must be configured
   // for that datacenter by then.
   if (plan.witness && !isWitnessEarly)
@@ -150,8 +150,8 @@ export function declareInRolloutOrder<
   return { balancers, databases, stores, apps };
 }
 
-function mustDeployFirst({ founder, migrates }: PlannedAppServer): boolean {
-  return founder || migrates;
+function mustDeployFirst({ isBootstrapNode, migrates }: PlannedAppServer): boolean {
+  return isBootstrapNode || migrates;
 }
 
 function jumpHostOf<Balancer>(jumps: ReadonlyMap<string, Balancer>, node: Server) {

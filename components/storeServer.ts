@@ -10,16 +10,21 @@ export class StoreServer extends pulumi.ComponentResource {
   constructor(name: string, args: InternalServerArgs<PlannedStoreServer>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:StoreServer", name, {}, opts);
     const { plan, change } = args.context;
-    const { store, founder, internal } = args.node;
+    const { store, isBootstrapNode, internal } = args.node;
     // Servers that were adopted from the cloud after the state was lost may already hold data.
     const withData = [
-      ...change.served,
+      ...change.configuredServers,
       ...change.unfinished.flatMap(({ current }) => (current.adopted ? current.id : [])),
     ];
-    const founded = plan.stores.some((each) => each.store === store && withData.includes(each.id));
+    const isBootstrapped = plan.stores.some((each) => each.store === store && withData.includes(each.id));
     const { machine, done } = declareInternalServer(this, args, {
-      ...(founder && {
-        founding: { name: `${store}.founding`, script: "store-founding.sh", what: "the store exists", founded },
+      ...(isBootstrapNode && {
+        bootstrapStep: {
+          name: `${store}.founding`,
+          script: "store-founding.sh",
+          skipMessage: "the store exists",
+          isBootstrapped,
+        },
       }),
     });
     this.done = done;

@@ -22,22 +22,22 @@ export function pushTransitionalConfigs(
   const jumps = jumpHostLookup(change);
   let previous = dependencies;
   for (const { planned: node, current } of change.kept) {
-    const move = change.moves[node.id];
-    if (!move || (move.due && !change.held.includes(node.id))) continue;
+    const move = change.transitions[node.id];
+    if (!move || (move.isDue && !change.protectedServers.includes(node.id))) continue;
     const jumpHost = jumps(node.datacenter);
     const route =
       "external" in node
-        ? { host: current.way ?? node.external.ipv4 }
-        : { host: node.internal, ...(jumpHost && { jump: connect(jumpHost, { host: jumpHost.way! }) }) };
-    const args = { role: node.role, ssh: connect(current, route), words: move.words, due: move.due };
+        ? { host: current.sshAddress ?? node.external.ipv4 }
+        : { host: node.internal, ...(jumpHost && { jump: connect(jumpHost, { host: jumpHost.sshAddress! }) }) };
+    const args = { role: node.role, ssh: connect(current, route), label: move.label, isDue: move.isDue };
     // The security groups must allow a new port before any server connects to it.
     const done = pushTransitionalFiles(
       node.id,
       { ...args, files: renderTransitionFiles(plan, node, move, nodeFiles.samples) },
       opts,
-      move.due ? [...previous, ...machines.shared] : [],
+      move.isDue ? [...previous, ...machines.shared] : [],
     );
-    if (move.due) previous = [done];
+    if (move.isDue) previous = [done];
   }
   return previous;
 }
@@ -50,12 +50,12 @@ export function waitForOldConnections(
   dependencies: Dependencies,
 ): Dependencies {
   if (!change.pause || !ssh) return dependencies;
-  const { words, due } = change.pause;
+  const { label, isDue } = change.pause;
   const done = sleepOnServer(
     "ports-pause",
-    { ssh, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, words, due },
+    { ssh, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, label, isDue },
     opts,
     dependencies,
   );
-  return due ? [done] : dependencies;
+  return isDue ? [done] : dependencies;
 }

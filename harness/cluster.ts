@@ -72,7 +72,7 @@ export class LabCluster {
         return names.size;
       },
       (count) => count === this.appServers.length,
-      { seconds: 30, every: 20 },
+      { seconds: 30, intervalMs: 20 },
     );
     assert.deepEqual([...names].sort(), this.appServers);
   }

@@ -14,7 +14,7 @@ export interface VrrpHistory {
   /** How often a load balancer became master. */
   handovers: number;
   /** Milliseconds for which more than one load balancer was master. */
-  twoMasters: number;
+  splitBrainMs: number;
 }
 
 /**
@@ -51,9 +51,9 @@ export function parseVrrpTransitions(name: string, journal: string): VrrpTransit
 
 export function summarizeVrrpTransitions(transitions: readonly VrrpTransition[], master: string): VrrpHistory {
   const masters = new Set([master]);
-  let [handovers, twoMasters, since] = [0, 0, 0];
+  let [handovers, splitBrainMs, since] = [0, 0, 0];
   for (const { at, name, state } of transitions) {
-    if (masters.size > 1) twoMasters += at - since;
+    if (masters.size > 1) splitBrainMs += at - since;
     since = at;
     if (state !== "MASTER") masters.delete(name);
     else if (!masters.has(name)) {
@@ -61,5 +61,5 @@ export function summarizeVrrpTransitions(transitions: readonly VrrpTransition[],
       handovers++;
     }
   }
-  return { transitions: [...transitions], handovers, twoMasters: Math.round(twoMasters) };
+  return { transitions: [...transitions], handovers, splitBrainMs: Math.round(splitBrainMs) };
 }

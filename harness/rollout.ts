@@ -34,7 +34,7 @@ export interface RolloutTrafficOptions {
   /**
    * The total new connections per second and IP family. Any beyond `perSecond` per target go to `/healthz` over HTTP.
    */
-  inAll?: number;
+  totalPerSecond?: number;
   /** Explicit targets, which replace those derived from the other options. */
   targets?: readonly TrafficTarget[];
 }
@@ -56,10 +56,10 @@ export function listTrafficTargets(
 
 function listFillerTargets(
   cluster: LabCluster,
-  { families, caFile, perSecond, inAll = 0 }: RolloutTrafficOptions,
+  { families, caFile, perSecond, totalPerSecond = 0 }: RolloutTrafficOptions,
 ): TrafficTarget[] {
   const httpTargets = listTrafficTargets(cluster, { families, caFile }).filter(({ url }) => url.startsWith("http:"));
-  return Array.from({ length: Math.ceil(inAll / perSecond) - 2 }, () => httpTargets).flat();
+  return Array.from({ length: Math.ceil(totalPerSecond / perSecond) - 2 }, () => httpTargets).flat();
 }
 
 /** Runs `pulumi up` under continuous client traffic, which goes on for two seconds afterwards. */

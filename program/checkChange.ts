@@ -37,7 +37,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   const changeWithFaults = await withNovaFaults(change, openCloudSession);
 
   // A cluster whose state is lost looks new, but has to keep its root secret.
-  const isStateLost = isRecoveryRun && change.first;
+  const isStateLost = isRecoveryRun && change.isFirstDeployment;
   failOn([
     ...(isStateLost ? [] : checkDiff(plan, intent, secrets, deployed, changeWithFaults, cloud)),
     ...(options.isTargetedRun ? [] : checkPasswordRotation(change)),
@@ -64,10 +64,10 @@ function readIntent({ spec }: LoadedStack, options: RunOptions): OperatorIntent 
     mayDelete: spec.mayDelete,
     mayReplace: spec.mayReplace,
     mayRepair: options.serversToReplace,
-    unheard: options.lostServers,
+    lostServers: options.lostServers,
     rebuilt: options.rebuiltServers,
-    unwell: options.unhealthyServers,
-    tlsStands: options.deployedDatabaseTls,
+    unhealthy: options.unhealthyServers,
+    deployedDatabaseTls: options.deployedDatabaseTls,
   };
 }
 
@@ -77,7 +77,7 @@ async function queryCloud({ plan, deployed }: LoadedStack, intent: OperatorInten
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
   const off =
     isRotatingPassword && !options.isPreview ? await findStoppedServers(deployed, options.openCloudSession) : [];
-  return { cloud: { ...cloud, off }, problems };
+  return { cloud: { ...cloud, stoppedServers: off }, problems };
 }
 
 /** The checks that connect to servers. A preview skips them, so it works without access to the servers. */

@@ -93,6 +93,7 @@ async function readDeployedState(stack: string): Promise<Deployed> {
       );
     },
   );
-  if (deployed.begun.length > 0) throw new pulumi.RunError(interruptedRunMessage(deployed.begun, stack));
+  if (deployed.pendingCreates.length > 0)
+    throw new pulumi.RunError(interruptedRunMessage(deployed.pendingCreates, stack));
   return deployed;
 }

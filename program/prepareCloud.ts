@@ -28,11 +28,11 @@ export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, option
   const { openCloudSession } = options;
   failOn(await probeAddresses(plan, diff.newAddresses, openCloudSession));
 
-  const changeWith = (rooms: ZoneCapacity): Change =>
-    computeChange(plan, deployed, diff.intent, { ...diff.cloud, rooms });
+  const changeWith = (zoneCapacity: ZoneCapacity): Change =>
+    computeChange(plan, deployed, diff.intent, { ...diff.cloud, zoneCapacity });
   const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
-  const cloud = { ...diff.cloud, rooms: capacity.rooms };
-  const change = changeWith(capacity.rooms);
+  const cloud = { ...diff.cloud, zoneCapacity: capacity.zoneCapacity };
+  const change = changeWith(capacity.zoneCapacity);
   failOn([...capacity.problems, ...firstProblemPerPath(checkZoneCapacity(change, cloud))]);
 
   failOn(await addPortAddresses(plan, change, openCloudSession));

@@ -25,7 +25,7 @@ export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[]
   const certificates = Object.keys(getUnencryptedMap(raw, "certificates")).map((name) => ({
     path: `certificates.${name}.privateKey`,
     cause: "the private key is stored unencrypted in the stack file",
-    mend: `get a certificate with a new key, and store the key with \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\``,
+    hint: `get a certificate with a new key, and store the key with \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\``,
   }));
   const checkKey = (key: string, part: string, secretName: string, advice: string): Problem[] =>
     Object.hasOwn(getUnencryptedMap(raw, key), part)
@@ -36,7 +36,7 @@ export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[]
       Object.keys(secrets).map((name) => ({
         path: `appServers.${group}.secrets.${name}`,
         cause: "the secret is stored unencrypted in the stack file",
-        mend: `store a new value with \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, or move it to \`environment\` if it is not a secret`,
+        hint: `store a new value with \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, or move it to \`environment\` if it is not a secret`,
       })),
   );
   const { users }: { users?: unknown } = getUnencryptedMap(raw, "database");
@@ -52,7 +52,7 @@ export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[]
           {
             path: "formerRootSecret",
             cause: "the previous root secret is stored unencrypted in the stack file",
-            mend: "encrypt it with `pulumi config set --secret ha-cluster:formerRootSecret`",
+            hint: "encrypt it with `pulumi config set --secret ha-cluster:formerRootSecret`",
           },
         ]
       : []),
@@ -66,7 +66,7 @@ function reportUnencryptedSecret(path: string, secretName: string, advice: strin
   return {
     path,
     cause: `the ${secretName} is stored unencrypted in the stack file`,
-    mend: `set it again with \`pulumi config set --secret --path ha-cluster:${path} <FILE\`, ${advice}`,
+    hint: `set it again with \`pulumi config set --secret --path ha-cluster:${path} <FILE\`, ${advice}`,
   };
 }
 

@@ -1,6 +1,6 @@
 import "../harness/isolateEnvironment";
 import { parseArgs } from "node:util";
-import { firstCauses, type Outcome, type Part, runPart, sum } from "./parts";
+import { firstFailurePerFile, type PartOutcome, type SuitePart, runPart, sumTestCounts } from "./parts";
 import { defaultSuite, integrationSuite, longSuite, unitSuite } from "./suites";
 
 const USAGE = `test/run.ts [--unit | --integration | --long] [NAME...]
@@ -9,7 +9,7 @@ const USAGE = `test/run.ts [--unit | --integration | --long] [NAME...]
   --long          the suites that take hours
   NAME            only the parts whose names contain NAME; without a flag, integration parts can be named too`;
 
-type PartResult = Outcome & { part: Part; seconds: number };
+type PartResult = PartOutcome & { part: SuitePart; seconds: number };
 
 /** Runs the selected parts and prints a summary. Returns the exit code. */
 async function main(): Promise<number> {
@@ -22,7 +22,7 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return 0;
   }
-  const suite = (): Part[] => {
+  const suite = (): SuitePart[] => {
     if (values.unit) return unitSuite();
     if (values.integration) return integrationSuite();
     if (values.long) return longSuite();
@@ -43,27 +43,27 @@ async function main(): Promise<number> {
 }
 
 /** Runs the foreground parts in order, and the background parts in order at the same time. */
-async function runParts(parts: readonly Part[]): Promise<PartResult[]> {
+async function runParts(parts: readonly SuitePart[]): Promise<PartResult[]> {
   const results: PartResult[] = [];
-  const run = async (part: Part): Promise<void> => {
+  const run = async (part: SuitePart): Promise<void> => {
     const start = Date.now();
     const isBlocked = results.some((result) => result.part.name === part.needs && result.counts.failed > 0);
     const outcome = await runPart(part, isBlocked);
     results.push({ part, ...outcome, seconds: (Date.now() - start) / 1000 });
   };
   const background = (async () => {
-    for (const part of parts) if (part.beside) await run(part);
+    for (const part of parts) if (part.runsInBackground) await run(part);
   })();
   for (const part of parts) {
     if (part.needsIdleMachine) await background;
-    if (!part.beside) await run(part);
+    if (!part.runsInBackground) await run(part);
   }
   await background;
   return results;
 }
 
-function printSummary(results: readonly PartResult[]): Outcome["counts"] {
-  const format = ({ passed, failed, skipped }: Outcome["counts"]): string =>
+function printSummary(results: readonly PartResult[]): PartOutcome["counts"] {
+  const format = ({ passed, failed, skipped }: PartOutcome["counts"]): string =>
     `${passed} passed, ${failed} failed, ${skipped} skipped`;
   for (const { part, failures } of results) if (failures !== "") console.log(`\n--- failed: ${part.name}\n${failures}`);
   console.log("");
@@ -71,8 +71,8 @@ function printSummary(results: readonly PartResult[]): Outcome["counts"] {
     console.log(`${part.name.padEnd(28)} ${format(counts).padEnd(36)} ${seconds.toFixed(1).padStart(7)} s`);
   // CI may show only the last lines of the output.
   for (const { part, failures } of results)
-    for (const line of firstCauses(failures)) console.log(`${part.name}: ${line}`);
-  const total = sum(results.map(({ counts }) => counts));
+    for (const line of firstFailurePerFile(failures)) console.log(`${part.name}: ${line}`);
+  const total = sumTestCounts(results.map(({ counts }) => counts));
   console.log(`\ntests: ${format(total)}`);
   return total;
 }

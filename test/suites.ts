@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { ROOT } from "../clients/lab/paths";
 import { removeLeftovers } from "./lab/leftovers";
-import type { Part } from "./parts";
+import type { SuitePart } from "./parts";
 
 const LAB_TESTS = join(ROOT, "lab", "test.sh");
 
@@ -13,12 +13,12 @@ function testFiles(folder: string): string[] {
     .map((name) => join(__dirname, folder, name));
 }
 
-function nodePart(name: string, paths: string[], concurrency = 1): Part {
+function nodePart(name: string, paths: string[], concurrency = 1): SuitePart {
   return { name, command: [process.execPath, `--test-concurrency=${concurrency}`, ...paths], count: "node" };
 }
 
-function inBackground(part: Part): Part {
-  return { ...part, beside: true };
+function inBackground(part: SuitePart): SuitePart {
+  return { ...part, runsInBackground: true };
 }
 
 /** Unit tests in these folders have no deadlines, so they can run at low priority. */
@@ -29,7 +29,7 @@ function isPure(path: string): boolean {
 }
 
 /** Tests that boot machines without the cloud, not including subfolders. They mostly wait, so three files run at a time. */
-function machinePart(name: string, folder: string): Part {
+function machinePart(name: string, folder: string): SuitePart {
   const paths = testFiles(folder).filter((path) => dirname(path) === join(__dirname, folder));
   return nodePart(name, paths, 3);
 }
@@ -37,12 +37,12 @@ function machinePart(name: string, folder: string): Part {
 /** The files of test/lab in order, by name: `4-failover.test.ts` is "failover". */
 const CLUSTER_FILES = new Map(testFiles("lab").map((path) => [basename(path, ".test.ts").slice(2), path]));
 
-function clusterPart(name: string, options: Partial<Part>): Part {
+function clusterPart(name: string, options: Partial<SuitePart>): SuitePart {
   return { ...nodePart(`cluster: ${name}`, [CLUSTER_FILES.get(name)!]), ...options };
 }
 
 /** `npm run test:unit`: needs neither root nor the lab. */
-export function unitSuite(): Part[] {
+export function unitSuite(): SuitePart[] {
   const bin = (name: string): string => join(ROOT, "node_modules", ".bin", name);
   const files = testFiles("unit");
   return [
@@ -62,7 +62,7 @@ export function unitSuite(): Part[] {
 }
 
 /** `npm test`: the unit suite, real daemons, and one cluster that is built, given IPv6 and failed over. */
-export function defaultSuite(): Part[] {
+export function defaultSuite(): SuitePart[] {
   const build = clusterPart("build", { prepare: removeLeftovers });
   return [
     // First of the background parts, because these tests have deadlines and the lab is still idle.
@@ -78,7 +78,7 @@ export function defaultSuite(): Part[] {
 }
 
 /** `npm run test:integration`: the toolchain, the server scripts on real machines, and operations on a running cluster. */
-export function integrationSuite(): Part[] {
+export function integrationSuite(): SuitePart[] {
   const build = clusterPart("dual-stack", { prepare: removeLeftovers });
   const elsewhere = ["dual-stack", "build", "ipv6-rollout", "failover", "existing"];
   const operations = [...CLUSTER_FILES.keys()].filter((name) => !elsewhere.includes(name));
@@ -97,8 +97,8 @@ export function integrationSuite(): Part[] {
 }
 
 /** `npm run test:long`: takes hours. The files of test/long share one cluster; the parts after them build their own. */
-export function longSuite(): Part[] {
-  const perFile = (folder: string, label: string): Part[] =>
+export function longSuite(): SuitePart[] {
+  const perFile = (folder: string, label: string): SuitePart[] =>
     testFiles(folder).map((path) => nodePart(`${label}: ${basename(path, ".test.ts")}`, [path]));
   const propertyTests = [...testFiles("unit"), ...testFiles("engine")].filter((path) =>
     readFileSync(path, "utf8").includes("support/randomCases"),

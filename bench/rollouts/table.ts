@@ -38,7 +38,7 @@ export function formatRolloutRow(name: string, rollout: MeasuredRollout): string
     all.slowest,
     all.retransmitted,
     rollout.mastership.handovers,
-    rollout.mastership.twoMasters,
+    rollout.mastership.splitBrainMs,
     Math.round(rollout.lag),
   );
 }

@@ -12,7 +12,7 @@ export interface UpBenchmarkResult {
   servers: number;
   resources: number;
   /** Milliseconds per resource: the time between creating the first and the last, divided by their number. */
-  each: Spread;
+  msPerResource: Spread;
   /** The size of the compressed state file in bytes, per server. */
   state: number;
 }
@@ -48,7 +48,7 @@ export async function measureUp(servers: number, runs: number): Promise<UpBenchm
       resources = stateResources.length;
       bytes = stateFileSize(stack);
     }
-    return { servers, resources, each: computeSpread(millisecondsPerResource), state: bytes / servers };
+    return { servers, resources, msPerResource: computeSpread(millisecondsPerResource), state: bytes / servers };
   } finally {
     folder.remove();
   }

@@ -23,7 +23,7 @@ async function runDemo(): Promise<number> {
     );
   const demo = spawn("npm", ["run", "--silent", "demo"], { cwd: PACKAGE_ROOT, stdio: "inherit" });
   // The demo receives each signal and reports its own shutdown.
-  setInterruptHandlers({ first: () => undefined, later: () => undefined });
+  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
   forwardSignalsTo(demo, "the demo");
   const [code] = (await once(demo, "exit")) as [number | null];
   return code ?? 1;

@@ -73,7 +73,8 @@ export const subcommand: Subcommand<DrillOptions> = {
 };
 
 async function drill(options: DrillOptions): Promise<number> {
-  if (options.list) return finish(faults.map(({ name, does }) => `${name.padEnd(20)}${does}`).join("\n"), 0);
+  if (options.list)
+    return finish(faults.map(({ name, description }) => `${name.padEnd(20)}${description}`).join("\n"), 0);
   if (!faults.some(({ name }) => name === options.fault))
     throw new UsageError(`unknown fault "${options.fault}". List the faults with: ha-cluster drill --list`);
   if (options.of !== undefined && faultByName(options.fault).kind !== "writer")
@@ -110,12 +111,12 @@ async function runDrill(context: DrillContext, options: DrillOptions): Promise<n
   const vips = listDrillVips(plan);
   const tier = fault.kind === "writer" ? resolveDrilledTier(plan, options.of ?? "database") : undefined;
   const clusterState = await unlessInterrupted(prepareFaultContext({ fleet, vips, tier }));
-  const affectedServers = fault.hits(clusterState);
+  const affectedServers = fault.listAffectedServers(clusterState);
   console.log(`Stack ${stackName} is healthy; ${clusterState.active} is active.
-For ${faultDurationSeconds({ hold, tier })} s, ${fault.does}.
+For ${faultDurationSeconds({ hold, tier })} s, ${fault.description}.
 This affects ${affectedServers.join(", ")}. The fault is undone afterwards, even after Ctrl-C.`);
   if (tier)
-    console.log(`Applications lose their connections to ${tier.name}, and can't write for up to ${tier.promised.seconds} s.
+    console.log(`Applications lose their connections to ${tier.name}, and can't write for up to ${tier.guarantee.seconds} s.
 The drill writes its test data to ha_cluster_drill, and removes it afterwards.`);
   for (const server of affectedServers.filter((name) => mayLoseWrites(plan, name)))
     console.log(`If ${server} is the writer of its store, the last seconds of acknowledged writes may be LOST.`);
@@ -123,13 +124,13 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
 
   const cloud = fault.needs === "cloud" ? await connectToCloud(lab, provider) : undefined;
   const printStopping = (): void => console.log("\nStopping the drill. Wait until the fault has been undone.");
-  setInterruptHandlers({ first: printStopping, later: printStopping });
+  setInterruptHandlers({ onFirstSignal: printStopping, onRepeatedSignal: printStopping });
   const trial = await conductDrill(
     {
       ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruption },
       targets: listDrillTargets(plan, folder),
       pings: [plan.external.ipv4.gateway, plan.internal.vip],
-      say: (text) => console.log(text),
+      log: (text) => console.log(text),
       ...(cloud === undefined ? {} : { cloud }),
       ...clientLauncher(options.from, lab),
     },
@@ -138,19 +139,19 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
   const figures = computeDrillMetrics(trial.record);
   const advertInterval = plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval;
   const guarantees = checkGuarantees(trial, figures, advertInterval, 1000 / rate);
-  const date = new Date(trial.record.began).toISOString().slice(0, 16).replace("T", " ");
-  const report = { stack: stackName, date: `${date} UTC`, trial, figures, pledges: guarantees, advertInterval };
+  const date = new Date(trial.record.startedAt).toISOString().slice(0, 16).replace("T", " ");
+  const report = { stack: stackName, date: `${date} UTC`, result: trial, figures, guarantees, advertInterval };
 
   for (const { what, value, meaning } of buildMetricRows(figures))
     console.log(`${what.padEnd(18)}${value.padStart(14)}   ${meaning}`);
-  for (const { text, held } of guarantees) console.log(`${held ? "passed" : "FAILED"}  ${text}`);
-  for (const problem of trial.after.problems) console.log(`Problem after the drill: ${problem}`);
+  for (const { text, isMet } of guarantees) console.log(`${isMet ? "passed" : "FAILED"}  ${text}`);
+  for (const problem of trial.finalHealth.problems) console.log(`Problem after the drill: ${problem}`);
   const basePath = join(resolve(options.out), `drill-${date.replace(/[: ]/g, "-")}-${fault.name}`);
   mkdirSync(options.out, { recursive: true });
   writeFileSync(`${basePath}.svg`, renderTimeline(trial.record));
   writeFileSync(`${basePath}.html`, renderDrillReport({ ...report, servers: fleet.outputs.servers }));
   console.log(`${basePath}.svg\n${basePath}.html`);
-  return guarantees.every(({ held }) => held) ? 0 : 1;
+  return guarantees.every(({ isMet }) => isMet) ? 0 : 1;
 }
 
 function loadStackFile(

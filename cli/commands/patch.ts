@@ -71,7 +71,7 @@ async function patch(options: PatchOptions, args: string[]): Promise<number> {
 /** Returns the reason why this stack cannot be patched, if there is one. */
 function findRefusal(stackName: string, { machines }: DeployedCluster): string | undefined {
   if (machines.length === 0) return notDeployedMessage(stackName);
-  if (machines.some(({ ours }) => !ours))
+  if (machines.some(({ isCloudServer }) => !isCloudServer))
     return `Cannot patch stack ${stackName}: it uses existing hosts, whose updates ha-cluster does not manage. Update them with your own tools.`;
   const outdated = machines.filter(
     ({ scripts, files }) => scripts === undefined && !files.some(({ path }) => path === `${SCRIPTS}/patch.sh`),
@@ -119,8 +119,9 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
 
   setInterruptHandlers({
-    first: () => console.log("Stopping after the current server, which is out of rotation until its update finishes."),
-    later: () => {
+    onFirstSignal: () =>
+      console.log("Stopping after the current server, which is out of rotation until its update finishes."),
+    onRepeatedSignal: () => {
       console.log(`Exiting now. The current server finishes its update by itself. Check it with: ${verifyCommand}`);
       void fleet.close().finally(() => process.exit(getSignalExitCode()));
     },
@@ -129,16 +130,16 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   return printOutcome(outcome, verifyCommand);
 }
 
-function printOutcome({ done, alone, left, stopped }: PatchOutcome, verifyCommand: string): number {
+function printOutcome({ done, upToDate, remaining, stopped }: PatchOutcome, verifyCommand: string): number {
   const list = (names: readonly string[]): string => (names.length === 0 ? "none" : names.join(", "));
   console.log(`\nUpdated: ${list(done)}`);
-  if (alone.length > 0) console.log(`Already up to date: ${list(alone)}`);
+  if (upToDate.length > 0) console.log(`Already up to date: ${list(upToDate)}`);
   if (stopped === undefined) return 0;
-  const { server, why, serves } = stopped;
-  const state = serves === undefined ? "" : serves ? ", which is in service" : ", which is OUT OF SERVICE";
+  const { server, why, isServing } = stopped;
+  const state = isServing === undefined ? "" : isServing ? ", which is in service" : ", which is OUT OF SERVICE";
   console.error(`Stopped${server === undefined ? "" : ` at ${server}${state}`}:\n${why.replace(/^/gm, "  ")}`);
-  console.error(`Not updated: ${list(left)}`);
-  if (serves === false) console.error(`To repair the server, run: ${verifyCommand} --repair`);
+  console.error(`Not updated: ${list(remaining)}`);
+  if (isServing === false) console.error(`To repair the server, run: ${verifyCommand} --repair`);
   console.error(`To resume, run: ha-cluster ${process.argv.slice(2).join(" ")}`);
   return 1;
 }

@@ -73,7 +73,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const knownSlots = typeof deployed === "string" ? UNKNOWN_DEPLOYMENT : deployedLayout(deployed);
   const { plan: basePlan, spec, secrets, problems, warnings } = validateAndPlan(raw, stack, new Date(), knownSlots);
   if (!basePlan) return printProblems(problems, file);
-  const emptyState = { servers: [], releases: {}, brought: {}, bundles: {} };
+  const emptyState = { servers: [], releases: {}, uploadedReleases: {}, bundles: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
   const plan = withMigrationServers(withReleases(basePlan, releaseInfo.releases), state);

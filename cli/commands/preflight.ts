@@ -1,4 +1,4 @@
-import { formatProblem, formatProblems } from "../../core/config/problems";
+import { formatProblem, formatProblems, withHintAlias } from "../../core/config/problems";
 import type { Secrets } from "../../core/config/spec";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { Fleet } from "../../clients/ssh/fleet";
@@ -60,13 +60,15 @@ async function preflight(options: PreflightOptions): Promise<number> {
   try {
     if (options.diff) return await printDiffs(fleet, plan, secrets);
     const appHosts = await unlessInterrupted(inspectAppHosts(fleet, expected.applications));
-    const { looks: loadBalancers, sent: packets } = await unlessInterrupted(inspectHosts(fleet, expected));
+    const { inspections: loadBalancers, sent: packets } = await unlessInterrupted(inspectHosts(fleet, expected));
     const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
     const takeover = await unlessInterrupted(inspectTakeover(fleet, plan, reachable));
     const findings = [...checkHosts(expected, loadBalancers, packets, appHosts), ...takeover];
     const hostCount = loadBalancers.length + appHosts.length;
     console.log(
-      options.json ? JSON.stringify(findings, undefined, 2) : formatFindings(findings, hostCount, packets.length),
+      options.json
+        ? JSON.stringify(findings.map(withHintAlias), undefined, 2)
+        : formatFindings(findings, hostCount, packets.length),
     );
     return findings.some(({ level }) => level === "problem") ? 1 : 0;
   } finally {
@@ -92,7 +94,7 @@ async function printDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<n
 
 function formatFindings(findings: readonly HostFinding[], hostCount: number, packetCount: number): string {
   const lines = findings.map(
-    ({ level, host, what, mend }) => `${level === "problem" ? "✖" : "!"} ${host} ${what}\n    ${mend}`,
+    ({ level, host, what, hint }) => `${level === "problem" ? "✖" : "!"} ${host} ${what}\n    ${hint}`,
   );
   const problemCount = findings.filter(({ level }) => level === "problem").length;
   const result =

@@ -50,11 +50,15 @@ export const subcommand: Subcommand<RecoverOptions> = {
 };
 
 async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): Promise<number> {
-  const { unclear, older } = await recoverStackState(stack, { unlock, lost: true, say: (line) => console.log(line) });
-  if (unclear) return 1;
+  const { needsOperator, wasStateOutdated } = await recoverStackState(stack, {
+    unlock,
+    lost: true,
+    log: (line) => console.log(line),
+  });
+  if (needsOperator) return 1;
   const { name } = stack.options;
   return finish(
-    older
+    wasStateOutdated
       ? `The Pulumi state was older than the cloud. Next, run: pulumi up --refresh --stack ${name}, then ha-cluster verify --stack ${name}`
       : `Next, run: pulumi up --stack ${name}, or pulumi destroy`,
     0,
@@ -69,10 +73,10 @@ async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOp
   try {
     const message = await recoverDatabase(deployed.machines, {
       fleet,
-      named: lost,
+      lostServers: lost,
       statusOf: readServerStatus,
-      say: (text) => console.log(text),
-      agreed: async () => yes || confirm(),
+      log: (text) => console.log(text),
+      confirm: async () => yes || confirm(),
     });
     console.log(message);
     return finish(await adviseAfterRecovery(stack.options.name, deployed, readServerStatus), 0);

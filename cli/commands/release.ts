@@ -83,9 +83,9 @@ async function switchRelease(
   const selection = planReleaseSwitch(target, reachable);
   if (typeof selection === "string")
     return finish(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
-  const { release, servers, without } = selection;
+  const { release, servers, missingOn } = selection;
   for (const server of servers) {
-    if (server.runs === release) {
+    if (server.running === release) {
       console.log(`${server.name}: already runs ${release}`);
       continue;
     }
@@ -97,7 +97,7 @@ async function switchRelease(
     console.log(output);
   }
   const skipped = [
-    ...without.map(({ name, runs }) => `${name} does not have this release, and still runs ${runs}`),
+    ...missingOn.map(({ name, running }) => `${name} does not have this release, and still runs ${running}`),
     ...errors.map((error) => `${error}; this server may run a different release when it comes back`),
   ];
   if (skipped.length === 0) return 0;
@@ -106,15 +106,18 @@ async function switchRelease(
 
 function formatReleases(servers: readonly ServerReleases[]): string {
   return servers
-    .flatMap((server) => [server.name, ...server.has.map((release) => `  ${release}${formatLabels(release, server)}`)])
+    .flatMap((server) => [
+      server.name,
+      ...server.installed.map((release) => `  ${release}${formatLabels(release, server)}`),
+    ])
     .join("\n");
 }
 
-function formatLabels(release: string, { runs, previous, file }: ServerReleases): string {
+function formatLabels(release: string, { running, previous, inStackFile }: ServerReleases): string {
   const labels = [
-    ...(release === runs ? ["running"] : []),
+    ...(release === running ? ["running"] : []),
     ...(release === previous ? ["previous"] : []),
-    ...(release === file ? ["in the stack file"] : []),
+    ...(release === inStackFile ? ["in the stack file"] : []),
   ];
   return labels.length === 0 ? "" : `  (${labels.join(", ")})`;
 }

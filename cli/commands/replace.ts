@@ -56,7 +56,7 @@ async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise
   const print = (text: string): void => console.log(text);
   try {
     const echo = (text: string) => process.stderr.write(text);
-    await recreateServer(stack, target, before, { say: print, skipDecommission, echo });
+    await recreateServer(stack, target, before, { log: print, skipDecommission, echo });
   } catch (error) {
     return finish(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
   }

@@ -83,13 +83,13 @@ async function restoreBackup(servers: BackupServers, options: RestoreOptions, ti
   const nodes = scopeToDatabase(database, await servers.findNodes(store));
   const writer = requireNodeWithRole("writer", nodes);
   if (options.asCopy) return finish(await unlessInterrupted(runBackupCommand(writer, `beside ${snapshot.id}`)), 0);
-  for (const error of nodes.silent)
+  for (const error of nodes.errors)
     console.log(`${error}\n  If this server is still running, its clients can keep writing. Power it off first.`);
   console.log(`${store ? `Store ${store}` : `Database ${database}`} of stack ${servers.stackName} will be replaced with the backup of cluster ${snapshot.cluster} from ${formatUtc(snapshot.time)}.
 The current data ${discard ? "will be LOST" : "is backed up first"}. Applications are locked out until the backup is loaded and verified.`);
   if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
   const print = (text: string): void => console.log(text);
-  await restoreFromBackup(nodes, snapshot.id, { untried: skipTestRestore, discard, say: print, signal: interruption });
+  await restoreFromBackup(nodes, snapshot.id, { skipTestRestore, discard, log: print, signal: interruption });
   return 0;
 }
 
@@ -124,7 +124,7 @@ async function reopenDatabase(servers: BackupServers, options: RestoreOptions): 
 
 /** Returns the named database, or else the first locked database, or else the first locked store. */
 async function findLockedTarget({ databaseNodes, stores, findNodes }: BackupServers, named: string | undefined) {
-  const writerFlags = databaseNodes.answered.flatMap(({ is }) => (is.includes("writer") ? is : []));
+  const writerFlags = databaseNodes.reachable.flatMap(({ flags }) => (flags.includes("writer") ? flags : []));
   const [locked] = writerFlags
     .filter((flag) => flag.startsWith("shut"))
     .map((flag) => flag.split(" ")[1] ?? APP_DATABASE_NAME);

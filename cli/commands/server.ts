@@ -67,7 +67,7 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
     const resolved = names.map((name) => resolveRotationTarget(name, deployed, listBackendServers(rotations)));
     // A server may be named twice, by host name and by ID.
     const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
-    const refusals = targets.flatMap(({ instead }) => instead ?? []);
+    const refusals = targets.flatMap(({ undrainableHint }) => undrainableHint ?? []);
     if (refusals.length > 0) return finish(refusals.join("\n"), 2);
     const servers = targets.map(({ server }) => server);
     if (action === "status") {

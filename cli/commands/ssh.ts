@@ -36,17 +36,17 @@ async function ssh(options: SshOptions, [name, ...args]: string[]): Promise<numb
   if (command[0]?.startsWith("-"))
     throw new UsageError(`put ${command[0]} before the server name: ha-cluster ssh [options] ${name!} [command]`);
   const stack = await openSelectedStack(options);
-  const { machines, reach } = await readDeployedCluster(stack);
+  const { machines, sshAccess } = await readDeployedCluster(stack);
   if (machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
   const server = machines.find((machine) => machine.name === name || machine.id === name)?.name;
   if (server === undefined)
     throw new UsageError(`unknown server "${name!}". Choose one of: ${machines.map(({ id }) => id).join(", ")}`);
-  if (reach.ssh[server] === undefined)
+  if (sshAccess.ssh[server] === undefined)
     throw new Error(
       `Cannot connect to ${server}: it is not provisioned yet. Run: pulumi up --stack ${stack.options.name}`,
     );
   // A signal ends the session at once, so there is nothing to announce.
-  setInterruptHandlers({ first: () => undefined, later: () => undefined });
+  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
   const jumpHosts = machines.filter(({ role }) => role === "load-balancer").map((machine) => machine.name);
-  return runSshSession(reach, { server, command, jumpHosts, forceTty: options.tty });
+  return runSshSession(sshAccess, { server, command, jumpHosts, forceTty: options.tty });
 }

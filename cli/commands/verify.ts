@@ -53,9 +53,9 @@ async function verifyCluster(options: VerifyOptions): Promise<number> {
   const printProgress = (text: string): void => console.error(text);
   const echo = (text: string) => process.stderr.write(text);
   const { last, failed } = await repairInRounds(first, {
-    look: () => verifyAndTime(stack),
-    repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, say: printProgress, echo }),
-    say: printProgress,
+    verify: () => verifyAndTime(stack),
+    repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, log: printProgress, echo }),
+    log: printProgress,
   });
   printResult(last);
   const { findings } = last.verdict;

@@ -50,17 +50,17 @@ export class Nova {
   }
 
   /** Starts a server action of the Nova API, such as `{ pause: null }`. */
-  async act(server: string, body: object): Promise<void> {
+  async runAction(server: string, body: object): Promise<void> {
     await this.session.call("compute", `servers/${server}/action`, "POST", { body });
   }
 
   async start(server: string): Promise<void> {
-    await this.act(server, { "os-start": null });
+    await this.runAction(server, { "os-start": null });
   }
 
   /** Requests a graceful shutdown. */
   async stop(server: string): Promise<void> {
-    await this.act(server, { "os-stop": null });
+    await this.runAction(server, { "os-stop": null });
   }
 
   /** Lists the IDs of the ports attached to the server. */

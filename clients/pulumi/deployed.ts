@@ -60,7 +60,7 @@ export interface DeployedMachine {
   /** The URN of the CopyToRemote resource that uploads the scripts. */
   copy?: string;
   /** True if Pulumi creates the server, and false for an existing host. */
-  ours: boolean;
+  isCloudServer: boolean;
   /** The Nova instance. Undefined if the state has none. */
   server?: { id: string; urn: string };
   /** The ports, in interface order. */
@@ -83,7 +83,7 @@ export interface DeployedCluster {
    * The last `pulumi up` and whether it finished. Undefined after a run of an earlier release that recorded no author.
    */
   last?: { number: number; by: RunAuthor; ended: boolean };
-  reach: SshAccess;
+  sshAccess: SshAccess;
   cloud: {
     /** Whether the stack has any OpenStack resources. */
     used: boolean;
@@ -146,7 +146,7 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
     ...(rollout?.by && { last: { number: rollout.number, by: rollout.by, ended } }),
-    reach: buildSshAccess(connections),
+    sshAccess: buildSshAccess(connections),
     cloud: {
       used: usesCloud,
       provider: ofType("pulumi:providers:openstack")[0]?.inputs ?? {},
@@ -201,7 +201,7 @@ function buildDeployedMachine(
   id: string,
   plannedName: string | undefined,
   role: Role,
-  ours: boolean,
+  isCloudServer: boolean,
   pieces: MachineResources,
   newest: RoleScriptBundles | undefined,
 ): DeployedMachine {
@@ -231,7 +231,7 @@ function buildDeployedMachine(
     commands: Object.fromEntries(commands),
     pushedAt: part("config")?.modified,
     ...(copy && { copy: copy.urn }),
-    ours,
+    isCloudServer,
     ...(instance?.id === undefined ? {} : { server: { id: instance.id, urn: instance.urn } }),
     ports: listDeployedPorts(id, role, name, pieces),
   };
@@ -306,6 +306,6 @@ function readCommandStdin(command: DecryptedStateResource | undefined): string {
 }
 
 /** Opens SSH access to the servers, using the connections recorded in the state. */
-export function openDeployedFleet({ reach, urls = [] }: DeployedCluster, options?: FleetOptions): Fleet {
-  return Fleet.fromOutputs({ ...reach, urls, vips: {}, servers: {}, listeners: {} }, options);
+export function openDeployedFleet({ sshAccess, urls = [] }: DeployedCluster, options?: FleetOptions): Fleet {
+  return Fleet.fromOutputs({ ...sshAccess, urls, vips: {}, servers: {}, listeners: {} }, options);
 }

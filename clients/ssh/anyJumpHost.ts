@@ -4,7 +4,7 @@ import { type Fleet, type ScriptOptions, SSH_FAILED } from "./fleet";
 /** The result of a first command on a server, and a way to run more commands over the same route. */
 export interface ServerRoute {
   /** The result of the first command. */
-  first: ExecResult;
+  firstResult: ExecResult;
   /**
    * Runs another command through the same jump host. The timeout is long, because SSH keepalives detect a lost
    * connection.
@@ -24,13 +24,13 @@ export async function runViaAnyJumpHost(
   name: string,
   command: string,
 ): Promise<ServerRoute> {
-  const routes = machines.filter(({ role }) => role === "load-balancer").map(({ name: by }) => ({ by }));
+  const routes = machines.filter(({ role }) => role === "load-balancer").map(({ name }) => ({ jumpHost: name }));
   for (let route = {}; ;) {
-    const first = await fleet.run(name, command, { seconds: COMMAND_TIMEOUT_SECONDS.first, ...route });
+    const firstResult = await fleet.run(name, command, { seconds: COMMAND_TIMEOUT_SECONDS.first, ...route });
     const next = routes.shift();
-    if (first.code !== SSH_FAILED || !next)
+    if (firstResult.code !== SSH_FAILED || !next)
       return {
-        first,
+        firstResult,
         run: (nextCommand, streams) =>
           fleet.run(name, nextCommand, { seconds: COMMAND_TIMEOUT_SECONDS.later, ...route, ...streams }),
       };

@@ -24,7 +24,7 @@ export interface ScriptOptions {
   /** Receives the output as it is printed. */
   echo?: ExecOptions["echo"];
   /** The load balancer to use as the jump host instead of the usual one. */
-  by?: string;
+  jumpHost?: string;
 }
 
 export interface FleetOptions {
@@ -72,8 +72,12 @@ export class Fleet {
   }
 
   /** Runs a script as root on a server. A non-zero exit code is returned, not thrown; 255 means that SSH failed. */
-  run(name: string, script: string, { input = "", seconds = 60, echo, by }: ScriptOptions = {}): Promise<ExecResult> {
-    const args = [...this.sshArguments(name, by), `sudo -n sh -c ${quoteForShell(script)}`];
+  run(
+    name: string,
+    script: string,
+    { input = "", seconds = 60, echo, jumpHost }: ScriptOptions = {},
+  ): Promise<ExecResult> {
+    const args = [...this.sshArguments(name, jumpHost), `sudo -n sh -c ${quoteForShell(script)}`];
     const { ownSession } = this;
     return exec("ssh", args, { input, timeout: seconds * 1000, ownSession, ...(echo ? { echo } : {}) });
   }
@@ -121,12 +125,12 @@ export class Fleet {
     }
   }
 
-  private sshArguments(name: string, by?: string): string[] {
+  private sshArguments(name: string, jumpHost?: string): string[] {
     const command = this.outputs.ssh[name];
     if (command === undefined)
       throw new Error(`Unknown server ${name}. The servers are: ${this.listServers().join(", ")}`);
     const sshWords = command.split(" ").slice(1);
-    if (by !== undefined) sshWords[sshWords.indexOf("-J") + 1] = this.outputs.ssh[by]!.split(" ").at(-1)!;
+    if (jumpHost !== undefined) sshWords[sshWords.indexOf("-J") + 1] = this.outputs.ssh[jumpHost]!.split(" ").at(-1)!;
     return ["-F", join(this.folder, "config"), ...sshWords];
   }
 

@@ -40,7 +40,7 @@ export class OpenStackMachines implements MachineSource {
     parent: pulumi.Resource,
   ) {
     // If an address is taken, a first run fails before the other resources are created.
-    const addressed = pulumi.output(change.first ? whenCreated(this.externalPorts) : undefined);
+    const addressed = pulumi.output(change.isFirstDeployment ? whenCreated(this.externalPorts) : undefined);
     this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
@@ -70,7 +70,7 @@ export class OpenStackMachines implements MachineSource {
         ],
         allowedAddresses: node.externalPairs,
         // addPortAddresses has added the new addresses. The old ones are released when the rollout reaches this server.
-        waitsFor: changesAddresses(this.change.moves[node.id]) ? dependencies : [],
+        waitsFor: changesAddresses(this.change.transitions[node.id]) ? dependencies : [],
       },
       this.internalPort("lb-internal", node, node.internalPairs),
     ];
@@ -113,8 +113,8 @@ export class OpenStackMachines implements MachineSource {
     parent: pulumi.Resource,
   ): Machine {
     const isThisServer = ({ planned }: ServerPair): boolean => planned.id === node.id;
-    const { replaced, recreatedUnfinished: remade, waiting, kept, images, firstHostKeys } = this.change;
-    const held = this.change.held.includes(node.id);
+    const { replaced, recreatedUnfinished: remade, postponed, kept, images, firstHostKeys } = this.change;
+    const held = this.change.protectedServers.includes(node.id);
     const { image } = node;
     if (image === undefined) throw new Error(`${node.id} has no image`);
     const server = new NovaServer(
@@ -132,7 +132,7 @@ export class OpenStackMachines implements MachineSource {
         held,
         // A server that a repair may replace is not held, so it also gets the settings of the stack file.
         mayRecreate: [...replaced, ...remade].some(isThisServer) || (kept.some(isThisServer) && !held),
-        defersResize: waiting.some(isThisServer),
+        defersResize: postponed.some(isThisServer),
         before: before(ssh),
       },
       { parent },

@@ -14,9 +14,9 @@ import type { SshConnection } from "./machine";
 export interface HostKeyReplacement {
   /** Its `hostKey` is the public half of `own`, the permanent host key. */
   ssh: SshConnection;
-  own: KeyPair;
+  permanentKey: KeyPair;
   /** {@link sshFingerprint} of the first-boot host key in the user data. */
-  first: string;
+  firstBootFingerprint: string;
   /** The text of host-key.sh. */
   script: string;
 }
@@ -47,15 +47,24 @@ export async function replaceFirstHostKey(
   }
 }
 
-async function tryReplaceHostKey({ ssh, own, first, script }: HostKeyReplacement): Promise<undefined> {
+async function tryReplaceHostKey({
+  ssh,
+  permanentKey,
+  firstBootFingerprint,
+  script,
+}: HostKeyReplacement): Promise<undefined> {
   const { Client } = await import("ssh2");
   const [jump, server] = [new Client(), new Client()];
   try {
     if (ssh.jump) await logIn(jump, ssh.jump);
     const sock = ssh.jump && (await promisify(jump.forwardOut.bind(jump))("", 0, ssh.host, ssh.port ?? 22));
-    if ((await logIn(server, ssh, first, sock)) !== first) return;
-    await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("beside", own.kind), withHostKey(own, script));
-    await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("alone", own.kind), script);
+    if ((await logIn(server, ssh, firstBootFingerprint, sock)) !== firstBootFingerprint) return;
+    await execOverSsh(
+      server,
+      sudoPrefix(ssh) + hostKeyCommand("beside", permanentKey.kind),
+      withHostKey(permanentKey, script),
+    );
+    await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("alone", permanentKey.kind), script);
   } finally {
     for (const each of [server, jump]) each.destroy();
   }

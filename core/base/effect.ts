@@ -15,10 +15,10 @@ export type Effect = "nothing" | "reload" | "handover" | "restart" | "stop" | "r
 export interface KeyEffect {
   effect: Effect;
   /** Details for the operator. For a refused change, how to reach the same result. */
-  words: string;
+  details: string;
 }
 
-export const keyEffect = (effect: Effect, details: string): KeyEffect => ({ effect, words: details });
+export const keyEffect = (effect: Effect, details: string): KeyEffect => ({ effect, details });
 
 /** The effects of the keys that describe the SSH connection to a host. @param effect the effect of replacing the host */
 export const sshKeyEffects = (host: string, effect: Effect): Record<string, KeyEffect> => ({
@@ -36,6 +36,6 @@ export const sshKeyEffects = (host: string, effect: Effect): Record<string, KeyE
 
 export const IMAGE_EFFECT: KeyEffect = {
   effect: "replace",
-  words:
+  details:
     "Recreates the servers listed in `mayReplace`, one at a time. Other servers keep their image; new servers use the new one",
 };

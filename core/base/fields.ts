@@ -16,7 +16,7 @@ export const fields = z.registry<Field>();
 /** Attached to zod's custom issues, so that each rule supplies its own cause and fix. */
 export interface FieldFault {
   cause: string;
-  mend: string;
+  hint: string;
 }
 
 /** Builds a zod check for a value of the right type. `fault` returns what is wrong with the value, if anything. */
@@ -35,11 +35,11 @@ export function text(what: string, example: string) {
     .check(
       toZodCheck((value) => {
         if (value.trim() === "")
-          return { cause: `has no value; ${what} belongs here`, mend: `write for example \`${example}\`` };
+          return { cause: `has no value; ${what} belongs here`, hint: `write for example \`${example}\`` };
         if (!/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return undefined;
         return {
           cause: "contains a line break or another control character",
-          mend: `write ${what} on one line, for example \`${example}\``,
+          hint: `write ${what} on one line, for example \`${example}\``,
         };
       }),
     )
@@ -52,7 +52,7 @@ export function multilineText(what: string, example: string) {
     .string()
     .check(
       toZodCheck((value) =>
-        value.trim() === "" ? { cause: `has no value; ${what} belongs here`, mend: `write ${example}` } : undefined,
+        value.trim() === "" ? { cause: `has no value; ${what} belongs here`, hint: `write ${example}` } : undefined,
       ),
     )
     .register(fields, { what, example, hidden: true });
@@ -64,7 +64,7 @@ export function textMatching(pattern: RegExp, what: string, example: string) {
     .string()
     .check(
       toZodCheck((value) =>
-        pattern.test(value) ? undefined : { cause: `is not ${what}`, mend: `write for example \`${example}\`` },
+        pattern.test(value) ? undefined : { cause: `is not ${what}`, hint: `write for example \`${example}\`` },
       ),
     )
     .register(fields, { what, example, hidden: true });
@@ -83,7 +83,7 @@ export function wholeNumber(noun: string, min: number, max: number, example: num
         if (Number.isInteger(value) && value >= min && value <= max) return undefined;
         return {
           cause: `${value} is not ${what}`,
-          mend: `write a whole number from ${min} to ${max}, for example \`${example}\``,
+          hint: `write a whole number from ${min} to ${max}, for example \`${example}\``,
         };
       }),
     )

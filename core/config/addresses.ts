@@ -16,7 +16,7 @@ import { quote } from "./schema/messages";
 
 /*
  * Parsers for the addresses in a stack file. Each function yields its problems and returns the parsed value, or
- * `undefined` if it is invalid: `const ip = yield* readHost(…)`.
+ * `undefined` if it is invalid: `const ip = yield* readHostAddress(…)`.
  */
 
 const FAMILY_NAME: Record<Family, string> = { ipv4: "IPv4", ipv6: "IPv6" };
@@ -64,10 +64,10 @@ export function* readHostAddress(
   if (text === undefined) return undefined;
   if (text.includes("/")) {
     const bare = text.slice(0, text.indexOf("/"));
-    const mend = parseIp(bare)
+    const hint = parseIp(bare)
       ? `remove the prefix length: ${bare}`
       : `use a single address, for example ${EXAMPLE_ADDRESS[family]}`;
-    yield { path, cause: `${quote(text)} has a prefix length; expected a single address`, mend };
+    yield { path, cause: `${quote(text)} has a prefix length; expected a single address`, hint };
     return undefined;
   }
   const ip = yield* readAddressOfFamily(path, text, text, family, EXAMPLE_ADDRESS[family]);
@@ -76,7 +76,7 @@ export function* readHostAddress(
   yield {
     path,
     cause: `${quote(text)} ${unusable[1]}`,
-    mend: `use a routable unicast ${FAMILY_NAME[family]} address, for example ${EXAMPLE_ADDRESS[family]}`,
+    hint: `use a routable unicast ${FAMILY_NAME[family]} address, for example ${EXAMPLE_ADDRESS[family]}`,
   };
   return undefined;
 }
@@ -91,7 +91,7 @@ export function* readNetwork(
     yield {
       path,
       cause: `${quote(text)} is a single address; expected a network`,
-      mend: `add a prefix length, for example ${EXAMPLE_NETWORK[family]}`,
+      hint: `add a prefix length, for example ${EXAMPLE_NETWORK[family]}`,
     };
     return undefined;
   }
@@ -115,7 +115,7 @@ export function* readRange(
     yield {
       path,
       cause: `${quote(text)} has an invalid prefix length`,
-      mend: `use a prefix length from 0 to ${maxLength}, for example ${example}`,
+      hint: `use a prefix length from 0 to ${maxLength}, for example ${example}`,
     };
     return undefined;
   }
@@ -123,7 +123,7 @@ export function* readRange(
     yield {
       path,
       cause: `${quote(text)} is not a network: ${address} is an address inside ${formatNetwork(network)}`,
-      mend: `use ${formatNetwork(network)} for the whole network, or correct the prefix length`,
+      hint: `use ${formatNetwork(network)} for the whole network, or correct the prefix length`,
     };
     return undefined;
   }
@@ -142,7 +142,7 @@ export function* readSpan(path: string, text: string | undefined): Generator<Pro
     yield {
       path,
       cause: `${quote(text)} is not a valid address range`,
-      mend: `use the form FIRST-LAST, for example ${EXAMPLE_SPAN}`,
+      hint: `use the form FIRST-LAST, for example ${EXAMPLE_SPAN}`,
     };
     return undefined;
   }
@@ -153,7 +153,7 @@ export function* readSpan(path: string, text: string | undefined): Generator<Pro
     yield {
       path,
       cause: `${quote(text)} ends before it begins`,
-      mend: `put the lower address first: ${ends[1]}-${ends[0]}`,
+      hint: `put the lower address first: ${ends[1]}-${ends[0]}`,
     };
     return undefined;
   }
@@ -179,7 +179,7 @@ function* readAddressOfFamily(
     yield {
       path,
       cause: `${quote(written)} is an IPv4-mapped IPv6 address, which cannot be used on a network`,
-      mend: `use ${inner} for an IPv4 setting, or a native IPv6 address for an IPv6 setting`,
+      hint: `use ${inner} for an IPv4 setting, or a native IPv6 address for an IPv6 setting`,
     };
     return undefined;
   }
@@ -187,7 +187,7 @@ function* readAddressOfFamily(
     yield {
       path,
       cause: `${quote(written)} is ${FAMILY_NAME[ip.family]}; expected an ${expected}`,
-      mend: `use an ${expected}, for example ${example}`,
+      hint: `use an ${expected}, for example ${example}`,
     };
     return undefined;
   }
@@ -200,14 +200,14 @@ function explainInvalidAddress(text: string, expected: string, example: string):
   if (percent >= 0) {
     return {
       cause: `${quote(text)} has a zone ID (${quote(trimmed.slice(percent))}), which is only valid on one host`,
-      mend: `use a routable address without %, for example ${example}`,
+      hint: `use a routable address without %, for example ${example}`,
     };
   }
   if (trimmed !== text && parseIp(trimmed))
-    return { cause: `${quote(text)} has spaces around it`, mend: `remove the spaces: ${trimmed}` };
+    return { cause: `${quote(text)} has spaces around it`, hint: `remove the spaces: ${trimmed}` };
   const bracketed = /^\[(.*)\](:\d+)?$/.exec(trimmed)?.[1] ?? /^([\d.]+):\d+$/.exec(trimmed)?.[1];
   if (bracketed !== undefined && parseIp(bracketed)) {
-    return { cause: `${quote(text)} has brackets or a port`, mend: `use only the address: ${bracketed}` };
+    return { cause: `${quote(text)} has brackets or a port`, hint: `use only the address: ${bracketed}` };
   }
   const decimal = trimmed
     .split(".")
@@ -216,10 +216,10 @@ function explainInvalidAddress(text: string, expected: string, example: string):
   if (decimal !== trimmed && parseIp(decimal)) {
     return {
       cause: `${quote(text)} has leading zeros, which some programs read as octal`,
-      mend: `remove the leading zeros: ${decimal}`,
+      hint: `remove the leading zeros: ${decimal}`,
     };
   }
-  return { cause: `${quote(text)} is not a valid ${expected}`, mend: `use an ${expected}, for example ${example}` };
+  return { cause: `${quote(text)} is not a valid ${expected}`, hint: `use an ${expected}, for example ${example}` };
 }
 
 /** Reports a reserved address of a network: the first one, and in IPv4 also the last one. */
@@ -235,6 +235,6 @@ export function* checkReservedAddress(path: string, ip: Ip, network: Network): G
         ? "the broadcast address"
         : undefined;
   if (reserved === undefined) return;
-  const mend = `use an address after ${formatIp({ ...ip, value: network.first })}${ip.family === "ipv4" ? ` and before ${formatIp({ ...ip, value: last })}` : ""}`;
-  yield { path, cause: `${formatIp(ip)} is ${reserved} of ${formatNetwork(network)}`, mend };
+  const hint = `use an address after ${formatIp({ ...ip, value: network.first })}${ip.family === "ipv4" ? ` and before ${formatIp({ ...ip, value: last })}` : ""}`;
+  yield { path, cause: `${formatIp(ip)} is ${reserved} of ${formatNetwork(network)}`, hint };
 }

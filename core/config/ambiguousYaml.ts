@@ -46,11 +46,11 @@ export function* findAmbiguousValues(node: unknown, path: PathPart[]): Generator
 }
 
 function reportNonStringKey(path: PathPart[]): AmbiguousYamlValue {
-  const mend = "put a name and a colon before every value; look for a stray `~`, `null`, `?` or `[`";
+  const hint = "put a name and a colon before every value; look for a stray `~`, `null`, `?` or `[`";
   return {
     path,
     engine: undefined,
-    problem: { path: formatKeyPath(path), cause: "has a key that is not a string", mend },
+    problem: { path: formatKeyPath(path), cause: "has a key that is not a string", hint },
   };
 }
 
@@ -63,7 +63,7 @@ function* checkScalarAmbiguity(node: unknown, path: PathPart[], expectsString: b
     yield {
       path,
       engine: undefined,
-      problem: { path: keyPath, cause, mend: "remove the tag, and put the value in quotes if it is a string" },
+      problem: { path: keyPath, cause, hint: "remove the tag, and put the value in quotes if it is a string" },
     };
     return;
   }
@@ -82,7 +82,7 @@ function describeAmbiguity(source: string, value: unknown, engine: unknown, secr
   if (secret) {
     return {
       cause: "is parsed differently by Pulumi and by other YAML parsers",
-      mend: "put strings in quotes, and write numbers without leading zeros",
+      hint: "put strings in quotes, and write numbers without leading zeros",
     };
   }
   const formatValue = (parsed: unknown): string =>
@@ -90,11 +90,11 @@ function describeAmbiguity(source: string, value: unknown, engine: unknown, secr
   if (engine === value)
     return {
       cause: `${source} is parsed as the number ${formatValue(value)}; expected a string`,
-      mend: `put it in quotes: "${source}"`,
+      hint: `put it in quotes: "${source}"`,
     };
   return {
     cause: `Pulumi parses ${source} as ${formatValue(engine)}, but other YAML parsers as ${formatValue(value)}`,
-    mend: `${typeof engine === "number" ? `write ${engine} (the value that \`pulumi up\` has used so far) or the number that you intended; ` : ""}if it is a string, put it in quotes: "${source}"`,
+    hint: `${typeof engine === "number" ? `write ${engine} (the value that \`pulumi up\` has used so far) or the number that you intended; ` : ""}if it is a string, put it in quotes: "${source}"`,
   };
 }
 

@@ -53,7 +53,10 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     ...(file.quorumRisk && {
       quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: normalizeDate(file.quorumRisk.on)! },
     }),
-    external: { ...buildExternal(file.external), ...(deployed.pairs !== undefined && { mostPairs: deployed.pairs }) },
+    external: {
+      ...buildExternal(file.external),
+      ...(deployed.pairs !== undefined && { maxAddressPairs: deployed.pairs }),
+    },
     internal: buildInternal(file.internal, deployed),
     vips: buildVips(file.vips),
     services: sortedEntries(file.services).map(([name, service]) => buildService(name, service, file)),
@@ -69,7 +72,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     },
     appServers: sortedEntries(file.appServers).map(([name, group]) => ({
       name,
-      serversNamed: group.serversNamed ?? name,
+      serverNamePrefix: group.serverNamePrefix ?? name,
       runtime: group.runtime,
       capacity: buildCapacity(group),
       port: group.port,

@@ -26,25 +26,25 @@ const WHOLE_FILE = "(stack file)";
 export const TOO_LARGE: Problem = {
   path: WHOLE_FILE,
   cause: `is larger than the limit of ${LIMITS.bytes / 1024 ** 2} MiB`,
-  mend: "check that this is the right file; put application data into the release, not into the stack file",
+  hint: "check that this is the right file; put application data into the release, not into the stack file",
 };
 
 const TOO_MANY_NODES: Problem = {
   path: WHOLE_FILE,
   cause: `has more than the limit of ${LIMITS.nodes} keys and values`,
-  mend: "check that this is the right file, or split the cluster into several stacks",
+  hint: "check that this is the right file, or split the cluster into several stacks",
 };
 
 const TOO_MANY_ALIASES: Problem = {
   path: WHOLE_FILE,
   cause: `has more than the limit of ${LIMITS.aliases} aliases (*name)`,
-  mend: "write some of the values out",
+  hint: "write some of the values out",
 };
 
 const ALIASES_TOO_LARGE: Problem = {
   path: WHOLE_FILE,
   cause: `has aliases (*name) that expand it beyond the limit of ${LIMITS.nodes} keys and values, or ${LIMITS.bytes / 1024 ** 2} MiB`,
-  mend: "use fewer aliases of large values, and avoid aliases of values that contain aliases",
+  hint: "use fewer aliases of large values, and avoid aliases of values that contain aliases",
 };
 
 export function lineAt(text: string, offset: number): string {
@@ -55,7 +55,7 @@ function tooDeep(text: string, offset: number): Problem {
   return {
     path: lineAt(text, offset),
     cause: `nests lists and maps deeper than the limit of ${LIMITS.depth} levels`,
-    mend: "look for brackets that are not closed, or for indentation that grows with each line",
+    hint: "look for brackets that are not closed, or for indentation that grows with each line",
   };
 }
 
@@ -129,24 +129,24 @@ export function checkServiceLimits({ services = {} }: Draft): Problem | undefine
   }
   const exceeded = SERVICE_LIMITS.find(({ limit }) => counts[limit] > LIMITS[limit]);
   if (!exceeded) return undefined;
-  const { limit, unit, mend } = exceeded;
-  return { path: "services", cause: `has ${counts[limit]} ${unit}, and the limit is ${LIMITS[limit]}`, mend };
+  const { limit, unit, hint } = exceeded;
+  return { path: "services", cause: `has ${counts[limit]} ${unit}, and the limit is ${LIMITS[limit]}`, hint };
 }
 
 const SERVICE_LIMITS = [
   {
     limit: "services",
     unit: "services",
-    mend: "merge services that use the same servers by listing several `hosts`, or split the cluster into several stacks",
+    hint: "merge services that use the same servers by listing several `hosts`, or split the cluster into several stacks",
   },
   {
     limit: "routes",
     unit: "combinations of a host name and a path",
-    mend: "use wildcards such as *.example.com, or fewer `paths`",
+    hint: "use wildcards such as *.example.com, or fewer `paths`",
   },
   {
     limit: "rules",
     unit: "routing rules",
-    mend: "use fewer wildcards in `hosts` or fewer `paths`, or split the cluster into several stacks",
+    hint: "use fewer wildcards in `hosts` or fewer `paths`, or split the cluster into several stacks",
   },
 ] as const;

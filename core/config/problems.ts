@@ -8,7 +8,7 @@ export interface Problem {
   /** What is wrong, with the offending value unless it is a secret. */
   cause: string;
   /** How to fix the problem. The field name is part of the JSON output. */
-  mend: string;
+  hint: string;
 }
 
 /** Formats all problems as one report, sorted by path so that the same file always produces the same text. */
@@ -30,8 +30,8 @@ export function containsProblemReport(text: string): boolean {
 }
 
 /** Formats one error or warning as three indented lines: path, cause and fix. */
-export function formatProblem({ path, cause, mend }: Problem): string {
-  return `  ${path.startsWith("(") ? "" : "ha-cluster:"}${path}\n    ${cause}\n    → ${mend}`;
+export function formatProblem({ path, cause, hint }: Problem): string {
+  return `  ${path.startsWith("(") ? "" : "ha-cluster:"}${path}\n    ${cause}\n    → ${hint}`;
 }
 
 /** Keeps only the first problem of each path. Several servers often report the same problem for one key. */
@@ -39,4 +39,9 @@ export function firstProblemPerPath(problems: readonly Problem[]): Problem[] {
   const first = new Map<string, Problem>();
   for (const each of problems) if (!first.has(each.path)) first.set(each.path, each);
   return [...first.values()];
+}
+
+/** Prepares a finding for JSON output, in which the hint also keeps its released field name. */
+export function withHintAlias(finding: { hint: string }): object {
+  return { ...finding, mend: finding.hint };
 }

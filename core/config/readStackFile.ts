@@ -10,7 +10,7 @@ import { checkWhitespace } from "./whitespace";
 /**
  * Our own messages for common YAML syntax errors. The library's messages can quote the file, and so reveal a secret.
  */
-const YAML_ERROR_MESSAGES: Partial<Record<ErrorCode, [cause: string, mend: string]>> = {
+const YAML_ERROR_MESSAGES: Partial<Record<ErrorCode, [cause: string, hint: string]>> = {
   BAD_INDENT: [
     "has indentation that does not match the lines above",
     "indent all keys of a map by the same number of spaces, and check the lines above for unclosed quotes and brackets",
@@ -153,12 +153,12 @@ function reportUnicodeLineBreak(before: string): Problem {
   return {
     path: `(line ${before.split("\n").length})`,
     cause: "contains an invisible character that Pulumi treats as a line break, but other YAML parsers do not",
-    mend: "retype the line; such characters usually come from text copied from a document",
+    hint: "retype the line; such characters usually come from text copied from a document",
   };
 }
 
-function fileProblem(cause: string, mend: string): ParsedStackFile {
-  return { ...EMPTY_STACK_FILE, problems: [{ path: "(stack file)", cause, mend }] };
+function fileProblem(cause: string, hint: string): ParsedStackFile {
+  return { ...EMPTY_STACK_FILE, problems: [{ path: "(stack file)", cause, hint }] };
 }
 
 type YamlSyntaxError = { code: ErrorCode; pos: [number, number] };
@@ -174,11 +174,11 @@ function syntaxProblems(errors: YamlSyntaxError[], lines: LineCounter): Problem[
 }
 
 function syntaxProblem(line: number, error: YamlSyntaxError): Problem {
-  const [cause, mend] = YAML_ERROR_MESSAGES[error.code] ?? [
+  const [cause, hint] = YAML_ERROR_MESSAGES[error.code] ?? [
     "is not valid YAML",
     "look for a missing quote, bracket or colon on this line or above",
   ];
-  return { path: `(line ${line})`, cause: `${cause} (${error.code})`, mend };
+  return { path: `(line ${line})`, cause: `${cause} (${error.code})`, hint };
 }
 
 /** Replaces each `{secure: …}` with an {@link Encrypted} placeholder. */

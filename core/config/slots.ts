@@ -13,17 +13,17 @@ export interface DeployedLayout {
   internal?: string;
   /** Slot by datacenter. */
   datacenters: Record<string, number>;
-  /** The slots of each application group, keyed by the group's `serversNamed`. */
+  /** The slots of each application group, keyed by the group's `serverNamePrefix`. */
   groups: Record<string, number[]>;
   /** Whether any resource has been deployed; undefined if unknown. */
-  built?: boolean;
+  isDeployed?: boolean;
   /** The number of allowed address pairs on a deployed port, if it exceeds Neutron's default limit. */
   pairs?: number;
   /** Digests of the certificates that may be in service. If undefined, any certificate may be. */
   certificates?: readonly string[];
 }
 
-export const NOTHING_DEPLOYED: DeployedLayout = { datacenters: {}, groups: {}, built: false, certificates: [] };
+export const NOTHING_DEPLOYED: DeployedLayout = { datacenters: {}, groups: {}, isDeployed: false, certificates: [] };
 
 /** Used when the deployed state was not read, or could not be read. */
 export const UNKNOWN_DEPLOYMENT: DeployedLayout = { datacenters: {}, groups: {} };
@@ -49,7 +49,7 @@ export function assignSlots(
   );
   const slots = allocateSlots(
     mapValues(Object.fromEntries(inOrder), ({ slot }) => ({
-      given: slot === undefined ? [] : [slot],
+      configured: slot === undefined ? [] : [slot],
       wanted: 1,
     })),
     mapValues(deployed.datacenters, (slot) => [slot]),
@@ -60,12 +60,12 @@ export function assignSlots(
     groups: allocateSlots(
       mapValues(sortUsedGroupsFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
         const maxPerDatacenter = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
-        return { given, wanted: Math.ceil(maxPerDatacenter / SERVERS_PER_SLOT) };
+        return { configured: given, wanted: Math.ceil(maxPerDatacenter / SERVERS_PER_SLOT) };
       }),
       {
         // Include groups that are being removed: their addresses stay in use until the end of the update.
         ...deployed.groups,
-        ...mapValues(appServers, ({ serversNamed }, name) => deployed.groups[serversNamed ?? name] ?? []),
+        ...mapValues(appServers, ({ serverNamePrefix }, name) => deployed.groups[serverNamePrefix ?? name] ?? []),
       },
       Infinity,
     ),
@@ -92,7 +92,7 @@ function mapValues<T, R>(map: Record<string, T>, transform: (value: T, name: str
 
 interface SlotRequest {
   /** The slots set in the stack file. */
-  given: number[];
+  configured: number[];
   /** The number of slots required. Any extra slots that are already assigned are kept. */
   wanted: number;
 }
@@ -102,12 +102,12 @@ function allocateSlots(
   deployed: Record<string, number[]>,
   highest: number,
 ): Record<string, number[]> {
-  const taken = new Set(Object.values(requests).flatMap(({ given }) => given));
+  const taken = new Set(Object.values(requests).flatMap(({ configured }) => configured));
   const occupied = new Set(Object.values(deployed).flat());
   const assigned: Record<string, number[]> = {};
-  for (const [name, { given }] of Object.entries(requests)) {
-    const kept = (deployed[name] ?? []).slice(given.length).filter((slot) => !taken.has(slot));
-    assigned[name] = [...given, ...kept];
+  for (const [name, { configured }] of Object.entries(requests)) {
+    const kept = (deployed[name] ?? []).slice(configured.length).filter((slot) => !taken.has(slot));
+    assigned[name] = [...configured, ...kept];
     for (const slot of kept) taken.add(slot);
   }
   const findFreeSlot = (avoided: ReadonlySet<number>): number | undefined => {

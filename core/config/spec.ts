@@ -138,7 +138,7 @@ export interface ExternalNetworkSpec {
   /** The IPv4 and IPv6 ranges that the hypervisor's ACL allows for VIPs. */
   vipRanges: string[];
   /** The number of allowed address pairs that Neutron is known to accept, if that is more than {@link DEFAULT_MAX_ADDRESS_PAIRS}. */
-  mostPairs?: number;
+  maxAddressPairs?: number;
 }
 
 export interface InternalNetworkSpec {
@@ -252,7 +252,7 @@ export interface Certificate {
 export interface AppServers {
   name: string;
   /** The group's original name, which is part of its server names and cannot be changed after creation. */
-  serversNamed: string;
+  serverNamePrefix: string;
   /** The application runtime: a key of `RUNTIMES`. */
   runtime: string;
   /** How many concurrent requests each server handles. Unused for unmanaged servers. */

@@ -9,14 +9,14 @@ export function checkWhitespace(text: string): Problem | undefined {
     return {
       path: lineAt(text, nul),
       cause: "contains a NUL byte, so the file is UTF-16 or binary",
-      mend: "save the file as UTF-8",
+      hint: "save the file as UTF-8",
     };
   const carriageReturn = text.search(/\r(?!\n)/);
   if (carriageReturn >= 0)
     return {
       path: lineAt(text, carriageReturn),
       cause: "ends with a carriage return (CR) that no line feed (LF) follows",
-      mend: "save the file with LF or CRLF line ends",
+      hint: "save the file with LF or CRLF line ends",
     };
   const space = findMisplacedSpace(text);
   if (space === undefined) return undefined;
@@ -24,7 +24,7 @@ export function checkWhitespace(text: string): Problem | undefined {
   return {
     path: lineAt(text, space),
     cause: `has a non-breaking space (U+${codePoint}) where YAML needs an ordinary space`,
-    mend: "replace the non-breaking spaces, which often come with text copied from a web page; put a value that needs one in quotes",
+    hint: "replace the non-breaking spaces, which often come with text copied from a web page; put a value that needs one in quotes",
   };
 }
 

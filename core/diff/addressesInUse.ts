@@ -6,7 +6,7 @@ import { fileInBundle } from "./files";
 export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): NetworkUsage {
   const pushed = Object.values(bundles);
   return {
-    built: pushed.length > 0,
+    isDeployed: pushed.length > 0,
     addresses: new Set([
       ...pushed.flatMap(parseBundleVips),
       ...pushed.flatMap((text) =>

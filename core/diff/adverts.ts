@@ -14,7 +14,7 @@ export interface AdvertSettings extends TransitionAdvert {
    * Whether the instance sends and requires a hop limit of 255 on IPv6 unicast. Earlier releases send 64. Always false
    * for IPv4, where every release sends 255.
    */
-  near: boolean;
+  requiresHopLimit: boolean;
   /**
    * The source address and the unicast peers. With unicast, two configurations that share no address cannot
    * communicate.
@@ -41,7 +41,7 @@ export function parseAdverts(bundle: string): AdvertsByInstance {
             / include /.test(text!),
           ),
           password: / include /.test(text!),
-          near: setting("unicast_ttl") !== "" && setting("unicast_src_ip").includes(":"),
+          requiresHopLimit: setting("unicast_ttl") !== "" && setting("unicast_src_ip").includes(":"),
         },
       ];
     }),
@@ -54,12 +54,12 @@ export function plannedAdverts({ instances, release }: SyncGroup): AdvertsByInst
       each.name,
       {
         routerId: each.routerId,
-        addresses: [each.virtualAddress, ...each.furtherAddresses].map(({ address }) => address),
+        addresses: [each.virtualAddress, ...each.additionalAddresses].map(({ address }) => address),
         transport: each.transport,
         members: sortedMembers(each.sourceIp, each.peers),
         protocol: describeProtocol(each.version, each.advertInterval, each.authentication),
         password: each.authentication,
-        near: release.unicastTtl && each.transport === "unicast" && each.sourceIp.includes(":"),
+        requiresHopLimit: release.unicastTtl && each.transport === "unicast" && each.sourceIp.includes(":"),
       },
     ]),
   );

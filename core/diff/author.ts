@@ -15,12 +15,12 @@ export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): str
  */
 export function configAuthors(
   texts: Readonly<Record<string, string>>,
-  { bundles, signed }: Pick<Deployed, "bundles" | "signed">,
+  { bundles, bundleAuthors }: Pick<Deployed, "bundles" | "bundleAuthors">,
   by: RunAuthor,
 ): Record<string, string> {
   return Object.fromEntries(
     Object.entries(texts).flatMap(([id, text]): [string, string][] => {
-      const signature = bundles[id] === text ? signed[id] : formatSignature(by);
+      const signature = bundles[id] === text ? bundleAuthors[id] : formatSignature(by);
       return signature === undefined ? [] : [[id, signature]];
     }),
   );

@@ -20,7 +20,7 @@ import type { MatchedServers, ServerPair } from "./matched";
 /** A server that will be resized or recreated. */
 export interface Replacement extends ServerPair {
   /** One text for each difference between the deployed and the configured flavor, image or zone. */
-  why: string[];
+  reasons: string[];
 }
 
 /** What the operator has explicitly allowed or reported for this run. */
@@ -29,7 +29,7 @@ export interface OperatorIntent {
    * The `database.tls` mode that the servers already use, according to the operator. Overrides the state; see
    * checks/tls.ts.
    */
-  tlsStands?: string;
+  deployedDatabaseTls?: string;
   /** IDs of the databases that may be deleted, from the stack file. */
   mayDelete: readonly string[];
   /** IDs of the servers that may be recreated with a new image or in a new zone, from the stack file. */
@@ -37,11 +37,11 @@ export interface OperatorIntent {
   /** Host names of the servers that were passed to `ha-cluster replace`. */
   mayRepair: readonly string[];
   /** IDs of lost servers that may be removed without decommissioning. Ignored for servers that stay in the plan. */
-  unheard?: readonly string[];
+  lostServers?: readonly string[];
   /** Host names of the servers that Nova has rebuilt from their user data, as detected by `ha-cluster verify`. */
   rebuilt?: readonly string[];
   /** Host names of the unhealthy servers, as detected by `ha-cluster verify`. */
-  unwell?: readonly string[];
+  unhealthy?: readonly string[];
 }
 
 /** Facts that come from the cloud. Where one was not queried, the names in the state are compared instead. */
@@ -51,9 +51,9 @@ export interface CloudFacts {
   /** The availability zone that Nova reports for each server, by server ID. */
   zones: Record<string, string>;
   /** Which zones have capacity for one more server of a role. Probed only by `up`, and only if a zone move needs it. */
-  rooms?: ZoneCapacity;
+  zoneCapacity?: ZoneCapacity;
   /** IDs of the stopped or deleted servers. Queried only by `up`, and only before a password rotation. */
-  off?: readonly string[];
+  stoppedServers?: readonly string[];
 }
 
 export const NO_INTENT: OperatorIntent = { mayDelete: [], mayReplace: [], mayRepair: [] };
@@ -63,30 +63,30 @@ export const NO_CLOUD_FACTS: CloudFacts = { images: {}, zones: {} };
 /** What one `pulumi up` would do to the servers, computed from the plan and the state. */
 export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorIntent, "mayReplace"> {
   /** Whether the stack has no servers yet. */
-  first: boolean;
+  isFirstDeployment: boolean;
   /** IDs of all servers and existing hosts that have received a configuration. */
-  served: string[];
+  configuredServers: string[];
   /** Whether a database was ever configured, even if its server no longer exists. */
-  founded: boolean;
+  isBootstrapped: boolean;
   /**
    * Server name prefixes of the application groups that were ever configured, even if their servers no longer exist.
    */
-  foundedGroups: string[];
+  bootstrappedGroups: string[];
   /** IDs of the kept servers that are protected from replacement, even if their ports were lost. */
-  held: string[];
+  protectedServers: string[];
   /**
    * IDs of the unreachable servers: kept servers that are stopped or that `ha-cluster replace` will recreate, and
    * departing servers that are lost.
    */
-  away: string[];
+  unreachable: string[];
   /** Kept servers that Nova stops in order to resize them. */
   resized: Replacement[];
   /** Kept servers that are deleted and recreated, in replacement order. */
   replaced: Replacement[];
   /** The replaced load balancers and databases that move to a new zone. */
-  route: ZoneMovePlan;
+  zoneMoves: ZoneMovePlan;
   /** Kept servers whose resize or replacement is postponed until every lost or unfinished server is back in service. */
-  waiting: Replacement[];
+  postponed: Replacement[];
   /** Unfinished servers that are recreated because their configured image or zone changed. They serve no traffic. */
   recreatedUnfinished: Replacement[];
   /** Glance IDs of the queried images, by name. Two builds of an image may share a name. */
@@ -95,37 +95,37 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    * IDs of the kept servers that have an outdated prefix length for the internal network. Until they are updated, they
    * route traffic for the new addresses through their gateway.
    */
-  otherLength: string[];
+  outdatedPrefixLength: string[];
   /**
    * IDs of the kept servers that an interrupted run had already decommissioned. Their peers may have removed them, and
    * must add them again before they return to service.
    */
-  returning: string[];
+  rejoining: string[];
   /** IDs of the kept servers that are known to be unhealthy. */
-  unwell: string[];
+  unhealthy: string[];
   /**
    * IDs of the departing servers that an interrupted run had already decommissioned, and that a peer may have removed
    * since. Decommissioning cannot be repeated, because it queries the peers, whose firewalls now drop these servers.
    */
-  forgotten: string[];
+  removedByPeers: string[];
   /** IDs in `mayReplace` whose servers already match the stack file. */
   leftoverMayReplace: string[];
   /**
    * The reason for decommissioning each server that will be stopped or removed, by ID. Other servers keep their last
    * reason. A retry changes the text, because Pulumi only reruns a Command whose text has changed.
    */
-  farewells: Record<string, string>;
+  decommissionReasons: Record<string, string>;
   /**
    * The trigger of each server's configuration push, by ID: a decommissioning, a transition or an interrupted run after
    * which the server must be health-checked again. Entries for departing servers are unused.
    */
-  after: Record<string, string>;
+  pushTriggers: Record<string, string>;
   /**
    * The triggers of the other pushes, which are repeated only after an interrupted run. Includes unfinished servers.
    */
-  othersAfter: Record<PreliminaryPush, Record<string, string>>;
+  preliminaryPushTriggers: Record<PreliminaryPush, Record<string, string>>;
   /** The current or most recent transitional configuration of each server, by ID. */
-  moves: Record<string, ServerTransition>;
+  transitions: Record<string, ServerTransition>;
   /** The wait between the load balancer updates and the application updates during a transition. */
   pause?: TransitionPause;
   healthTransition?: HealthTransition;
@@ -133,7 +133,7 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
   /** The rotation of the database password. Absent if the password was never rotated. */
   password?: PasswordRotation;
   /** IDs of the application servers that already have their release. */
-  supplied: string[];
+  serversWithRelease: string[];
 }
 
 export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
@@ -157,7 +157,7 @@ export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
 export function computeChange(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, unheard = [], rebuilt = [], unwell = [] }: OperatorIntent = NO_INTENT,
+  { mayReplace, mayRepair, lostServers = [], rebuilt = [], unhealthy = [] }: OperatorIntent = NO_INTENT,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Change {
   const servers = matchServers(plan, deployed);
@@ -167,33 +167,38 @@ export function computeChange(
     ...unfinished.map((pair) => pair.planned),
   ];
   const wanted = kept.flatMap((pair): Replacement[] => {
-    const why = mayReplace.includes(pair.planned.id) ? describeImmutableChanges(pair, cloud) : [];
-    return why.length > 0 ? [{ ...pair, why }] : [];
+    const reasons = mayReplace.includes(pair.planned.id) ? describeImmutableChanges(pair, cloud) : [];
+    return reasons.length > 0 ? [{ ...pair, reasons }] : [];
   });
   const toResize = kept.flatMap((pair): Replacement[] =>
     pair.planned.flavor === pair.current.flavor || wanted.some((each) => each.planned.id === pair.planned.id)
       ? []
-      : [{ ...pair, why: [`${pair.current.flavor} to ${pair.planned.flavor ?? ""}`] }],
+      : [{ ...pair, reasons: [`${pair.current.flavor} to ${pair.planned.flavor ?? ""}`] }],
   );
   const isBeingRepaired = ({ current }: ServerPair): boolean => mayRepair.includes(current.hostname);
-  const [replaced, resized, waiting] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
-  const route = planZoneMoves(kept, replaced, cloud.zones, cloud.rooms ?? {});
+  const [replaced, resized, postponed] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
+  const zoneMoves = planZoneMoves(kept, replaced, cloud.zones, cloud.zoneCapacity ?? {});
   const forgotten = leaving.filter((each) => isDecommissioned(each, deployed) && isBlockedByPeer(each, kept, deployed));
-  const farewells: Record<string, string> = {
+  const decommissionReasons: Record<string, string> = {
     ...Object.fromEntries(
-      kept.flatMap(({ current: { id, farewell } }) => (farewell === undefined ? [] : [[id, farewell]])),
+      kept.flatMap(({ current: { id, decommissionReason } }) =>
+        decommissionReason === undefined ? [] : [[id, decommissionReason]],
+      ),
     ),
     ...Object.fromEntries(
-      resized.map(({ planned, current, why }) => [planned.id, distinctDecommissionReason(why.join(", "), current)]),
+      resized.map(({ planned, current, reasons }) => [
+        planned.id,
+        distinctDecommissionReason(reasons.join(", "), current),
+      ]),
     ),
     ...Object.fromEntries(
-      replaced.map(({ current, why }) => [current.id, distinctDecommissionReason(why.join(", "), current)]),
+      replaced.map(({ current, reasons }) => [current.id, distinctDecommissionReason(reasons.join(", "), current)]),
     ),
     ...Object.fromEntries(leaving.map((current) => [current.id, distinctDecommissionReason(REMOVAL_REASON, current)])),
-    ...Object.fromEntries(forgotten.map(({ id, farewell }) => [id, farewell!])),
+    ...Object.fromEntries(forgotten.map(({ id, decommissionReason }) => [id, decommissionReason!])),
   };
-  const moves = planTransitions(plan, kept, deployed);
-  const pause = planPause(moves, kept, deployed);
+  const transitions = planTransitions(plan, kept, deployed);
+  const pause = planPause(transitions, kept, deployed);
   const healthTransition = planHealthTransition(plan, deployed);
   const existing = [...kept, ...unfinished];
   const reachable = existing.filter((pair) => !isBeingRepaired(pair));
@@ -203,7 +208,7 @@ export function computeChange(
     ? planPasswordRotation(versions, deployed)
     : undefined;
   const computeTriggers = (
-    previous: Deployed["after"],
+    previous: Deployed["pushTriggers"],
     eventsFor: (id: string) => [words: string[], due: boolean],
   ): Record<string, string> =>
     Object.fromEntries(
@@ -213,57 +218,63 @@ export function computeChange(
       }),
     );
   return {
-    first: deployed.servers.length === 0,
-    served: Object.keys(deployed.bundles),
-    founded: deployed.founded,
-    foundedGroups: deployed.foundedGroups,
+    isFirstDeployment: deployed.servers.length === 0,
+    configuredServers: Object.keys(deployed.bundles),
+    isBootstrapped: deployed.isBootstrapped,
+    bootstrappedGroups: deployed.bootstrappedGroups,
     ...servers,
     mayReplace,
-    held: kept.filter((pair) => !isBeingRepaired(pair)).map(({ planned }) => planned.id),
-    away: [
+    protectedServers: kept.filter((pair) => !isBeingRepaired(pair)).map(({ planned }) => planned.id),
+    unreachable: [
       ...kept
-        .filter((pair) => isBeingRepaired(pair) || cloud.off?.includes(pair.planned.id) === true)
+        .filter((pair) => isBeingRepaired(pair) || cloud.stoppedServers?.includes(pair.planned.id) === true)
         .map(({ planned }) => planned.id),
-      ...leaving.map(({ id }) => id).filter((id) => unheard.includes(id)),
+      ...leaving.map(({ id }) => id).filter((id) => lostServers.includes(id)),
     ],
     resized,
-    replaced: applyZoneMoveOrder(replaced, route.steps, ({ planned }) => planned.id),
-    route,
-    waiting,
+    replaced: applyZoneMoveOrder(replaced, zoneMoves.steps, ({ planned }) => planned.id),
+    zoneMoves,
+    postponed,
     recreatedUnfinished: unfinished.flatMap((pair): Replacement[] => {
-      const why = pair.current.adopted ? [] : describeImmutableChanges(pair, cloud, { byName: true });
-      return why.length > 0 ? [{ ...pair, why }] : [];
+      const reasons = pair.current.adopted ? [] : describeImmutableChanges(pair, cloud, { byName: true });
+      return reasons.length > 0 ? [{ ...pair, reasons }] : [];
     }),
     images: cloud.images,
-    otherLength: findOutdatedPrefixLengths(plan, kept, deployed),
-    returning: kept.filter(({ current }) => isDecommissioned(current, deployed)).map(({ planned }) => planned.id),
-    unwell: kept.filter(({ current }) => unwell.includes(current.hostname)).map(({ planned }) => planned.id),
-    forgotten: forgotten.map(({ id }) => id),
+    outdatedPrefixLength: findOutdatedPrefixLengths(plan, kept, deployed),
+    rejoining: kept.filter(({ current }) => isDecommissioned(current, deployed)).map(({ planned }) => planned.id),
+    unhealthy: kept.filter(({ current }) => unhealthy.includes(current.hostname)).map(({ planned }) => planned.id),
+    removedByPeers: forgotten.map(({ id }) => id),
     leftoverMayReplace: kept
       .filter((pair) => mayReplace.includes(pair.planned.id) && describeImmutableChanges(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
-    farewells,
-    after: computeTriggers(deployed.after, (id) => {
-      const [farewell, move] = [farewells[id], moves[id]];
-      const before = kept.find(({ planned }) => planned.id === id)?.current.farewell;
-      return [[farewell, move?.words].filter((each) => each !== undefined), farewell !== before || move?.due === true];
+    decommissionReasons,
+    pushTriggers: computeTriggers(deployed.pushTriggers, (id) => {
+      const [decommissionReason, move] = [decommissionReasons[id], transitions[id]];
+      const before = kept.find(({ planned }) => planned.id === id)?.current.decommissionReason;
+      return [
+        [decommissionReason, move?.label].filter((each) => each !== undefined),
+        decommissionReason !== before || move?.isDue === true,
+      ];
     }),
-    othersAfter: Object.fromEntries(
-      PRELIMINARY_PUSHES.map((what) => [what, computeTriggers(deployed.othersAfter[what], () => [[], false])]),
-    ) as Change["othersAfter"],
-    moves,
+    preliminaryPushTriggers: Object.fromEntries(
+      PRELIMINARY_PUSHES.map((what) => [
+        what,
+        computeTriggers(deployed.preliminaryPushTriggers[what], () => [[], false]),
+      ]),
+    ) as Change["preliminaryPushTriggers"],
+    transitions,
     ...(pause && { pause }),
     ...(healthTransition && { healthTransition }),
     versions,
     ...(password && { password }),
-    supplied: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
-    ...planSshAccess(encodeLogin(plan), versions, { made: existing, reached: reachable, rebuilt }),
+    serversWithRelease: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
+    ...planSshAccess(encodeLogin(plan), versions, { existing, reachable, rebuilt }),
   };
 }
 
 /** The servers that `ha-cluster replace` deletes and recreates. */
-export function serversToRepair({ kept, held }: Pick<Change, "kept" | "held">): ServerPair[] {
-  return kept.filter(({ planned }) => !held.includes(planned.id));
+export function serversToRepair({ kept, protectedServers }: Pick<Change, "kept" | "protectedServers">): ServerPair[] {
+  return kept.filter(({ planned }) => !protectedServers.includes(planned.id));
 }
 
 /**
@@ -295,8 +306,8 @@ function formatImage(name: string, id: string | undefined): string {
 }
 
 /** Makes the reason differ from the last one, so that Pulumi reruns the decommissioning Command. */
-function distinctDecommissionReason(why: string, { farewell }: DeployedServer): string {
-  return farewell === why ? `${why}, again` : why;
+function distinctDecommissionReason(why: string, { decommissionReason }: DeployedServer): string {
+  return decommissionReason === why ? `${why}, again` : why;
 }
 
 /** The servers that this program creates and deletes, in rollout order. Empty for a stack of existing hosts. */

@@ -47,21 +47,21 @@ import { checkRootSecret } from "./rootSecret";
  */
 export function checkDiff(
   plan: Plan,
-  { mayDelete, tlsStands }: Pick<OperatorIntent, "mayDelete" | "tlsStands">,
+  { mayDelete, deployedDatabaseTls }: Pick<OperatorIntent, "mayDelete" | "deployedDatabaseTls">,
   secrets: Secrets,
   deployed: Deployed,
   change: Change,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Problem[] {
   if (plan.source === "existing") {
-    if (!change.first) return [sourceChangeProblem(deployed)];
+    if (!change.isFirstDeployment) return [sourceChangeProblem(deployed)];
     return [
       ...checkHostChanges(plan, deployed),
       ...checkVrrpChangeOnHosts(plan, deployed),
       ...checkVrrpPasswordRotation(plan, secrets, deployed, change),
     ];
   }
-  if (change.first) return checkNewRootSecret(plan, secrets, deployed);
+  if (change.isFirstDeployment) return checkNewRootSecret(plan, secrets, deployed);
   const network = checkInternalNetwork(plan, deployed);
   const root = checkRootSecret(plan, secrets, deployed, change);
   return [
@@ -80,7 +80,7 @@ export function checkDiff(
         ]),
     ...checkDatacenterRemoval(deployed, change, mayDelete),
     ...checkStoreRemoval(plan, deployed, change, mayDelete),
-    ...checkTlsChange(plan, deployed, change, tlsStands),
+    ...checkTlsChange(plan, deployed, change, deployedDatabaseTls),
     ...checkStoreRecreation(change),
     ...checkIncompleteStores(plan, change, deployed),
     ...firstProblemPerPath(checkStoreDowngrades(plan, deployed)),

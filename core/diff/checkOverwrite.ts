@@ -25,7 +25,7 @@ interface RunNote {
  * Refuses a run that would overwrite changes deployed from another checkout or state. The operator's own older stack
  * file is allowed, because that is how a change is rolled back.
  *
- * @param notes the run notes found in the cloud, which the state should know about; see {@link noteOf}
+ * @param notes the run notes found in the cloud, which the state should know about; see {@link formatRunNote}
  * @param allowed the value of {@link SWITCHES.overwriteRun}
  */
 export function checkOverwrite(
@@ -49,7 +49,7 @@ export function checkOverwrite(
       {
         path: "(state)",
         cause: `has no record of the last deployment: ${unknownRun.text}`,
-        mend: `switch to the state that this deployment used (\`pulumi login\`). If the state was restored from a backup, follow docs/recover.md. After that, or ${overrideHint(unknownRun.number, "pulumi up --refresh")}`,
+        hint: `switch to the state that this deployment used (\`pulumi login\`). If the state was restored from a backup, follow docs/recover.md. After that, or ${overrideHint(unknownRun.number, "pulumi up --refresh")}`,
       },
     ];
   }
@@ -57,7 +57,7 @@ export function checkOverwrite(
   const isOwnRun = by.who === me.who;
   // After amending or rebasing their own deployed commit, the operator lacks that commit but has a newer one.
   const rewritten = isOwnRun && (me.committed ?? 0) > (by.committed ?? 0);
-  const parts: [path: string, lacks: boolean, mend: string][] = [
+  const parts: [path: string, lacks: boolean, hint: string][] = [
     ["(checkout)", lacking.commit && !rewritten, "run `git pull`, or merge that commit"],
     ["(stack file)", lacking.file && !isOwnRun, "ask that operator to commit their stack file, then run `git pull`"],
   ];
@@ -67,7 +67,7 @@ export function checkOverwrite(
           {
             path,
             cause: `does not include the last deployment: pulumi up ${number}, ${formatAuthor(by)}`,
-            mend: `${hint}; or, ${overrideHint(number)}`,
+            hint: `${hint}; or, ${overrideHint(number)}`,
           },
         ]
       : [],

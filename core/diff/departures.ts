@@ -8,8 +8,11 @@ import { possibleBundlesOf } from "./pushedBundles";
 export const REMOVAL_REASON = "leaves";
 
 /** Whether the server was decommissioned for removal and has not returned to service since. */
-export function isDecommissioned({ id, farewell }: DeployedServer, { after }: Deployed): boolean {
-  return farewell?.startsWith(REMOVAL_REASON) === true && !(after[id] ?? "").split("; ").includes(farewell);
+export function isDecommissioned({ id, decommissionReason }: DeployedServer, { pushTriggers }: Deployed): boolean {
+  return (
+    decommissionReason?.startsWith(REMOVAL_REASON) === true &&
+    !(pushTriggers[id] ?? "").split("; ").includes(decommissionReason)
+  );
 }
 
 /** Whether the firewall of a remaining peer may already block this database, witness or store server. */

@@ -59,35 +59,35 @@ export interface Deployed {
    */
   publicKey?: string;
   /** Whether a database was ever configured, even if its server no longer exists. */
-  founded: boolean;
+  isBootstrapped: boolean;
   /**
    * Sorted server name prefixes of the application groups that were ever configured, even if their servers no longer
    * exist.
    */
-  foundedGroups: string[];
+  bootstrappedGroups: string[];
   /** The bundle of each server's last configuration push, by server ID. */
   bundles: Record<string, string>;
   /** The author of each bundle, by server ID. Earlier releases did not record one; see author.ts. */
-  signed: Record<string, string>;
+  bundleAuthors: Record<string, string>;
   /** The bundle of each server's last transitional push, by server ID. */
-  betweens: Record<string, string>;
+  transitionalBundles: Record<string, string>;
   /** IDs of the load balancers that have the Command of a health check transition; see healthTransition.ts. */
   relaxedChecks?: string[];
   /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
-  begun: string[];
+  pendingCreates: string[];
   /**
    * The trigger of each server's last configuration push, by server ID: the events that required a new health check.
    */
-  after: Record<string, string | undefined>;
+  pushTriggers: Record<string, string | undefined>;
   /** The triggers of the script, takeover and secret pushes. */
-  othersAfter: Record<PreliminaryPush, Record<string, string | undefined>>;
+  preliminaryPushTriggers: Record<PreliminaryPush, Record<string, string | undefined>>;
   rollout: LastRollout;
   /** The release that the last run deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
-  brought: Record<string, string>;
+  uploadedReleases: Record<string, string>;
   /** The machine that received each upload, by server ID: a Nova ID, or the host key of an existing host. */
-  broughtTo: Record<string, string>;
+  uploadTargets: Record<string, string>;
   /** The script version on each server, by server ID. Undefined for scripts from an earlier release. */
   versions: Record<string, string | undefined>;
 }
@@ -119,7 +119,7 @@ export interface DeployedServer {
    */
   addresses: Partial<Record<PortName, string[]>>;
   /** The address for SSH connections to a load balancer. Absent if its external port is lost. */
-  way?: string;
+  sshAddress?: string;
   /** Neutron ID of a load balancer's external port. */
   externalPort?: string;
   /** Ports that are missing from the state and will be recreated. */
@@ -133,7 +133,7 @@ export interface DeployedServer {
    */
   firstHostKey?: string;
   /** Set if the state records no login to this instance with its permanent host key. */
-  unvisited?: true;
+  isHostKeyUnconfirmed?: true;
   /** Whether the installed scripts support decommissioning. */
   supportsDecommission: boolean;
   /**
@@ -144,21 +144,21 @@ export interface DeployedServer {
   /** Label of the last Command that authorized a new SSH user or key. */
   login?: string;
   /** Label of the last Command that revoked an SSH key. */
-  forgot?: string;
+  keyRevocationLabel?: string;
   /** Label of the last Command that added a host key. */
-  shown?: string;
+  hostKeyAdditionLabel?: string;
   /** Label of the last Command that removed old host keys. */
-  hidden?: string;
+  hostKeyRemovalLabel?: string;
   /** The reason for the server's last decommissioning, if there was one. */
-  farewell?: string;
+  decommissionReason?: string;
   /** Label of the server's last transitional push, if there was one. */
-  between?: string;
+  transitionLabel?: string;
   /**
    * Store servers only: labels of the last Commands that enabled several passwords and that went back to one
-   * (`acceptsOne`).
+   * (`revokePasswordsLabel`).
    */
-  acceptsAll?: string;
-  acceptsOne?: string;
+  acceptPasswordsLabel?: string;
+  revokePasswordsLabel?: string;
   /** The error from Nova or the Pulumi provider, if the last operation on the server failed. */
   failed?: string;
 }
@@ -171,12 +171,12 @@ export interface LastRollout {
   /** The run's sequence number, starting at 1. It is 0 for a run by a release that kept no record. */
   number: number;
   /** Whether the run completed. */
-  ended: boolean;
+  isComplete: boolean;
   /**
    * After an interrupted run: the bundles that each server may have instead of the one in the state, by ID. Empty for
    * new servers.
    */
-  brings: Record<string, string[]>;
+  possibleBundles: Record<string, string[]>;
   /** Who started the run. Absent for releases that did not record this. */
   by?: RunAuthor;
   /** The note that the run stored in the cloud; see program/cloud/runNotes.ts. */
@@ -214,7 +214,7 @@ export interface RunAuthor {
 /**
  * Fingerprints of the secrets in the stack file, from which the next run detects changed secrets. The state stores the
  * secrets themselves only in encrypted form, and the fingerprints reveal nothing about them; see
- * {@link DerivedSecrets.marks}.
+ * {@link DerivedSecrets.fingerprints}.
  */
 export interface SecretFingerprints {
   /** Identifies the root secret with which the fingerprints were computed. */

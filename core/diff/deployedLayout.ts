@@ -10,7 +10,11 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
   const built = Object.keys(bundles).length > 0;
   // Earlier releases did not record the certificates.
   const { certificates } = built ? rollout : NOTHING_DEPLOYED;
-  const known = { built, ...(certificates && { certificates }), ...(pairs > DEFAULT_MAX_ADDRESS_PAIRS && { pairs }) };
+  const known = {
+    isDeployed: built,
+    ...(certificates && { certificates }),
+    ...(pairs > DEFAULT_MAX_ADDRESS_PAIRS && { pairs }),
+  };
   if (internalCidr === undefined || !network) return { ...UNKNOWN_DEPLOYMENT, ...known };
   const place = ({ role, addresses }: DeployedServer): ServerPosition | undefined => {
     const ip = parseIp(addresses.internal?.[0] ?? "");

@@ -15,16 +15,16 @@ export interface HealthTransition {
   /** Backends that accept any status during this run. Empty if the run needs no transition. */
   backends: string[];
   /** Load balancers whose state has the resource of an earlier transition. It is kept, so that later previews show no change. */
-  earlier: string[];
+  previouslyTransitioned: string[];
   /** Differs for each run, so that Pulumi runs the Command again. */
   label: string;
 }
 
 export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTransition | undefined {
-  const { bundles, rollout, relaxedChecks: earlier = [] } = deployed;
+  const { bundles, rollout, relaxedChecks: previouslyTransitioned = [] } = deployed;
   // After an interrupted run, a server may also have the files which that run was pushing.
   const possibleBundles = (id: string): string[] =>
-    bundles[id] === undefined ? [] : [bundles[id], ...(rollout.ended ? [] : (rollout.brings[id] ?? []))];
+    bundles[id] === undefined ? [] : [bundles[id], ...(rollout.isComplete ? [] : (rollout.possibleBundles[id] ?? []))];
   const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
     ({ check, servers }) =>
       check.kind === "http" &&
@@ -35,8 +35,8 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
           possibleBundles(id).some((text) => !linesOf(text, RELEASE_FILE).includes(release) && isNewCheck(check, text)),
       ),
   ).map(({ name }) => name);
-  if (backends.length + earlier.length === 0) return undefined;
-  return { backends, earlier, label: `rollout ${rollout.number + 1}` };
+  if (backends.length + previouslyTransitioned.length === 0) return undefined;
+  return { backends, previouslyTransitioned, label: `rollout ${rollout.number + 1}` };
 }
 
 /** Whether the release in this bundle may fail the check, because it was only validated against other checks. */

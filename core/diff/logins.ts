@@ -8,44 +8,44 @@ export interface SshAccessChanges {
   /** The pending or most recent authorization of a new SSH user or key, by server ID. */
   logins: Record<string, LoginStep>;
   /** The SSH keys to revoke at the end of the run, by server ID. */
-  forgetting: Record<string, KeyRemoval>;
+  clientKeyRemovals: Record<string, KeyRemoval>;
   /** The pending or most recent addition of a host key, by server ID. */
   hostKeys: Record<string, LoginStep>;
   /** The host keys to remove at the end of the run, by server ID. */
-  hiding: Record<string, KeyRemoval>;
+  hostKeyRemovals: Record<string, KeyRemoval>;
   /** Fingerprints of the temporary host keys from user data that are still trusted, by server ID. */
   firstHostKeys: Record<string, string>;
 }
 
 /**
- * @param servers.reached the servers in `made`, except for those that `ha-cluster replace` is about to delete
+ * @param servers.reachable the servers in `made`, except for those that `ha-cluster replace` is about to delete
  * @param servers.rebuilt see `rebuiltServers` in core/base/switches.ts
  */
 export function planSshAccess(
   login: string,
   versions: ActiveSecretVersions,
   {
-    made,
-    reached,
+    existing,
+    reachable,
     rebuilt,
-  }: { made: readonly ServerPair[]; reached: readonly ServerPair[]; rebuilt: readonly string[] },
+  }: { existing: readonly ServerPair[]; reachable: readonly ServerPair[]; rebuilt: readonly string[] },
 ): SshAccessChanges {
   return {
-    logins: planLoginSteps(login, reached),
-    forgetting: planKeyRemovals("sshKey", versions, made),
-    hostKeys: planHostKeySteps(login, reached),
-    hiding: planKeyRemovals("hostKeys", versions, made),
-    firstHostKeys: trustedTemporaryHostKeys(made, rebuilt),
+    logins: planLoginSteps(login, reachable),
+    clientKeyRemovals: planKeyRemovals("sshKey", versions, existing),
+    hostKeys: planHostKeySteps(login, reachable),
+    hostKeyRemovals: planKeyRemovals("hostKeys", versions, existing),
+    firstHostKeys: trustedTemporaryHostKeys(existing, rebuilt),
   };
 }
 
 /** A step that authorizes a new SSH user or key on a server, or adds a new host key. */
 export interface LoginStep {
   /** The login that works before this step; see {@link encodeLogin}. */
-  by: string;
+  previousLogin: string;
   /** The Command's label. It differs from the previous label only if the step is due. */
-  words: string;
-  due: boolean;
+  label: string;
+  isDue: boolean;
 }
 
 /**
@@ -81,7 +81,7 @@ function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<str
 /** The steps that add a new host key next to the current one, by server ID. */
 function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<string, LoginStep> {
   const { hostKeys: wanted } = decodeLogin(login);
-  return planSteps(login, pairs, "shown", (by) => {
+  return planSteps(login, pairs, "hostKeyAdditionLabel", (by) => {
     const { hostKeys } = decodeLogin(by);
     return hostKeys === wanted ? undefined : `shows host key ${wanted} beside ${hostKeys}`;
   });
@@ -89,8 +89,8 @@ function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<s
 
 function trustedTemporaryHostKeys(pairs: readonly ServerPair[], rebuilt: readonly string[]): Record<string, string> {
   return Object.fromEntries(
-    pairs.flatMap(({ current: { id, hostname, firstHostKey, unvisited } }) =>
-      firstHostKey !== undefined && (unvisited ?? rebuilt.includes(hostname)) ? [[id, firstHostKey]] : [],
+    pairs.flatMap(({ current: { id, hostname, firstHostKey, isHostKeyUnconfirmed } }) =>
+      firstHostKey !== undefined && (isHostKeyUnconfirmed ?? rebuilt.includes(hostname)) ? [[id, firstHostKey]] : [],
     ),
   );
 }
@@ -98,14 +98,15 @@ function trustedTemporaryHostKeys(pairs: readonly ServerPair[], rebuilt: readonl
 function planSteps(
   login: string,
   pairs: readonly ServerPair[],
-  property: "login" | "shown",
+  property: "login" | "hostKeyAdditionLabel",
   labelFor: (by: string) => string | undefined,
 ): Record<string, LoginStep> {
   return Object.fromEntries(
     pairs.flatMap(({ planned: { id }, current: { user: by, [property]: last } }): [string, LoginStep][] => {
       const label = by === undefined ? undefined : labelFor(by);
-      if (label !== undefined) return [[id, { by: by!, words: distinctStepLabel(label, last), due: true }]];
-      return last === undefined ? [] : [[id, { by: login, words: last, due: false }]];
+      if (label !== undefined)
+        return [[id, { previousLogin: by!, label: distinctStepLabel(label, last), isDue: true }]];
+      return last === undefined ? [] : [[id, { previousLogin: login, label: last, isDue: false }]];
     }),
   );
 }
@@ -122,14 +123,14 @@ function distinctStepLabel(label: string, last: string | undefined): string {
 export interface KeyRemoval {
   versions: SecretVersion[];
   /** The Command's label. It differs from the previous label only if the step is due. */
-  words: string;
-  due: boolean;
+  label: string;
+  isDue: boolean;
 }
 
 const KEY_REMOVAL_LABELS = {
-  sshKey: { property: "forgot", words: "without key" },
-  hostKeys: { property: "hidden", words: "without host key" },
-} as const satisfies Partial<Record<keyof ActiveSecretVersions, { property: keyof DeployedServer; words: string }>>;
+  sshKey: { property: "keyRevocationLabel", label: "without key" },
+  hostKeys: { property: "hostKeyRemovalLabel", label: "without host key" },
+} as const satisfies Partial<Record<keyof ActiveSecretVersions, { property: keyof DeployedServer; label: string }>>;
 
 /** The steps that remove old keys of one kind, by server ID. */
 function planKeyRemovals(
@@ -137,17 +138,20 @@ function planKeyRemovals(
   { [kind]: known }: ActiveSecretVersions,
   pairs: readonly ServerPair[],
 ): Record<string, KeyRemoval> {
-  const { property, words: prefix } = KEY_REMOVAL_LABELS[kind];
+  const { property, label: prefix } = KEY_REMOVAL_LABELS[kind];
   const versions = known.slice(0, -1);
   return Object.fromEntries(
     pairs.flatMap(({ planned: { id }, current: { [property]: last } }): [string, KeyRemoval][] => {
-      if (versions.length === 0) return last === undefined ? [] : [[id, { versions, words: last, due: false }]];
-      return [[id, { versions, words: distinctStepLabel(`${prefix} ${versions.join(" and ")}`, last), due: true }]];
+      if (versions.length === 0) return last === undefined ? [] : [[id, { versions, label: last, isDue: false }]];
+      return [[id, { versions, label: distinctStepLabel(`${prefix} ${versions.join(" and ")}`, last), isDue: true }]];
     }),
   );
 }
 
 /** Whether this run removes an old SSH key or host key from any server. */
-export function removesOldKeys({ forgetting, hiding }: Pick<SshAccessChanges, "forgetting" | "hiding">): boolean {
-  return [forgetting, hiding].some((all) => Object.values(all).some(({ due }) => due));
+export function removesOldKeys({
+  clientKeyRemovals,
+  hostKeyRemovals,
+}: Pick<SshAccessChanges, "clientKeyRemovals" | "hostKeyRemovals">): boolean {
+  return [clientKeyRemovals, hostKeyRemovals].some((all) => Object.values(all).some(({ isDue }) => isDue));
 }

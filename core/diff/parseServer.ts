@@ -37,7 +37,7 @@ export function parseDeployedServer(
     .join("; ");
   const metadata = (instance.outputs?.["allMetadata"] ?? {}) as Partial<Record<string, string>>;
   const firstHostKey = metadata[HOST_KEY_METADATA_KEY];
-  const unvisited = firstHostKey !== undefined && !hasRunOnInstance(instance, commands.get(`${id}-scripts`));
+  const isHostKeyUnconfirmed = firstHostKey !== undefined && !hasRunOnInstance(instance, commands.get(`${id}-scripts`));
   return {
     id,
     role,
@@ -55,19 +55,19 @@ export function parseDeployedServer(
     lostPorts: expectedPorts.filter((portName) => !ports.has(`${id}-${portName}`)),
     pushed: commands.has(`${id}-config`),
     ...(ADOPTED_METADATA_KEY in metadata && { adopted: true as const }),
-    ...(unvisited && { unvisited }),
+    ...(isHostKeyUnconfirmed && { isHostKeyUnconfirmed }),
     supportsDecommission: supportsDecommission(commands.get(`${id}-scripts`)),
     ...omitUndefined({
       user,
       firstHostKey,
       login: labelOf("login"),
-      forgot: labelOf("old-key"),
-      shown: labelOf("host-key"),
-      hidden: labelOf("old-host-key"),
-      farewell: labelOf("farewell"),
-      acceptsAll: labelOf("passwords"),
-      acceptsOne: labelOf("password"),
-      between: labelOf("between"),
+      keyRevocationLabel: labelOf("old-key"),
+      hostKeyAdditionLabel: labelOf("host-key"),
+      hostKeyRemovalLabel: labelOf("old-host-key"),
+      decommissionReason: labelOf("farewell"),
+      acceptPasswordsLabel: labelOf("passwords"),
+      revokePasswordsLabel: labelOf("password"),
+      transitionLabel: labelOf("between"),
     }),
     ...(failed !== undefined && failed !== "" && { failed }),
   };

@@ -46,9 +46,9 @@ export function parseDeployedState(
   const [cluster] = ofType("ha-cluster:index:Cluster").values();
   const texts = extractSharedTexts(stringInput(cluster, "texts"));
   const expand = (bundle: string): string => expandBundle(bundle, texts);
-  const [bundles, after] = [readBundles(commands, "config", expand), readPushTriggers(commands, "config")];
-  const betweens = Object.fromEntries(
-    servers.flatMap(({ id, between }) => (between === undefined ? [] : [[id, between]])),
+  const [bundles, pushTriggers] = [readBundles(commands, "config", expand), readPushTriggers(commands, "config")];
+  const transitionalBundles = Object.fromEntries(
+    servers.flatMap(({ id, transitionLabel }) => (transitionLabel === undefined ? [] : [[id, transitionLabel]])),
   );
   const [protection] = ofType("ha-cluster:index:Protection").values();
   const record = cluster?.outputs?.["rollout"] as RolloutRecord | undefined;
@@ -89,31 +89,34 @@ export function parseDeployedState(
       "database-passwords": readCommandLabel(commands, "database-passwords"),
       "database-password": readCommandLabel(commands, "database-password"),
     }),
-    founded: isDatabaseBootstrapped(commands),
-    foundedGroups: findBootstrappedGroups(commands),
+    isBootstrapped: isDatabaseBootstrapped(commands),
+    bootstrappedGroups: findBootstrappedGroups(commands),
     bundles,
-    signed: readConfigAuthors(commands),
-    betweens: readBundles(commands, "between", expand),
+    bundleAuthors: readConfigAuthors(commands),
+    transitionalBundles: readBundles(commands, "between", expand),
     ...(relaxedChecks.length > 0 && { relaxedChecks }),
-    begun: findPendingCreates(pending, resources),
+    pendingCreates: findPendingCreates(pending, resources),
     versions: readScriptVersions(commands),
     releases: (cluster?.inputs?.["releases"] ?? {}) as RecordedReleases,
-    brought: readUploadedReleases(commands),
-    broughtTo: readCommandMachines(commands, "release"),
-    after,
-    othersAfter: Object.fromEntries(
+    uploadedReleases: readUploadedReleases(commands),
+    uploadTargets: readCommandMachines(commands, "release"),
+    pushTriggers,
+    preliminaryPushTriggers: Object.fromEntries(
       PRELIMINARY_PUSHES.map((what) => [what, readPushTriggers(commands, what)]),
-    ) as Deployed["othersAfter"],
+    ) as Deployed["preliminaryPushTriggers"],
     rollout: readLastRollout(
       record && mapRecordBundles(record, expand),
       protection?.outputs?.["rollout"] as number | undefined,
       findInterruptedCommands(pending, commands),
-      { bundles, betweens, after },
+      { bundles, transitionalBundles, after: pushTriggers },
     ),
   };
   return {
     ...found,
-    servers: found.servers.map((each) => ({ ...each, ...omitUndefined({ way: chooseSshAddress(each, found) }) })),
+    servers: found.servers.map((each) => ({
+      ...each,
+      ...omitUndefined({ sshAddress: chooseSshAddress(each, found) }),
+    })),
   };
 }
 

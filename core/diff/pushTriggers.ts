@@ -12,10 +12,10 @@ export function computePushTrigger(
   previous: string | undefined,
   events: readonly string[],
   isDue: boolean,
-  { number, ended }: Pick<LastRollout, "number" | "ended">,
+  { number, isComplete }: Pick<LastRollout, "number" | "isComplete">,
 ): string | undefined {
   const known = previous?.split("; ") ?? [];
-  const wanted = ended ? events : [...events, interruptedRunTrigger(number)];
+  const wanted = isComplete ? events : [...events, interruptedRunTrigger(number)];
   if (!isDue && wanted.every((each) => known.includes(each))) return previous;
   const trigger = wanted.join("; ");
   return trigger === previous ? `${trigger}; again` : trigger;

@@ -36,12 +36,16 @@ export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Depl
  */
 export function sortAppServersForRollout(
   nodes: readonly PlannedAppServer[],
-  { kept, served, unwell }: Pick<MatchedServers, "kept"> & Record<"served" | "unwell", readonly string[]>,
+  {
+    kept,
+    configuredServers,
+    unhealthy,
+  }: Pick<MatchedServers, "kept"> & Record<"configuredServers" | "unhealthy", readonly string[]>,
 ): PlannedAppServer[] {
   const [deployedIds, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
   const rank = ({ id, host, migrates }: PlannedAppServer): number =>
     host === undefined ? 3 + rolloutRank(deployedIds.has(id), migrates) : rolloutRank(onHosts.has(id), migrates);
-  const healthRank = ({ id }: PlannedAppServer): number => Number(!unwell.includes(id));
+  const healthRank = ({ id }: PlannedAppServer): number => Number(!unhealthy.includes(id));
   return nodes.toSorted((a, b) => rank(a) - rank(b) || healthRank(a) - healthRank(b));
 }
 
@@ -59,15 +63,15 @@ export function findServersWithRelease(
   kept: readonly ServerPair[],
   recreated: readonly ServerPair[],
   { appServers }: Pick<Plan, "appServers">,
-  { brought, broughtTo }: Pick<Deployed, "brought" | "broughtTo">,
+  { uploadedReleases, uploadTargets }: Pick<Deployed, "uploadedReleases" | "uploadTargets">,
 ): string[] {
   const hosts = appServers.filter(
     ({ id, host, release }) =>
-      host && release !== undefined && brought[id] === release && broughtTo[id] === host.login.hostKey,
+      host && release !== undefined && uploadedReleases[id] === release && uploadTargets[id] === host.login.hostKey,
   );
   const cloudServers = kept.flatMap(({ planned: node }) => {
     if (node.role !== "app-server" || recreated.some(({ planned }) => planned.id === node.id)) return [];
-    return node.release !== undefined && brought[node.id] === node.release ? [node.id] : [];
+    return node.release !== undefined && uploadedReleases[node.id] === node.release ? [node.id] : [];
   });
   return [...hosts.map(({ id }) => id), ...cloudServers];
 }

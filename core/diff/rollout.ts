@@ -20,7 +20,7 @@ import { jumpDatacenterOf } from "../plan/servers";
 export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets"> {
   number: number;
   /** Bundles that earlier interrupted runs may have left on the servers. */
-  left: LastRollout["brings"];
+  left: LastRollout["possibleBundles"];
   /** The pushes to already deployed servers, in rollout order. */
   steps: RolloutStep[];
   /** IDs of the servers that have never been configured. */
@@ -50,7 +50,10 @@ interface RolloutStep {
 }
 
 /** The completed pushes in the state, by server ID: the bundle, the transition label and the push trigger. */
-type CompletedPushes = Record<"bundles" | "betweens" | "after", Readonly<Record<string, string | undefined>>>;
+type CompletedPushes = Record<
+  "bundles" | "transitionalBundles" | "after",
+  Readonly<Record<string, string | undefined>>
+>;
 
 /**
  * Reconstructs the outcome of the last run.
@@ -67,21 +70,21 @@ export function readLastRollout(
 ): LastRollout {
   if (record) {
     const { number, by, note, versions, certificates, secrets } = record;
-    const ended = number === end;
-    const brings = findPossiblyPushedBundles(record, arrived);
-    const served = certificates && possiblyServedCertificates(certificates, ended);
+    const isComplete = number === end;
+    const possibleBundles = findPossiblyPushedBundles(record, arrived);
+    const served = certificates && possiblyServedCertificates(certificates, isComplete);
     return {
-      ...{ number, ended, brings, ...versionsToRecord(versions, ended) },
+      ...{ number, isComplete, possibleBundles, ...versionsToRecord(versions, isComplete) },
       ...{ ...(by && { by }), ...(note !== undefined && { note }), ...(served && { certificates: served }) },
       ...(secrets && { secrets }),
     };
   }
-  const brings: Record<string, string[]> = {};
+  const possibleBundles: Record<string, string[]> = {};
   for (const [name, { inputs }] of interrupted) {
     const [, id] = /^(.+)-(?:config|between)$/.exec(name) ?? [];
-    if (id !== undefined && typeof inputs?.["stdin"] === "string") (brings[id] ??= []).push(inputs["stdin"]);
+    if (id !== undefined && typeof inputs?.["stdin"] === "string") (possibleBundles[id] ??= []).push(inputs["stdin"]);
   }
-  return { number: 0, ended: interrupted.size === 0, brings };
+  return { number: 0, isComplete: interrupted.size === 0, possibleBundles };
 }
 
 function possiblyServedCertificates(
@@ -115,13 +118,13 @@ export function mapRecordBundles(record: RolloutRecord, transform: (text: string
 
 function findPossiblyPushedBundles(
   { number, left, made, ...record }: RolloutRecord,
-  { bundles, betweens, after }: CompletedPushes,
-): LastRollout["brings"] {
+  { bundles, transitionalBundles, after }: CompletedPushes,
+): LastRollout["possibleBundles"] {
   const steps = record.steps.map((step) =>
     step.partly ? { ...step, text: applyBundleDiff(bundles[step.id] ?? "", step.text) } : step,
   );
   const arrived = (step: RolloutStep): boolean => {
-    if (step.between !== undefined) return betweens[step.id] === step.between;
+    if (step.between !== undefined) return transitionalBundles[step.id] === step.between;
     return step.after === undefined ? bundles[step.id] === step.text : after[step.id] === step.after;
   };
   const mayHaveBegun = ({ chain: [number, name] }: RolloutStep, index: number): boolean =>
@@ -148,18 +151,21 @@ function findPossiblyPushedBundles(
 export function mustUpdateRolesSerially({
   resized,
   replaced,
-  otherLength,
+  outdatedPrefixLength,
   pause,
-}: Pick<Change, "resized" | "replaced" | "otherLength" | "pause">): boolean {
-  return resized.length + replaced.length + otherLength.length > 0 || pause?.due === true;
+}: Pick<Change, "resized" | "replaced" | "outdatedPrefixLength" | "pause">): boolean {
+  return resized.length + replaced.length + outdatedPrefixLength.length > 0 || pause?.isDue === true;
 }
 
 /**
  * Whether the server is reachable at the start of the run: its SSH jump host is deployed, and its datacenter is not
  * new.
  */
-function isReachableAtStart(node: PlannedServer, { kept, served }: Pick<Change, "kept" | "served">): boolean {
-  const known = node.jump === undefined || served.includes(`witness-${node.datacenter}`);
+function isReachableAtStart(
+  node: PlannedServer,
+  { kept, configuredServers }: Pick<Change, "kept" | "configuredServers">,
+): boolean {
+  const known = node.jump === undefined || configuredServers.includes(`witness-${node.datacenter}`);
   return known && kept.some(({ planned }) => planned.id === `lb-${jumpDatacenterOf(node)}`);
 }
 
@@ -169,10 +175,11 @@ function isReachableAtStart(node: PlannedServer, { kept, served }: Pick<Change, 
  */
 export function isWitnessFirst(
   { witness, databases }: Plan,
-  change: Pick<Change, "kept" | "held" | "served" | keyof UpdateOrderFacts>,
+  change: Pick<Change, "kept" | "protectedServers" | "configuredServers" | keyof UpdateOrderFacts>,
 ): boolean {
-  const isHealthy = ({ id }: PlannedServer): boolean => change.held.includes(id) && !change.unwell.includes(id);
-  if (!witness || isHealthy(witness) || change.returning.includes(witness.id)) return false;
+  const isHealthy = ({ id }: PlannedServer): boolean =>
+    change.protectedServers.includes(id) && !change.unhealthy.includes(id);
+  if (!witness || isHealthy(witness) || change.rejoining.includes(witness.id)) return false;
   return isReachableAtStart(witness, change) && databases.every(isHealthy);
 }
 
@@ -182,7 +189,7 @@ export function isWitnessFirst(
  */
 export function partitionByReachability<Node extends PlannedServer>(
   nodes: readonly Node[],
-  change: Pick<Change, "kept" | "served" | keyof UpdateOrderFacts>,
+  change: Pick<Change, "kept" | "configuredServers" | keyof UpdateOrderFacts>,
 ): [reached: Node[], others: Node[]] {
   const isDeployed = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
   const ordered = sortForUpdate(nodes, change);
@@ -197,14 +204,14 @@ export function partitionByReachability<Node extends PlannedServer>(
  */
 export function orderStoreServers<Node extends PlannedServer>(
   nodes: readonly Node[],
-  change: Pick<Change, "kept" | "held" | "served" | keyof UpdateOrderFacts>,
+  change: Pick<Change, "kept" | "protectedServers" | "configuredServers" | keyof UpdateOrderFacts>,
 ): [reached: Node[], others: Node[]] {
   const all = partitionByReachability(nodes, change).flat();
   // When a store is first created, its bootstrap server comes first, regardless of which load balancers exist.
   const isNew = (node: Node): boolean =>
     !change.kept.some(({ planned }) => storeName(planned) === storeName(node) && planned.role === "store");
   const reached = all.filter((node) => !isNew(node) && isReachableAtStart(node, change));
-  const stays = ({ id }: Node): boolean => change.held.includes(id);
+  const stays = ({ id }: Node): boolean => change.protectedServers.includes(id);
   return [
     [...reached.filter((node) => !stays(node)), ...reached.filter(stays)],
     all.filter((node) => !reached.includes(node)),
@@ -218,15 +225,17 @@ export function createRolloutRecord(
   { rollout, bundles }: Pick<Deployed, "rollout" | "bundles">,
   samples: Samples,
 ): RolloutRecord {
-  const left = rollout.ended ? [] : Object.entries(rollout.brings).filter(([id]) => bundles[id] !== undefined);
+  const left = rollout.isComplete
+    ? []
+    : Object.entries(rollout.possibleBundles).filter(([id]) => bundles[id] !== undefined);
   const before = Object.keys(bundles).length === 0 ? [] : rollout.certificates;
   const steps: RolloutStep[] = [];
   const made: string[] = [];
   for (const { planned: node } of change.kept) {
-    const move = change.moves[node.id];
-    if (move?.due !== true || !change.held.includes(node.id)) continue;
+    const move = change.transitions[node.id];
+    if (move?.isDue !== true || !change.protectedServers.includes(node.id)) continue;
     const text = bundleFiles(renderTransitionFiles(plan, node, move, samples));
-    steps.push({ id: node.id, between: move.words, chain: [0, "between"], text });
+    steps.push({ id: node.id, between: move.label, chain: [0, "between"], text });
   }
   const texts = renderBundles(plan, samples);
   const keptIds = new Set(change.kept.map(({ planned }) => planned.id));
@@ -245,8 +254,8 @@ export function createRolloutRecord(
       const text = texts[id]!;
       if (bundles[id] === undefined) made.push(id);
       else if (bundles[id] !== text) steps.push({ id, chain: [number, role], text });
-      else if (change.moves[id]?.open === true)
-        steps.push({ id, after: change.after[id]!, chain: [number, role], text });
+      else if (change.transitions[id]?.open === true)
+        steps.push({ id, after: change.pushTriggers[id]!, chain: [number, role], text });
     }
   });
   return {

@@ -82,7 +82,7 @@ export function checkRootSecret(
         path: "rootSecret",
         cause:
           "is not the root secret of this cluster. The servers' keys were derived from a different one, so no server would be reachable",
-        mend: "restore the previous value (find it with `git log -p` on the stack file, after `git pull` if needed). To rotate the root secret, set `formerRootSecret` to the previous value; see docs/turn-over-secrets.md",
+        hint: "restore the previous value (find it with `git log -p` on the stack file, after `git pull` if needed). To rotate the root secret, set `formerRootSecret` to the previous value; see docs/turn-over-secrets.md",
       },
     ];
   if (oldFingerprints.length > 1)
@@ -90,7 +90,7 @@ export function checkRootSecret(
       {
         path: "rootSecret",
         cause: "is a third root secret: after an interrupted rotation, the servers may still use two others",
-        mend: "run `pulumi up` with one of those two as `rootSecret` and the other as `formerRootSecret`, then rotate to this one",
+        hint: "run `pulumi up` with one of those two as `rootSecret` and the other as `formerRootSecret`, then rotate to this one",
       },
     ];
   if (fingerprintRootSecret(formerRoot, plan, deployed) !== oldFingerprints[0])
@@ -98,7 +98,7 @@ export function checkRootSecret(
       {
         path: "formerRootSecret",
         cause: "is not the root secret that the servers use, so no server would be reachable",
-        mend: "set it to the value that `rootSecret` had at the last `pulumi up` (find it with `git log -p` on the stack file)",
+        hint: "set it to the value that `rootSecret` had at the last `pulumi up` (find it with `git log -p` on the stack file)",
       },
     ];
   // A root secret that servers may already use is not checked for strength: this run finishes or reverts an interrupted

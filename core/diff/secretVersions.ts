@@ -60,8 +60,8 @@ export interface PasswordRotation {
   /** The versions that the databases accept during the rotation, with the new one last. */
   versions: SecretVersion[];
   /** The Commands' labels. They differ from the previous labels only if the rotation is due. */
-  words: Record<PasswordStep, string>;
-  due: boolean;
+  labels: Record<PasswordStep, string>;
+  isDue: boolean;
 }
 
 export function planPasswordRotation(
@@ -73,16 +73,16 @@ export function planPasswordRotation(
     // A rotation that was interrupted between its two steps is still due, so here either both steps have run or neither
     // has.
     if (both === undefined || one === undefined) return undefined;
-    return { versions, words: { "database-passwords": both, "database-password": one }, due: false };
+    return { versions, labels: { "database-passwords": both, "database-password": one }, isDue: false };
   }
   const wanted = versions.at(-1)!;
   return {
     versions,
-    words: {
+    labels: {
       "database-passwords": distinctLabel(`versions ${versions.join(" and ")}`, both),
       "database-password": distinctLabel(`version ${wanted} alone`, one),
     },
-    due: true,
+    isDue: true,
   };
 }
 

@@ -26,26 +26,30 @@ export function chooseSshAddress(server: DeployedServer, found: Deployed): strin
 }
 
 /** The kept servers, and the IDs of the unreachable ones. */
-type KeptServers = Pick<MatchedServers, "kept"> & { away: readonly string[] };
+type KeptServers = Pick<MatchedServers, "kept"> & { unreachable: readonly string[] };
 
 /**
  * Returns a lookup for a datacenter's SSH jump host at the start of a run: its own load balancer or, if that is
  * unreachable, another one.
  */
-export function jumpHostLookup({ kept, away }: KeptServers): (datacenter: string) => DeployedServer | undefined {
+export function jumpHostLookup({ kept, unreachable }: KeptServers): (datacenter: string) => DeployedServer | undefined {
   const balancers = kept
     .map(({ current }) => current)
-    .filter(({ id, role, way }) => role === "load-balancer" && way !== undefined && !away.includes(id));
+    .filter(
+      ({ id, role, sshAddress }) => role === "load-balancer" && sshAddress !== undefined && !unreachable.includes(id),
+    );
   return (datacenter) => balancers.find(({ id }) => id === `lb-${datacenter}`) ?? balancers[0];
 }
 
 /** The database on which a password rotation starts, and the load balancer through which it is reached. */
 export function findPasswordRotationTarget(
   change: KeptServers,
-): { database: DeployedServer; way: DeployedServer } | undefined {
-  const found = change.kept.find(({ planned: { id, role } }) => role === "database" && !change.away.includes(id));
-  const way = found && jumpHostLookup(change)(found.planned.datacenter);
-  return way && { database: found.current, way };
+): { database: DeployedServer; jumpHost: DeployedServer } | undefined {
+  const found = change.kept.find(
+    ({ planned: { id, role } }) => role === "database" && !change.unreachable.includes(id),
+  );
+  const jumpHost = found && jumpHostLookup(change)(found.planned.datacenter);
+  return jumpHost && { database: found.current, jumpHost };
 }
 
 /** IDs of the kept servers that may have an outdated prefix length for the internal network. */

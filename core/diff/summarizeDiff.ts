@@ -77,23 +77,23 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
           planned.datacenter,
           `${planned.id}: the state has no record of its files, so all are pushed; services whose files differ restart`,
         ];
-      const why = change.recreatedUnfinished.find((each) => each.planned.id === planned.id)?.why.join(", ");
+      const why = change.recreatedUnfinished.find((each) => each.planned.id === planned.id)?.reasons.join(", ");
       return [
         planned.datacenter,
         `${planned.id}: ${why === undefined ? "setup is completed" : `recreated, ${why}`}; it has not served traffic yet`,
       ];
     }),
-    ...change.waiting.map(({ planned, why }): [string, string] => [
+    ...change.postponed.map(({ planned, reasons }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: change postponed (${why.join(", ")}) until ${serversToRestoreFirst(change).join(", ")} can serve traffic; then run \`pulumi up\` again`,
+      `${planned.id}: change postponed (${reasons.join(", ")}) until ${serversToRestoreFirst(change).join(", ")} can serve traffic; then run \`pulumi up\` again`,
     ]),
     ...change.resized.map(({ planned, current }): [string, string] => [
       planned.datacenter,
       `${planned.id}: STOPPED and started again, ${current.flavor} → ${planned.flavor ?? ""}; one server at a time`,
     ]),
-    ...change.replaced.map(({ planned, why }): [string, string] => [
+    ...change.replaced.map(({ planned, reasons }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: DELETED and recreated, ${why.join(", ")}; ${RECREATION_NOTICES[planned.role]}; one server at a time`,
+      `${planned.id}: DELETED and recreated, ${reasons.join(", ")}; ${RECREATION_NOTICES[planned.role]}; one server at a time`,
     ]),
     ...pushed.map(({ planned, files }): [string, string] => [
       planned.datacenter,
@@ -124,7 +124,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
       }),
     ...change.leaving.map(({ id, role }): [string, string] => [
       id.replace(/^[^-]+-|-\d+$/g, ""),
-      `${id}: DELETED at the end${role === "database" || role === "store" ? ", with its copy of the data" : ""}${change.away.includes(id) ? "; it is lost, so it is not decommissioned first" : ""}`,
+      `${id}: DELETED at the end${role === "database" || role === "store" ? ", with its copy of the data" : ""}${change.unreachable.includes(id) ? "; it is lost, so it is not decommissioned first" : ""}`,
     ]),
   ];
   const others = [
@@ -143,7 +143,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
   const restarted = pushed.filter(({ planned, files }) => describeRestart(planned, files) !== undefined);
   const forPassword = change.kept.filter(
-    ({ planned }) => change.password?.due === true && restartsForPassword(planned, bundles[planned.id]),
+    ({ planned }) => change.password?.isDue === true && restartsForPassword(planned, bundles[planned.id]),
   );
   const stopped = [...restarted, ...forPassword, ...change.resized, ...change.replaced].map(({ planned }) => planned);
   return [
@@ -165,10 +165,10 @@ function serversToRestoreFirst({ unfinished, created }: Change): string[] {
  * Lists the servers that keep an image other than the configured one. Compares names only, because the cloud is not
  * queried.
  */
-function describeOutdatedImages({ kept, replaced, waiting }: Change): string[] {
+function describeOutdatedImages({ kept, replaced, postponed }: Change): string[] {
   const outdated = kept.filter(
     ({ planned, current }) =>
-      planned.image !== current.image && ![...replaced, ...waiting].some((each) => each.planned.id === planned.id),
+      planned.image !== current.image && ![...replaced, ...postponed].some((each) => each.planned.id === planned.id),
   );
   if (outdated.length === 0) return [];
   const ids = outdated.map(({ planned }) => planned.id);
@@ -192,13 +192,13 @@ function describeServerPasswordChange(
 ): string | undefined {
   if (
     (node.role === "database" || node.role === "witness") &&
-    password?.due === true &&
+    password?.isDue === true &&
     restartsForPassword(node, files)
   )
     return `gets new certificates with the new password; at the end ${RESTART_RULES[node.role]!.message}`;
-  if (node.role === "app-server" && password?.due === true)
+  if (node.role === "app-server" && password?.isDue === true)
     return `gets the new database password; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
-  if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
+  if (node.role === "store" && password?.isDue === true && storeOf(node.store).passwords)
     return `gets new passwords together with the databases; ${restartsForPassword(node) ? `${storeOf(node.store).title} restarts twice, each time once its other servers are healthy` : "nothing stops"}`;
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
     return `gets a new VRRP password; ${HANDOVER_SUMMARY}`;
@@ -213,7 +213,7 @@ function restartsForPassword(node: PlannedServer, files = ""): boolean {
 
 /** Explains that the databases accept both passwords during a rotation, so no application is locked out. */
 function describePasswordOverlap({ password }: Change): string[] {
-  if (password?.due !== true) return [];
+  if (password?.isDue !== true) return [];
   const versions = password.versions.join(" and ");
   return [
     `databases: accept password versions ${versions} until every application has version ${password.versions.at(-1)!}, then only that version`,
@@ -222,17 +222,17 @@ function describePasswordOverlap({ password }: Change): string[] {
 
 function describeSshChanges({ logins, hostKeys }: Change, id: string): string[] {
   return [
-    ...(logins[id]?.due === true ? ["the new SSH user or key is authorized"] : []),
-    ...(hostKeys[id]?.due === true ? ["the new SSH host key is added"] : []),
+    ...(logins[id]?.isDue === true ? ["the new SSH user or key is authorized"] : []),
+    ...(hostKeys[id]?.isDue === true ? ["the new SSH host key is added"] : []),
   ];
 }
 
-function describeKeyRemovals({ forgetting, hiding }: Change): string[] {
-  const dueVersions = (all: Change["forgetting"]): string | undefined =>
+function describeKeyRemovals({ clientKeyRemovals, hostKeyRemovals }: Change): string[] {
+  const dueVersions = (all: Change["clientKeyRemovals"]): string | undefined =>
     Object.values(all)
-      .find((each) => each.due)
+      .find((each) => each.isDue)
       ?.versions.join(" or ");
-  const [key, hostKey] = [dueVersions(forgetting), dueVersions(hiding)];
+  const [key, hostKey] = [dueVersions(clientKeyRemovals), dueVersions(hostKeyRemovals)];
   return [
     ...(key === undefined ? [] : [`ssh: key version ${key} is revoked once all servers accept the new key`]),
     ...(hostKey === undefined
@@ -242,10 +242,10 @@ function describeKeyRemovals({ forgetting, hiding }: Change): string[] {
 }
 
 /** Describes a load balancer's transitional configuration, which it keeps until the servers behind it are updated. */
-function describeTransition({ moves }: Change, { id, role }: PlannedServer): string {
-  const move = moves[id];
-  return role === "load-balancer" && move?.due === true
-    ? `; updated in two steps (transitional configuration: ${move.words})`
+function describeTransition({ transitions }: Change, { id, role }: PlannedServer): string {
+  const move = transitions[id];
+  return role === "load-balancer" && move?.isDue === true
+    ? `; updated in two steps (transitional configuration: ${move.label})`
     : "";
 }
 
@@ -254,35 +254,35 @@ function describeTransition({ moves }: Change, { id, role }: PlannedServer): str
  * configuration.
  */
 function describeRepeatedPushes(
-  { kept, after }: Change,
+  { kept, pushTriggers }: Change,
   deployed: Deployed,
   others: readonly string[],
 ): [string, string][] {
-  if (!deployed.rollout.ended) return [];
+  if (!deployed.rollout.isComplete) return [];
   return kept
-    .filter(({ planned: { id } }) => !others.includes(id) && after[id] !== deployed.after[id])
+    .filter(({ planned: { id } }) => !others.includes(id) && pushTriggers[id] !== deployed.pushTriggers[id])
     .map(({ planned: { id, datacenter, role } }) => [
       datacenter,
-      `${id}: its files are pushed again to finish an interrupted change (${after[id]!}); ${role === "load-balancer" ? HANDOVER_SUMMARY : "services whose files differ restart"}`,
+      `${id}: its files are pushed again to finish an interrupted change (${pushTriggers[id]!}); ${role === "load-balancer" ? HANDOVER_SUMMARY : "services whose files differ restart"}`,
     ]);
 }
 
 /** After an interrupted run, any server may have files that differ from the state. */
-function describeInterruptedRollout({ bundles, rollout: { number, ended } }: Deployed): string[] {
-  if (ended || Object.keys(bundles).length === 0) return [];
+function describeInterruptedRollout({ bundles, rollout: { number, isComplete } }: Deployed): string[] {
+  if (isComplete || Object.keys(bundles).length === 0) return [];
   return [
     `rollout ${number} was interrupted: scripts and files are pushed to every server again, one server at a time; servers that already have them are not affected`,
   ];
 }
 
 /** Describes the order of the zone moves, and the zones whose capacity must be probed first. */
-function describeZoneMoves({ route: { steps, unasked } }: Change): string[] {
-  if (steps.length < 2 && unasked.length === 0) return [];
+function describeZoneMoves({ zoneMoves: { steps, unprobed } }: Change): string[] {
+  if (steps.length < 2 && unprobed.length === 0) return [];
   const moves = steps.map(
-    ({ planned, beside }) =>
-      `${planned.id} to ${planned.availabilityZone}${beside.length > 0 ? ` alongside ${beside.join(", ")}` : ""}`,
+    ({ planned, peersInZone }) =>
+      `${planned.id} to ${planned.availabilityZone}${peersInZone.length > 0 ? ` alongside ${peersInZone.join(", ")}` : ""}`,
   );
-  const zonesToProbe = [...new Set(unasked.map(({ planned }) => planned.availabilityZone))];
+  const zonesToProbe = [...new Set(unprobed.map(({ planned }) => planned.availabilityZone))];
   return [
     `zones: ${moves.join(", then ")}`,
     ...(zonesToProbe.length === 0
@@ -313,10 +313,10 @@ function describeRestart(node: PlannedServer, files: string[]): string | undefin
   return restart && files.some((path) => restart.path(path)) ? restart.message : undefined;
 }
 
-function describeCustomerImpact({ first, leaving }: Change, stops: boolean, { rollout }: Deployed): string {
-  if (first) return "no impact, because the cluster is new";
+function describeCustomerImpact({ isFirstDeployment, leaving }: Change, stops: boolean, { rollout }: Deployed): string {
+  if (isFirstDeployment) return "no impact, because the cluster is new";
   if (stops) return "servers are briefly unavailable one at a time, while the others keep serving";
-  if (!rollout.ended) return "no impact, unless a server's files differ from the state";
+  if (!rollout.isComplete) return "no impact, unless a server's files differ from the state";
   return leaving.length > 0 ? "no impact; the remaining servers keep serving" : "no impact";
 }
 

@@ -30,12 +30,12 @@ import { appServerFiles, renderServerFiles } from "../render/files";
  */
 export interface ServerTransition {
   /** Application servers only: old ports that the load balancers may still use. */
-  former: number[];
+  previousPorts: number[];
   /** Load balancers only. */
   transition?: Transition;
   /** The Command's label. It differs from the previous label only if the transition is due. */
-  words: string;
-  due: boolean;
+  label: string;
+  isDue: boolean;
   /** Whether the server has yet to receive its final configuration after this transition. */
   open: boolean;
 }
@@ -45,8 +45,8 @@ export interface ServerTransition {
  * the new capacity.
  */
 export interface TransitionPause {
-  words: string;
-  due: boolean;
+  label: string;
+  isDue: boolean;
 }
 
 /** The settings that may currently be in effect, collected from all servers. */
@@ -62,10 +62,10 @@ interface CurrentSettings {
   /**
    * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
    */
-  shares: Record<string, number>;
+  connectionLimits: Record<string, number>;
   adverts: AdvertsByInstance[];
   /** The old addresses that each load balancer may still have, by ID. Empty if no load balancer has any. */
-  formerly: Record<string, InterfaceAddress[]>;
+  previousAddresses: Record<string, InterfaceAddress[]>;
 }
 
 /** Computes the transition of each kept server, by server ID. */
@@ -77,15 +77,20 @@ export function planTransitions(
   const found = collectCurrentSettings(plan, kept, deployed);
   return Object.fromEntries(
     kept.flatMap(({ planned, current }): [string, ServerTransition][] => {
-      const { between } = current;
+      const { transitionLabel } = current;
       const { why, ...own } = planServerTransition(planned, possibleBundlesOf(current, deployed), plan, found);
       if (why.length > 0) {
         const label = why.join(", ");
         // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
-        return [[planned.id, { ...own, words: between === label ? `${label}, again` : label, due: true, open: true }]];
+        return [
+          [
+            planned.id,
+            { ...own, label: transitionLabel === label ? `${label}, again` : label, isDue: true, open: true },
+          ],
+        ];
       }
-      if (between === undefined) return [];
-      return [[planned.id, { ...own, words: between, due: false, open: isInTransition(current, deployed) }]];
+      if (transitionLabel === undefined) return [];
+      return [[planned.id, { ...own, label: transitionLabel, isDue: false, open: isInTransition(current, deployed) }]];
     }),
   );
 }
@@ -110,7 +115,7 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
         return port === undefined || answered.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
     ),
-    shares: Object.fromEntries(
+    connectionLimits: Object.fromEntries(
       kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
         const texts = possibleBundlesOf(current, deployed);
@@ -125,12 +130,12 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
       }),
     ),
     adverts: balancers.map(parseAdverts),
-    formerly: findOldAddresses(kept, deployed),
+    previousAddresses: findOldAddresses(kept, deployed),
   };
 }
 
 /** The old external addresses of each load balancer, in the address families that it keeps. */
-function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): CurrentSettings["formerly"] {
+function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): CurrentSettings["previousAddresses"] {
   const found = kept.flatMap(({ planned, current }): [string, InterfaceAddress[]][] => {
     if (planned.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = planned.external;
@@ -155,11 +160,11 @@ function planServerTransition(
     readers,
     gateways,
     ports,
-    shares,
+    connectionLimits,
     adverts: currentAdverts,
-    formerly,
+    previousAddresses,
   }: CurrentSettings,
-): Pick<ServerTransition, "former" | "transition"> & { why: string[] } {
+): Pick<ServerTransition, "previousPorts" | "transition"> & { why: string[] } {
   const planned = plannedReadEndpoint(plan);
   if (node.role === "load-balancer") {
     const adverts = transitionalAdverts(node, currentAdverts);
@@ -172,17 +177,25 @@ function planServerTransition(
         : []),
       ...gateways.map((each) => `${each} also a gateway`),
       ...(Object.keys(adverts).length > 0 ? [`${Object.keys(adverts).join(" and ")} as before`] : []),
-      ...labelAddressChange(node.id, formerly),
+      ...labelAddressChange(node.id, previousAddresses),
     ];
-    const transition = { endpoints, ...(readers && { readers }), gateways, adverts, ports, shares, formerly };
-    return { former: [], transition, why };
+    const transition = {
+      endpoints,
+      ...(readers && { readers }),
+      gateways,
+      adverts,
+      ports,
+      connectionLimits,
+      previousAddresses,
+    };
+    return { previousPorts: [], transition, why };
   }
   const gateway = findOldGateways(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
-  if (node.role !== "app-server") return { former: [], why: gateway };
-  const former = findOldPorts(node, asked);
+  if (node.role !== "app-server") return { previousPorts: [], why: gateway };
+  const previousPorts = findOldPorts(node, asked);
   const why = [
     ...gateway,
-    ...(former.length > 0 ? [`port ${former.join(" and ")} to ${node.port}`] : []),
+    ...(previousPorts.length > 0 ? [`port ${previousPorts.join(" and ")} to ${node.port}`] : []),
     ...findOldDatabaseEndpoints(texts, plan).map(
       ({ address, port }) => `database ${address}:${port} to ${databaseOf(plan).address}:${databaseOf(plan).port}`,
     ),
@@ -191,22 +204,22 @@ function planServerTransition(
       : []),
     ...describeCapacityIncrease(node, texts),
   ];
-  return { former, why };
+  return { previousPorts, why };
 }
 
 /**
  * Also labels a load balancer that has only its new address, as after an interrupted run, because its peers still
  * change theirs.
  */
-function labelAddressChange(id: string, formerly: CurrentSettings["formerly"]): string[] {
-  const own = formerly[id];
+function labelAddressChange(id: string, previousAddresses: CurrentSettings["previousAddresses"]): string[] {
+  const own = previousAddresses[id];
   if (own === undefined) return [];
   return [own.length > 0 ? `${own.map(({ address }) => address).join(" and ")} as well` : "neighbours that move"];
 }
 
 /** Whether the transition changes the addresses of this load balancer or of a peer. */
 export function changesAddresses(move: ServerTransition | undefined): boolean {
-  return move?.due === true && Object.keys(move.transition?.formerly ?? {}).length > 0;
+  return move?.isDue === true && Object.keys(move.transition?.previousAddresses ?? {}).length > 0;
 }
 
 export function planPause(
@@ -219,13 +232,13 @@ export function planPause(
     if (planned.role !== "app-server") return [];
     const move = moves[planned.id];
     return [
-      ...(move?.open === true ? [move.words] : []),
+      ...(move?.open === true ? [move.label] : []),
       ...describeCapacityDecrease(planned, possibleBundlesOf(current, deployed)),
     ];
   });
-  if (why.length === 0) return last === undefined ? undefined : { words: last, due: false };
+  if (why.length === 0) return last === undefined ? undefined : { label: last, isDue: false };
   const label = [...new Set(why)].join(", ");
-  return { words: last === label ? `${label}, again` : label, due: true };
+  return { label: last === label ? `${label}, again` : label, isDue: true };
 }
 
 /**
@@ -286,7 +299,8 @@ export function renderTransitionFiles(
   samples: Samples,
 ): ConfigFile[] {
   // The release is deployed later, by its own push.
-  if (node.role === "app-server") return appServerFiles(plan, { ...node, release: undefined }, samples, move.former);
+  if (node.role === "app-server")
+    return appServerFiles(plan, { ...node, release: undefined }, samples, move.previousPorts);
   const between = node.role === "load-balancer" ? applyTransition(plan, node, move.transition!) : { plan, node };
   return renderServerFiles(between.plan, between.node, samples);
 }

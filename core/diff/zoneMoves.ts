@@ -9,7 +9,7 @@ export interface ZoneMove {
    * IDs of the servers of the same role that are in the target zone at the time of the move. The zone needs capacity
    * for one more.
    */
-  beside: string[];
+  peersInZone: string[];
 }
 
 /** The order in which servers move between zones. */
@@ -17,9 +17,9 @@ export interface ZoneMovePlan {
   /** The moves that are possible, in order. */
   steps: ZoneMove[];
   /** The steps that depend on zone capacity that has not been probed yet. */
-  unasked: ZoneMove[];
+  unprobed: ZoneMove[];
   /** The moves that are impossible, because the target zone has no capacity for another server of that role. */
-  stuck: ZoneMove[];
+  blocked: ZoneMove[];
 }
 
 /**
@@ -58,7 +58,7 @@ export function planRoleZoneMoves(
   };
   const fits = (node: PlannedServer, hasSpareCapacity: boolean): boolean =>
     occupants(node, currentZones).length < zoneLimit(node, hasSpareCapacity);
-  const [steps, unasked]: [ZoneMove[], ZoneMove[]] = [[], []];
+  const [steps, unprobed]: [ZoneMove[], ZoneMove[]] = [[], []];
   const remaining = [...moves];
   while (remaining.length > 0) {
     const next =
@@ -66,13 +66,17 @@ export function planRoleZoneMoves(
       remaining.find((node) => fits(node, capacity[zoneCapacityKey(node)] === true)) ??
       remaining.find((node) => fits(node, capacity[zoneCapacityKey(node)] ?? true));
     if (next === undefined) break;
-    const step = { planned: next, beside: occupants(next, currentZones) };
-    if (!fits(next, capacity[zoneCapacityKey(next)] === true)) unasked.push(step);
+    const step = { planned: next, peersInZone: occupants(next, currentZones) };
+    if (!fits(next, capacity[zoneCapacityKey(next)] === true)) unprobed.push(step);
     steps.push(step);
     currentZones.set(next.id, next.availabilityZone);
     remaining.splice(remaining.indexOf(next), 1);
   }
-  return { steps, unasked, stuck: remaining.map((planned) => ({ planned, beside: occupants(planned, currentZones) })) };
+  return {
+    steps,
+    unprobed,
+    blocked: remaining.map((planned) => ({ planned, peersInZone: occupants(planned, currentZones) })),
+  };
 }
 
 /** Orders the zone moves of all replaced load balancers and databases. */
@@ -92,8 +96,8 @@ export function planZoneMoves(
   });
   return {
     steps: routes.flatMap(({ steps }) => steps),
-    unasked: routes.flatMap(({ unasked }) => unasked),
-    stuck: routes.flatMap(({ stuck }) => stuck),
+    unprobed: routes.flatMap(({ unprobed }) => unprobed),
+    blocked: routes.flatMap(({ blocked }) => blocked),
   };
 }
 
@@ -106,9 +110,9 @@ export function applyZoneMoveOrder<T>(all: readonly T[], steps: readonly ZoneMov
 
 /** The facts that determine the update order within a role. */
 export interface UpdateOrderFacts {
-  route: ZoneMovePlan;
-  returning: readonly string[];
-  unwell: readonly string[];
+  zoneMoves: ZoneMovePlan;
+  rejoining: readonly string[];
+  unhealthy: readonly string[];
 }
 
 /**
@@ -117,8 +121,8 @@ export interface UpdateOrderFacts {
  */
 export function sortForUpdate<T extends { id: string }>(
   nodes: readonly T[],
-  { route, returning, unwell }: UpdateOrderFacts,
+  { zoneMoves, rejoining, unhealthy }: UpdateOrderFacts,
 ): T[] {
-  const rank = ({ id }: T): number => (returning.includes(id) ? 2 : Number(!unwell.includes(id)));
-  return applyZoneMoveOrder(nodes, route.steps, ({ id }) => id).toSorted((a, b) => rank(a) - rank(b));
+  const rank = ({ id }: T): number => (rejoining.includes(id) ? 2 : Number(!unhealthy.includes(id)));
+  return applyZoneMoveOrder(nodes, zoneMoves.steps, ({ id }) => id).toSorted((a, b) => rank(a) - rank(b));
 }

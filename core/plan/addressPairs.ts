@@ -11,7 +11,7 @@ export function planVipAddressPairs({ vips, external }: Pick<Spec, "vips" | "ext
   const pairs: Record<Family, string[]> = { ipv4: [], ipv6: [] };
   for (const family of ["ipv4", "ipv6"] as const) pairs[family] = vips.flatMap((vip) => vip[family] ?? []);
   for (const family of ["ipv6", "ipv4"] as const) {
-    if (pairs.ipv4.length + pairs.ipv6.length <= (external.mostPairs ?? DEFAULT_MAX_ADDRESS_PAIRS)) break;
+    if (pairs.ipv4.length + pairs.ipv6.length <= (external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS)) break;
     const ranges = external.vipRanges.filter((range) => pairs[family].some((address) => rangeContains(range, address)));
     const widest = ranges.filter((range) => !ranges.some((other) => other !== range && rangeContains(other, range)));
     if (widest.length < pairs[family].length) pairs[family] = widest;

@@ -142,7 +142,9 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
 
 function planRestrictedPorts(database: DatabaseCluster): RestrictedPorts | undefined {
   const { ports, trustedUsers: users } = engineOf(database);
-  return users && { addresses: database.places, ports: [ports.status, ...ports.nodes].map(({ port }) => port), users };
+  return (
+    users && { addresses: database.possiblePeers, ports: [ports.status, ...ports.nodes].map(({ port }) => port), users }
+  );
 }
 
 /** @param cidr the internal network */

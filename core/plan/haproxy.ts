@@ -124,7 +124,7 @@ export interface Backend {
     port: number;
     backup: boolean;
     /** The server's `maxconn`: further requests wait in the queue. No limit if absent. */
-    most?: number;
+    maxConnections?: number;
   }[];
 }
 

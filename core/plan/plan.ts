@@ -75,7 +75,7 @@ interface BasePlan {
 
 export interface PlannedLoadBalancer extends LoadBalancer {
   /** Previous external addresses that the load balancer keeps during a transition. */
-  formerly?: InterfaceAddress[];
+  previousAddresses?: InterfaceAddress[];
   syncGroup: SyncGroup;
   haproxy: HaproxyPlan;
   relay: Relay;
@@ -97,7 +97,7 @@ export interface PlannedDatabase extends DatabaseServer {
   /**
    * Whether this node bootstraps the database cluster when the stack is first deployed. It has no effect afterwards.
    */
-  founder: boolean;
+  isBootstrapNode: boolean;
 }
 
 /** A server that is only on the internal network. */
@@ -185,7 +185,7 @@ export function createPlan(spec: Spec): Plan {
         internalPairs: [spec.internal.vip, ...ALL_UNICAST_RANGES],
       };
     }),
-    databases: databases.toReversed().map((node, index) => ({ ...node, founder: index === 0 })),
+    databases: databases.toReversed().map((node, index) => ({ ...node, isBootstrapNode: index === 0 })),
     ...(witness && { witness }),
     // The server that bootstraps a store is its first writer, so it should not be in the witness datacenter.
     stores: planStoreServers(
@@ -266,7 +266,7 @@ function planCloudAppServers(spec: Spec): AppServer[] {
           ...planCloudServer(
             spec,
             "app-server",
-            `${group.serversNamed}-${datacenter.name}-${index + 1}`,
+            `${group.serverNamePrefix}-${datacenter.name}-${index + 1}`,
             datacenter,
             place,
             group,
@@ -304,7 +304,7 @@ function planCloudServer(
 
 export interface PlannedAppServer extends AppServer {
   /** Whether this server may start with the sample application when its group is created. Later it copies from its peers. */
-  founder: boolean;
+  isBootstrapNode: boolean;
   /** Whether this server runs the `migrate` command for each new release, before any server of the group starts it. */
   migrates: boolean;
   /** The internal addresses of the group's other servers, in the order in which they are tried for a release. */
@@ -321,7 +321,7 @@ function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
     const group = groups.get(node.group)!;
     return {
       ...node,
-      founder: group[0] === node,
+      isBootstrapNode: group[0] === node,
       migrates: group[0] === node && node.migrate !== undefined,
       neighbours: group.filter((each) => each !== node).map(({ internal }) => internal),
     };
@@ -330,11 +330,11 @@ function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
 
 export interface PlannedStoreServer extends StoreServer {
   /** Whether this server may start without data when its store is first deployed. */
-  founder: boolean;
+  isBootstrapNode: boolean;
   /** Internal addresses of the other servers of its store. */
   peers: string[];
   /** The store's address in every possible datacenter, so that adding or removing a datacenter needs no restart. */
-  places: string[];
+  possiblePeers: string[];
 }
 
 /** @param servers in rollout order */
@@ -344,9 +344,9 @@ function planStoreServers(spec: Spec, servers: readonly StoreServer[]): PlannedS
     const { addressRow: row } = storeOf(node.store);
     return {
       ...node,
-      founder: members[0] === node,
+      isBootstrapNode: members[0] === node,
       peers: members.filter((each) => each !== node).map(({ internal }) => internal),
-      places: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
+      possiblePeers: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
         internalAddress(spec, "store", { slot: index + 1, row }),
       ),
     };

@@ -233,12 +233,16 @@ function storeBackend({ name, settings }: Spec["stores"][number], { stores }: Se
 }
 
 /** A server's `maxconn`. Further requests wait in haproxy's queue. */
-function connectionLimit(spec: Spec, service: Service, { group, capacity }: BackendServer): { most?: number } {
+function connectionLimit(
+  spec: Spec,
+  service: Service,
+  { group, capacity }: BackendServer,
+): { maxConnections?: number } {
   const { maxConnectionsPerServer: configured } = service;
-  if (configured !== undefined) return configured === "unlimited" ? {} : { most: configured };
+  if (configured !== undefined) return configured === "unlimited" ? {} : { maxConnections: configured };
   if (!capacity) return {};
   return {
-    most: requestsPerService(
+    maxConnections: requestsPerService(
       concurrentRequestsOf(capacity),
       spec.services.filter(({ servers }) => servers === group).length,
     ),
@@ -251,7 +255,8 @@ function planUploadLimits(
   servers: Backend["servers"],
   { waitsForBody }: HaproxyFeatures,
 ): Pick<Backend, "uploads"> {
-  if (!waitsForBody || (perClient === undefined && servers.every(({ most }) => most === undefined))) return {};
+  if (!waitsForBody || (perClient === undefined && servers.every(({ maxConnections }) => maxConnections === undefined)))
+    return {};
   return { uploads: { ...(perClient !== undefined && { perClient }), unlimited: listExemptNetworks(spec) } };
 }
 

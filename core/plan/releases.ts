@@ -32,7 +32,7 @@ export interface KeepalivedFeatures {
    * A backup adds the VIPs as soon as it preempts the master (from 2.0). Older versions add them one to three adverts
    * later.
    */
-  takesOverAtOnce: boolean;
+  preemptsImmediately: boolean;
   /**
    * A VRRPv3 instance accepts traffic to its VIPs without `accept` (from 1.3). Older versions drop that traffic with
    * iptables.
@@ -42,7 +42,7 @@ export interface KeepalivedFeatures {
    * The package ships Debian's systemd unit. The upstream unit has `KillMode=process`, so the children of a killed
    * keepalived keep the VIPs.
    */
-  ownUnit: boolean;
+  hasDebianUnit: boolean;
   /**
    * Supports `unicast_ttl` and a unicast peer's `min_ttl` (from 2.1). Older versions send IPv6 unicast adverts with the
    * host's default hop limit.
@@ -97,9 +97,9 @@ const KEEPALIVED_2_2: Omit<KeepalivedFeatures, "version"> = {
   groupTracking: true,
   nativeIpv6: false,
   linkLocalFirst: false,
-  takesOverAtOnce: true,
+  preemptsImmediately: true,
   acceptsByDefault: true,
-  ownUnit: true,
+  hasDebianUnit: true,
   unicastTtl: true,
 };
 
@@ -133,9 +133,9 @@ export const FEATURES_BY_RELEASE: Record<OsRelease, DaemonFeatures> = {
       groupTracking: false,
       nativeIpv6: true,
       linkLocalFirst: true,
-      takesOverAtOnce: false,
+      preemptsImmediately: false,
       acceptsByDefault: false,
-      ownUnit: false,
+      hasDebianUnit: false,
       unicastTtl: false,
     },
     haproxy: {
@@ -162,11 +162,11 @@ export const FEATURES_BY_RELEASE: Record<OsRelease, DaemonFeatures> = {
       ...KEEPALIVED_2_2,
       version: "1.3.9",
       linkLocalFirst: true,
-      takesOverAtOnce: false,
+      preemptsImmediately: false,
       configTest: false,
       reloadReport: false,
       groupTracking: false,
-      ownUnit: false,
+      hasDebianUnit: false,
       unicastTtl: false,
     },
     haproxy: {
@@ -192,7 +192,7 @@ export const FEATURES_BY_RELEASE: Record<OsRelease, DaemonFeatures> = {
       version: "2.0.19",
       reloadReport: false,
       linkLocalFirst: true,
-      ownUnit: false,
+      hasDebianUnit: false,
       unicastTtl: false,
     },
     haproxy: {

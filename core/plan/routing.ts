@@ -7,7 +7,7 @@ export interface RequestMatch {
   /** Host names, without a port. */
   names?: string[];
   /** A domain suffix with its leading dot. Matches all subdomains. */
-  below?: string;
+  domainSuffix?: string;
   /** Matches this path and every path below it. */
   path?: string;
 }
@@ -17,7 +17,7 @@ export function listRequestMatches({ hosts, paths }: Pick<HttpService, "hosts" |
   const names = hosts.filter((host) => !host.startsWith("*"));
   const byHost: RequestMatch[] = [
     ...(names.length > 0 ? [{ names }] : []),
-    ...hosts.filter((host) => host.startsWith("*")).map((host) => ({ below: host.slice(1) })),
+    ...hosts.filter((host) => host.startsWith("*")).map((host) => ({ domainSuffix: host.slice(1) })),
   ];
   const all = byHost.length > 0 ? byHost : [{}];
   return paths.length === 0 ? all : all.flatMap((match) => paths.map((path) => ({ ...match, path })));
@@ -25,22 +25,26 @@ export function listRequestMatches({ hosts, paths }: Pick<HttpService, "hosts" |
 
 /** Sorts the most specific match first: exact host names before wildcards, then longer paths before shorter ones. */
 export function compareBySpecificity(a: RequestMatch, b: RequestMatch): number {
-  const host = ({ names, below = "" }: RequestMatch): number => (names ? Infinity : below.length);
+  const host = ({ names, domainSuffix = "" }: RequestMatch): number => (names ? Infinity : domainSuffix.length);
   const [x, y] = [host(a), host(b)];
   return x === y ? (b.path ?? "").length - (a.path ?? "").length : y > x ? 1 : -1;
 }
 
 /** Evaluates a match in the same way as the rules in the rendered haproxy.cfg. */
-export function matchesRequest({ names, below, path }: RequestMatch, host: string, requestPath: string): boolean {
+export function matchesRequest(
+  { names, domainSuffix, path }: RequestMatch,
+  host: string,
+  requestPath: string,
+): boolean {
   const name = host.toLowerCase().replace(/\.$/, "");
   return (
     (names?.includes(name) ?? true) &&
-    (below === undefined || name.endsWith(below)) &&
+    (domainSuffix === undefined || name.endsWith(domainSuffix)) &&
     (path === undefined || `${requestPath}/`.startsWith(`${path}/`))
   );
 }
 
 /** A sample request that satisfies the match, and normally no more specific one. */
-export function sampleRequest({ names, below, path }: RequestMatch): { host: string; path: string } {
-  return { host: names?.[0] ?? (below === undefined ? "" : `any-other-name${below}`), path: path ?? "/" };
+export function sampleRequest({ names, domainSuffix, path }: RequestMatch): { host: string; path: string } {
+  return { host: names?.[0] ?? (domainSuffix === undefined ? "" : `any-other-name${domainSuffix}`), path: path ?? "/" };
 }

@@ -33,7 +33,7 @@ export function planTenants(files: readonly NamedStackFile[]): { tenants: Tenant
     warnings.push({
       path: `(${file})`,
       cause: `cannot be checked for address conflicts with this stack, because it has errors; the first is at ${problems[0]!.path}`,
-      mend: `run \`ha-cluster plan --stack ${stack} --file-only\` to list them`,
+      hint: `run \`ha-cluster plan --stack ${stack} --file-only\` to list them`,
     });
   }
   return { tenants, warnings };

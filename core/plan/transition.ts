@@ -35,16 +35,16 @@ export interface Transition {
    * By server address, the `maxconn` on each load balancer for applications that have not reached their planned
    * capacity yet.
    */
-  shares: Record<string, number>;
+  connectionLimits: Record<string, number>;
   /** By load balancer id, the previous external addresses that it keeps in addition to the planned ones. */
-  formerly: Record<string, InterfaceAddress[]>;
+  previousAddresses: Record<string, InterfaceAddress[]>;
 }
 
 /** Returns the plan and one of its load balancers with the transition applied. */
 export function applyTransition(
   plan: Plan,
   node: PlannedLoadBalancer,
-  { endpoints: writers, readers = [], gateways, adverts, ports, shares, formerly }: Transition,
+  { endpoints: writers, readers = [], gateways, adverts, ports, connectionLimits, previousAddresses }: Transition,
 ): { plan: Plan; node: PlannedLoadBalancer } {
   const { firewall, database } = plan;
   const endpoints = [...writers, ...readers];
@@ -69,8 +69,10 @@ export function applyTransition(
       ...backend,
       servers: backend.servers.map((each) => {
         const port = ports[each.address] ?? each.port;
-        const most = backend.hasComputedLimit ? (shares[each.address] ?? each.most) : each.most;
-        return { ...each, port, ...(most !== undefined && { most }) };
+        const maxConnections = backend.hasComputedLimit
+          ? (connectionLimits[each.address] ?? each.maxConnections)
+          : each.maxConnections;
+        return { ...each, port, ...(maxConnections !== undefined && { maxConnections }) };
       }),
     })),
   };
@@ -79,8 +81,8 @@ export function applyTransition(
     node: {
       ...node,
       haproxy,
-      formerly: formerly[node.id] ?? [],
-      networks: [...node.networks, ...previousMonitoredNetworks(node.id, formerly)],
+      previousAddresses: previousAddresses[node.id] ?? [],
+      networks: [...node.networks, ...previousMonitoredNetworks(node.id, previousAddresses)],
       relay: planRelay(node, plan.loadBalancers, haproxy),
       syncGroup: {
         ...node.syncGroup,
@@ -97,12 +99,12 @@ export function applyTransition(
  * as up if a peer answers on either. This is needed because the first load balancer to move has no peers on the new
  * addresses yet.
  */
-function previousMonitoredNetworks(id: string, formerly: Transition["formerly"]): MonitoredNetwork[] {
+function previousMonitoredNetworks(id: string, previousAddresses: Transition["previousAddresses"]): MonitoredNetwork[] {
   const isIpv6 = (address: string): boolean => address.includes(":");
-  return (formerly[id] ?? []).map(({ address: source }) => ({
+  return (previousAddresses[id] ?? []).map(({ address: source }) => ({
     name: isIpv6(source) ? "external-ipv6" : "external-ipv4",
     source,
-    peers: Object.entries(formerly)
+    peers: Object.entries(previousAddresses)
       .flatMap(([peer, own]) => (peer === id ? [] : own.map(({ address }) => address)))
       .filter((address) => isIpv6(address) === isIpv6(source))
       .sort(),
@@ -119,9 +121,9 @@ function withAdvertSettings(
   advert: TransitionAdvert | undefined,
   extraAddresses: readonly string[],
 ): VrrpInstance {
-  const { virtualAddress: own, furtherAddresses, excludedAddresses } = instance;
-  const planned = [own, ...furtherAddresses, ...excludedAddresses].map(({ address }) => address);
-  const advertised = advert?.addresses ?? [own, ...furtherAddresses].map(({ address }) => address);
+  const { virtualAddress: own, additionalAddresses, excludedAddresses } = instance;
+  const planned = [own, ...additionalAddresses, ...excludedAddresses].map(({ address }) => address);
+  const advertised = advert?.addresses ?? [own, ...additionalAddresses].map(({ address }) => address);
   const vip = (address: string): VrrpInstance["virtualAddress"] => ({ ...own, address });
   const [first, ...others] = advertised;
   return {
@@ -129,7 +131,7 @@ function withAdvertSettings(
     routerId: advert?.routerId ?? instance.routerId,
     transport: advert?.transport ?? instance.transport,
     virtualAddress: vip(first!),
-    furtherAddresses: others.map(vip),
+    additionalAddresses: others.map(vip),
     excludedAddresses: [...new Set([...planned, ...extraAddresses])]
       .filter((address) => !advertised.includes(address))
       .map(vip),

@@ -30,14 +30,14 @@ export interface VrrpInstance {
    * The peers whose adverts are accepted only from the local link. A routed advert is dropped, whatever its source
    * address.
    */
-  near: string[];
+  onLinkPeers: string[];
   /**
-   * The adverts carry this address and {@link furtherAddresses}. They cannot be changed after creation, because
+   * The adverts carry this address and {@link additionalAddresses}. They cannot be changed after creation, because
    * keepalived 2.0 to 2.2 elect a second master if the number of addresses differs between nodes.
    */
   virtualAddress: VirtualAddress;
   /** Only for existing hosts whose hand-written configuration advertised several addresses. */
-  furtherAddresses: VirtualAddress[];
+  additionalAddresses: VirtualAddress[];
   /** VIPs that are not part of the advert, and so can be added and removed. */
   excludedAddresses: VirtualAddress[];
   /** VRRPv2 only. The password is stored in a separate file. */
@@ -122,7 +122,7 @@ function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: Loa
       interface: device,
       routerId: spec.vrrp.routerIds.ipv4,
       virtualAddress: first,
-      furtherAddresses: further,
+      additionalAddresses: further,
       excludedAddresses: addresses(false),
     },
   ];
@@ -144,14 +144,14 @@ function planInternalInstance(spec: Spec, node: LoadBalancer, balancers: LoadBal
     interface: device,
     routerId: spec.vrrp.routerIds.internal,
     virtualAddress: { address: spec.internal.vip, prefixLength: 32, interface: device },
-    furtherAddresses: [],
+    additionalAddresses: [],
     excludedAddresses: [],
   };
 }
 
 type CommonInstanceSettings = Pick<
   VrrpInstance,
-  "priority" | "advertInterval" | "version" | "authentication" | "sourceIp" | "transport" | "peers" | "near"
+  "priority" | "advertInterval" | "version" | "authentication" | "sourceIp" | "transport" | "peers" | "onLinkPeers"
 >;
 
 function commonIpv4Settings(
@@ -169,7 +169,7 @@ function commonIpv4Settings(
     transport: vrrp.transport,
     peers: otherLoadBalancers(node, balancers).map(address).sort(),
     // Every keepalived version sends IPv4 adverts with a TTL of 255.
-    near: FEATURES_BY_RELEASE[node.release].keepalived.unicastTtl
+    onLinkPeers: FEATURES_BY_RELEASE[node.release].keepalived.unicastTtl
       ? otherLoadBalancers(node, balancers).map(address).sort()
       : [],
   };
@@ -202,7 +202,7 @@ function planExternalIpv6Instance(spec: Spec, node: LoadBalancer, balancers: Loa
       peers: otherLoadBalancers(node, balancers)
         .map((peer) => peer.external.ipv6!)
         .sort(),
-      near: otherLoadBalancers(node, balancers)
+      onLinkPeers: otherLoadBalancers(node, balancers)
         .filter((peer) => [node, peer].every(({ release }) => FEATURES_BY_RELEASE[release].keepalived.unicastTtl))
         .map((peer) => peer.external.ipv6!)
         .sort(),
@@ -210,7 +210,7 @@ function planExternalIpv6Instance(spec: Spec, node: LoadBalancer, balancers: Loa
       interface: device,
       routerId,
       virtualAddress: first!,
-      furtherAddresses: [],
+      additionalAddresses: [],
       excludedAddresses: excluded,
     },
   ];

@@ -16,8 +16,11 @@ export function planWriterWatches(plan: Plan, node: PlannedDatabase | PlannedSto
       : [engineOf(cluster).failover(cluster.settings), cluster.nodes.map(({ address }) => address)];
   const peers = members.filter((each) => each !== node.internal);
   // With only two members, the remaining one may have no quorum.
-  if (failover?.hangsUp && peers.length > 1) return [{ does: "hang up", peers, ...failover.hangsUp }];
-  if (failover?.yieldsAfter === undefined) return [];
+  if (failover?.closesDeadConnections && peers.length > 1)
+    return [{ action: "hang up", peers, ...failover.closesDeadConnections }];
+  if (failover?.stepDownSeconds === undefined) return [];
   const balancers = plan.loadBalancers.map(({ internal }) => internal);
-  return [{ does: "yield", peers, seconds: failover.yieldsAfter, role: node.role, vip: plan.internal.vip, balancers }];
+  return [
+    { action: "yield", peers, seconds: failover.stepDownSeconds, role: node.role, vip: plan.internal.vip, balancers },
+  ];
 }

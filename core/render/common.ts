@@ -14,7 +14,7 @@ import { AGENT_UNIT } from "../tiers/app/agent";
 
 /**
  * The file contents that are the same in every cluster, each named after its digest. They are shipped with the scripts,
- * so the state stores them once instead of twice per server; see {@link abridged}. A changed text gets a new name,
+ * so the state stores them once instead of twice per server; see {@link compactBundle}. A changed text gets a new name,
  * which triggers a push to the servers that use it.
  */
 export function collectSharedTexts(samples: Samples): AllScripts {

@@ -61,7 +61,7 @@ export function renderTakeoverSettings(plan: Plan, node: PlannedLoadBalancer): s
   return `RELEASE=${node.release}
 KEEPALIVED_TEST=${yesOrNo(keepalived.configTest)}
 KEEPALIVED_RELOAD=${yesOrNo(keepalived.reloadReport)}
-LATE_SUCCESSOR=${yesOrNo(plan.loadBalancers.some(({ syncGroup }) => !syncGroup.release.takesOverAtOnce))}
+LATE_SUCCESSOR=${yesOrNo(plan.loadBalancers.some(({ syncGroup }) => !syncGroup.release.preemptsImmediately))}
 HAPROXY_STRICT=${yesOrNo(haproxy.strictCheck)}
 HAPROXY_MASTER=${yesOrNo(haproxy.masterSocket)}
 ${Object.entries(defaultTimeoutsInUse(node.haproxy))

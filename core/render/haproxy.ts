@@ -162,12 +162,12 @@ const HOST_NAME = "hdr(host),field(1,:),regsub([.]$,)";
  */
 function renderServiceSelection(all: RoutingRule[], { httpReturn }: HaproxyFeatures, acls: Acls): string {
   const lines = all.map(({ service, destinations, match = {} }, index) => {
-    const { names, below, path } = match;
+    const { names, domainSuffix, path } = match;
     const conditions = [
       ...(index === 0 ? [] : ["!{ var(txn.service) -m found }"]),
       ...(destinations ? [renderDestinationCondition(destinations, acls)] : []),
       ...(names ? [acls.anyOf(`${HOST_NAME} -i`, names)] : []),
-      ...(below === undefined ? [] : [`{ ${HOST_NAME} -i -m end ${below} }`]),
+      ...(domainSuffix === undefined ? [] : [`{ ${HOST_NAME} -i -m end ${domainSuffix} }`]),
       ...(path === undefined ? [] : [`{ path,regsub(/*$,/) -m beg ${path}/ }`]),
     ];
     return `    http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}\n`;
@@ -254,7 +254,7 @@ function renderBackend(back: Backend, { release, abortOnClose }: HaproxyPlan): s
   // In plain TCP, a client may close its sending side and still expect a response.
   const halfClose = abortOnClose && back.mode === "tcp" ? "    no option abortonclose\n" : "";
   const servers = back.servers.map((server) => {
-    const maxconn = server.most === undefined ? "" : ` maxconn ${server.most}`;
+    const maxconn = server.maxConnections === undefined ? "" : ` maxconn ${server.maxConnections}`;
     return `    server ${server.name} ${server.address}:${server.port} check${renderServerCheckOptions(back)}${maxconn}${server.backup ? " backup" : ""}\n`;
   });
   const retries = back.retries === undefined ? "" : `    retries ${back.retries}\n`;

@@ -76,7 +76,7 @@ function renderVrrpInstance(vrrp: VrrpInstance, group: SyncGroup): string {
 ${vrrp.version === 3 && !group.release.acceptsByDefault ? "    accept\n" : ""}${group.release.nativeIpv6 && vrrp.sourceIp.includes(":") ? "    native_ipv6\n" : ""}${renderAdvertTransport(vrrp, group)}${
     vrrp.authentication ? `    include ${VRRP_PASSWORD_FILE}\n` : ""
   }${group.release.groupTracking ? "" : renderTrackScriptList(group)}    virtual_ipaddress {
-${indentLines(8, [vrrp.virtualAddress, ...vrrp.furtherAddresses].map(formatVirtualAddress))}
+${indentLines(8, [vrrp.virtualAddress, ...vrrp.additionalAddresses].map(formatVirtualAddress))}
     }
 ${renderExcludedAddresses(vrrp.excludedAddresses)}}
 `;
@@ -86,13 +86,16 @@ ${renderExcludedAddresses(vrrp.excludedAddresses)}}
  * Adverts are sent with a TTL of 255, which every router decrements (RFC 5798 section 5.1.1.3). By default, keepalived
  * checks the TTL only for multicast.
  */
-function renderAdvertTransport({ sourceIp, transport, peers, near }: VrrpInstance, { release }: SyncGroup): string {
+function renderAdvertTransport(
+  { sourceIp, transport, peers, onLinkPeers }: VrrpInstance,
+  { release }: SyncGroup,
+): string {
   if (transport === "multicast") return `    mcast_src_ip ${sourceIp}\n`;
   return `${release.unicastTtl ? "    unicast_ttl 255\n" : ""}    unicast_src_ip ${sourceIp}
     unicast_peer {
 ${indentLines(
   8,
-  peers.map((peer) => (near.includes(peer) ? `${peer} min_ttl 255` : peer)),
+  peers.map((peer) => (onLinkPeers.includes(peer) ? `${peer} min_ttl 255` : peer)),
 )}
     }
 `;
@@ -127,7 +130,7 @@ KillMode=control-group
 StartLimitIntervalSec=0
 
 [Service]
-${release.ownUnit ? "" : upstreamUnitOverrides}ExecStartPre=${SCRIPTS}/drop-vips.sh
+${release.hasDebianUnit ? "" : upstreamUnitOverrides}ExecStartPre=${SCRIPTS}/drop-vips.sh
 ExecStopPost=${SCRIPTS}/drop-vips.sh
 Restart=on-failure
 RestartSec=1

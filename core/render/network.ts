@@ -28,7 +28,7 @@ export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): Inte
   }
   return [
     ...stanzas,
-    ...(node.formerly ?? []).map((each) => ({ device, ...each })),
+    ...(node.previousAddresses ?? []).map((each) => ({ device, ...each })),
     { device: node.internalInterface, address: node.internal, prefixLength: parsePrefixLength(plan.internal.cidr) },
   ];
 }
@@ -90,7 +90,7 @@ export function renderAddresses(stanzas: readonly InterfaceStanza[]): string {
 /** Lists every VIP that keepalived may add to this server, for drop-vips.sh. */
 export function renderVips(node: PlannedLoadBalancer): string {
   return node.syncGroup.instances
-    .flatMap((instance) => [instance.virtualAddress, ...instance.furtherAddresses, ...instance.excludedAddresses])
+    .flatMap((instance) => [instance.virtualAddress, ...instance.additionalAddresses, ...instance.excludedAddresses])
     .map((vip) => `${vip.interface} ${vip.address}/${vip.prefixLength}\n`)
     .join("");
 }

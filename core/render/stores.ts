@@ -15,7 +15,7 @@ export function storeFiles(node: PlannedStoreServer): ConfigFile[] {
 NODE=${node.internal}
 PORT=${port}
 PEERS="${node.peers.join(" ")}"
-PLACES="${node.places.join(" ")}"
+PLACES="${node.possiblePeers.join(" ")}"
 PACKAGES="${packages.join(" ")}"
 UNITS="${daemons.map(({ unit }) => unit).join(" ")}"
 RESTARTS_FOR="${storeConfigFiles(node)
@@ -32,10 +32,10 @@ export function storeBackupFiles({ database }: Plan, { store, settings }: Planne
 }
 
 /** The configuration files whose change restarts the store. */
-export function storeConfigFiles({ store, settings, internal, places }: PlannedStoreServer): ConfigFile[] {
+export function storeConfigFiles({ store, settings, internal, possiblePeers }: PlannedStoreServer): ConfigFile[] {
   const { vendor } = storeOf(store);
   return [
-    ...storeOf(store).files(settings, internal, places),
+    ...storeOf(store).files(settings, internal, possiblePeers),
     ...(vendor ? [versionFile(vendor, settings as VendorSettings)] : []),
   ];
 }

@@ -13,7 +13,7 @@ export interface NodeFiles extends AllScripts {
   /** The script that authorizes an SSH user. */
   login: string;
   /** The script that revokes an SSH client key. */
-  forget: string;
+  revokeKey: string;
   /** The script that adds an SSH host key, or removes all others. */
   hostKey: string;
   /** The script that sets the accepted database passwords, by engine. */
@@ -65,7 +65,7 @@ export function readScripts(paths: readonly string[]): string[] {
 
 /** Reads all server scripts. On a server they are installed in a single folder, so their names must be unique. */
 export function readNodeFiles(): NodeFiles {
-  const [login, forget, hostKey] = readScripts(
+  const [login, revokeKey, hostKey] = readScripts(
     ["login.sh", "forget.sh", "host-key.sh"].map((name) => join(__dirname, "login", name)),
   ) as [string, string, string];
   const engines = Object.keys(ENGINES);
@@ -74,7 +74,7 @@ export function readNodeFiles(): NodeFiles {
   const paths = samplePaths();
   const texts = readScripts(paths.map((path) => join(ROOT, "core/tiers/app", path)));
   const samples = Object.fromEntries(paths.map((path, index) => [path, texts[index]!]));
-  return { ...withScripts(collectSharedTexts(samples)), login, forget, hostKey, passwords, samples };
+  return { ...withScripts(collectSharedTexts(samples)), login, revokeKey, hostKey, passwords, samples };
 }
 
 /** Returns the path of an on-demand script of a database engine or store. */

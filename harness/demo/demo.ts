@@ -89,7 +89,7 @@ async function openDevStack(configFile?: string): Promise<Stack> {
 
 async function removeLeftovers(steps: DemoSteps, stack: Stack): Promise<void> {
   const found: string[] = [];
-  await recoverStackState(stack, { unlock: false, lost: false, say: (line) => found.push(line) }).catch(
+  await recoverStackState(stack, { unlock: false, lost: false, log: (line) => found.push(line) }).catch(
     (error: unknown) => {
       // The lab may have been wiped since the last demo, which leaves nothing to recover.
       if (!(error instanceof WrongCloudError)) throw error;

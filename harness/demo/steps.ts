@@ -2,7 +2,7 @@ import { interruption, unlessInterrupted } from "../../clients/interruption";
 
 /** Runs the steps of the demo in sequence, and prints how long each took. */
 export class DemoSteps {
-  private readonly began = Date.now();
+  private readonly startedAt = Date.now();
   private readonly done: { title: string; seconds: number }[] = [];
 
   /** Runs a step to completion, unless the demo was already interrupted. Prints any string that the step returns. */
@@ -25,6 +25,6 @@ export class DemoSteps {
   printSummary(): void {
     console.log("\nSummary");
     for (const { title, seconds } of this.done) console.log(`  ${seconds.toFixed(1).padStart(6)} s  ${title}`);
-    console.log(`  ${((Date.now() - this.began) / 1000).toFixed(1).padStart(6)} s  total`);
+    console.log(`  ${((Date.now() - this.startedAt) / 1000).toFixed(1).padStart(6)} s  total`);
   }
 }

@@ -66,7 +66,7 @@ export async function importDump(file: string, target: ImportTarget, options: Im
     await uploadAndTry(file, id, target, options);
     signal.throwIfAborted();
   } catch (cause) {
-    await writer.ask(`import remove ${id}`);
+    await writer.run(`import remove ${id}`);
     signal.throwIfAborted();
     throw new Error(`${(cause as Error).message}\nDatabase ${database} was not changed.`, { cause });
   }
@@ -74,14 +74,14 @@ export async function importDump(file: string, target: ImportTarget, options: Im
   print(`Locking applications out of database ${database}`);
   try {
     await runBackupCommand(writer, "shut");
-    const disconnects = nodes.answered.map((node) => runBackupCommand(node, "disconnect"));
+    const disconnects = nodes.reachable.map((node) => runBackupCommand(node, "disconnect"));
     await Promise.allSettled(disconnects);
     await Promise.all(disconnects);
   } catch (error) {
-    await writer.ask(`import remove ${id}`);
+    await writer.run(`import remove ${id}`);
     throw await unlockAfterFailure((error as Error).message, target);
   }
-  const { code, stderr } = await writer.ask(`import replace ${id}${isEmpty ? "" : " force"}`, { echo: byLine(print) });
+  const { code, stderr } = await writer.run(`import replace ${id}${isEmpty ? "" : " force"}`, { echo: byLine(print) });
   if (code === DATA_UNCHANGED) throw await unlockAfterFailure(stderr.trim(), target);
   if (code === SSH_FAILED)
     throw new Error(
@@ -113,7 +113,7 @@ async function checkTarget(
   const contents = `Database ${target.database} is not empty (tables, views and routines: ${count}).`;
   if (!replace) throw new Error(`${contents} Add --replace to overwrite it.`);
   const warning = [
-    ...target.nodes.silent,
+    ...target.nodes.errors,
     `${contents} The import deletes its contents${target.hasBackups ? " after backing them up" : ", and this stack has no backups"}.`,
     "Applications are locked out while the dump is loaded.",
   ];
@@ -148,7 +148,7 @@ async function uploadAndTry(file: string, id: string, target: ImportTarget, opti
   print(`Uploading ${file} to ${writer.name}`);
   // After a read error the gzip stream has no trailer, so the server discards it.
   const input = Readable.from(read(), { objectMode: false });
-  const { code, stderr } = await writer.ask(`import try ${id}`, {
+  const { code, stderr } = await writer.run(`import try ${id}`, {
     input: pipeline(input, createGzip({ level: 1 }), () => undefined),
     echo: byLine(print),
   });
@@ -158,7 +158,7 @@ async function uploadAndTry(file: string, id: string, target: ImportTarget, opti
 /** An earlier restore or import may have left the database incomplete. Then it stays locked. */
 async function unlockAfterFailure(cause: string, { database, nodes }: ImportTarget): Promise<Error> {
   const isOpen =
-    !areApplicationsLockedOut(nodes) && (await requireNodeWithRole("writer", nodes).ask("resume")).code === 0;
+    !areApplicationsLockedOut(nodes) && (await requireNodeWithRole("writer", nodes).run("resume")).code === 0;
   const access = isOpen
     ? "Applications can connect again."
     : `Applications stay locked out until an import succeeds, or until: ha-cluster import --reopen --database ${database}`;

@@ -40,10 +40,10 @@ export async function listBackups(nodes: BackupNodes): Promise<BackupSnapshot[]>
  * Returns the JSON of `restic snapshots` from the first node that can read the repository. A node that has lost its
  * data can still do so. Throws with the error of every node if none can.
  */
-export async function fetchSnapshotsJson({ answered, silent }: BackupNodes): Promise<string> {
+export async function fetchSnapshotsJson({ reachable, errors: silent }: BackupNodes): Promise<string> {
   const errors = [...silent];
-  for (const { name, ask } of answered) {
-    const { code, stdout, stderr } = await ask("list");
+  for (const { name, run } of reachable) {
+    const { code, stdout, stderr } = await run("list");
     if (code === 0) return stdout;
     errors.push(`${name}: ${stderr.trim().replaceAll(/\s*\n/g, " ")}`);
   }

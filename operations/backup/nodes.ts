@@ -13,16 +13,16 @@ export interface BackupNode {
    * The flags printed by `backup.sh part`: `writer`, `taker` (takes the backups) and `shut` (applications are locked
    * out). For an additional database, the last one is `shut NAME`.
    */
-  is: string[];
-  ask: ServerRoute["run"];
+  flags: string[];
+  run: ServerRoute["run"];
 }
 
 export interface BackupNodes {
   /** The name of the store, or absent for the databases. Each server of a store locks out applications separately. */
   store?: string;
-  answered: BackupNode[];
+  reachable: BackupNode[];
   /** One error message for each server that could not be queried. */
-  silent: string[];
+  errors: string[];
 }
 
 export type BackupServer = Pick<DeployedMachine, "name" | "role" | "files">;
@@ -69,44 +69,44 @@ export async function queryNodes(
   script: string,
 ): Promise<BackupNodes> {
   const queryNode = async (name: string): Promise<BackupNode | string> => {
-    const { first, run } = await runViaAnyJumpHost(fleet, machines, name, `${script} part`);
-    if (first.code !== 0) return `Cannot query ${name}: ${first.stderr.trim()}`;
-    return { name, is: first.stdout.split("\n"), ask: (args, streams) => run(`${script} ${args}`, streams) };
+    const { firstResult, run } = await runViaAnyJumpHost(fleet, machines, name, `${script} part`);
+    if (firstResult.code !== 0) return `Cannot query ${name}: ${firstResult.stderr.trim()}`;
+    return { name, flags: firstResult.stdout.split("\n"), run: (args, streams) => run(`${script} ${args}`, streams) };
   };
   const all = await Promise.all(servers.map(({ name }) => queryNode(name)));
   return {
-    answered: all.filter((each) => typeof each !== "string"),
-    silent: all.filter((each) => typeof each === "string"),
+    reachable: all.filter((each) => typeof each !== "string"),
+    errors: all.filter((each) => typeof each === "string"),
   };
 }
 
 /** Returns the same nodes with their flags and commands scoped to `database` instead of the default database. */
 export function scopeToDatabase(database: string, nodes: BackupNodes): BackupNodes {
   if (database === APP_DATABASE_NAME) return nodes;
-  const answered = nodes.answered.map(({ name, is, ask }): BackupNode => ({
+  const reachable = nodes.reachable.map(({ name, flags, run }): BackupNode => ({
     name,
-    is: is.filter((each) => each !== "shut").map((each) => (each === `shut ${database}` ? "shut" : each)),
-    ask: (args, streams) => ask(`--database ${database} ${args}`, streams),
+    flags: flags.filter((each) => each !== "shut").map((each) => (each === `shut ${database}` ? "shut" : each)),
+    run: (args, streams) => run(`--database ${database} ${args}`, streams),
   }));
-  return { ...nodes, answered };
+  return { ...nodes, reachable };
 }
 
 /** Returns the reachable node with the given role, or throws if there is none. */
-export function requireNodeWithRole(role: "writer" | "taker", { answered, silent, store }: BackupNodes): BackupNode {
-  const node = answered.find(({ is }) => is.includes(role));
+export function requireNodeWithRole(role: "writer" | "taker", { reachable, errors, store }: BackupNodes): BackupNode {
+  const node = reachable.find(({ flags }) => flags.includes(role));
   if (node) return node;
   const duty = role === "writer" ? "accepts writes" : "is assigned to take backups";
   throw new Error(
     [
       `No reachable ${store ?? "database"} server ${duty}. For causes and fixes, run: ha-cluster verify`,
-      ...silent,
+      ...errors,
     ].join("\n"),
   );
 }
 
 /** Runs backup.sh on a node and returns its output. Throws with the script's output if it fails. */
 export async function runBackupCommand(node: BackupNode, args: string): Promise<string> {
-  const result = await node.ask(args);
+  const result = await node.run(args);
   if (result.code === 0) return result.stdout.trimEnd();
   throw new Error(describeBackupFailure(node, result));
 }

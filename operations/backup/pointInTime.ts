@@ -99,11 +99,12 @@ export async function createPointInTimeBackup(
   log: (text: string) => void,
 ): Promise<string> {
   // The last few minutes of the log are not in the repository yet, and may be on a node that no longer takes backups.
-  for (const node of nodes.answered) {
-    const sent = await node.ask("send");
+  for (const node of nodes.reachable) {
+    const sent = await node.run("send");
     if (sent.code !== 0) log(`${node.name} failed to upload its latest log: ${describeBackupFailure(node, sent)}`);
   }
-  const backupNode = nodes.answered.find(({ is }) => is.includes("taker")) ?? requireNodeWithRole("writer", nodes);
+  const backupNode =
+    nodes.reachable.find(({ flags }) => flags.includes("taker")) ?? requireNodeWithRole("writer", nodes);
   const [chains, dataId] = [await listLogChains(nodes), sourceDataId ?? (await runBackupCommand(backupNode, "data"))];
   const chain = findChainCovering(
     targetTime,

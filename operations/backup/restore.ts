@@ -11,7 +11,7 @@ const DISK_FULL_MARKERS = [shellConstant("core/tiers/backup/node/backup-restore.
 /**
  * Replaces the database or store of `nodes` with a backup. All possible checks run before applications are locked out.
  *
- * @param untried only read the backup beforehand, instead of test-restoring it into a scratch instance
+ * @param skipTestRestore only read the backup beforehand, instead of test-restoring it into a scratch instance
  * @param discard do not back up the current data first
  * @param signal aborts the restore until applications are locked out, and is ignored afterwards
  * @throws with the state of the data and the next step
@@ -20,11 +20,11 @@ export async function restoreFromBackup(
   nodes: BackupNodes,
   id: string,
   {
-    untried,
+    skipTestRestore,
     discard,
-    say: log,
+    log,
     signal,
-  }: { untried: boolean; discard: boolean; say: (text: string) => void; signal: AbortSignal },
+  }: { skipTestRestore: boolean; discard: boolean; log: (text: string) => void; signal: AbortSignal },
 ): Promise<void> {
   const writer = requireNodeWithRole("writer", nodes);
   const target = nodes.store === undefined ? "database" : "store";
@@ -34,7 +34,7 @@ export async function restoreFromBackup(
    * in which case applications stay locked out.
    */
   const abortUnchanged = async (cause: string): Promise<Error> => {
-    const resumed = areApplicationsLockedOut(nodes) ? undefined : await writer.ask("resume");
+    const resumed = areApplicationsLockedOut(nodes) ? undefined : await writer.run("resume");
     if (resumed?.code === 0) {
       const message = `${cause}\nThe ${target} is unchanged.`;
       return new Error(`${message} ${(await reopenStoreReplicas(nodes)) ?? "Applications can connect again."}`);
@@ -47,9 +47,9 @@ export async function restoreFromBackup(
     );
   };
 
-  const testNode = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);
-  log(`${untried ? "reading" : "test-restoring"} backup ${id} on ${testNode.name}`);
-  await runBackupCommand(testNode, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
+  const testNode = skipTestRestore ? writer : (nodes.reachable.find(({ flags }) => flags.includes("taker")) ?? writer);
+  log(`${skipTestRestore ? "reading" : "test-restoring"} backup ${id} on ${testNode.name}`);
+  await runBackupCommand(testNode, `${skipTestRestore ? "read" : "try"} ${id}`).catch((error: unknown) => {
     const { message } = error as Error;
     const hint = DISK_FULL_MARKERS.some((marker) => message.includes(marker))
       ? ` To restore without a scratch instance, run: ${retryCommand} --skip-test-restore`
@@ -60,7 +60,7 @@ export async function restoreFromBackup(
   log("locking out applications");
   try {
     await runBackupCommand(writer, "shut");
-    const disconnects = nodes.answered.map((node) => runBackupCommand(node, "disconnect"));
+    const disconnects = nodes.reachable.map((node) => runBackupCommand(node, "disconnect"));
     // Wait for every node, so that none is still locking out applications when an error reopens access.
     await Promise.allSettled(disconnects);
     await Promise.all(disconnects);
@@ -68,7 +68,7 @@ export async function restoreFromBackup(
     throw await abortUnchanged((error as Error).message);
   }
   log(discard ? "restoring" : `backing up the current ${target}, then restoring`);
-  const result = await writer.ask(`replace ${id}${discard ? " discard" : ""}`);
+  const result = await writer.run(`replace ${id}${discard ? " discard" : ""}`);
   if (result.code === 0) {
     log(result.stdout.trimEnd());
     const stillLocked = await reopenStoreReplicas(nodes);
@@ -94,8 +94,8 @@ export async function restoreFromBackup(
 
 /** Whether applications were locked out when the nodes were queried. */
 export function areApplicationsLockedOut(nodes: BackupNodes): boolean {
-  return (nodes.store === undefined ? [requireNodeWithRole("writer", nodes)] : nodes.answered).some(({ is }) =>
-    is.includes("shut"),
+  return (nodes.store === undefined ? [requireNodeWithRole("writer", nodes)] : nodes.reachable).some(({ flags }) =>
+    flags.includes("shut"),
   );
 }
 
@@ -107,10 +107,10 @@ export async function readmitApplications(nodes: BackupNodes): Promise<void> {
 }
 
 /** Reopens a store's replicas after its writer has reopened. Returns an error message if any stay locked. */
-async function reopenStoreReplicas({ store, answered }: BackupNodes): Promise<string | undefined> {
-  const replicas = store === undefined ? [] : answered.filter(({ is }) => !is.includes("writer"));
+async function reopenStoreReplicas({ store, reachable }: BackupNodes): Promise<string | undefined> {
+  const replicas = store === undefined ? [] : reachable.filter(({ flags }) => !flags.includes("writer"));
   const stillLocked = await Promise.all(
-    replicas.map(async ({ name, ask }) => ((await ask("follow")).code === 0 ? [] : name)),
+    replicas.map(async ({ name, run }) => ((await run("follow")).code === 0 ? [] : name)),
   );
   if (stillLocked.flat().length === 0) return undefined;
   return `Applications are still locked out of ${stillLocked.flat().join(" and ")}. Each server reopens within ten minutes of becoming reachable, or when you run: ha-cluster restore --reopen`;

@@ -13,11 +13,11 @@ export interface DrillEvent {
 /** Lists the start and end of the fault and every state change of a load balancer, in chronological order. */
 export function listDrillEvents(record: DrillRecord): DrillEvent[] {
   const entries: Omit<DrillEvent, "when">[] = [
-    { at: record.began, what: `fault: ${record.fault.does}` },
+    { at: record.startedAt, what: `fault: ${record.fault.description}` },
     { at: record.healed, what: "fault reverted" },
   ];
-  for (const lane of record.lanes) {
-    const spans = splitIntoSpans(lane, record.began - 2500, record.ended);
+  for (const lane of record.balancerSamples) {
+    const spans = splitIntoSpans(lane, record.startedAt - 2500, record.endedAt);
     for (const [index, { from, sample }] of spans.entries()) {
       if (index === 0) continue;
       const descriptions = sample ? describeSampleChanges(sample, spans[index - 1]!.sample) : ["stops reporting"];
@@ -26,14 +26,14 @@ export function listDrillEvents(record: DrillRecord): DrillEvent[] {
   }
   return entries
     .sort((a, b) => a.at - b.at)
-    .map((event) => ({ ...event, when: formatTimeOffset(event.at - record.began) }));
+    .map((event) => ({ ...event, when: formatTimeOffset(event.at - record.startedAt) }));
 }
 
 function describeSampleChanges(current: BalancerSample, previous: BalancerSample | undefined): string[] {
   const descriptions: string[] = [];
   if (!previous) descriptions.push(`resumes reporting, in state ${formatVrrpState(current.state)}`);
   else if (previous.state !== current.state) descriptions.push(`becomes ${formatVrrpState(current.state)}`);
-  const [previousVips, currentVips] = [previous?.holds ?? [], current.holds];
+  const [previousVips, currentVips] = [previous?.heldVips ?? [], current.heldVips];
   const [gained, lost] = [
     currentVips.filter((address) => !previousVips.includes(address)),
     previousVips.filter((address) => !currentVips.includes(address)),
@@ -48,7 +48,7 @@ function describeSampleChanges(current: BalancerSample, previous: BalancerSample
 /** Summarizes the request counts and the duration of the fault in one sentence. */
 export function summarizeDrill(record: DrillRecord): string {
   const failed = record.attempts.filter(({ ok }) => !ok).length;
-  return `${record.attempts.length} requests, ${failed} of them failed; the fault lasted ${formatMilliseconds(record.healed - record.began)}`;
+  return `${record.attempts.length} requests, ${failed} of them failed; the fault lasted ${formatMilliseconds(record.healed - record.startedAt)}`;
 }
 
 function formatTimeOffset(milliseconds: number): string {

@@ -14,19 +14,19 @@ export interface DrillReport {
   /** The date of the drill, formatted for display. */
   date: string;
   servers: ClusterSummary["servers"];
-  trial: DrillResult;
+  result: DrillResult;
   figures: DrillMetrics;
-  pledges: Guarantee[];
+  guarantees: Guarantee[];
   /** Seconds between VRRP advertisements. */
   advertInterval: number;
 }
 
 /** Renders the report as a self-contained HTML page, without scripts or external resources. */
 export function renderDrillReport(report: DrillReport): string {
-  const { stack, date, servers, trial, figures, pledges, advertInterval } = report;
-  const { record, after } = trial;
-  const held = pledges.every((pledge) => pledge.held);
-  const roles = { before: record.active, after: after.active, hit: record.hit };
+  const { stack, date, servers, result, figures, guarantees, advertInterval } = report;
+  const { record, finalHealth } = result;
+  const held = guarantees.every((pledge) => pledge.isMet);
+  const roles = { before: record.active, after: finalHealth.active, affectedServers: record.affectedServers };
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -42,7 +42,7 @@ export function renderDrillReport(report: DrillReport): string {
 <header>
 <p class="eyebrow">Failover drill · stack ${escapeMarkup(stack)} · <time>${escapeMarkup(date)}</time></p>
 <h1>${escapeMarkup(record.fault.name)} <span class="verdict ${held ? "held" : "broken"}">${held ? "all guarantees met" : "guarantees not met"}</span></h1>
-<p class="lead">${escapeMarkup(formatAsSentence(record.fault.does))} VRRP advertisement interval: ${advertInterval} s.</p>
+<p class="lead">${escapeMarkup(formatAsSentence(record.fault.description))} VRRP advertisement interval: ${advertInterval} s.</p>
 </header>
 <section class="cards" aria-label="Key metrics">
 ${renderMetricCards(figures)}
@@ -50,9 +50,9 @@ ${renderMetricCards(figures)}
 <div class="columns">
 <section aria-labelledby="promised"><h2 id="promised">Guarantees</h2>
 <ul class="pledges">
-${pledges.map(renderGuarantee).join("\n")}
+${guarantees.map(renderGuarantee).join("\n")}
 </ul>
-${after.problems.length === 0 ? "" : `<p><strong>Problems after the drill:</strong></p><ul>${after.problems.map((problem) => `<li>${escapeMarkup(problem)}</li>`).join("")}</ul>`}
+${finalHealth.problems.length === 0 ? "" : `<p><strong>Problems after the drill:</strong></p><ul>${finalHealth.problems.map((problem) => `<li>${escapeMarkup(problem)}</li>`).join("")}</ul>`}
 </section>
 <section aria-labelledby="measured"><h2 id="measured">Measurements</h2>
 <table><thead class="hidden"><tr><th scope="col">Metric</th><th scope="col">Value</th></tr></thead><tbody>
@@ -105,8 +105,8 @@ function renderMetricCard(value: string, label: string): string {
   return `<div class="card"><b>${escapeMarkup(value)}</b><span>${escapeMarkup(label)}</span></div>`;
 }
 
-function renderGuarantee({ text, held }: Guarantee): string {
-  return `<li class="${held ? "held" : "broken"}"><span class="hidden">${held ? "met:" : "not met:"}</span> ${escapeMarkup(text)}</li>`;
+function renderGuarantee({ text, isMet }: Guarantee): string {
+  return `<li class="${isMet ? "held" : "broken"}"><span class="hidden">${isMet ? "met:" : "not met:"}</span> ${escapeMarkup(text)}</li>`;
 }
 
 function renderMetricRow({ what, value, meaning }: ReturnType<typeof buildMetricRows>[number]): string {

@@ -46,10 +46,14 @@ export function buildMetricRows(figures: DrillMetrics): MetricRow[] {
       value: formatTime(figures.internalVip),
       meaning: "longest outage of pings to the internal VIP",
     },
-    { what: "Two masters", value: formatTime(figures.twoMasters), meaning: "a VIP was on more than one load balancer" },
+    {
+      what: "Two masters",
+      value: formatTime(figures.splitBrainMs),
+      meaning: "a VIP was on more than one load balancer",
+    },
     {
       what: "IPv4/IPv6 split",
-      value: formatTime(figures.apart),
+      value: formatTime(figures.familiesSplitMs),
       meaning: "IPv4 and IPv6 VIPs on different load balancers",
     },
     {

@@ -20,12 +20,15 @@ interface TimeScale {
 
 /** Renders a standalone SVG timeline of a drill: request results by IP family, and the VIPs of each load balancer. */
 export function renderTimeline(record: DrillRecord): string {
-  const { began, healed } = record;
-  const timestamps = [...record.attempts, ...record.lanes.flatMap(({ samples }) => samples.slice(0, 1))].map(
+  const { startedAt, healed } = record;
+  const timestamps = [...record.attempts, ...record.balancerSamples.flatMap(({ samples }) => samples.slice(0, 1))].map(
     ({ at }) => at,
   );
-  const from = timestamps.reduce((earliest, at) => Math.min(earliest, at), began);
-  const scale = createTimeScale(Math.max(began - SHOWN_BEFORE_FAULT_MS, from), Math.max(record.ended, healed + 1000));
+  const from = timestamps.reduce((earliest, at) => Math.min(earliest, at), startedAt);
+  const scale = createTimeScale(
+    Math.max(startedAt - SHOWN_BEFORE_FAULT_MS, from),
+    Math.max(record.endedAt, healed + 1000),
+  );
   const rows: string[] = [];
   let y = TOP_MARGIN;
   const addRow = (height: number, draw: (y: number) => string): void => {
@@ -35,7 +38,7 @@ export function renderTimeline(record: DrillRecord): string {
   for (const { name, unit, attempts, height } of listTrafficCharts(record))
     if (attempts.length > 0) addRow(height + 20, (at) => renderTrafficChart(attempts, name, unit, at, height, scale));
   addRow(26, (at) => `<text class="strong" x="10" y="${at + 14}">VIP ownership</text>${renderLegend(at + 14)}`);
-  for (const [index, lane] of record.lanes.entries()) {
+  for (const [index, lane] of record.balancerSamples.entries()) {
     const role = lane.machine === record.active ? "active before" : "standby before";
     addRow(48, (at) => renderBalancerRow(lane, index, role, record.vips, at, scale));
   }
@@ -47,11 +50,11 @@ export function renderTimeline(record: DrillRecord): string {
 <title id="timeline-title">${escapeMarkup(`${record.fault.name}: requests and VIPs over time`)}</title>
 <desc id="timeline-text">${escapeMarkup(text)}</desc>
 <style>${COLOUR_STYLES}</style>
-<rect class="shade" x="${formatCoordinate(scale.x(began))}" y="${TOP_MARGIN - 10}" width="${formatCoordinate(scale.x(healed) - scale.x(began))}" height="${bottom - TOP_MARGIN + 10}"/>
+<rect class="shade" x="${formatCoordinate(scale.x(startedAt))}" y="${TOP_MARGIN - 10}" width="${formatCoordinate(scale.x(healed) - scale.x(startedAt))}" height="${bottom - TOP_MARGIN + 10}"/>
 ${rows.join("\n")}
-${renderTimeMarker(scale.x(began), "mark", "bad", "fault", bottom)}
+${renderTimeMarker(scale.x(startedAt), "mark", "bad", "fault", bottom)}
 ${renderTimeMarker(scale.x(healed), "healed", "ok", "reverted", bottom)}
-${renderTimeAxis(scale, began, bottom)}
+${renderTimeAxis(scale, startedAt, bottom)}
 </svg>
 `;
 }
@@ -133,7 +136,7 @@ function renderBalancerRow(
   const bars = VIP_KINDS.flatMap((kind, row) => {
     const addresses = vips.filter((vip) => vip.kind === kind).map(({ address }) => address);
     return spans
-      .filter(({ sample }) => addresses.some((address) => sample?.holds.includes(address)))
+      .filter(({ sample }) => addresses.some((address) => sample?.heldVips.includes(address)))
       .map((span) => box(span, y + 1 + row * 11, 9, laneClass(index)));
   });
   const silent = spans.filter(({ sample }) => !sample).map((span) => box(span, y + 1, 31, "silent"));

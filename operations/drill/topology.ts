@@ -8,7 +8,7 @@ export interface DrillRoles {
   before: string;
   after: string | undefined;
   /** The servers affected by the fault. */
-  hit: readonly string[];
+  affectedServers: readonly string[];
 }
 
 const WIDTH = 960;
@@ -77,13 +77,13 @@ function createServerRenderer(balancers: readonly string[], roles: DrillRoles, w
     const notes = [
       ...(name === roles.before ? ["active before"] : []),
       ...(name === roles.after ? ["active after"] : []),
-      ...(roles.hit.includes(name) ? ["affected"] : []),
+      ...(roles.affectedServers.includes(name) ? ["affected"] : []),
     ];
     const stripe =
       index < 0 ? "" : `<rect class="${laneClass(index)}" x="${x}" y="${y}" width="6" height="${BOX_HEIGHT}" rx="2"/>`;
-    return `<rect class="box${roles.hit.includes(name) ? " hit" : ""}" x="${x}" y="${y}" width="${width}" height="${BOX_HEIGHT}" rx="5"/>${stripe}
+    return `<rect class="box${roles.affectedServers.includes(name) ? " hit" : ""}" x="${x}" y="${y}" width="${width}" height="${BOX_HEIGHT}" rx="5"/>${stripe}
 <text class="strong mono" x="${x + 16}" y="${y + 21}">${escapeMarkup(name)}</text>
-<text class="small ${roles.hit.includes(name) ? "bad" : "ok"} strong" x="${x + width - 10}" y="${y + 21}" text-anchor="end">${notes.join(", ")}</text>
+<text class="small ${roles.affectedServers.includes(name) ? "bad" : "ok"} strong" x="${x + width - 10}" y="${y + 21}" text-anchor="end">${notes.join(", ")}</text>
 <text class="faint small" x="${x + 16}" y="${y + 41}">${escapeMarkup((external ? [external.ipv4, internal] : [role.replace("-", " "), internal]).join(" · "))}</text>`;
   };
 }
@@ -100,6 +100,6 @@ function describeTopology(
     ...lists,
     `${roles.before} was active before the fault`,
     `${roles.after ?? "no load balancer"} is active after the drill`,
-    `the fault affected ${roles.hit.join(", ")}`,
+    `the fault affected ${roles.affectedServers.join(", ")}`,
   ].join(". ");
 }

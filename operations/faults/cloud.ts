@@ -28,20 +28,20 @@ export async function createOpenStackPowerControl(access: CloudAccess): Promise<
       `${machine} to be ${status}`,
       () => nova.status(id),
       (found) => found === status,
-      { seconds: 60, every: 50 },
+      { seconds: 60, intervalMs: 50 },
     );
   };
   return {
     // OpenStack's stop action shuts down gracefully. A hard reboot is closest to a power loss, but restarts at once.
-    powerOff: async (machine) => nova.act(findServerId(machine), { reboot: { type: "HARD" } }),
+    powerOff: async (machine) => nova.runAction(findServerId(machine), { reboot: { type: "HARD" } }),
     powerOn: (machine) => waitForStatus(machine, "ACTIVE"),
     freeze: async (machine) => {
-      await nova.act(findServerId(machine), { pause: null });
+      await nova.runAction(findServerId(machine), { pause: null });
       await waitForStatus(machine, "PAUSED");
     },
     thaw: async (machine) => {
       if ((await nova.status(findServerId(machine))) === "PAUSED")
-        await nova.act(findServerId(machine), { unpause: null });
+        await nova.runAction(findServerId(machine), { unpause: null });
       await waitForStatus(machine, "ACTIVE");
     },
   };

@@ -22,7 +22,7 @@ export interface Fault {
   /** The name on the command line, in lowercase letters and hyphens. */
   name: string;
   /** A description for the operator, as a lowercase clause such as "the active load balancer loses power". */
-  does: string;
+  description: string;
   /**
    * Selects the guarantees to check. `planned`: no request may fail. `crash`: VRRP must detect the failure. `writer`:
    * the database or store must fail over. `other`: the length of the outage is not guaranteed.
@@ -31,7 +31,7 @@ export interface Fault {
   /** Set if the fault needs the cloud API in addition to SSH. */
   needs?: "cloud";
   /** Returns the servers that the fault affects. */
-  hits(context: FaultContext): string[];
+  listAffectedServers(context: FaultContext): string[];
   /**
    * Injects the fault. Resolves once the fault has started or is scheduled to start within seconds. Unless it {@link
    * needs} the cloud, the fault reverts itself after `seconds`, even if the server is unreachable.
@@ -44,7 +44,7 @@ export type RevertFault = () => Promise<FaultTimes>;
 
 /** When the fault started on the first server and was reverted on the last, in milliseconds since the epoch. */
 export interface FaultTimes {
-  began: number;
+  startedAt: number;
   healed: number;
 }
 

@@ -14,16 +14,16 @@ import {
 export const networkFaults: Fault[] = [
   defineScriptedFault({
     name: "link-down",
-    does: "the active load balancer's external interface goes down",
+    description: "the active load balancer's external interface goes down",
     kind: "crash",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ fleet, active }) => assignScripts([active], linkDownScripts(externalAddress(fleet, active))),
   }),
   defineScriptedFault({
     name: "ipv6-broken",
-    does: "the active load balancer's external interface drops all IPv6 traffic, while IPv4 keeps working",
+    description: "the active load balancer's external interface drops all IPv6 traffic, while IPv4 keeps working",
     kind: "other",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ fleet, active }) =>
       assignScripts(
         [active],
@@ -35,17 +35,17 @@ export const networkFaults: Fault[] = [
   }),
   defineScriptedFault({
     name: "vrrp-filtered",
-    does: "a firewall drops only the VRRP traffic to and from the active load balancer",
+    description: "a firewall drops only the VRRP traffic to and from the active load balancer",
     kind: "other",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
       assignScripts([active], packetFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" })),
   }),
   defineScriptedFault({
     name: "datacenter-cut-off",
-    does: "the active load balancer's datacenter is partitioned from all other networks",
+    description: "the active load balancer's datacenter is partitioned from all other networks",
     kind: "crash",
-    hits: ({ fleet, active }) => listDatacenterServers(fleet, datacenterOf(fleet, active)),
+    listAffectedServers: ({ fleet, active }) => listDatacenterServers(fleet, datacenterOf(fleet, active)),
     scripts: async ({ fleet, active }) => {
       const machines = listDatacenterServers(fleet, datacenterOf(fleet, active));
       const macs = await queryMacAddresses(fleet, machines);
@@ -55,9 +55,10 @@ export const networkFaults: Fault[] = [
   }),
   defineScriptedFault({
     name: "datacenters-apart",
-    does: "the active load balancer's datacenter is partitioned from the next one, while the third can reach both",
+    description:
+      "the active load balancer's datacenter is partitioned from the next one, while the third can reach both",
     kind: "other",
-    hits: ({ fleet, active }) => [
+    listAffectedServers: ({ fleet, active }) => [
       ...listDatacenterServers(fleet, datacenterOf(fleet, active)),
       ...listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!),
     ],
@@ -73,9 +74,9 @@ export const networkFaults: Fault[] = [
   }),
   defineScriptedFault({
     name: "app-servers-gone",
-    does: "all application servers in the active load balancer's datacenter stop responding",
+    description: "all application servers in the active load balancer's datacenter stop responding",
     kind: "other",
-    hits: ({ fleet, active }) => listAppServers(fleet, datacenterOf(fleet, active)),
+    listAffectedServers: ({ fleet, active }) => listAppServers(fleet, datacenterOf(fleet, active)),
     scripts: ({ fleet, active }) =>
       // Keep SSH open so that the fault can be reverted.
       assignScripts(

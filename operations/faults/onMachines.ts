@@ -7,9 +7,9 @@ const START_DELAY_SECONDS = 2.5;
 
 interface ScriptedFaultDefinition {
   name: string;
-  does: string;
+  description: string;
   kind: Fault["kind"];
-  hits: (context: FaultContext) => string[];
+  listAffectedServers: (context: FaultContext) => string[];
   /** Returns the shell scripts that inject and revert the fault, for each affected server. */
   scripts: (context: FaultContext) => Promise<Map<string, FaultScripts>> | Map<string, FaultScripts>;
 }
@@ -72,7 +72,7 @@ async function revertFault(fleet: Fleet, machines: readonly string[], deadline: 
     );
   }
   return {
-    began: Math.min(...times.map(({ began }) => began)),
+    startedAt: Math.min(...times.map(({ startedAt }) => startedAt)),
     healed: Math.max(...times.map(({ healed }) => healed)),
   };
 }
@@ -82,7 +82,7 @@ async function revertFaultOnServer(fleet: Fleet, machine: string, deadline: numb
     const { code, stdout, stderr } = await fleet.run(machine, stopFaultScript(), { seconds: 15 });
     if (code === 0) {
       const [began, healed] = stdout.trim().split(/\s+/).map(Number);
-      return Number.isFinite(began) && Number.isFinite(healed) ? { began: began!, healed: healed! } : undefined;
+      return Number.isFinite(began) && Number.isFinite(healed) ? { startedAt: began!, healed: healed! } : undefined;
     }
     if (Date.now() / 1000 > deadline)
       throw new Error(

@@ -25,17 +25,17 @@ function definePowerFault(
 ): Fault {
   return {
     name,
-    does: description,
+    description,
     kind: "crash",
     needs: "cloud",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     async inject({ cloud, active }: FaultContext): Promise<RevertFault> {
       if (!cloud) throw new Error(`the fault ${name} requires access to the cloud API that manages ${active}`);
-      const began = Date.now();
+      const startedAt = Date.now();
       let revertedAt: number | undefined;
       const heal: RevertFault = async () => {
         if (revertedAt === undefined) await revert(cloud, active);
-        return { began, healed: (revertedAt ??= Date.now()) };
+        return { startedAt, healed: (revertedAt ??= Date.now()) };
       };
       try {
         await inject(cloud, active);

@@ -6,16 +6,16 @@ import { signalUnitsScript } from "./unit";
 export const processFaults: Fault[] = [
   defineScriptedFault({
     name: "nothing",
-    does: "no fault is injected, to measure a baseline",
+    description: "no fault is injected, to measure a baseline",
     kind: "planned",
-    hits: () => [],
+    listAffectedServers: () => [],
     scripts: ({ active }) => assignScripts([active], { begin: ":", end: ":" }),
   }),
   defineScriptedFault({
     name: "planned",
-    does: "the active load balancer enters maintenance mode and hands over its VIPs",
+    description: "the active load balancer enters maintenance mode and hands over its VIPs",
     kind: "planned",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
       assignScripts([active], {
         begin: "mkdir -p /run/ha-cluster && touch /run/ha-cluster/maintenance",
@@ -24,25 +24,25 @@ export const processFaults: Fault[] = [
   }),
   defineScriptedFault({
     name: "keepalived-killed",
-    does: "all keepalived processes on the active load balancer are killed (SIGKILL)",
+    description: "all keepalived processes on the active load balancer are killed (SIGKILL)",
     kind: "crash",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
       assignScripts([active], { begin: signalUnitsScript("KILL", "keepalived"), end: "systemctl start keepalived" }),
   }),
   defineScriptedFault({
     name: "haproxy-killed",
-    does: "all HAProxy processes on the active load balancer are killed (SIGKILL)",
+    description: "all HAProxy processes on the active load balancer are killed (SIGKILL)",
     kind: "other",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
       assignScripts([active], { begin: signalUnitsScript("KILL", "haproxy"), end: "systemctl start haproxy" }),
   }),
   defineScriptedFault({
     name: "haproxy-stopped",
-    does: "HAProxy on the active load balancer hangs (SIGSTOP), keeping its sockets open without responding",
+    description: "HAProxy on the active load balancer hangs (SIGSTOP), keeping its sockets open without responding",
     kind: "other",
-    hits: ({ active }) => [active],
+    listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
       assignScripts([active], {
         begin: signalUnitsScript("STOP", "haproxy"),

@@ -25,9 +25,9 @@ export const writerFaults: Fault[] = [
 function defineWriterFault(name: string, description: string, scripts: (units: string) => FaultScripts): Fault {
   return defineScriptedFault({
     name,
-    does: description,
+    description,
     kind: "writer",
-    hits: ({ writer }) => [writer!.machine],
+    listAffectedServers: ({ writer }) => [writer!.machine],
     scripts: ({ writer }) => assignScripts([writer!.machine], scripts(writer!.units.join(" "))),
   });
 }

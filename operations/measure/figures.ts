@@ -15,11 +15,11 @@ export interface DrillMetrics {
   internalVip?: number;
   writes?: WriteMetrics;
   /** The total time during which a VIP was on more than one load balancer. */
-  twoMasters: number;
+  splitBrainMs: number;
   /** The total time during which the IPv4 and IPv6 VIPs were both assigned, but to different load balancers. */
-  apart: number;
+  familiesSplitMs: number;
   /** The number of times that the VIPs moved to another load balancer. */
-  moves: number;
+  vipMoves: number;
   /**
    * The time from reverting the fault until one load balancer held all VIPs, the others were ready, and no request
    * failed.
@@ -29,7 +29,7 @@ export interface DrillMetrics {
 
 export interface IpFamilyMetrics extends TrafficGap {
   /** By scheme: http, https. */
-  bySchemes: { [scheme: string]: TrafficGap };
+  byScheme: { [scheme: string]: TrafficGap };
 }
 
 export interface WriteMetrics {
@@ -41,15 +41,15 @@ export interface WriteMetrics {
 }
 
 export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
-  const { began, ended } = record;
-  const spans = mergeBalancerSpans(record, began - 2000, ended);
+  const { startedAt, endedAt } = record;
+  const spans = mergeBalancerSpans(record, startedAt - 2000, endedAt);
   const holdersOf = (vip: DrillVip, samples: (typeof spans)[number]["samples"]): string =>
-    record.lanes
-      .filter((_, lane) => samples[lane]?.holds.includes(vip.address))
+    record.balancerSamples
+      .filter((_, lane) => samples[lane]?.heldVips.includes(vip.address))
       .map(({ machine }) => machine)
       .join();
   const vipsOfKind = (kind: DrillVip["kind"]): DrillVip[] => record.vips.filter((vip) => vip.kind === kind);
-  const twoMasters = spans.filter(({ samples }) => record.vips.some((vip) => holdersOf(vip, samples).includes(",")));
+  const splitBrainMs = spans.filter(({ samples }) => record.vips.some((vip) => holdersOf(vip, samples).includes(",")));
   const [ipv4Vip, ipv6Vip] = [vipsOfKind("ipv4")[0], vipsOfKind("ipv6")[0]];
   const apart = spans.filter(({ samples }) => {
     if (!ipv4Vip || !ipv6Vip) return false;
@@ -69,9 +69,9 @@ export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
     ...(outboundPings.length === 0 ? {} : { gateway: measureGap(outboundPings).longest }),
     ...(internalVipPings.length === 0 ? {} : { internalVip: measureGap(internalVipPings).longest }),
     ...(record.writes && { writes: computeWriteMetrics(record.writes, record.healed) }),
-    twoMasters: sumDurations(twoMasters),
-    apart: sumDurations(apart),
-    moves: masters.filter((master, index) => index > 0 && master !== masters[index - 1]).length,
+    splitBrainMs: sumDurations(splitBrainMs),
+    familiesSplitMs: sumDurations(apart),
+    vipMoves: masters.filter((master, index) => index > 0 && master !== masters[index - 1]).length,
     heal: Math.round(Math.max(0, findLastFailureTime(record) - record.healed)),
   };
 }
@@ -100,16 +100,16 @@ function computeFamilyMetrics(record: DrillRecord, ipFamily: "ipv4" | "ipv6"): P
   const attempts = record.attempts.filter(({ url }) => ipFamilyOfUrl(url) === ipFamily);
   if (attempts.length === 0) return {};
   const schemes = [...new Set(attempts.map(({ url }) => new URL(url).protocol.replace(":", "")))].sort();
-  const bySchemes = Object.fromEntries(
+  const byScheme = Object.fromEntries(
     schemes.map((scheme) => [scheme, measureGap(attempts.filter(({ url }) => url.startsWith(`${scheme}:`)))]),
   );
-  const all = Object.values(bySchemes);
+  const all = Object.values(byScheme);
   return {
     [ipFamily]: {
       sent: attempts.length,
       failed: all.reduce((sum, { failed }) => sum + failed, 0),
       longest: Math.max(...all.map(({ longest }) => longest)),
-      bySchemes,
+      byScheme,
     },
   };
 }
@@ -119,7 +119,7 @@ function findLastFailureTime(record: DrillRecord): number {
   const failures = [...record.attempts, ...record.pings, ...(record.writes?.attempts ?? [])]
     .filter(({ ok }) => !ok)
     .map(({ at, milliseconds }) => at + milliseconds);
-  const unhealthySpanEnds = mergeBalancerSpans(record, record.began, record.ended)
+  const unhealthySpanEnds = mergeBalancerSpans(record, record.startedAt, record.endedAt)
     .filter(({ samples }) => !isVrrpHealthy(record, samples))
     .map(({ to }) => to);
   return [...failures, ...unhealthySpanEnds].reduce((latest, each) => Math.max(latest, each), -Infinity);
@@ -135,7 +135,7 @@ function isVrrpHealthy(
     samples.every((each) => each !== undefined && each.haproxy && ["MASTER", "BACKUP"].includes(each.state)) &&
     masters.length === 1 &&
     record.vips.every((vip) =>
-      samples.every((each) => each!.holds.includes(vip.address) === (each!.state === "MASTER")),
+      samples.every((each) => each!.heldVips.includes(vip.address) === (each!.state === "MASTER")),
     )
   );
 }

@@ -5,7 +5,7 @@ import { WRITE_INTERVAL_MS } from "./writes";
 
 export interface Guarantee {
   text: string;
-  held: boolean;
+  isMet: boolean;
   /** Marks a timing guarantee, whose result depends on the load on the servers. */
   speed?: true;
 }
@@ -33,7 +33,7 @@ export function vrrpTakeoverLimit(advertInterval: number): number {
  * @param interval milliseconds between two requests to one address, which is the resolution of the measured gaps
  */
 export function checkGuarantees(
-  { record, after }: DrillResult,
+  { record, finalHealth }: DrillResult,
   figures: DrillMetrics,
   advertInterval: number,
   interval: number,
@@ -42,38 +42,39 @@ export function checkGuarantees(
   const guarantees: Guarantee[] = [
     {
       text: "After the drill, one load balancer holds all VIPs and the others are ready",
-      held: after.problems.length === 0,
+      isMet: finalHealth.problems.length === 0,
     },
     {
       text: "The IPv4 and IPv6 VIPs stay on the same load balancer",
-      held: figures.apart <= IP_FAMILY_SPLIT_TOLERANCE_MS,
+      isMet: figures.familiesSplitMs <= IP_FAMILY_SPLIT_TOLERANCE_MS,
     },
     {
       text: `The cluster recovers within ${RECOVERY_LIMIT_MS / 1000} s of reverting the fault`,
-      held: figures.heal <= RECOVERY_LIMIT_MS,
+      isMet: figures.heal <= RECOVERY_LIMIT_MS,
       speed: true,
     },
   ];
   if (record.fault.kind === "planned")
-    guarantees.unshift({ text: NO_REQUEST_FAILS, held: families.every(({ failed }) => failed === 0) });
+    guarantees.unshift({ text: NO_REQUEST_FAILS, isMet: families.every(({ failed }) => failed === 0) });
   if (record.fault.kind === "crash") {
     const limit = vrrpTakeoverLimit(advertInterval);
     const longest = Math.max(...families.map((each) => each.longest));
     guarantees.unshift({
       text: `No gap exceeds the VRRP takeover time plus 10% (${((limit * 1.1) / 1000).toFixed(2)} s)`,
-      held: longest <= limit * 1.1 + 2 * interval + record.lag,
+      isMet: longest <= limit * 1.1 + 2 * interval + record.lag,
       speed: true,
     });
   }
   if (record.writes && figures.writes) {
-    const { seconds, keepsAll } = record.writes.promised;
+    const { seconds, keepsAcknowledgedWrites } = record.writes.guarantee;
     const { longest, lost } = figures.writes;
     guarantees.unshift({
       text: `Writes resume within ${seconds} s`,
-      held: longest <= seconds * 1000 + 2 * WRITE_INTERVAL_MS,
+      isMet: longest <= seconds * 1000 + 2 * WRITE_INTERVAL_MS,
       speed: true,
     });
-    if (keepsAll) guarantees.unshift({ text: "Every acknowledged write is preserved", held: lost === 0 });
+    if (keepsAcknowledgedWrites)
+      guarantees.unshift({ text: "Every acknowledged write is preserved", isMet: lost === 0 });
   }
   return guarantees;
 }

@@ -4,11 +4,11 @@ import type { Fault, FaultTimes } from "../faults/fault";
 
 /** All observations of one drill as plain data, sufficient to evaluate it. Times are milliseconds since the epoch. */
 export interface DrillRecord extends FaultTimes {
-  fault: Pick<Fault, "name" | "does" | "kind">;
+  fault: Pick<Fault, "name" | "description" | "kind">;
   /** The load balancer that was active before the fault. */
   active: string;
   /** The servers affected by the fault. */
-  hit: string[];
+  affectedServers: string[];
   vips: DrillVip[];
   /** Requests from outside. */
   attempts: RequestAttempt[];
@@ -17,9 +17,9 @@ export interface DrillRecord extends FaultTimes {
   /** Set only for faults that target a writer. */
   writes?: WriteProbeResults;
   /** The samples of each load balancer, sorted by host name. */
-  lanes: BalancerSamples[];
+  balancerSamples: BalancerSamples[];
   /** When the observation ended. */
-  ended: number;
+  endedAt: number;
   /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
   lag: number;
 }
@@ -27,7 +27,7 @@ export interface DrillRecord extends FaultTimes {
 /** The results of test writes to the database or a store through the internal VIP. */
 export interface WriteProbeResults {
   tier: string;
-  promised: FailoverGuarantee;
+  guarantee: FailoverGuarantee;
   /** In each attempt, `url` holds the written value. */
   attempts: RequestAttempt[];
   /** The values read back after the drill. Absent if they could not be read. */
@@ -52,7 +52,7 @@ export interface BalancerSample {
   /** Whether HAProxy responded. */
   haproxy: boolean;
   /** VIPs on its interfaces. */
-  holds: string[];
+  heldVips: string[];
 }
 
 /** A server with no sample for this long is off, paused or booting. Samples normally arrive five times a second. */
@@ -66,7 +66,7 @@ export function ipFamilyOfUrl(url: string): "ipv4" | "ipv6" {
 /** Parses the output of holders.pl. `offset` is how many milliseconds the server's clock is ahead of the local one. */
 export function parseBalancerSamples(text: string, offset: number): BalancerSample[] {
   return splitCompleteLines(text).flatMap(([at, state, haproxy, ...holds]) =>
-    state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", holds }],
+    state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", heldVips: holds }],
   );
 }
 
@@ -90,7 +90,7 @@ function parseAttempts(rows: readonly string[][], offset: number): RequestAttemp
           {
             url: url!,
             at: Number(at) - offset,
-            late: 0,
+            sendDelayMs: 0,
             milliseconds: elapsed === "-" ? 0 : Number(elapsed),
             ok: elapsed !== "-",
           },

@@ -25,7 +25,7 @@ export interface DrillSetup {
   /** The duration of the fault in seconds. See {@link faultDurationSeconds}. */
   hold?: number;
   /** Receives progress messages. */
-  say?: (text: string) => void;
+  log?: (text: string) => void;
   /** Ends the drill early. The fault is still reverted. */
   signal?: AbortSignal;
 }
@@ -33,7 +33,7 @@ export interface DrillSetup {
 export interface DrillResult {
   record: DrillRecord;
   /** The health of the cluster after the drill. */
-  after: ClusterHealth;
+  finalHealth: ClusterHealth;
 }
 
 /** Thrown before any fault is injected if the cluster is already unhealthy. */
@@ -52,7 +52,7 @@ const OBSERVE_AFTER_RECOVERY_SECONDS = 5;
  * because a writer that returned sooner would not test the failover.
  */
 export function faultDurationSeconds({ hold = 10, tier }: Pick<DrillSetup, "hold" | "tier">): number {
-  return tier ? Math.max(hold, Math.ceil(tier.promised.seconds) + 4) : hold;
+  return tier ? Math.max(hold, Math.ceil(tier.guarantee.seconds) + 4) : hold;
 }
 
 /** Finds the active load balancer and the writer. @throws {@link Sick} if the cluster is unhealthy */
@@ -69,15 +69,15 @@ export async function prepareFaultContext({
 
 /** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
 export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<DrillResult> {
-  const { fleet, vips, targets, tier, say: log = () => undefined } = setup;
+  const { fleet, vips, targets, tier, log = () => undefined } = setup;
   const hold = faultDurationSeconds(setup);
   const context = await prepareFaultContext(setup);
   const { active } = context;
-  const affected = fault.hits(context);
+  const affected = fault.listAffectedServers(context);
   const seconds = hold + RECOVERY_TIMEOUT_SECONDS + 120;
   const pingSource = choosePingSource(fleet, affected);
-  const writing = tier && { tier, from: tier.servers.find((name) => ![...affected, pingSource].includes(name))! };
-  const watch = await DrillMonitor.start(fleet, { inside: pingSource, pings: setup.pings, writing, seconds });
+  const writeProbe = tier && { tier, from: tier.servers.find((name) => ![...affected, pingSource].includes(name))! };
+  const watch = await DrillMonitor.start(fleet, { pingSource, pings: setup.pings, writeProbe, seconds });
   const traffic = Traffic.start(targets, {
     perSecond: setup.perSecond ?? 50,
     ...(setup.via ? { via: setup.via } : {}),
@@ -89,28 +89,28 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
       () => traffic.isSteady(setup.perSecond ?? 50),
       { seconds: 30 },
     );
-    log(`${fault.name}: ${fault.does} (${context.writer?.machine ?? active})`);
+    log(`${fault.name}: ${fault.description} (${context.writer?.machine ?? active})`);
     const faultTimes = await injectAndRevert(fault, context, hold, setup.signal, log);
-    const after = await waitForRecovery(setup, watch, active, seconds);
+    const finalHealth = await waitForRecovery(setup, watch, active, seconds);
     const attempts = await traffic.stop();
     const probeResults = await watch.stop();
-    const { name, does, kind } = fault;
+    const { name, description, kind } = fault;
     const ended = Date.now();
     const record = {
-      fault: { name, does, kind },
+      fault: { name, description, kind },
       active,
-      hit: affected,
+      affectedServers: affected,
       vips,
       attempts,
       ...probeResults,
-      ended,
+      endedAt: ended,
       lag: traffic.lag,
     };
     // The cloud carries out a request after a delay, so the server's last sample gives a more exact start time.
-    const began =
-      (fault.needs === "cloud" && findLastSampleBeforeOutage(probeResults.lanes, active, faultTimes)) ||
-      faultTimes.began;
-    return { record: { ...record, began, healed: faultTimes.healed }, after };
+    const startedAt =
+      (fault.needs === "cloud" && findLastSampleBeforeOutage(probeResults.balancerSamples, active, faultTimes)) ||
+      faultTimes.startedAt;
+    return { record: { ...record, startedAt, healed: faultTimes.healed }, finalHealth };
   } catch (error) {
     await traffic.stop().catch(() => undefined);
     await watch.stop().catch(() => undefined);
@@ -126,13 +126,13 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
 
 /** Returns the time of a server's last sample before it stopped reporting during the fault. */
 function findLastSampleBeforeOutage(
-  lanes: readonly BalancerSamples[],
+  balancerSamples: readonly BalancerSamples[],
   machine: string,
-  { began, healed }: FaultTimes,
+  { startedAt, healed }: FaultTimes,
 ): number | undefined {
-  const { samples } = lanes.find((lane) => lane.machine === machine)!;
+  const { samples } = balancerSamples.find((lane) => lane.machine === machine)!;
   return samples.findLast(
-    ({ at }, index) => at >= began && at < healed && (samples[index + 1]?.at ?? Infinity) - at > SAMPLE_TIMEOUT_MS,
+    ({ at }, index) => at >= startedAt && at < healed && (samples[index + 1]?.at ?? Infinity) - at > SAMPLE_TIMEOUT_MS,
   )?.at;
 }
 
@@ -156,7 +156,7 @@ async function injectAndRevert(
 }
 
 async function waitForRecovery(
-  { fleet, vips, say: log }: DrillSetup,
+  { fleet, vips, log }: DrillSetup,
   watch: DrillMonitor,
   active: string,
   seconds: number,
@@ -182,7 +182,7 @@ async function waitUntilHealthy(fleet: Fleet, vips: readonly DrillVip[]): Promis
     "the cluster to be healthy",
     async () => (last = await checkClusterHealth(fleet, vips)),
     ({ problems }) => problems.length === 0,
-    { seconds: RECOVERY_TIMEOUT_SECONDS, every: 500 },
+    { seconds: RECOVERY_TIMEOUT_SECONDS, intervalMs: 500 },
   ).catch(() => undefined);
   return last;
 }

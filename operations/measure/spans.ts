@@ -35,19 +35,19 @@ export function splitIntoSpans({ samples }: BalancerSamples, from: number, to: n
 
 /** Combines the samples of all load balancers into spans during which none of them changed state. */
 export function mergeBalancerSpans(
-  record: Pick<DrillRecord, "lanes">,
+  record: Pick<DrillRecord, "balancerSamples">,
   from: number,
   to: number,
 ): (TimeSpan & { samples: (BalancerSample | undefined)[] })[] {
-  const lanes = record.lanes.map((lane) => splitIntoSpans(lane, from, to));
-  const boundaries = [...new Set(lanes.flatMap((spans) => spans.flatMap((span) => [span.from, span.to])))].sort(
-    (a, b) => a - b,
-  );
-  const next = lanes.map(() => 0);
+  const balancerSamples = record.balancerSamples.map((lane) => splitIntoSpans(lane, from, to));
+  const boundaries = [
+    ...new Set(balancerSamples.flatMap((spans) => spans.flatMap((span) => [span.from, span.to]))),
+  ].sort((a, b) => a - b);
+  const next = balancerSamples.map(() => 0);
   return boundaries.slice(0, -1).map((boundary, index) => ({
     from: boundary,
     to: boundaries[index + 1]!,
-    samples: lanes.map((spans, lane) => {
+    samples: balancerSamples.map((spans, lane) => {
       while ((spans[next[lane]!]?.to ?? Infinity) <= boundary) next[lane]!++;
       return spans[next[lane]!]?.sample;
     }),
@@ -56,5 +56,5 @@ export function mergeBalancerSpans(
 
 function isSameState(one: BalancerSample | undefined, other: BalancerSample | undefined): boolean {
   if (!one || !other) return one === other;
-  return one.state === other.state && one.haproxy === other.haproxy && one.holds.join() === other.holds.join();
+  return one.state === other.state && one.haproxy === other.haproxy && one.heldVips.join() === other.heldVips.join();
 }

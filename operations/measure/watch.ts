@@ -17,11 +17,11 @@ const PING_TIMEOUT_MS = 800;
 
 export interface DrillMonitorOptions {
   /** The internal server that sends pings. If undefined, no pings are sent. */
-  inside: string | undefined;
+  pingSource: string | undefined;
   /** The IPv4 addresses to ping. */
   pings: readonly string[];
   /** The tier to write to, and which of its servers sends the writes. Those servers have a client and the password. */
-  writing?: { tier: DrilledTier; from: string };
+  writeProbe?: { tier: DrilledTier; from: string };
   /** The probes stop by themselves after this many seconds. */
   seconds: number;
 }
@@ -47,20 +47,23 @@ export class DrillMonitor {
   private constructor(
     private readonly fleet: Fleet,
     private readonly inside: string | undefined,
-    private readonly writing: DrillMonitorOptions["writing"],
+    private readonly writing: DrillMonitorOptions["writeProbe"],
   ) {}
 
-  static async start(fleet: Fleet, { inside, pings, writing, seconds }: DrillMonitorOptions): Promise<DrillMonitor> {
-    const watch = new DrillMonitor(fleet, inside, writing);
+  static async start(
+    fleet: Fleet,
+    { pingSource, pings, writeProbe, seconds }: DrillMonitorOptions,
+  ): Promise<DrillMonitor> {
+    const watch = new DrillMonitor(fleet, pingSource, writeProbe);
     try {
       await Promise.all([
         ...fleet
           .listServers("load-balancer")
           .map((name) => watch.startProbe(name, loadPerlProbe("holders.pl", SAMPLE_INTERVAL_MS), seconds)),
-        inside === undefined ||
-          watch.startProbe(inside, loadPerlProbe("pings.pl", PING_INTERVAL_MS, PING_TIMEOUT_MS, ...pings), seconds),
+        pingSource === undefined ||
+          watch.startProbe(pingSource, loadPerlProbe("pings.pl", PING_INTERVAL_MS, PING_TIMEOUT_MS, ...pings), seconds),
       ]);
-      if (writing) await watch.startWriteProbe(writing.tier, writing.from, seconds);
+      if (writeProbe) await watch.startWriteProbe(writeProbe.tier, writeProbe.from, seconds);
     } catch (error) {
       await watch.stop().catch(() => undefined);
       throw error;
@@ -75,7 +78,7 @@ export class DrillMonitor {
   }
 
   /** Stops all probes and returns their results. */
-  async stop(): Promise<Pick<DrillRecord, "lanes" | "pings" | "writes">> {
+  async stop(): Promise<Pick<DrillRecord, "balancerSamples" | "pings" | "writes">> {
     const { writing } = this;
     const balancers = this.fleet.listServers("load-balancer");
     const [outputs, pings, writes] = await Promise.all([
@@ -84,7 +87,7 @@ export class DrillMonitor {
       writing ? this.collectProbeOutput(writing.from) : "",
     ]);
     return {
-      lanes: balancers.map((machine, index) => ({
+      balancerSamples: balancers.map((machine, index) => ({
         machine,
         samples: parseBalancerSamples(outputs[index]!, this.offsets.get(machine) ?? 0),
       })),
@@ -92,7 +95,7 @@ export class DrillMonitor {
       ...(writing && {
         writes: {
           tier: writing.tier.name,
-          promised: writing.tier.promised,
+          guarantee: writing.tier.guarantee,
           ...parseWrites(writes, this.offsets.get(writing.from) ?? 0),
         },
       }),

@@ -22,7 +22,7 @@ export interface DrilledTier {
   daemons: Daemon[];
   /** The path of the engine-specific part of the write probe. */
   script: string;
-  promised: FailoverGuarantee;
+  guarantee: FailoverGuarantee;
 }
 
 /** The interval between test writes. Each write starts a new client process. */
@@ -42,9 +42,9 @@ export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
     throw new Error(
       `No fault was injected: ${name} has only two servers, and one alone has no quorum to take over. Choose another --fault.`,
     );
-  if (found.promised.resetBy !== undefined)
+  if (found.guarantee.resetBy !== undefined)
     throw new Error(
-      `No fault was injected: with ${found.promised.resetBy}, a writer fault may reset the server, which a drill cannot revert. Choose another --fault.`,
+      `No fault was injected: with ${found.guarantee.resetBy}, a writer fault may reset the server, which a drill cannot revert. Choose another --fault.`,
     );
   return found;
 }
@@ -52,7 +52,8 @@ export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
 /** Whether the server belongs to a store that may lose acknowledged writes in a failover. */
 export function mayLoseWrites({ stores }: Plan, server: string): boolean {
   return stores.some(
-    ({ hostname, store, settings }) => hostname === server && !storeOf(store).failover?.(settings).keepsAll,
+    ({ hostname, store, settings }) =>
+      hostname === server && !storeOf(store).failover?.(settings).keepsAcknowledgedWrites,
   );
 }
 
@@ -68,7 +69,7 @@ function listDrillableDatabases({ database }: Plan): DrilledTier[] {
       port: database.port,
       daemons,
       script: onDemandScriptPath(database.engine, "writes.sh"),
-      promised: failover(database.settings),
+      guarantee: failover(database.settings),
     },
   ];
 }
@@ -85,7 +86,7 @@ function listDrillableStores({ stores, internal }: Plan): DrilledTier[] {
       port: store.port,
       daemons: store.daemons,
       script: onDemandScriptPath(name, "writes.sh"),
-      promised: store.failover(settings),
+      guarantee: store.failover(settings),
     };
   });
 }

@@ -26,7 +26,7 @@ const EXIT_CODE_FILE = "/run/ha-cluster/patch-ended";
 export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log: (text: string) => void): PatchActions {
   const script = ({ role }: PatchTarget, args: string): string => `${SCRIPTS}/patch.sh ${role} ${args}`;
   return {
-    say: log,
+    log,
     health: () => checkPatchHealth(fleet, deployed),
     run: async (server, rebootPolicy) => {
       // Overwrite the exit code of any earlier run, which would be mistaken for this run's result if the connection
@@ -44,7 +44,7 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
       if (code !== 0 || boot === undefined || boot === "") return undefined;
       return { boot, ...(exitCode === undefined ? {} : { ended: Number(exitCode) }) };
     },
-    serves: async (server) => {
+    findHealthProblem: async (server) => {
       const { code, stderr, stdout } = await fleet.run(server.name, script(server, "serves"), { seconds: 30 });
       return code === 0 ? undefined : (stderr + stdout).trim() || `ssh exited with code ${code}`;
     },
@@ -66,9 +66,13 @@ export async function queryPatchFacts(fleet: Fleet, { name, role }: PatchTarget)
 
 async function checkPatchHealth(fleet: Fleet, deployed: DeployedCluster): Promise<PatchHealth> {
   const observations = await inspectServers(fleet, deployed.machines);
-  const findings = evaluateObservations(deployed, { ...observations, answers: [], drift: [], ahead: [] }, new Date());
-  const masters = observations.looks.filter(({ facts }) =>
-    [...facts.marks].some(([mark, state]) => mark.startsWith("group-") && state === "MASTER"),
+  const findings = evaluateObservations(
+    deployed,
+    { ...observations, urlProbes: [], drift: [], pendingSteps: [] },
+    new Date(),
+  );
+  const masters = observations.inspections.filter(({ facts }) =>
+    [...facts.markerFiles].some(([mark, state]) => mark.startsWith("group-") && state === "MASTER"),
   );
   const active = masters.length === 1 ? masters[0]!.machine.name : undefined;
   return {

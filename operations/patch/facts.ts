@@ -6,7 +6,7 @@ export interface PatchFacts {
   /** Packages that are held back, with the reason for each. */
   held: HeldPackage[];
   /** Packages that an earlier update left partly installed. */
-  half: string[];
+  partlyInstalled: string[];
   /** The role's daemons that still run from replaced files and will be restarted. */
   stale: string[];
   /** The reasons why the server needs a reboot. Empty if it needs none. */
@@ -53,14 +53,17 @@ export function parsePatchFacts(text: string): PatchFacts {
       candidate: candidate!,
       why: why.join(" "),
     })),
-    half: fieldsOf("half").map(([name]) => name!),
+    partlyInstalled: fieldsOf("half").map(([name]) => name!),
     stale: [...new Set(fieldsOf("stale").flatMap(([owner, program]) => (owner === "own" ? [program!] : [])))],
     reboot: valuesOf("reboot"),
   };
 }
 
 /** Whether the server needs an update, a daemon restart or a reboot. Other servers are skipped. */
-export function needsPatching({ updates, half, stale, reboot }: PatchFacts, rebootPolicy: RebootPolicy): boolean {
-  if (updates.length > 0 || half.length > 0 || stale.length > 0) return true;
+export function needsPatching(
+  { updates, partlyInstalled, stale, reboot }: PatchFacts,
+  rebootPolicy: RebootPolicy,
+): boolean {
+  if (updates.length > 0 || partlyInstalled.length > 0 || stale.length > 0) return true;
   return rebootPolicy === "always" || (rebootPolicy === "needed" && reboot.length > 0);
 }

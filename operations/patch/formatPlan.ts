@@ -38,12 +38,14 @@ function formatServerPlan(
   rebootPolicy: RebootPolicy,
   listAll: boolean,
 ): string[] {
-  const { updates, held, half, stale, reboot } = facts;
+  const { updates, held, partlyInstalled, stale, reboot } = facts;
   const security = updates.filter((each) => each.security).length;
   const indent = (text: string): string => `       ${text}`;
   const lines = [
     ...(updates.length === 0 ? [] : [indent(formatTruncatedList(updates.map(formatPackageUpdate), listAll))]),
-    ...(half.length === 0 ? [] : [indent(`partly installed by an earlier update: ${half.join(", ")}`)]),
+    ...(partlyInstalled.length === 0
+      ? []
+      : [indent(`partly installed by an earlier update: ${partlyInstalled.join(", ")}`)]),
     ...(stale.length === 0 ? [] : [indent(`will restart to load updated files: ${stale.join(", ")}`)]),
     ...held.map(({ name: what, installed, candidate, why }) =>
       indent(`held back: ${what} ${installed}, although ${candidate} is available (${why})`),

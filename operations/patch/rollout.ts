@@ -24,18 +24,18 @@ export interface PatchActions {
    */
   state: (server: PlannedPatch) => Promise<{ boot: string; ended?: number } | undefined>;
   /** Returns the reason why the server is not serving, or undefined if it is. */
-  serves: (server: PlannedPatch) => Promise<string | undefined>;
-  say: (text: string) => void;
+  findHealthProblem: (server: PlannedPatch) => Promise<string | undefined>;
+  log: (text: string) => void;
 }
 
 export interface PatchOutcome {
   done: string[];
   /** The servers that needed no patching. */
-  alone: string[];
+  upToDate: string[];
   /** The servers that were not patched because the run stopped early. */
-  left: string[];
+  remaining: string[];
   /** Set if the run stopped early: the reason and, if a server caused it, that server and whether it is serving. */
-  stopped?: { server?: string; why: string; serves?: boolean };
+  stopped?: { server?: string; why: string; isServing?: boolean };
 }
 
 /** Timeouts of a patch run, in seconds. */
@@ -47,14 +47,14 @@ export interface PatchTimeouts {
   /** For a patched server to serve again. A database may need a full state transfer first. */
   serve: Record<Role, number>;
   /** For the whole cluster to be healthy again after a server was patched. */
-  well: number;
+  clusterHealthy: number;
 }
 
 export const DEFAULT_PATCH_TIMEOUTS: PatchTimeouts = {
   lost: 1800,
   reboot: 600,
   serve: { "load-balancer": 120, database: 1800, witness: 120, store: 600, "app-server": 120 },
-  well: 180,
+  clusterHealthy: 180,
 };
 
 /** 255 is an error of ssh itself, not of the remote command. 128 means that the local ssh process was killed. */
@@ -80,36 +80,36 @@ export async function runPatchRollout(
   let remaining = planned.filter(({ facts }) => needsPatching(facts, rebootPolicy));
   const skipped = planned.filter((each) => !remaining.includes(each)).map(({ name }) => name);
   const done: string[] = [];
-  const stopped = (why: string, server?: string, serves?: boolean): PatchOutcome => ({
-    ...{ done, alone: skipped, left: remaining.map(({ name }) => name) },
-    stopped: { why, ...(server === undefined ? {} : { server }), ...(serves === undefined ? {} : { serves }) },
+  const stopped = (why: string, server?: string, isServing?: boolean): PatchOutcome => ({
+    ...{ done, upToDate: skipped, remaining: remaining.map(({ name }) => name) },
+    stopped: { why, ...(server === undefined ? {} : { server }), ...(isServing === undefined ? {} : { isServing }) },
   });
   let { active } = health;
   if (health.problems.length > 0) return stopped(health.problems.join("\n"));
   for (;;) {
     const server = nextServerToPatch(remaining, active);
-    if (server === undefined) return { done, alone: skipped, left: [] };
+    if (server === undefined) return { done, upToDate: skipped, remaining: [] };
     if (signal.aborted) return stopped("interrupted by the operator");
-    actions.say(`${server.name}: patching`);
+    actions.log(`${server.name}: patching`);
     remaining = remaining.filter((each) => each !== server);
     try {
       await patchServer(server, rebootPolicy, actions, timeouts);
     } catch (error) {
-      const why = await actions.serves(server);
+      const why = await actions.findHealthProblem(server);
       const messages = [(error as Error).message, ...(why === undefined ? [] : [`the server is not serving: ${why}`])];
       return stopped(messages.join("\n"), server.name, why === undefined);
     }
     const well = await waitForHealthyCluster(actions, timeouts);
     if (well.problems.length > 0) {
       const messages = [
-        `the cluster is still unhealthy ${timeouts.well} s after this server was patched:`,
+        `the cluster is still unhealthy ${timeouts.clusterHealthy} s after this server was patched:`,
         ...well.problems,
       ];
       return stopped(messages.join("\n"), server.name, true);
     }
     active = well.active;
     done.push(server.name);
-    actions.say(`${server.name}: patched, and the cluster is healthy`);
+    actions.log(`${server.name}: patched, and the cluster is healthy`);
   }
 }
 
@@ -126,12 +126,12 @@ async function patchServer(
   let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_TOKEN));
   let { code } = result;
   if (CONNECTION_LOST_EXIT_CODES.includes(code) && !isRebooting) {
-    actions.say(`${server.name}: the connection was lost; waiting for patch.sh to finish`);
+    actions.log(`${server.name}: the connection was lost; waiting for patch.sh to finish`);
     const state = await until(
       `${server.name} to report the result of patch.sh`,
       () => actions.state(server),
       (current) => current !== undefined && (current.boot !== server.facts.boot || current.ended !== undefined),
-      { seconds: timeouts.lost, every: 1000 },
+      { seconds: timeouts.lost, intervalMs: 1000 },
     );
     isRebooting = state!.boot !== server.facts.boot;
     code = state!.ended ?? 0;
@@ -139,29 +139,29 @@ async function patchServer(
       throw new Error(`the connection was lost before the updates began: ${result.stderr.trim()}`);
   }
   if (isRebooting) {
-    actions.say(`${server.name}: rebooting`);
+    actions.log(`${server.name}: rebooting`);
     await until(
       `${server.name} to be back from its reboot`,
       () => actions.state(server),
       (state) => state !== undefined && state.boot !== server.facts.boot,
-      { seconds: timeouts.reboot, every: 1000 },
+      { seconds: timeouts.reboot, intervalMs: 1000 },
     );
   } else if (code !== 0) {
     throw new Error(result.stderr.trim() || `patch.sh exited with code ${code}`);
   }
   await until(
     `${server.name} to serve`,
-    () => actions.serves(server),
+    () => actions.findHealthProblem(server),
     (why) => why === undefined,
-    { seconds: timeouts.serve[server.role], every: 500 },
+    { seconds: timeouts.serve[server.role], intervalMs: 500 },
   );
 }
 
 /**
  * Polls until the cluster is healthy, because health checks and peers take a few seconds to notice a server's return.
  */
-async function waitForHealthyCluster(actions: PatchActions, { well }: PatchTimeouts): Promise<PatchHealth> {
-  const deadline = Date.now() + well * 1000;
+async function waitForHealthyCluster(actions: PatchActions, { clusterHealthy }: PatchTimeouts): Promise<PatchHealth> {
+  const deadline = Date.now() + clusterHealthy * 1000;
   for (;;) {
     const health = await actions.health();
     if (health.problems.length === 0 || Date.now() >= deadline) return health;

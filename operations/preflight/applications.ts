@@ -32,7 +32,7 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
   if (!facts) return checkHostReachable(inspection);
   const findings = checkHostPrerequisites(host, facts, APP_HOST_REQUIREMENTS);
   const problem = (what: string, hint: string): void =>
-    void findings.push({ level: "problem", host: host.name, what, mend: hint });
+    void findings.push({ level: "problem", host: host.name, what, hint });
   if (!Object.values(facts.addresses).some((all) => all.some((each) => each.split("/")[0] === host.internal)))
     problem(
       `does not have the address ${host.internal}`,
@@ -40,7 +40,7 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
     );
   // On an adopted host, the existing files and listeners belong to ha-cluster.
   if (facts.adopted) return findings;
-  for (const conflict of [...facts.taken, ...facts.caches.filter((path) => path === host.folder)])
+  for (const conflict of [...facts.conflictingNames, ...facts.caches.filter((path) => path === host.folder)])
     problem(
       `already has ${conflict}, which the deployment would create`,
       "move it out of the way, or use another host",

@@ -38,11 +38,11 @@ export function checkHosts(
             ...checkHaproxyTimeouts(expected, inspection.host, inspection.facts),
           ]
         : []),
-      ...inspection.silent.map((backend) => ({
+      ...inspection.unreachableBackends.map((backend) => ({
         level: "problem" as const,
         host: inspection.host.name,
         what: `cannot connect to the backend ${backend}`,
-        mend: "check the routes, the firewalls of both hosts and the cloud's security groups",
+        hint: "check the routes, the firewalls of both hosts and the cloud's security groups",
       })),
     ]),
     ...applications.flatMap(checkAppHost),
@@ -55,9 +55,9 @@ export function checkHosts(
 function checkHostSettings(host: ExpectedLoadBalancer, facts: HostFacts): HostFinding[] {
   const findings: HostFinding[] = [];
   const problem = (what: string, hint: string): void =>
-    void findings.push({ level: "problem", host: host.name, what, mend: hint });
+    void findings.push({ level: "problem", host: host.name, what, hint });
   const warning = (what: string, hint: string): void =>
-    void findings.push({ level: "warning", host: host.name, what, mend: hint });
+    void findings.push({ level: "warning", host: host.name, what, hint });
 
   for (const name of facts.missingInterfaces)
     problem(
@@ -92,7 +92,7 @@ function checkHostAddresses(
 ): HostFinding[] {
   const findings: HostFinding[] = [];
   const problem = (what: string, hint: string): void =>
-    void findings.push({ level: "problem", host: host.name, what, mend: hint });
+    void findings.push({ level: "problem", host: host.name, what, hint });
   const hasAddress = (name: string, address: string): boolean =>
     (facts.addresses[name] ?? []).some((each) => each.split("/")[0] === address);
   const { external, internal } = host.interfaces;
@@ -114,7 +114,7 @@ function checkHostAddresses(
       level: "warning",
       host: host.name,
       what: `does not have ${host.external.ipv6} yet, so IPv6 was not tested`,
-      mend: "run preflight again after the deployment that adds the address, and before you give the VIPs IPv6 addresses",
+      hint: "run preflight again after the deployment that adds the address, and before you give the VIPs IPv6 addresses",
     });
   for (const bind of binds)
     for (const { address, port, process } of facts.listeners)
@@ -133,17 +133,17 @@ function checkHostAddresses(
 function checkSpoofingExposure(
   { hosts }: HostRequirements,
   host: ExpectedLoadBalancer,
-  { obeysRouters, routesByRouter }: HostFacts,
+  { acceptRaInterfaces, raRouteInterfaces }: HostFacts,
 ): HostFinding[] {
   const name = host.interfaces.external;
   const file = "/etc/sysctl.d/60-neighbours.conf";
   const findings: HostFinding[] = [];
   const warning = (what: string, hint: string): void =>
-    void findings.push({ level: "warning", host: host.name, what, mend: hint });
-  if (host.external.ipv6 !== undefined && obeysRouters.includes(name))
+    void findings.push({ level: "warning", host: host.name, what, hint });
+  if (host.external.ipv6 !== undefined && acceptRaInterfaces.includes(name))
     warning(
       `accepts router advertisements on ${name}, so any sender on that network can redirect all IPv6 replies`,
-      `${routesByRouter.includes(name) ? "its default route comes from them: configure a static address and gateway first, then " : ""}echo 'net.ipv6.conf.${name}.accept_ra = 0' >>${file}; sysctl -p ${file}`,
+      `${raRouteInterfaces.includes(name) ? "its default route comes from them: configure a static address and gateway first, then " : ""}echo 'net.ipv6.conf.${name}.accept_ra = 0' >>${file}; sysctl -p ${file}`,
     );
   const outdated = hosts.filter(
     ({ release }) => release !== undefined && !FEATURES_BY_RELEASE[release].keepalived.unicastTtl,
@@ -163,7 +163,7 @@ function checkHaproxyTimeouts(expected: HostRequirements, host: ExpectedLoadBala
     if (current <= planned) return [];
     const what = `its haproxy has timeout ${name} set to ${current} s, but the new configuration would use ${planned} s`;
     const hint = `set timeouts: { ${name}: ${current} } on each service that needs it, and ${planned} on the others`;
-    return [{ level: "problem", host: host.name, what, mend: hint }];
+    return [{ level: "problem", host: host.name, what, hint }];
   });
 }
 
@@ -179,7 +179,7 @@ function checkHostClocks(inspections: readonly { host: { name: string }; facts?:
       level: "problem",
       host: host.name,
       what: `its clock differs from the other hosts by ${((facts.clockAhead - median) / 1000).toFixed(1)} s`,
-      mend: "install and start chrony or systemd-timesyncd: certificates, logs and databases depend on it",
+      hint: "install and start chrony or systemd-timesyncd: certificates, logs and databases depend on it",
     }));
 }
 
@@ -193,14 +193,14 @@ function checkVridConflicts(
 ): HostFinding[] {
   const clusterAddresses = new Set(hosts.flatMap((host) => [host.external.ipv4, host.external.ipv6, host.internal]));
   const seen = new Map<string, HostFinding>();
-  for (const { host, heard } of inspections)
-    for (const { interface: name, source, routerId } of heard?.adverts ?? [])
+  for (const { host, vrrpCapture } of inspections)
+    for (const { interface: name, source, routerId } of vrrpCapture?.adverts ?? [])
       if (!clusterAddresses.has(source) && routerIds.includes(routerId) && !isLinkLocalSource(source))
         seen.set(`${host.name} ${routerId} ${source}`, {
           level: "problem",
           host: host.name,
           what: `VRID ${routerId} is in use on ${name} by ${source}, which is not one of the cluster's hosts`,
-          mend: "choose different IDs in ha-cluster:vrrp.routerIds; they must be unique on the network segment",
+          hint: "choose different IDs in ha-cluster:vrrp.routerIds; they must be unique on the network segment",
         });
   return [...seen.values()];
 }
@@ -217,11 +217,11 @@ function isLinkLocalSource(source: string): boolean {
  * own address.
  */
 function checkLostPackets(inspections: readonly HostInspection[], sent: readonly VrrpTestPacket[]): HostFinding[] {
-  const captures = new Map(inspections.map((inspection) => [inspection.host.name, inspection.heard]));
+  const captures = new Map(inspections.map((inspection) => [inspection.host.name, inspection.vrrpCapture]));
   // A firewall may accept VRRP only from the hosts' own addresses, so a packet from a VIP only has to reach the
   // interface.
-  const arrived = ({ to, vip, word }: VrrpTestPacket): boolean =>
-    captures.get(to.name)?.[vip ? "seen" : "passed"].has(word) ?? false;
+  const arrived = ({ to, vip, tag }: VrrpTestPacket): boolean =>
+    captures.get(to.name)?.[vip ? "receivedTags" : "passed"].has(tag) ?? false;
   const testable = sent.filter(
     (packet) => captures.get(packet.to.name) !== undefined && captures.get(packet.from.name) !== undefined,
   );
@@ -237,13 +237,13 @@ function checkLostPackets(inspections: readonly HostInspection[], sent: readonly
       level: "problem" as const,
       host: from.name,
       what: `VRRP does not reach ${to.name} on the ${path} network (${source} to ${target}): both would become master`,
-      mend: `allow IP protocol 112 from ${source} in ${to.name}'s firewall, the cloud's security groups and the network in between`,
+      hint: `allow IP protocol 112 from ${source} in ${to.name}'s firewall, the cloud's security groups and the network in between`,
     })),
     ...[...byVip.values()].map(([packet]) => ({
       level: "problem" as const,
       host: packet!.from.name,
       what: `is not allowed to send from ${packet!.source} (${packet!.path}), so the VIP would not work on this host`,
-      mend: `add ${packet!.source}, or its range, to the allowed address pairs of the host's port (the hypervisor's ACL)`,
+      hint: `add ${packet!.source}, or its range, to the allowed address pairs of the host's port (the hypervisor's ACL)`,
     })),
   ];
 }

@@ -59,9 +59,15 @@ export async function collectFileDiffs(
 ): Promise<string> {
   let text = "";
   for (const { path, mode, text: content } of files)
-    text += await runScript(`${readScript(DIFF_SCRIPT)}\nprint_permission_changes ${path} ${mode}\nprint_file_difference ${path}`, content);
+    text += await runScript(
+      `${readScript(DIFF_SCRIPT)}\nprint_permission_changes ${path} ${mode}\nprint_file_difference ${path}`,
+      content,
+    );
   return (
-    text + (await runScript(`${readScript(DIFF_SCRIPT)}\n${secretPaths.map((path) => `print_secret_status ${path}`).join("\n")}`))
+    text +
+    (await runScript(
+      `${readScript(DIFF_SCRIPT)}\n${secretPaths.map((path) => `print_secret_status ${path}`).join("\n")}`,
+    ))
   );
 }
 

@@ -22,20 +22,20 @@ const LISTEN_SECONDS = 8;
 export async function inspectHosts(
   fleet: Fleet,
   expected: HostRequirements,
-): Promise<{ looks: HostInspection[]; sent: VrrpTestPacket[] }> {
+): Promise<{ inspections: HostInspection[]; sent: VrrpTestPacket[] }> {
   const inspections = await Promise.all(expected.hosts.map((host) => inspectHost(fleet, host)));
   const reached = inspections.filter((each) => each.facts !== undefined);
   // An IPv6 address that the deployment has yet to add cannot be tested.
   const hosts = reached.map(({ host, facts }) => withoutMissingIpv6(host, facts!));
   await Promise.all(
     reached.map(async (each) => {
-      each.silent = await findUnreachableBackends(fleet, each.host, expected.backends);
+      each.unreachableBackends = await findUnreachableBackends(fleet, each.host, expected.backends);
     }),
   );
   const sent = planTestPackets({ ...expected, hosts });
   const captures = await captureVrrpPackets(fleet, hosts, sent);
-  for (const each of reached) each.heard = captures.get(each.host.name)!;
-  return { looks: inspections, sent };
+  for (const each of reached) each.vrrpCapture = captures.get(each.host.name)!;
+  return { inspections, sent };
 }
 
 function withoutMissingIpv6(host: ExpectedLoadBalancer, { addresses }: HostFacts): ExpectedLoadBalancer {
@@ -46,7 +46,7 @@ function withoutMissingIpv6(host: ExpectedLoadBalancer, { addresses }: HostFacts
 
 async function inspectHost(fleet: Fleet, host: ExpectedLoadBalancer): Promise<HostInspection> {
   const { external, internal } = host.interfaces;
-  return { host, silent: [], ...(await readHostFacts(fleet, host.name, `${external} ${internal}`)) };
+  return { host, unreachableBackends: [], ...(await readHostFacts(fleet, host.name, `${external} ${internal}`)) };
 }
 
 /**
@@ -103,7 +103,7 @@ async function captureVrrpPackets(
       "all hosts to listen",
       () => Promise.resolve(ready.size),
       (count) => count === hosts.length,
-      { seconds: LISTEN_SECONDS / 2, every: 50 },
+      { seconds: LISTEN_SECONDS / 2, intervalMs: 50 },
     );
     await Promise.all(hosts.map((host) => sendTestPackets(fleet, host, sent)));
   } finally {
@@ -118,7 +118,7 @@ async function sendTestPackets(
   sent: readonly VrrpTestPacket[],
 ): Promise<void> {
   const outgoing = sent.filter(({ from }) => from.name === host.name);
-  const lines = outgoing.map(({ word, source, target }) => `perl $t send ${word} ${source} ${target}`).join("\n");
+  const lines = outgoing.map(({ tag, source, target }) => `perl $t send ${tag} ${source} ${target}`).join("\n");
   await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readScript(VRRP_PROBE) });
 }
 
@@ -128,7 +128,7 @@ export interface HostInspection {
   /** Why the host could not be inspected. */
   unreachable?: string;
   facts?: HostFacts;
-  heard?: VrrpCapture;
+  vrrpCapture?: VrrpCapture;
   /** The backends that the host could not connect to. */
-  silent: string[];
+  unreachableBackends: string[];
 }

@@ -16,10 +16,10 @@ export async function inspectTakeover(fleet: Fleet, plan: Plan, names: readonly 
         level: "problem",
         host: name,
         what: `has an HAProxy or keepalived configuration that cannot be read: ${config.error}`,
-        mend: "Fix this error on the host, and run preflight again.",
+        hint: "Fix this error on the host, and run preflight again.",
       });
   }
   const loss = checkTakeover(plan, readable);
-  if (loss) findings.push({ level: "problem", host: loss.hosts.join(", "), what: loss.message, mend: loss.fix });
+  if (loss) findings.push({ level: "problem", host: loss.hosts.join(", "), what: loss.message, hint: loss.fix });
   return findings;
 }

@@ -3,7 +3,7 @@ import type { HostRequirements, ExpectedLoadBalancer } from "../../program/hosts
 /** A raw VRRP packet that is sent to test whether it arrives. */
 export interface VrrpTestPacket {
   /** A unique tag that identifies the packet in the capture. */
-  word: string;
+  tag: string;
   from: ExpectedLoadBalancer;
   to: ExpectedLoadBalancer;
   source: string;
@@ -16,7 +16,7 @@ export interface VrrpTestPacket {
 
 /** Plans one packet for every ordered pair of hosts, network path and source: the host's own address and each VIP. */
 export function planTestPackets({ hosts, vips }: HostRequirements): VrrpTestPacket[] {
-  const sent: Omit<VrrpTestPacket, "word">[] = [];
+  const sent: Omit<VrrpTestPacket, "tag">[] = [];
   for (const from of hosts) {
     for (const to of hosts.filter((host) => host !== from)) {
       const addPath = (
@@ -34,5 +34,5 @@ export function planTestPackets({ hosts, vips }: HostRequirements): VrrpTestPack
       addPath("internal", from.internal, to.internal, [vips.internal]);
     }
   }
-  return sent.map((packet, index) => ({ word: `p${index}`, ...packet }));
+  return sent.map((packet, index) => ({ tag: `p${index}`, ...packet }));
 }

@@ -13,9 +13,9 @@ export interface DatabaseRecoveryActions {
   /** Returns the Nova status of a server, or undefined if the server does not exist. */
   statusOf: (server: string, name: string) => Promise<string | undefined>;
   /** The names or IDs of the servers that the operator declared lost with `--lost`. */
-  named: readonly string[];
-  say: (text: string) => void;
-  agreed: () => Promise<boolean>;
+  lostServers: readonly string[];
+  log: (text: string) => void;
+  confirm: () => Promise<boolean>;
 }
 
 /** The Nova statuses in which a server is not running. */
@@ -54,23 +54,24 @@ export async function recoverDatabase(
         ...(await runViaAnyJumpHost(actions.fleet, machines, each.name, `${script} look`)),
       })),
   );
-  const unreachable = all.filter(({ first }) => first.code === SSH_FAILED);
+  const unreachable = all.filter(({ firstResult }) => firstResult.code === SSH_FAILED);
   const reachable = all.filter((each) => !unreachable.includes(each));
-  const statusOutput = ({ first }: (typeof all)[number]): string =>
-    (first.code === 0 ? first.stdout : first.stderr).trim();
+  const statusOutput = ({ firstResult }: (typeof all)[number]): string =>
+    (firstResult.code === 0 ? firstResult.stdout : firstResult.stderr).trim();
   for (const each of all)
-    actions.say(`${each.name}: ${unreachable.includes(each) ? "unreachable" : statusOutput(each)}`);
+    actions.log(`${each.name}: ${unreachable.includes(each) ? "unreachable" : statusOutput(each)}`);
 
   const serving = reachable.find((each) => statusOutput(each) === "serves");
   if (serving) return `${serving.name} accepts writes, so no recovery is needed.`;
   const refuse = (why: string): Error => new RecoveryRefusedError(`Nothing was changed: ${why}`);
-  const failedQuery = reachable.find(({ first }) => first.code !== 0);
+  const failedQuery = reachable.find(({ firstResult }) => firstResult.code !== 0);
   if (failedQuery) throw refuse(`${failedQuery.name} is reachable, but cannot report the state of its data`);
-  const isNamed = ({ id, name }: RecoveryServer): boolean => actions.named.includes(id) || actions.named.includes(name);
+  const isNamed = ({ id, name }: RecoveryServer): boolean =>
+    actions.lostServers.includes(id) || actions.lostServers.includes(name);
   // If the engine requires lost nodes to be deleted, the witness must not rejoin with its old state either.
   const witness = without.lost === "deleted" ? await reachWitness(machines, actions) : undefined;
-  const unreachableWitnesses = witness?.first.code === SSH_FAILED ? [witness] : [];
-  const invalidName = actions.named.find(
+  const unreachableWitnesses = witness?.firstResult.code === SSH_FAILED ? [witness] : [];
+  const invalidName = actions.lostServers.find(
     (selector) =>
       ![...unreachable, ...unreachableWitnesses].some(({ id, name }) => selector === id || selector === name),
   );
@@ -93,12 +94,12 @@ export async function recoverDatabase(
   if (objection !== undefined) throw refuse(objection);
 
   const lost = unreachable.map(({ name }) => name).join(" and ");
-  actions.say(
-    `The database will continue from the data on ${mostAdvanced.name}${lost && `, without ${lost}. ${without.costs}`}`,
+  actions.log(
+    `The database will continue from the data on ${mostAdvanced.name}${lost && `, without ${lost}. ${without.dataLossWarning}`}`,
   );
   if (unreachable.length > 1 && without.lost === "off")
-    actions.say(`When you bring the lost servers back, ${START_ONE_AT_A_TIME_HINT}.`);
-  if (!(await actions.agreed())) throw refuse("the recovery was not confirmed. Add --yes to skip the prompt.");
+    actions.log(`When you bring the lost servers back, ${START_ONE_AT_A_TIME_HINT}.`);
+  if (!(await actions.confirm())) throw refuse("the recovery was not confirmed. Add --yes to skip the prompt.");
   const empty = all.filter(({ name }) => !copies.some((each) => each.name === name));
   const reachableWitness = unreachableWitnesses.length === 0 ? witness : undefined;
   await reachableWitness?.run(`systemctl stop ${reachableWitness.unit}`);

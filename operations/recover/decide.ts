@@ -9,15 +9,15 @@ export interface RecoveryDecision {
   /** Resources to import: they exist in the cloud, but the state lacks them or has an obsolete ID. */
   adopted: AdoptedResource[];
   /** Resources that match more than one cloud object. */
-  unclear: { urn: string; word: string; ids: string[] }[];
+  ambiguous: { urn: string; typeName: string; ids: string[] }[];
   /** The URNs of interrupted creates that left nothing in the cloud. */
-  forgotten: string[];
+  abandonedCreates: string[];
   /** The URNs of resources that are in the state but not in the cloud, except those already pending replacement. */
   missing: string[];
 }
 
 export function emptyRecoveryDecision(): RecoveryDecision {
-  return { adopted: [], unclear: [], forgotten: [], missing: [] };
+  return { adopted: [], ambiguous: [], abandonedCreates: [], missing: [] };
 }
 
 /**
@@ -47,10 +47,10 @@ export function reconcileStateWithCloud(
     const kind = RESOURCE_MATCHERS[resource.type]!;
     const ids = kind.find(resource.inputs ?? {}, cloud).filter((id) => !knownIds.has(`${resource.type} ${id}`));
     const [id, ...more] = ids;
-    if (more.length > 0) decision.unclear.push({ urn: resource.urn, word: kind.word, ids });
+    if (more.length > 0) decision.ambiguous.push({ urn: resource.urn, typeName: kind.typeName, ids });
     else if (id !== undefined)
-      decision.adopted.push({ resource, id, ...(resource.id !== undefined && { instead: resource.id }) });
-    else if (pendingCreates.includes(resource)) decision.forgotten.push(resource.urn);
+      decision.adopted.push({ resource, id, ...(resource.id !== undefined && { obsoleteId: resource.id }) });
+    else if (pendingCreates.includes(resource)) decision.abandonedCreates.push(resource.urn);
     else if (lost.includes(resource) && resource.pendingReplacement !== true) decision.missing.push(resource.urn);
   }
   return decision;
@@ -96,21 +96,25 @@ export function hasNeverBooted({ status, metadata, "OS-SRV-USG:launched_at": lau
 }
 
 /** Describes a decision for the operator, one line per finding. */
-export function describeRecoveryDecision({ adopted, unclear, forgotten }: Omit<RecoveryDecision, "missing">): string[] {
-  const label = (type: string): string => RESOURCE_MATCHERS[type]!.word;
+export function describeRecoveryDecision({
+  adopted,
+  ambiguous,
+  abandonedCreates,
+}: Omit<RecoveryDecision, "missing">): string[] {
+  const label = (type: string): string => RESOURCE_MATCHERS[type]!.typeName;
   return [
-    ...adopted.map(({ resource: { urn, type }, id, instead }) =>
-      instead === undefined
+    ...adopted.map(({ resource: { urn, type }, id, obsoleteId }) =>
+      obsoleteId === undefined
         ? `${label(type)} ${getUrnName(urn)}: found in the cloud (${id}), importing it into the state`
-        : `${label(type)} ${getUrnName(urn)}: ${instead} no longer exists, replacing it with ${id} in the state`,
+        : `${label(type)} ${getUrnName(urn)}: ${obsoleteId} no longer exists, replacing it with ${id} in the state`,
     ),
-    ...unclear.map(
-      ({ urn, word: what, ids }) =>
+    ...ambiguous.map(
+      ({ urn, typeName: what, ids }) =>
         `${what} ${getUrnName(urn)}: several cloud resources match (${ids.join(", ")}). Delete the unused ones, then rerun this command.`,
     ),
-    ...(forgotten.length === 0
+    ...(abandonedCreates.length === 0
       ? []
-      : [`interrupted before they were created: ${forgotten.map(getUrnName).join(", ")}`]),
+      : [`interrupted before they were created: ${abandonedCreates.map(getUrnName).join(", ")}`]),
   ];
 }
 

@@ -42,7 +42,8 @@ export function checkLockHolder(
   if (host !== local.host) return "unseen";
   // A process in a container has a different PID there, and PIDs are reused, so compare all PIDs and the start time.
   const samePid = local.engines.filter(({ numbers }) => numbers.includes(pid));
-  if (samePid.some(({ began }) => !(began > Date.parse(since) / 1000 + CLOCK_TOLERANCE_SECONDS))) return "works";
+  if (samePid.some(({ startedAt }) => !(startedAt > Date.parse(since) / 1000 + CLOCK_TOLERANCE_SECONDS)))
+    return "works";
   if (samePid.length > 0) return "another";
   return local.all && user === local.user ? "gone" : "unseen";
 }
@@ -54,7 +55,7 @@ export interface LocalProcesses {
   /** Whether all processes of the machine are visible, at least those of this user. */
   all: boolean;
   /** Each running Pulumi process: its PID in each of its namespaces, and its start time in seconds since the epoch. */
-  engines: { numbers: number[]; began: number }[];
+  engines: { numbers: number[]; startedAt: number }[];
 }
 
 /** The inode of the initial PID namespace on Linux (PROC_PID_INIT_INO). */
@@ -65,7 +66,7 @@ function inspectLocalProcesses(): LocalProcesses {
   const engines = listProcessIds().flatMap((pid) => {
     if (readProcFile(`/proc/${pid}/comm`).trim() !== "pulumi") return [];
     const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
-    return [{ numbers: numbers.split(/\s+/).map(Number), began: boot + processStartAfterBoot(pid) }];
+    return [{ numbers: numbers.split(/\s+/).map(Number), startedAt: boot + processStartAfterBoot(pid) }];
   });
   return { host: hostname(), user: userInfo().username, all: readPidNamespace() === ROOT_PID_NAMESPACE, engines };
 }

@@ -8,7 +8,7 @@ export type ResourceInputs = Readonly<Record<string, unknown>>;
 /** Finds the cloud objects that correspond to one type of Pulumi resource. */
 interface ResourceMatcher {
   /** The name of the resource type in messages. */
-  word: string;
+  typeName: string;
   /** Lists the IDs of all objects of this type. Returns undefined if the listing may be incomplete. */
   ids: (cloud: CloudInventory) => string[] | undefined;
   /** Returns the IDs of the objects that were created from these inputs. Names alone are not unique in OpenStack. */
@@ -18,18 +18,18 @@ interface ResourceMatcher {
 /** The matcher for each Pulumi resource type token. */
 export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
   "openstack:networking/network:Network": {
-    word: "network",
+    typeName: "network",
     ids: ({ networks }) => networks.map(({ id }) => id),
     find: (inputs, { networks }) => idsOf(networks.filter((each) => matchesNameAndDescription(inputs, each))),
   },
   "openstack:networking/subnet:Subnet": {
-    word: "subnet",
+    typeName: "subnet",
     ids: ({ subnets }) => subnets.map(({ id }) => id),
     find: (inputs, { subnets }) =>
       idsOf(subnets.filter((each) => each.network_id === inputs.networkId && each.cidr === inputs.cidr)),
   },
   "openstack:networking/port:Port": {
-    word: "port",
+    typeName: "port",
     ids: ({ ports }) => ports.map(({ id }) => id),
     // An unrelated port may have the same name, or the same address in another network, but will not match on all
     // three.
@@ -46,23 +46,23 @@ export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
       ),
   },
   "openstack:networking/secGroup:SecGroup": {
-    word: "security group",
+    typeName: "security group",
     ids: ({ groups }) => groups.map(({ id }) => id),
     find: (inputs, { groups }) => idsOf(groups.filter((each) => matchesNameAndDescription(inputs, each))),
   },
   "openstack:networking/secGroupRule:SecGroupRule": {
-    word: "security group rule",
+    typeName: "security group rule",
     ids: ({ rules }) => rules.map(({ id }) => id),
     find: (inputs, { rules }) => idsOf(rules.filter((rule) => matchesSecurityGroupRule(inputs, rule))),
   },
   "openstack:compute/serverGroup:ServerGroup": {
-    word: "server group",
+    typeName: "server group",
     ids: ({ serverGroups }) => serverGroups?.map(({ id }) => id),
     // The name contains the cluster name, which is unique in the project.
     find: (inputs, { serverGroups = [] }) => idsOf(serverGroups.filter(({ name }) => name === inputs.name)),
   },
   "openstack:compute/keypair:Keypair": {
-    word: "keypair",
+    typeName: "keypair",
     // Only earlier releases created key pairs. They are private to their owner, so the listing may be incomplete.
     ids: () => undefined,
     find: (inputs, { keyPairs = [] }) =>
@@ -74,7 +74,7 @@ export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
         .map(({ name }) => name),
   },
   "openstack:compute/instance:Instance": {
-    word: "server",
+    typeName: "server",
     ids: ({ servers }) => servers.map(({ id }) => id),
     find: findServer,
   },

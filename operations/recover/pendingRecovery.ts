@@ -4,7 +4,7 @@ import { readInventory } from "./inventory";
 import type { ExportedDeployment } from "./state";
 
 /**
- * Describes what {@link recover} must do before the next deployment. Returns an empty list if the state matches the cloud.
+ * Describes what {@link recoverStackState} must do before the next deployment. Returns an empty list if the state matches the cloud.
  *
  * @param exported the output of `pulumi stack export`, with or without secrets
  */
@@ -12,6 +12,6 @@ export async function listPendingRecoverySteps(session: CloudSession, exported: 
   const { deployment } = JSON.parse(exported) as { deployment: ExportedDeployment };
   const cloud = await readInventory(session);
   assertStateMatchesCloud(deployment, cloud);
-  const { adopted, unclear } = reconcileStateWithCloud(deployment, cloud);
-  return describeRecoveryDecision({ adopted, unclear, forgotten: [] });
+  const { adopted, ambiguous } = reconcileStateWithCloud(deployment, cloud);
+  return describeRecoveryDecision({ adopted, ambiguous, abandonedCreates: [] });
 }

@@ -32,17 +32,17 @@ export interface RecoverOptions {
   /** Whether to treat an empty state as lost, and search the cloud for the cluster that the stack file describes. */
   lost: boolean;
   /** Receives progress messages. */
-  say: (line: string) => void;
+  log: (line: string) => void;
 }
 
 export interface RecoveryResult {
   /** Whether the operator has to resolve something before the recovery can finish. */
-  unclear: boolean;
+  needsOperator: boolean;
   /**
    * Whether the state was older than the cloud or the servers. Their configuration may then be newer than the state
    * too.
    */
-  older: boolean;
+  wasStateOutdated: boolean;
 }
 
 /**
@@ -61,9 +61,9 @@ export async function recoverStackState(stack: Stack, options: RecoverOptions): 
 }
 
 async function recoverStateExclusively(stack: Stack, options: RecoverOptions): Promise<RecoveryResult> {
-  const { say } = options;
+  const { log } = options;
   let initial = await exportState(stack).catch(async (error: unknown) => {
-    if (await removeEmptyAttributesFiles(stack, error, say)) return exportState(stack);
+    if (await removeEmptyAttributesFiles(stack, error, log)) return exportState(stack);
     throw error;
   });
   if (!hasCloudResources(initial.deployment)) {
@@ -72,34 +72,34 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
     // hosts.
     const hasConfiguredHosts = (initial.deployment.resources ?? []).some(({ type }) => type === REMOTE_COMMAND_TYPE);
     if (hasConfiguredHosts || !options.lost || !(await createCloudProvider(stack)))
-      return { unclear: false, older: false };
-    say("The Pulumi state is empty. Importing the cluster's resources from the cloud.");
+      return { needsOperator: false, wasStateOutdated: false };
+    log("The Pulumi state is empty. Importing the cluster's resources from the cloud.");
     initial = await exportState(stack);
   }
   const session = await openCloud(stack, parseDeployedCluster(initial.deployment.resources ?? []));
-  let cloud = await waitForPendingDeletes(session, initial.deployment, say);
+  let cloud = await waitForPendingDeletes(session, initial.deployment, log);
   assertStateMatchesCloud(initial.deployment, cloud);
   const { deployment, decision } = adoptFromCloud(initial.deployment, cloud);
-  for (const line of describeRecoveryDecision(decision)) say(line);
+  for (const line of describeRecoveryDecision(decision)) log(line);
   // Stop before importing, because an import discards the state's pending operations.
-  if (decision.unclear.length > 0) return { unclear: true, older: false };
+  if (decision.ambiguous.length > 0) return { needsOperator: true, wasStateOutdated: false };
   await importState(stack, { ...initial, deployment }, options);
-  await refreshAdoptedResources(stack, session, say, decision.missing);
+  await refreshAdoptedResources(stack, session, log, decision.missing);
 
-  let wasStateOutdated = decision.adopted.some(({ instead }) => instead !== undefined);
+  let wasStateOutdated = decision.adopted.some(({ obsoleteId }) => obsoleteId !== undefined);
   for (let round = 0; round < MAX_ADOPTION_ROUNDS; round++) {
     const plannedCreates = await previewCreates(stack);
     if (plannedCreates instanceof Error) {
-      say(
+      log(
         `Cannot preview the next deployment, so only resources already in the state were compared with the cloud: ${plannedCreates.message}`,
       );
-      return { unclear: true, older: wasStateOutdated };
+      return { needsOperator: true, wasStateOutdated };
     }
     cloud = await readInventory(session);
     const latest = await exportState(stack);
     const nextDecision = reconcileStateWithCloud(latest.deployment, cloud, plannedCreates);
-    for (const line of describeRecoveryDecision(nextDecision)) say(line);
-    if (nextDecision.unclear.length > 0) return { unclear: true, older: wasStateOutdated };
+    for (const line of describeRecoveryDecision(nextDecision)) log(line);
+    if (nextDecision.ambiguous.length > 0) return { needsOperator: true, wasStateOutdated };
     if (nextDecision.adopted.length === 0) break;
     wasStateOutdated = true;
     await importState(
@@ -107,17 +107,17 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
       { ...latest, deployment: withAdoptedResources(latest.deployment, nextDecision.adopted, plannedCreates) },
       options,
     );
-    await refreshAdoptedResources(stack, session, say);
+    await refreshAdoptedResources(stack, session, log);
   }
   const latest = await exportState(stack);
-  const { deployment: after = latest.deployment, lockedOut } = await probeSecretVersions(stack, latest.deployment, say);
-  if (lockedOut) return { unclear: true, older: wasStateOutdated };
+  const { deployment: after = latest.deployment, lockedOut } = await probeSecretVersions(stack, latest.deployment, log);
+  if (lockedOut) return { needsOperator: true, wasStateOutdated };
   if (after !== latest.deployment) {
     wasStateOutdated = true;
     await importState(stack, { ...latest, deployment: after }, options);
   }
-  for (const each of listUntrackedResources(after, cloud)) say(`Not in the Pulumi state, and left unchanged: ${each}`);
-  return { unclear: false, older: wasStateOutdated };
+  for (const each of listUntrackedResources(after, cloud)) log(`Not in the Pulumi state, and left unchanged: ${each}`);
+  return { needsOperator: false, wasStateOutdated };
 }
 
 interface ExportedState {
@@ -179,7 +179,7 @@ async function removeReportedLocks(stack: Stack, errorOutput: string, options: R
   const lines = checked.map(({ lock, holder }) => describeStackLock(lock, holder, options.unlock));
   if (checked.some(({ holder }) => holder === "works" || (holder !== "gone" && !options.unlock)))
     throw new Error(lines.join("\n"));
-  for (const line of lines) options.say(line);
+  for (const line of lines) options.log(line);
   await stack.runOrThrow(["cancel", "--yes", "--stack", stack.options.name]);
 }
 
@@ -193,7 +193,7 @@ async function removeReportedLocks(stack: Stack, errorOutput: string, options: R
 async function refreshAdoptedResources(
   stack: Stack,
   session: CloudSession,
-  say: RecoverOptions["say"],
+  log: RecoverOptions["log"],
   missing: readonly string[] = [],
 ): Promise<void> {
   const { deployment } = await exportState(stack);
@@ -202,20 +202,20 @@ async function refreshAdoptedResources(
   const servers = await waitForServerBuilds(
     session,
     unrefreshed.flatMap(({ type, id }) => (type === INSTANCE_TYPE && id !== undefined ? [id] : [])),
-    say,
+    log,
   );
   for (const server of servers) {
     interruption.throwIfAborted();
     const { id, name } = server;
     if (hasNeverBooted(server)) {
       await session.call("compute", `servers/${id}`, "DELETE");
-      say(`server ${name}: deleted ${id}, which was in ERROR and had never booted`);
+      log(`server ${name}: deleted ${id}, which was in ERROR and had never booted`);
     } else {
       const body = { metadata: { [ADOPTED_METADATA_KEY]: "yes" } };
       await session.call("compute", `servers/${id}/metadata`, "POST", { body });
     }
   }
-  await waitUntilServersDeleted(session, servers.filter(hasNeverBooted), say);
+  await waitUntilServersDeleted(session, servers.filter(hasNeverBooted), log);
   const { name, configFile } = stack.options;
   const file = configFile === undefined ? [] : ["--config-file", configFile];
   const targets = [...unrefreshed.map(({ urn }) => urn), ...missing].flatMap((urn) => ["--target", urn]);
@@ -224,7 +224,7 @@ async function refreshAdoptedResources(
   const remainingUrns = new Set(((await exportState(stack)).deployment.resources ?? []).map(({ urn }) => urn));
   const forgotten = missing.filter((urn) => !remainingUrns.has(urn)).map(getUrnName);
   if (forgotten.length > 0)
-    say(
+    log(
       `Removed from the state because they no longer exist in the cloud: ${forgotten.join(", ")}. Run \`pulumi up\` to recreate those that the stack file declares.`,
     );
 }

@@ -60,7 +60,7 @@ export async function probeSecretVersions(
 ): Promise<SecretVersionProbeResult> {
   const { resources = [] } = deployment;
   const all = machinesOf(resources);
-  const machines = all.machines.filter(({ name }) => all.reach.ssh[name] !== undefined);
+  const machines = all.machines.filter(({ name }) => all.sshAccess.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
   const deployedState = parseDeployedState(resources);
   const loaded = validateAndPlan(await stack.config(), stack.options.name, new Date(), deployedLayout(deployedState));
@@ -78,11 +78,14 @@ export async function probeSecretVersions(
   // Try the SSH user from the state first, then the one from the stack file, which may have changed with the key.
   for (const userReplacement of ["$&", `${plan.sshUser}@`]) {
     const ssh = Object.fromEntries(
-      Object.entries(all.reach.ssh).map(
+      Object.entries(all.sshAccess.ssh).map(
         ([name, route]) => [name, route.replaceAll(/[^\s@]+@/g, userReplacement)] as const,
       ),
     );
-    const fleet = openDeployedFleet({ ...all, reach: { ...all.reach, ssh, sshPrivateKey } }, { keys: otherKeys });
+    const fleet = openDeployedFleet(
+      { ...all, sshAccess: { ...all.sshAccess, ssh, sshPrivateKey } },
+      { keys: otherKeys },
+    );
     try {
       const missing = machines.filter(({ id }) => !answers.has(id));
       for (const { id, name, text } of await readServerSecretFiles(fleet, missing, refused))
@@ -134,7 +137,7 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
         const { code, stdout } = await fleet.run(
           name,
           script,
-          reached.includes(fleet.getJumpHost(name) ?? "") ? {} : { by: jumpHost },
+          reached.includes(fleet.getJumpHost(name) ?? "") ? {} : { jumpHost },
         );
         if (code === 0) result.push({ id, name, text: stdout });
       }),

@@ -30,7 +30,7 @@ export interface AdoptedResource {
   resource: ExportedResource;
   id: string;
   /** The obsolete ID in the state, which no longer exists in the cloud. */
-  instead?: string;
+  obsoleteId?: string;
 }
 
 /**
@@ -44,7 +44,9 @@ export function withAdoptedResources(
   adopted: readonly AdoptedResource[],
   planned: readonly ExportedResource[] = [],
 ): ExportedDeployment {
-  const newIds = new Map(adopted.flatMap(({ id, instead }) => (instead === undefined ? [] : [[instead, id] as const])));
+  const newIds = new Map(
+    adopted.flatMap(({ id, obsoleteId }) => (obsoleteId === undefined ? [] : [[obsoleteId, id] as const])),
+  );
   const resources = (deployment.resources ?? []).map((each) => withReplacedIds(each, newIds));
   for (const { resource, id } of adopted) {
     for (const parent of listAncestors(resource, planned))

@@ -11,13 +11,13 @@ const ROTATION_TIMEOUT_SECONDS = 150;
 export function createRotationActions(
   fleet: Fleet,
   { machines }: Pick<DeployedCluster, "machines">,
-  say: RotationActions["say"],
+  log: RotationActions["log"],
 ): RotationActions {
   return {
     balancers: machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name),
-    ask: (balancer, args) =>
+    runRotationScript: (balancer, args) =>
       fleet.run(balancer, `${SCRIPTS}/rotation.sh ${args}`, { seconds: ROTATION_TIMEOUT_SECONDS }),
-    say,
+    log,
     signal: interruption,
   };
 }

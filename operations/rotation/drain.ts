@@ -15,8 +15,8 @@ import {
 export interface RotationActions {
   balancers: readonly string[];
   /** Runs core/scripts/balancer/rotation.sh on a load balancer with the given arguments. */
-  ask: (balancer: string, args: string) => Promise<ExecResult>;
-  say: (text: string) => void;
+  runRotationScript: (balancer: string, args: string) => Promise<ExecResult>;
+  log: (text: string) => void;
   /** Aborts waiting. A change that has started always runs to completion. */
   signal: AbortSignal;
 }
@@ -36,10 +36,12 @@ const EXIT_SCRIPT_MISSING = 127;
 
 export async function queryRotationStates({
   balancers,
-  ask,
-}: Pick<RotationActions, "balancers" | "ask">): Promise<RotationStates> {
+  runRotationScript,
+}: Pick<RotationActions, "balancers" | "runRotationScript">): Promise<RotationStates> {
   return new Map(
-    await Promise.all(balancers.map(async (name) => [name, parseRotationResult(await ask(name, "show"))] as const)),
+    await Promise.all(
+      balancers.map(async (name) => [name, parseRotationResult(await runRotationScript(name, "show"))] as const),
+    ),
   );
 }
 
@@ -73,36 +75,36 @@ export async function drainServers(
   const names = servers.join(", ");
   const emptiedBackends = force ? [] : describeEmptiedBackends(before, servers);
   if (emptiedBackends.length > 0) {
-    actions.say(
+    actions.log(
       `${names}: not drained, because a backend would have no healthy server left:\n${emptiedBackends.join("\n")}`,
     );
-    actions.say(FORCE_DRAIN_HINT);
+    actions.log(FORCE_DRAIN_HINT);
     return false;
   }
   const failures = new Map<string, string>();
   for (const [index, record] of records.entries()) {
-    if (await drainOnEachBalancer(record, force, { before, untold: failures }, actions)) continue;
-    if (index > 0) actions.say(staysDrainedMessage(servers.slice(0, index)));
+    if (await drainOnEachBalancer(record, force, { before, notNotified: failures }, actions)) continue;
+    if (index > 0) actions.log(staysDrainedMessage(servers.slice(0, index)));
     return false;
   }
-  for (const [name, cause] of failures) actions.say(`${name}: ${cause}`);
+  for (const [name, cause] of failures) actions.log(`${name}: ${cause}`);
   const notified = actions.balancers.filter((name) => !failures.has(name));
   if (notified.length === 0) {
-    actions.say(
+    actions.log(
       `${names}: the drain failed on every load balancer. Check the current state with: ${formatServerCommand("status")}`,
     );
     return false;
   }
-  actions.say(
+  actions.log(
     `${names}: new requests stopped on ${notified.join(", ")}. Waiting up to ${seconds} s for running requests.`,
   );
   const hasDrained = await waitForConnectionsToClose(servers, seconds, actions);
-  for (const line of warnAboutSoleServers(before, servers)) actions.say(line);
+  for (const line of warnAboutSoleServers(before, servers)) actions.log(line);
   if (failures.size > 0)
-    actions.say(
+    actions.log(
       `A load balancer that was not updated still sends requests to the drained servers whenever it is active. Fix the errors above, then rerun: ${formatServerCommand("drain", ...servers)}`,
     );
-  actions.say(staysDrainedMessage(servers));
+  actions.log(staysDrainedMessage(servers));
   return hasDrained && failures.size === 0;
 }
 
@@ -114,8 +116,8 @@ const FORCE_DRAIN_HINT = `Run \`${formatServerCommand("status")}\` to see why th
 
 /** Returns one message per load balancer on which draining `servers` would leave a backend without a healthy server. */
 function describeEmptiedBackends(states: RotationStates, servers: readonly string[]): string[] {
-  return listReachableBalancers(states).flatMap(([name, { places }]) => {
-    const up = places.filter(isUp);
+  return listReachableBalancers(states).flatMap(([name, { backendServers }]) => {
+    const up = backendServers.filter(isUp);
     const backends = new Set(up.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
     for (const { backend, server } of up) if (!servers.includes(server)) backends.delete(backend);
     return backends.size === 0 ? [] : `${name}: no other server is up for ${[...backends].join(" ")}`;
@@ -125,13 +127,13 @@ function describeEmptiedBackends(states: RotationStates, servers: readonly strin
 /**
  * Drains a server on one load balancer at a time, so that two operators cannot drain the last two servers at once.
  *
- * @param untold collects the load balancers that could not be updated, with the error of each
+ * @param notNotified collects the load balancers that could not be updated, with the error of each
  * @returns false if a load balancer refused, in which case the drain is rolled back on the others
  */
 async function drainOnEachBalancer(
   record: DrainRecord,
   force: boolean,
-  { before, untold: failures }: { before: RotationStates; untold: Map<string, string> },
+  { before, notNotified: failures }: { before: RotationStates; notNotified: Map<string, string> },
   actions: RotationActions,
 ): Promise<boolean> {
   const { server } = record;
@@ -140,16 +142,16 @@ async function drainOnEachBalancer(
   const args = `drain ${server} ${since} ${who} ${machine}${force ? " force" : ""}`;
   const notified: string[] = [];
   for (const name of actions.balancers) {
-    const result = await actions.ask(name, args);
+    const result = await actions.runRotationScript(name, args);
     if (result.code === EXIT_LAST_SERVER) {
       const toRevert = notified.filter((each) => !hasDrainRecord(before, each, server));
       const remaining = await runOnBalancers(toRevert, `ready ${server}`, actions);
-      actions.say(
+      actions.log(
         `${server}: not drained, because a backend would have no healthy server left:\n${name}: ${describeScriptFailure(result)}`,
       );
-      actions.say(FORCE_DRAIN_HINT);
+      actions.log(FORCE_DRAIN_HINT);
       for (const [each, cause] of remaining)
-        actions.say(
+        actions.log(
           `${each}: ${cause}. ${server} is still drained on this load balancer. To undo that, run: ${formatServerCommand("ready", server)}`,
         );
       return false;
@@ -169,9 +171,11 @@ function hasDrainRecord(states: RotationStates, balancer: string, server: string
 async function runOnBalancers(
   balancers: readonly string[],
   args: string,
-  { ask }: RotationActions,
+  { runRotationScript }: RotationActions,
 ): Promise<[string, string][]> {
-  const results = await Promise.all(balancers.map(async (name) => ({ name, result: await ask(name, args) })));
+  const results = await Promise.all(
+    balancers.map(async (name) => ({ name, result: await runRotationScript(name, args) })),
+  );
   return results.flatMap(({ name, result }) => (result.code === 0 ? [] : [[name, describeScriptFailure(result)]]));
 }
 
@@ -183,9 +187,9 @@ async function waitForConnectionsToClose(
   const remaining = await pollUntilResolved(actions, seconds, (states) =>
     servers.flatMap((server) => describeOpenConnections(states, server)),
   );
-  if (remaining.length === 0) actions.say(`${servers.join(", ")}: all connections are closed`);
+  if (remaining.length === 0) actions.log(`${servers.join(", ")}: all connections are closed`);
   else
-    actions.say(
+    actions.log(
       `${remaining.join("\n")}\nStopping the server now would drop these connections. Rerun this command to keep waiting.`,
     );
   return remaining.length === 0;
@@ -202,10 +206,14 @@ function describeOpenConnections(states: RotationStates, server: string): string
 
 /** Warns about each server that is now the only healthy one in its backend, because restarting it causes an outage. */
 function warnAboutSoleServers(states: RotationStates, servers: readonly string[]): string[] {
-  const others = listReachableBalancers(states).flatMap(([, { places }]) => {
-    const backends = new Set(places.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
+  const others = listReachableBalancers(states).flatMap(([, { backendServers }]) => {
+    const backends = new Set(
+      backendServers.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend),
+    );
     return [...backends].flatMap((backend) => {
-      const up = places.filter((each) => each.backend === backend && !servers.includes(each.server) && isUp(each));
+      const up = backendServers.filter(
+        (each) => each.backend === backend && !servers.includes(each.server) && isUp(each),
+      );
       return up.length === 1 ? up[0]!.server : [];
     });
   });
@@ -230,15 +238,15 @@ export async function returnToRotation(
     for (const [name, cause] of await runOnBalancers(actions.balancers, `ready ${server}`, actions))
       failures.set(name, cause);
   for (const [name, cause] of failures)
-    actions.say(
+    actions.log(
       `${name}: ${cause}. Drained servers stay drained on this load balancer. Fix the error, then rerun: ${formatServerCommand("ready", ...servers)}`,
     );
   if (failures.size === actions.balancers.length) return false;
   const remaining = await pollUntilResolved(actions, seconds, (states) =>
     servers.flatMap((server) => describeFailedChecks(states, server)),
   );
-  if (remaining.length === 0) actions.say(`${servers.join(", ")}: up on every reachable load balancer`);
-  else actions.say(`${remaining.join("\n")}\nA server receives requests as soon as it passes its health checks.`);
+  if (remaining.length === 0) actions.log(`${servers.join(", ")}: up on every reachable load balancer`);
+  else actions.log(`${remaining.join("\n")}\nA server receives requests as soon as it passes its health checks.`);
   return remaining.length === 0 && failures.size === 0;
 }
 
@@ -253,7 +261,7 @@ async function pollUntilResolved(
     "the rotation change to take effect",
     async () => (remaining = findRemaining(await queryRotationStates(actions))),
     () => remaining.length === 0 || actions.signal.aborted,
-    { seconds, every: 500 },
+    { seconds, intervalMs: 500 },
   ).catch(() => undefined);
   return remaining;
 }
@@ -279,13 +287,13 @@ export async function syncRotationAfterReplace(
   if (role === "load-balancer")
     for (const { server, since, who, machine } of all) {
       const [failures] = await runOnBalancers([name], `drain ${server} ${since} ${who} ${machine} force`, actions);
-      actions.say(
+      actions.log(
         `${name}: ${failures?.[1] ?? `copied the drain record of ${server} (${describeDrainRecord({ since, who })})`}`,
       );
     }
   const staleRecord = all.find(({ server }) => server === name);
   if (staleRecord === undefined) return;
-  actions.say(`${name} was ${describeDrainRecord(staleRecord)}. Putting its replacement into rotation.`);
+  actions.log(`${name} was ${describeDrainRecord(staleRecord)}. Putting its replacement into rotation.`);
   for (const [each, cause] of await runOnBalancers(actions.balancers, `ready ${name}`, actions))
-    actions.say(`${each}: ${cause}`);
+    actions.log(`${each}: ${cause}`);
 }

@@ -10,7 +10,7 @@ export interface RotationTarget {
    * Set for servers that cannot be drained, such as load balancers and members of a cluster that elects its writer.
    * Explains why, and what to do instead.
    */
-  instead?: string;
+  undrainableHint?: string;
 }
 
 /**
@@ -30,18 +30,18 @@ export function resolveRotationTarget(
   if (found?.role === "load-balancer")
     return {
       ...{ server, machine: "-" },
-      instead: `${server} is a load balancer and cannot be drained. It hands over its VIPs instead (docs/fail-over.md). To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
+      undrainableHint: `${server} is a load balancer and cannot be drained. It hands over its VIPs instead (docs/fail-over.md). To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   if (found?.role === "store")
     return {
       ...{ server, machine: "-" },
-      instead: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
+      undrainableHint: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   // The election ignores HAProxy's drain state, so it could pick a writer that receives no connections.
   if (found && deployedEngine(found.files)?.engine.writer === "elected")
     return {
       ...{ server, machine: "-" },
-      instead: `${server} cannot be drained, because the database servers elect their writer and manage their own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
+      undrainableHint: `${server} cannot be drained, because the database servers elect their writer and manage their own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   if (known.includes(server)) return { server, machine: found?.server?.id ?? "-" };
   if (found?.role === "witness") throw new Error(`${server} is a witness and receives no requests`);

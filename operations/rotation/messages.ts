@@ -22,7 +22,9 @@ export function listReachableBalancers(
 export function listBackendServers(statesByBalancer: RotationStates): string[] {
   return [
     ...new Set(
-      listReachableBalancers(statesByBalancer).flatMap(([, { places }]) => places.map(({ server }) => server)),
+      listReachableBalancers(statesByBalancer).flatMap(([, { backendServers }]) =>
+        backendServers.map(({ server }) => server),
+      ),
     ),
   ].sort();
 }
@@ -63,7 +65,7 @@ function prependBlankLine(lines: readonly string[]): string[] {
 
 function formatStatusCell(rotation: RotationState | string, server: string): string {
   if (typeof rotation === "string") return "unknown";
-  const places = rotation.places.filter((each) => each.server === server);
+  const places = rotation.backendServers.filter((each) => each.server === server);
   const states = [
     ...(isDrained(rotation, server) ? ["drain"] : []),
     ...new Set(places.filter((place) => place.status !== "DRAIN").map(formatServerState)),
@@ -72,10 +74,10 @@ function formatStatusCell(rotation: RotationState | string, server: string): str
   return `${states.join(", ") || "not configured"}${open === 0 ? "" : `, ${open} open`}`;
 }
 
-export function isDrained({ places, drained }: RotationState, server: string): boolean {
+export function isDrained({ backendServers, drained }: RotationState, server: string): boolean {
   return (
     drained.some((each) => each.server === server) ||
-    places.some((each) => each.server === server && each.status === "DRAIN")
+    backendServers.some((each) => each.server === server && each.status === "DRAIN")
   );
 }
 
@@ -89,9 +91,9 @@ function isStandbyReplica({ backend, status }: BackendServerStatus): boolean {
 }
 
 /** Counts the requests or connections that one load balancer still has open to a server. */
-export function countOpenConnections({ places, earlier }: RotationState, server: string): number {
-  const now = places.filter((each) => each.server === server).reduce((sum, { open }) => sum + open, 0);
-  return now + (earlier.get(server) ?? 0);
+export function countOpenConnections({ backendServers, oldProcessConnections }: RotationState, server: string): number {
+  const now = backendServers.filter((each) => each.server === server).reduce((sum, { open }) => sum + open, 0);
+  return now + (oldProcessConnections.get(server) ?? 0);
 }
 
 function describeServerIssues(statesByBalancer: RotationStates, server: string): string[] {
@@ -112,8 +114,8 @@ function describeServerIssues(statesByBalancer: RotationStates, server: string):
 
 /** Describes the failing HAProxy health checks of a server, per load balancer and backend. */
 export function describeFailedChecks(statesByBalancer: RotationStates, server: string): string[] {
-  return listReachableBalancers(statesByBalancer).flatMap(([name, { places }]) =>
-    places
+  return listReachableBalancers(statesByBalancer).flatMap(([name, { backendServers }]) =>
+    backendServers
       .filter(
         (place) => place.server === server && !isUp(place) && !isStandbyReplica(place) && place.status !== "DRAIN",
       )

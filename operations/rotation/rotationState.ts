@@ -27,10 +27,10 @@ export interface DrainRecord {
 }
 
 export interface RotationState {
-  places: BackendServerStatus[];
+  backendServers: BackendServerStatus[];
   drained: DrainRecord[];
   /** Connections still held by HAProxy processes from before a reload, by server name. */
-  earlier: Map<string, number>;
+  oldProcessConnections: Map<string, number>;
 }
 
 /**
@@ -52,12 +52,12 @@ export function parseRotationState(text: string): RotationState {
   const columns = header.replace(/^# /, "").split(",");
   const entries = rows.map((row) => parseBackendServerStatus(columns, parseCsvRow(row)));
   return {
-    places: entries,
+    backendServers: entries,
     // Ignore records of removed servers. The next push that changes the HAProxy configuration deletes them.
     drained: section("drained")
       .map(parseDrainRecord)
       .filter(({ server }) => entries.some((entry) => entry.server === server)),
-    earlier: new Map(section("earlier").map((line) => [line.split(" ")[0]!, Number(line.split(" ")[1])])),
+    oldProcessConnections: new Map(section("earlier").map((line) => [line.split(" ")[0]!, Number(line.split(" ")[1])])),
   };
 }
 

@@ -4,7 +4,7 @@ export interface RequestAttempt {
   /** When the request was due, in Unix milliseconds. An overloaded client may send it later. */
   at: number;
   /** How many milliseconds late the client sent the request. The cluster never causes this delay. */
-  late: number;
+  sendDelayMs: number;
   /** The time from sending the request until the response was complete or the request failed. */
   milliseconds: number;
   ok: boolean;

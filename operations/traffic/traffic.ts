@@ -106,7 +106,7 @@ export class Traffic {
 
   /** The client's worst sending delay, in milliseconds. Longer gaps were caused by the cluster. */
   get lag(): number {
-    return this.attempts.reduce((worst, { late }) => Math.max(worst, late), 0);
+    return this.attempts.reduce((worst, { sendDelayMs }) => Math.max(worst, sendDelayMs), 0);
   }
 
   /** Stops the client after its open requests finish. Returns all attempts, sorted by due time. */
@@ -119,10 +119,17 @@ export class Traffic {
 
   private recordBatch({ rows, cpu }: AttemptBatch): void {
     this.cpu = cpu;
-    for (const [target, at, late, milliseconds, error] of rows) {
+    for (const [target, at, sendDelayMs, milliseconds, error] of rows) {
       const ok = error === undefined;
       this.streaks[target] = ok ? this.streaks[target]! + 1 : 0;
-      this.attempts.push({ url: this.targets[target]!.url, at, late, milliseconds, ok, ...(ok ? {} : { error }) });
+      this.attempts.push({
+        url: this.targets[target]!.url,
+        at,
+        sendDelayMs,
+        milliseconds,
+        ok,
+        ...(ok ? {} : { error }),
+      });
     }
   }
 }

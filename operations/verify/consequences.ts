@@ -17,7 +17,7 @@ import {
 export interface ServerEffect {
   name: string;
   role: Role;
-  does: "delete" | "replace" | "make" | "resize" | "push";
+  action: "delete" | "replace" | "make" | "resize" | "push";
 }
 
 /** Reduces the steps of a preview to one effect per affected server, sorted by server name. */
@@ -30,13 +30,13 @@ export function listServerEffects(steps: readonly PreviewStep[], { machines }: D
     if (role === undefined || does === undefined) continue;
     const id = getResourceMachineId({ urn, type: getUrnType(urn) });
     const name = machines.find((machine) => machine.id === id)?.name ?? id;
-    const previous = byServer.get(id)?.does;
-    byServer.set(id, { name, role, does: previous === undefined ? does : combineEffects(previous, does) });
+    const previous = byServer.get(id)?.action;
+    byServer.set(id, { name, role, action: previous === undefined ? does : combineEffects(previous, does) });
   }
   return [...byServer.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function classifyStep(op: string, type: string): ServerEffect["does"] | undefined {
+function classifyStep(op: string, type: string): ServerEffect["action"] | undefined {
   if (type === REMOTE_COMMAND_TYPE) return op === "delete" ? undefined : "push";
   if (type !== INSTANCE_TYPE) return undefined;
   if (op === "create") return "make";
@@ -44,7 +44,7 @@ function classifyStep(op: string, type: string): ServerEffect["does"] | undefine
   return op === "replace" || op === "create-replacement" || op === "delete-replaced" ? "replace" : undefined;
 }
 
-function combineEffects(a: ServerEffect["does"], b: ServerEffect["does"]): ServerEffect["does"] {
+function combineEffects(a: ServerEffect["action"], b: ServerEffect["action"]): ServerEffect["action"] {
   const both = new Set([a, b]);
   if (both.has("replace") || (both.has("delete") && both.has("make"))) return "replace";
   return (["delete", "make", "resize", "push"] as const).find((does) => both.has(does))!;
@@ -54,8 +54,8 @@ function combineEffects(a: ServerEffect["does"], b: ServerEffect["does"]): Serve
  * Describes the planned effects: which servers are stopped, deleted or recreated, and which databases are redeployed.
  */
 export function describeServerEffects(consequences: readonly ServerEffect[], findings: readonly Finding[]): string[] {
-  return consequences.flatMap(({ name, role, does }) => {
-    switch (does) {
+  return consequences.flatMap(({ name, role, action }) => {
+    switch (action) {
       case "delete":
         return [`${name} will be deleted, with everything on its disk`];
       case "replace":
@@ -67,7 +67,7 @@ export function describeServerEffects(consequences: readonly ServerEffect[], fin
       case "push":
         return role === "database" ? [`${name} will be redeployed: ${describeDatabaseRedeploy(name, findings)}`] : [];
       default:
-        return does satisfies never;
+        return action satisfies never;
     }
   });
 }
@@ -94,14 +94,14 @@ export function checkRepairSafety(
   dataRisk: string | undefined,
   { replaceServers }: { replaceServers: boolean },
 ): string | undefined {
-  const resized = consequences.filter(({ does }) => does === "resize");
+  const resized = consequences.filter(({ action }) => action === "resize");
   if (resized.length > 0)
     return formatRepairRefusal(
       `${joinServerNames(resized)} would be stopped and resized, because the flavor was changed outside Pulumi`,
       "To keep the new flavor, put it into the stack file and run `pulumi up --refresh`. To revert it, run `pulumi refresh`, then `pulumi up`",
     );
   const databases = consequences.filter(({ role }) => role === "database");
-  const deletesServer = (each: ServerEffect): boolean => each.does === "delete" || each.does === "replace";
+  const deletesServer = (each: ServerEffect): boolean => each.action === "delete" || each.action === "replace";
   const deleted = databases.filter(deletesServer);
   if (deleted.length > 0)
     return formatRepairRefusal(`${joinServerNames(deleted)} would be deleted, with its data`, LOST_DATABASE_HINT);
@@ -112,7 +112,7 @@ export function checkRepairSafety(
     );
   }
   const withoutDonor = databases.find(
-    ({ name, does }) => does === "make" && !copies.some((copy) => copy.synced && copy.name !== name),
+    ({ name, action }) => action === "make" && !copies.some((copy) => copy.synced && copy.name !== name),
   );
   if (withoutDonor)
     return formatRepairRefusal(

@@ -6,7 +6,7 @@ import type { InspectedServer } from "./checks/vrrp";
 export interface DatabaseCopy {
   name: string;
   /** Whether the server could be inspected. */
-  seen: boolean;
+  isInspected: boolean;
   synced: boolean;
   /** The ID of the database cluster that the server's data belongs to. */
   cluster?: string;
@@ -23,8 +23,8 @@ export function listDatabaseCopies({ machines }: DeployedCluster, looks: readonl
       const state = status && deployedEngine(files)?.engine.parseStatus(status);
       return {
         name,
-        seen: status !== undefined,
-        synced: state?.lacks.length === 0,
+        isInspected: status !== undefined,
+        synced: state?.problems.length === 0,
         ...(state?.cluster !== undefined && { cluster: state.cluster }),
         size: state?.size ?? 0,
       };
@@ -38,7 +38,7 @@ export function describeDataRisk(copies: readonly DatabaseCopy[]): string | unde
   if (copies.length === 0) return undefined;
   const synced = copies.filter((each) => each.synced);
   if (synced.length === 0)
-    return copies.some(({ seen }) => seen) ? "no database is synced" : "no database is reachable";
+    return copies.some(({ isInspected }) => isInspected) ? "no database is synced" : "no database is reachable";
   const clusters = [...new Set(copies.flatMap(({ cluster }) => cluster ?? []))];
   if (clusters.length > 1) {
     const memberships = clusters.map(

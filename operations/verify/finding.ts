@@ -63,7 +63,7 @@ export interface Finding {
   expected: string;
   found: string;
   /** How to fix the finding. The field name is part of the JSON output. */
-  mend: string;
+  hint: string;
   repair?: RepairMethod;
 }
 
@@ -89,7 +89,7 @@ export const DATABASE_OUTAGE_HINT =
 /** Creates a drift finding that `--repair` fixes by redeploying `part` to the server. */
 export function createRedeployFinding(
   part: DeploymentPart,
-  finding: Omit<Finding, "severity" | "mend" | "repair">,
+  finding: Omit<Finding, "severity" | "hint" | "repair">,
 ): Finding {
-  return { ...finding, severity: "drift", mend: REPAIR_COMMAND, repair: { kind: "push", part } };
+  return { ...finding, severity: "drift", hint: REPAIR_COMMAND, repair: { kind: "push", part } };
 }

@@ -54,14 +54,14 @@ export async function reattachPorts(
       `${name} to be ${wanted}`,
       () => nova.status(server),
       (actual) => actual === wanted,
-      { seconds: POWER_TIMEOUT_SECONDS, every: intervalMs },
+      { seconds: POWER_TIMEOUT_SECONDS, intervalMs },
     );
   const waitForPort = (port: string, wanted: boolean): Promise<string[]> =>
     until(
       `port ${port} to be ${wanted ? "attached to" : "detached from"} ${name}`,
       () => nova.portsOf(server),
       (all) => all.includes(port) === wanted,
-      { every: intervalMs },
+      { intervalMs },
     );
 
   const initialStatus = await nova.status(server);
@@ -109,7 +109,7 @@ export async function restoreServerPorts(stack: Stack, names: readonly string[])
           `${name} to become reachable after its ports were reattached`,
           () => tryCloudInitWorkaround(fleet, name, deployed),
           (reached) => reached,
-          { seconds: BOOT_TIMEOUT_SECONDS, every: 1000 },
+          { seconds: BOOT_TIMEOUT_SECONDS, intervalMs: 1000 },
         );
       } catch (error) {
         errors.push(error);
@@ -138,7 +138,7 @@ function getServerPorts({ name, server, ports }: DeployedMachine): ServerPorts {
  * succeeds.
  */
 async function tryCloudInitWorkaround(fleet: Fleet, name: string, { machines }: DeployedCluster): Promise<boolean> {
-  const jumpOptions = machines.filter(({ role }) => role === "load-balancer").map((each) => ({ by: each.name }));
+  const jumpOptions = machines.filter(({ role }) => role === "load-balancer").map((each) => ({ jumpHost: each.name }));
   for (const route of [{}, ...(fleet.getJumpHost(name) === undefined ? [] : jumpOptions)]) {
     if ((await fleet.run(name, CLOUD_INIT_WORKAROUND, { seconds: 90, ...route })).code === 0) return true;
   }

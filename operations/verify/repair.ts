@@ -19,7 +19,7 @@ export interface RepairPlan {
   /** IDs of the security group rules to delete. */
   rules: string[];
   /** Servers whose maintenance marker must be removed. */
-  marked: string[];
+  inMaintenance: string[];
   /** Arguments for `pulumi up`. Undefined if no Pulumi run is needed. */
   up?: string[];
   /**
@@ -38,14 +38,14 @@ export interface RepairPlan {
  */
 export function planRepairs(findings: readonly Finding[], { machines }: DeployedCluster): RepairPlan {
   const rules: string[] = [];
-  const marked: string[] = [];
+  const inMaintenance: string[] = [];
   const replaced = new Set<string>();
   let refresh = false;
   const detached = new Set<string>();
   const needsNewPort = new Set<string>();
   for (const { repair, where } of findings) {
     if (repair?.kind === "delete-rule") rules.push(repair.id);
-    if (repair?.kind === "unmark") marked.push(where);
+    if (repair?.kind === "unmark") inMaintenance.push(where);
     if (repair?.kind === "refresh" || (repair?.kind === "attach" && repair.needsNewPort)) refresh = true;
     if (repair?.kind === "attach") detached.add(where);
     if (repair?.kind === "attach" && repair.needsNewPort) needsNewPort.add(where);
@@ -62,10 +62,10 @@ export function planRepairs(findings: readonly Finding[], { machines }: Deployed
     .map(({ name }) => name);
   if (attach.length > 0) replaced.clear();
   if (attach.length > 0 && hasPendingChanges(findings))
-    return planPortRepairs({ rules, marked, attach }, machines, needsNewPort);
-  if (!refresh && replaced.size === 0) return { rules, marked, attach };
+    return planPortRepairs({ rules, inMaintenance, attach }, machines, needsNewPort);
+  if (!refresh && replaced.size === 0) return { rules, inMaintenance, attach };
   const options = [...replaced].sort().flatMap((urn) => ["--replace", urn]);
-  return { rules, marked, attach, up: [...(refresh ? ["--refresh"] : []), ...options] };
+  return { rules, inMaintenance, attach, up: [...(refresh ? ["--refresh"] : []), ...options] };
 }
 
 /**
@@ -80,7 +80,7 @@ function hasPendingChanges(findings: readonly Finding[]): boolean {
  * the disconnected ones. Ports that are missing from the state come first, because a refresh cannot target them.
  */
 function planPortRepairs(
-  { rules, marked, attach }: RepairPlan,
+  { rules, inMaintenance, attach }: RepairPlan,
   machines: readonly DeployedMachine[],
   needsNewPort: ReadonlySet<string>,
 ): RepairPlan {
@@ -91,7 +91,7 @@ function planPortRepairs(
   const targets = targeted.flatMap(listPortUrns).flatMap((urn) => ["--target", urn]);
   const up = [...(untracked.length > 0 ? [] : ["--refresh"]), ...targets];
   return {
-    ...{ rules, marked, attach: attach.filter((name) => !deferred.includes(name)) },
+    ...{ rules, inMaintenance, attach: attach.filter((name) => !deferred.includes(name)) },
     ...(targets.length > 0 && { up }),
   };
 }
@@ -120,15 +120,15 @@ export function describeStackMismatch(
   if (!stack) return undefined;
   if (stack.severity === "warning" && findings.some(({ repair: method }) => method?.kind === "attach"))
     return undefined;
-  if (stack.what === STATE_SUBJECT) return `run ${stack.mend} first: ${stack.found}`;
+  if (stack.what === STATE_SUBJECT) return `run ${stack.hint} first: ${stack.found}`;
   return stack.severity === "unknown"
     ? `cannot compare the stack file with the deployed cluster: ${stack.found}`
     : `the stack file or the program has changed since the last deployment, or that deployment did not finish (${stack.found}), and ${action} would roll out those changes too. Review them with pulumi preview --diff, then run pulumi up`;
 }
 
 /** Explains why the repair skips the databases, if an operator must decide about their data. */
-export function describeSkippedDatabases({ deployed, seen }: VerifyResult): string | undefined {
-  const reason = describeDataRisk(listDatabaseCopies(deployed, seen.looks));
+export function describeSkippedDatabases({ deployed, observations }: VerifyResult): string | undefined {
+  const reason = describeDataRisk(listDatabaseCopies(deployed, observations.inspections));
   return reason === undefined ? undefined : `The databases will not be repaired: ${reason}. ${DATABASE_OUTAGE_HINT}`;
 }
 
@@ -136,7 +136,7 @@ export interface RepairOptions extends ExecOptions {
   /** Whether servers that hold no data may be deleted and recreated. */
   replaceServers: boolean;
   /** Prints which servers will be stopped, deleted or recreated, before that happens. */
-  say: (text: string) => void;
+  log: (text: string) => void;
 }
 
 /**
@@ -145,24 +145,24 @@ export interface RepairOptions extends ExecOptions {
  * @throws before any change if the repair is unsafe, or with Pulumi's error if `up` fails. Completed repairs are kept.
  */
 export async function runRepairRound(stack: Stack, verdict: VerifyResult, options: RepairOptions): Promise<void> {
-  const { findings, deployed, seen } = verdict;
-  const { rules, marked, up, attach } = planRepairs(findings, deployed);
+  const { findings, deployed, observations } = verdict;
+  const { rules, inMaintenance, up, attach } = planRepairs(findings, deployed);
   if (up !== undefined) {
-    const copies = listDatabaseCopies(deployed, seen.looks);
+    const copies = listDatabaseCopies(deployed, observations.inspections);
     const effects = listServerEffects(await previewUp(stack, up, stack.env), deployed);
-    for (const line of describeServerEffects(effects, findings)) options.say(`repair: ${line}`);
+    for (const line of describeServerEffects(effects, findings)) options.log(`repair: ${line}`);
     const reason = checkRepairSafety(effects, copies, describeDataRisk(copies), options);
     if (reason !== undefined) throw new Error(reason);
   }
-  for (const name of attach) options.say(`repair: ${describePortRepair(name, findings)}`);
+  for (const name of attach) options.log(`repair: ${describePortRepair(name, findings)}`);
   if (rules.length > 0) {
     const neutron = new Neutron(await openCloud(stack, deployed));
     for (const id of rules) await neutron.deleteRule(id);
   }
-  if (marked.length > 0) {
+  if (inMaintenance.length > 0) {
     const fleet = openDeployedFleet(deployed);
     try {
-      for (const name of marked) await fleet.runOrThrow(name, "rm -f /run/ha-cluster/maintenance");
+      for (const name of inMaintenance) await fleet.runOrThrow(name, "rm -f /run/ha-cluster/maintenance");
     } finally {
       await fleet.close();
     }

@@ -10,10 +10,10 @@ export interface TimedVerification {
 
 /** The operations that the repair loop calls. */
 export interface RepairActions {
-  look: () => Promise<TimedVerification>;
+  verify: () => Promise<TimedVerification>;
   repair: (verdict: VerifyResult) => Promise<void>;
   /** Prints refusals and errors. */
-  say: (text: string) => void;
+  log: (text: string) => void;
 }
 
 /**
@@ -35,31 +35,31 @@ export function hasRepairableFindings({ verdict }: TimedVerification): boolean {
  */
 export async function repairInRounds(
   initial: TimedVerification,
-  { look, repair, say }: RepairActions,
+  { verify, repair, log }: RepairActions,
   settleSeconds = SETTLE_SECONDS,
 ): Promise<{ last: TimedVerification; failed: boolean }> {
   let last = initial;
   const skipped = describeSkippedDatabases(initial.verdict);
-  if (skipped !== undefined) say(skipped);
+  if (skipped !== undefined) log(skipped);
   for (let round = 0; round < MAX_REPAIR_ROUNDS && hasRepairableFindings(last); round++) {
     const refused = describeRepairRefusal(last.verdict.findings);
     if (refused !== undefined) {
-      say(refused);
+      log(refused);
       return { last, failed: true };
     }
     try {
       await repair(last.verdict);
     } catch (error) {
-      say(error instanceof Error ? error.message : String(error));
+      log(error instanceof Error ? error.message : String(error));
       // Verify again, because a deployment step can fail after it has fixed the drift.
-      return { last: await look(), failed: true };
+      return { last: await verify(), failed: true };
     }
-    last = await verifyUntilSettled(look, settleSeconds);
+    last = await verifyUntilSettled(verify, settleSeconds);
   }
   return { last, failed: describeSkippedDatabases(last.verdict) !== undefined };
 }
 
-async function verifyUntilSettled(look: RepairActions["look"], seconds: number): Promise<TimedVerification> {
+async function verifyUntilSettled(look: RepairActions["verify"], seconds: number): Promise<TimedVerification> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
     const result = await look();

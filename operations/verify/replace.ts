@@ -28,9 +28,9 @@ export function findReplacementTarget(name: string, { machines }: DeployedCluste
   const found = machines.find((each) => each.name === name || each.id === name);
   if (!found)
     throw new Error(`Unknown server ${name}. The servers are: ${machines.map((each) => each.name).join(", ")}`);
-  if (!found.ours || !found.server)
+  if (!found.isCloudServer || !found.server)
     throw new Error(
-      found.ours
+      found.isCloudServer
         ? `${found.name} is not in the Pulumi state. Run pulumi up to create it`
         : `${found.name} is an existing host, which ha-cluster cannot recreate. Reinstall it yourself, then put its new host key into the stack file`,
     );
@@ -43,8 +43,8 @@ export function checkReplacementSafety(
   verdict: VerifyResult,
   { skipDecommission = false }: { skipDecommission?: boolean } = {},
 ): string | undefined {
-  const { deployed, seen, findings } = verdict;
-  const [lock] = seen.drift instanceof Error ? parseStackLocks(seen.drift.message) : [];
+  const { deployed, observations, findings } = verdict;
+  const [lock] = observations.drift instanceof Error ? parseStackLocks(observations.drift.message) : [];
   if (lock)
     return `the stack has been locked by ${lock.user} on ${lock.host} since ${lock.since}. Wait for that run to finish. If it is no longer running, run: ha-cluster recover run`;
   // The replacement also completes an interrupted run. Otherwise a server that died during that run could never be
@@ -60,7 +60,7 @@ export function checkReplacementSafety(
     return `${port.what} of ${target.name} is ${port.found}. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission`;
   if (stackMismatch !== undefined) return stackMismatch;
   const jump = target.role === "load-balancer" ? undefined : findJumpHost(target, deployed);
-  if (jump !== undefined && !seen.looks.some(({ machine }) => machine.name === jump.name))
+  if (jump !== undefined && !observations.inspections.some(({ machine }) => machine.name === jump.name))
     return `${jump.name}, the jump host for ${target.name}, is unreachable. Repair or replace it first`;
   if (target.role === "database") {
     const joining = deployed.machines.filter(
@@ -68,45 +68,45 @@ export function checkReplacementSafety(
     );
     if (joining.length > 0 && !skipDecommission)
       return `${joining.map(({ name }) => name).join(", ")} was recreated but is not configured yet. Run pulumi up first. If that fails because ${target.name} is permanently lost, use --skip-decommission`;
-    const copies = listDatabaseCopies(deployed, seen.looks);
+    const copies = listDatabaseCopies(deployed, observations.inspections);
     const [own, others] = [true, false].map((isTarget) =>
       copies.filter(({ name }) => (name === target.name) === isTarget),
     ) as [DatabaseCopy[], DatabaseCopy[]];
     const reason = describeDataRisk(others);
     if (reason !== undefined) return `${reason}. ${DATABASE_OUTAGE_HINT}`;
     const unsynced = others.filter(({ synced }) => !synced).map(({ name }) => name);
-    const hasHealthyWitness = seen.looks.some(
+    const hasHealthyWitness = observations.inspections.some(
       ({ machine, facts }) => machine.role === "witness" && facts.store.length === 0,
     );
     if (
       others.length === 1 &&
       !hasHealthyWitness &&
       !skipDecommission &&
-      own.some((each) => !each.seen) &&
+      own.some((each) => !each.isInspected) &&
       hasOtherMembers(others)
     )
       return `${target.name} is running but unreachable over SSH, so it cannot leave the cluster cleanly, and ${others[0]!.name} would lose quorum. Restore SSH access first. With --skip-decommission, writes stop until you choose which node's data to keep (see docs/recover-a-database.md)`;
     // If two nodes are lost, one of them has to be replaced first. Removing a node that is not serving does no harm.
-    if (unsynced.length > 0 && !skipDecommission && own.some((each) => !each.seen) && hasOtherMembers(others))
+    if (unsynced.length > 0 && !skipDecommission && own.some((each) => !each.isInspected) && hasOtherMembers(others))
       return `${target.name} is unreachable, and the synced databases count one more member, without which they may lose quorum. Check whether that member is ${unsynced.join(" or ")}, and repair it first. If ${target.name} is permanently down, use --skip-decommission`;
     return unsynced.length === 0 || !own.some(({ synced }) => synced)
       ? undefined
       : `${unsynced.join(", ")} ${unsynced.length === 1 ? "is" : "are"} not synced. Fix that first, then replace ${target.name}`;
   }
   if (target.role === "witness") {
-    const unsynced = listDatabaseCopies(deployed, seen.looks).find(({ synced }) => !synced);
+    const unsynced = listDatabaseCopies(deployed, observations.inspections).find(({ synced }) => !synced);
     if (unsynced === undefined || skipDecommission) return undefined;
     return `${unsynced.name} is not synced, and a single database has no quorum. Fix that first. If ${target.name} is not voting anyway, use --skip-decommission`;
   }
   // A server that receives no requests can always be replaced, even if its whole group is down.
-  if (target.role === "app-server" && !receivesRequests(target.name, seen.looks)) return undefined;
+  if (target.role === "app-server" && !receivesRequests(target.name, observations.inspections)) return undefined;
   const kind = getPeerGroup(target, deployed);
   const peers = deployed.machines.filter((each) => each.name !== target.name && getPeerGroup(each, deployed) === kind);
-  const drained = listDrainedServers(seen.looks).map(({ server }) => server);
+  const drained = listDrainedServers(observations.inspections).map(({ server }) => server);
   const describeFault = ({ name, commands }: DeployedMachine): string | undefined => {
     if (commands.config === undefined) return "was never configured";
     if (drained.includes(name)) return "is drained";
-    if (!seen.looks.some(({ machine }) => machine.name === name)) return "could not be inspected";
+    if (!observations.inspections.some(({ machine }) => machine.name === name)) return "could not be inspected";
     const drift = findings.find(
       (each) =>
         each.where === name &&
@@ -114,7 +114,7 @@ export function checkReplacementSafety(
         (SERVING_CHECKS.includes(each.check) || each.repair?.kind === "push-all"),
     );
     if (drift) return `${drift.what}: ${drift.found}`;
-    return receivesRequests(name, seen.looks) ? undefined : "is not UP on any load balancer";
+    return receivesRequests(name, observations.inspections) ? undefined : "is not UP on any load balancer";
   };
   const healthy = peers.filter((each) => describeFault(each) === undefined);
   const unhealthy = peers.filter((each) => !healthy.includes(each));
@@ -134,7 +134,7 @@ function hasOtherMembers(copies: readonly DatabaseCopy[]): boolean {
 }
 
 /** Whether any load balancer sends requests to the server. Also true if the server is in no load-balanced backend. */
-function receivesRequests(name: string, looks: ClusterObservations["looks"]): boolean {
+function receivesRequests(name: string, looks: ClusterObservations["inspections"]): boolean {
   const entries = looks
     .flatMap(({ facts }) => facts.backends)
     .filter(({ backend, server }) => server === name && !isWriterBackend(backend));
@@ -162,7 +162,7 @@ function getPeerGroup({ id, role }: DeployedMachine, { machines }: DeployedClust
  */
 function findJumpHost(
   { id, name, role }: DeployedMachine,
-  { machines, reach: { ssh } }: DeployedCluster,
+  { machines, sshAccess: { ssh } }: DeployedCluster,
 ): DeployedMachine | undefined {
   const balancers = machines.filter((each) => each.role === "load-balancer").sort((a, b) => b.id.length - a.id.length);
   const own = balancers.find((each) => {
@@ -189,7 +189,7 @@ export async function previewReplacement(
   const { last } = deployed;
   // Allow the resizes of an interrupted run, so that the operator need not revert them first.
   const allowedActions = wasLastRunInterrupted(deployed) ? ["push", "resize"] : ["push"];
-  const others = effects.filter(({ name, does }) => name !== target.name && !allowedActions.includes(does));
+  const others = effects.filter(({ name, action }) => name !== target.name && !allowedActions.includes(action));
   if (others.length > 0)
     throw new Error(`The replacement would also affect other servers: ${describeServerEffects(others, []).join("; ")}`);
   return [
@@ -219,7 +219,7 @@ function wasLastRunInterrupted({ last }: DeployedCluster): boolean {
 export interface ReplaceServerOptions extends ExecOptions {
   /** Whether to delete the server without decommissioning it (`--skip-decommission`). */
   skipDecommission: boolean;
-  say: (text: string) => void;
+  log: (text: string) => void;
 }
 
 /**
@@ -233,8 +233,8 @@ export async function recreateServer(
   { deployed }: VerifyResult,
   steps: ReplaceServerOptions,
 ): Promise<void> {
-  const { say, skipDecommission, ...exec } = steps;
-  const wasDecommissioned = skipDecommission ? false : await decommissionServer(target, deployed, say);
+  const { log, skipDecommission, ...exec } = steps;
+  const wasDecommissioned = skipDecommission ? false : await decommissionServer(target, deployed, log);
   try {
     await stack.up(buildReplaceArguments(target), { ...exec, env: buildReplaceEnvironment(stack, target) });
   } catch (error) {
@@ -253,13 +253,13 @@ export async function recreateServer(
 async function decommissionServer(
   target: DeployedMachine,
   deployed: DeployedCluster,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<boolean> {
   const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     const { code } = await fleet.run(target.name, "test -x /opt/ha-cluster/farewell.sh", { seconds: 20 });
     if (code === 0) {
-      say(`decommissioning ${target.name}: it hands over and stops serving`);
+      log(`decommissioning ${target.name}: it hands over and stops serving`);
       const command = `timeout -k 10 300 /opt/ha-cluster/farewell.sh ${target.role}`;
       const result = await fleet.run(target.name, command, { seconds: DECOMMISSION_TIMEOUT_SECONDS });
       if (result.code === 0) return true;
@@ -267,7 +267,7 @@ async function decommissionServer(
         `${result.stderr.trim()}\n${target.name} is still in service. If it is too broken to be decommissioned and the other servers can take over, use --skip-decommission`,
       );
     }
-    say(
+    log(
       `${target.name} cannot be decommissioned (${code === 1 ? "its scripts are missing" : "unreachable over SSH"}) and will be deleted as it is`,
     );
     return false;

@@ -1,3 +1,4 @@
+import { withHintAlias } from "../../core/config/problems";
 import { formatColumns } from "../../core/base/columns";
 import { formatAuthor } from "../../core/diff/author";
 import { getCertificateExpiries } from "./checks/certificates";
@@ -13,7 +14,10 @@ export function getVerifyExitCode(findings: readonly Finding[], strict = false):
 
 /** Formats the output of `--json`, documented in docs/recover.md. Fields may be added but never removed. */
 export function formatVerifyJson(stack: string, { deployed, findings }: VerifyResult, strict = false): string {
-  const shown = findings.map(({ repair, ...finding }) => ({ ...finding, repairable: repair !== undefined }));
+  const shown = findings.map(({ repair, ...finding }) => ({
+    ...withHintAlias(finding),
+    repairable: repair !== undefined,
+  }));
   return JSON.stringify(
     {
       version: 1,
@@ -46,12 +50,12 @@ export function formatVerifyTable(stack: string, { deployed, findings }: VerifyR
     `checks passed: ${passed.join(", ") || "none"}`,
   ];
   if (findings.length === 0) return summary.join("\n");
-  const rows = findings.map(({ severity, where, what, expected, found, mend }) => [
+  const rows = findings.map(({ severity, where, what, expected, found, hint }) => [
     severity === "drift" ? "DRIFT" : severity,
     where,
     what,
     `${found}; expected: ${expected}`,
-    mend,
+    hint,
   ]);
   return [
     ...summary,

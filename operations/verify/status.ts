@@ -46,8 +46,8 @@ export interface BackupStatus {
 }
 
 export interface StatusObservations {
-  looks: readonly InspectedServer[];
-  unreached: readonly UnreachableServer[];
+  inspections: readonly InspectedServer[];
+  unreachable: readonly UnreachableServer[];
   /** The database writer that the load balancer has recorded, if it chooses the writer itself. */
   recordedWriter?: string;
 }
@@ -58,7 +58,7 @@ const DAY_MS = 86_400_000;
 export async function gatherStatus(fleet: Fleet, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
   const observations = await inspectServers(fleet, provisioned);
-  const [reporter, backend] = [chooseReporter(observations.looks), databaseBackend(deployed)];
+  const [reporter, backend] = [chooseReporter(observations.inspections), databaseBackend(deployed)];
   const recorded = reporter && backend ? await fleet.run(reporter.machine.name, showStickyWriter(backend)) : undefined;
   return summarizeStatus(deployed, { ...observations, recordedWriter: recorded?.stdout.trim() }, new Date());
 }
@@ -68,16 +68,17 @@ export function summarizeStatus(
   observations: StatusObservations,
   now: Date,
 ): ClusterStatus {
-  const { looks, unreached, recordedWriter } = observations;
+  const { inspections, unreachable, recordedWriter } = observations;
   const vipLines = machines.flatMap((machine) => parseDeployedFile(machine, "/etc/ha-cluster/vips"));
-  const reporter = chooseReporter(looks);
+  const reporter = chooseReporter(inspections);
   const backends = reporter ? listBackends(reporter) : [];
-  const findLook = (name: string): InspectedServer | undefined => looks.find(({ machine }) => machine.name === name);
+  const findLook = (name: string): InspectedServer | undefined =>
+    inspections.find(({ machine }) => machine.name === name);
   const writer = findWriter(backends, databaseBackend({ machines }), recordedWriter);
   return {
     vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
       address,
-      holders: looks.filter(({ facts }) => holdsVip(facts.addresses, address)).map(({ machine }) => machine.name),
+      holders: inspections.filter(({ facts }) => holdsVip(facts.addresses, address)).map(({ machine }) => machine.name),
     })),
     reportedBy: reporter?.machine.name ?? null,
     backends,
@@ -94,12 +95,12 @@ export function summarizeStatus(
       expires,
       daysLeft: Math.floor(Date.parse(expires) / DAY_MS) - Math.floor(now.getTime() / DAY_MS),
     })),
-    backups: listBackups(looks),
+    backups: listBackups(inspections),
     unreachable: machines
       .filter(({ name }) => !findLook(name))
       .map(({ name }) => ({
         server: name,
-        reason: unreached.find((server) => server.name === name)?.reason ?? "not provisioned yet; run pulumi up",
+        reason: unreachable.find((server) => server.name === name)?.reason ?? "not provisioned yet; run pulumi up",
       })),
   };
 }
@@ -136,7 +137,7 @@ function describeDatabaseState(look: InspectedServer | undefined): string {
   if (machine.role === "witness") return facts.store.join("; ") || "healthy";
   const state = deployedEngine(machine.files)?.engine.parseStatus(facts.database);
   if (!state) return "not responding";
-  return state.lacks.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
+  return state.problems.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
 }
 
 /** Every node of a database or store reads the same repository, so the first node that can read it is used. */

@@ -43,9 +43,9 @@ import { type UrlProbeResult, probeUrl, probeUrlFrom, lacksLocalRoute } from "./
 
 /** Everything observed about the cluster. A query that failed is represented by its error. */
 export interface ClusterObservations {
-  looks: InspectedServer[];
-  unreached: UnreachableServer[];
-  answers: UrlProbeResult[];
+  inspections: InspectedServer[];
+  unreachable: UnreachableServer[];
+  urlProbes: UrlProbeResult[];
   drift: PreviewStep[] | Error;
   /** `rules`, `servers` and `ports` are undefined if the stack has no OpenStack provider. */
   rules?: NeutronRule[] | Error;
@@ -53,12 +53,12 @@ export interface ClusterObservations {
   ports?: NeutronPort[] | Error;
   /** Cloud resources that the state lacks or records under another ID. `ha-cluster recover run` adopts them. */
   unknown?: string[] | Error;
-  ahead: PreviewStep[] | Error;
+  pendingSteps: PreviewStep[] | Error;
 }
 
 export interface VerifyResult {
   deployed: DeployedCluster;
-  seen: ClusterObservations;
+  observations: ClusterObservations;
   findings: Finding[];
 }
 
@@ -70,10 +70,10 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
   }
   const fleet = openDeployedFleet(deployed);
   try {
-    const seen = await observeCluster(stack, fleet, deployed);
+    const observations = await observeCluster(stack, fleet, deployed);
     // After a signal, aborted queries would be reported as unreachable servers.
     interruption.throwIfAborted();
-    return { deployed, seen, findings: evaluateObservations(deployed, seen, new Date()) };
+    return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
   } finally {
     await fleet.close();
   }
@@ -86,12 +86,12 @@ async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedClus
   // timeouts.
   const direct = await Promise.all(urls.map((url) => probeUrl(url, findSniName(url, deployed))));
   const inspection = inspectServers(fleet, provisioned);
-  const [first, answers, drift, cloudFacts, pendingSteps] = await Promise.all([
+  const [first, urlProbes, drift, cloudFacts, pendingSteps] = await Promise.all([
     inspection,
     Promise.all(
       direct.map(async (answer) => {
         const { url } = answer;
-        const backup = lacksLocalRoute(answer) ? findBackupLoadBalancer((await inspection).looks) : undefined;
+        const backup = lacksLocalRoute(answer) ? findBackupLoadBalancer((await inspection).inspections) : undefined;
         return backup === undefined ? answer : probeUrlFrom(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
@@ -101,9 +101,9 @@ async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedClus
   ]);
   // The load of the Pulumi previews can make SSH time out. Retry now that they have finished, before reporting a server
   // as unreachable.
-  const hadSshTimeout = first.unreached.some(({ reason }) => reason.includes("timed out during banner exchange"));
+  const hadSshTimeout = first.unreachable.some(({ reason }) => reason.includes("timed out during banner exchange"));
   const seen = hadSshTimeout ? await inspectServers(fleet, provisioned) : first;
-  return { ...seen, answers, drift, ...cloudFacts, ahead: pendingSteps };
+  return { ...seen, urlProbes, drift, ...cloudFacts, pendingSteps };
 }
 
 /** Returns the name of a load balancer that is not the VRRP master. */
@@ -148,11 +148,13 @@ function findSniName(url: string, { machines }: DeployedCluster): string | undef
 export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObservations, now: Date): Finding[] {
   const { machines } = deployed;
   const broken = findBrokenMachines(deployed, seen);
-  const fullyBroken = new Set([...broken].filter(([, each]) => each.whole).map(([name]) => name));
+  const fullyBroken = new Set([...broken].filter(([, each]) => each.explainsAllFindings).map(([name]) => name));
   const ports = listUnlessError(seen.ports);
   const disconnected = new Set(ports ? listDisconnectedServers(machines, ports) : []);
-  const looks = seen.looks.filter(({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name));
-  const unreachable = seen.unreached.filter(({ name }) => !fullyBroken.has(name) && !disconnected.has(name));
+  const looks = seen.inspections.filter(
+    ({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name),
+  );
+  const unreachable = seen.unreachable.filter(({ name }) => !fullyBroken.has(name) && !disconnected.has(name));
   // Servers that were never configured are only checked for the files that they did receive.
   const configured = looks.filter(({ machine }) => machine.commands.config !== undefined);
   const balancers = configured.filter(({ machine }) => machine.role === "load-balancer");
@@ -197,7 +199,7 @@ export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObs
     ...checkVersions(configured),
     ...checkScripts(looks, deployed.scripts),
     ...checkCertificates(machines, now),
-    ...checkUrlResponses(seen.answers, machines),
+    ...checkUrlResponses(seen.urlProbes, machines),
     ...(deployed.urls === undefined ? [createMissingUrlsFinding()] : []),
     ...checkOrReportError("cloud", "cloud", "resources", seen.drift, (steps) => checkCloudDrift(steps, reportedUrns)),
     ...reportFailedCloudQueries(seen),
@@ -205,7 +207,7 @@ export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObs
     ...checkLeftoverProbes(listUnlessError(seen.servers) ?? [], new Set(machines.map(({ name }) => name))),
     ...(ports ? checkPorts(machines, ports) : []),
     ...checkOutdatedState(listUnlessError(seen.unknown) ?? []),
-    ...checkOrReportError("stack", "stack", "stack file and program", seen.ahead, (steps) =>
+    ...checkOrReportError("stack", "stack", "stack file and program", seen.pendingSteps, (steps) =>
       checkPendingChanges(ports ? steps.filter((step) => !createsMissingPort(step, machines, ports)) : steps),
     ),
   ];
@@ -233,12 +235,12 @@ function findBrokenMachines({ machines }: DeployedCluster, seen: ClusterObservat
   return new Map(
     machines.flatMap((machine) => {
       const server = listUnlessError(seen.servers)?.find(({ id }) => id === machine.server?.id);
-      const facts = seen.looks.find((look) => look.machine.name === machine.name)?.facts;
+      const facts = seen.inspections.find((look) => look.machine.name === machine.name)?.facts;
       const broken = checkMachine(
         machine,
         server,
         facts,
-        seen.unreached.find(({ name }) => name === machine.name)?.reason,
+        seen.unreachable.find(({ name }) => name === machine.name)?.reason,
       );
       return broken ? [[machine.name, broken] as const] : [];
     }),
@@ -246,11 +248,8 @@ function findBrokenMachines({ machines }: DeployedCluster, seen: ClusterObservat
 }
 
 /** Counts the databases whose absence from the cluster is explained by a finding of their own. */
-function countAbsentDatabases(
-  deployed: DeployedCluster,
-  { looks, unreached: unreachable }: ClusterObservations,
-): number {
-  const synced = listDatabaseCopies(deployed, looks).filter((copy) => copy.synced);
+function countAbsentDatabases(deployed: DeployedCluster, { inspections, unreachable }: ClusterObservations): number {
+  const synced = listDatabaseCopies(deployed, inspections).filter((copy) => copy.synced);
   const notInspected = unreachable.filter(({ jump }) => jump !== undefined).map(({ name }) => name);
   return deployed.machines.filter(
     ({ name, role }) =>
@@ -262,7 +261,7 @@ function countAbsentDatabases(
 function prependStateHint(findings: Finding[]): Finding[] {
   const state = findings.find(({ what }) => what === STATE_SUBJECT);
   if (!state) return findings;
-  return findings.map((each) => (each === state ? each : { ...each, mend: `first ${state.mend}; then ${each.mend}` }));
+  return findings.map((each) => (each === state ? each : { ...each, hint: `first ${state.hint}; then ${each.hint}` }));
 }
 
 /** Disables automatic repair of databases while a redeployment could decide which copy of the data survives. */
@@ -276,14 +275,14 @@ function withholdDatabaseRepairs(
   return findings.map((finding) => {
     const { repair, ...rest } = finding;
     if (!databases.has(finding.where) || repair === undefined) return finding;
-    return { ...rest, mend: `${dataRisk}. ${DATABASE_OUTAGE_HINT}` };
+    return { ...rest, hint: `${dataRisk}. ${DATABASE_OUTAGE_HINT}` };
   });
 }
 
 function createMissingUrlsFinding(): Finding {
   return {
     ...{ check: "outside", where: "stack", what: "URLs", severity: "unknown", expected: "listed in the stack outputs" },
-    ...{ found: "missing, because the first pulumi up was killed before it saved them", mend: "pulumi up" },
+    ...{ found: "missing, because the first pulumi up was killed before it saved them", hint: "pulumi up" },
   };
 }
 
@@ -316,7 +315,7 @@ function checkOrReportError<T>(
       severity: "unknown",
       expected,
       found: seen.message,
-      mend: "fix this error, then run ha-cluster verify again",
+      hint: "fix this error, then run ha-cluster verify again",
     },
   ];
 }

@@ -16,7 +16,7 @@ export async function warnAllocationPoolOverlap({ source, external }: Plan): Pro
       .map((pool) => ({
         path: "external.vipRanges",
         cause: `${range} overlaps the subnet's allocation pool ${pool}, so Neutron may allocate the range's unused addresses to other servers`,
-        mend: "ask the provider to remove the range from the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
+        hint: "ask the provider to remove the range from the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
       })),
   );
 }

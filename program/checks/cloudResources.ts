@@ -68,7 +68,7 @@ function imageNotFound(path: string, node: PlannedServer, reason: string): Probl
   return {
     path,
     cause: `image ${node.image!} was not found in this cloud: ${reason}`,
-    mend: "use a name from `openstack image list`",
+    hint: "use a name from `openstack image list`",
   };
 }
 
@@ -76,7 +76,7 @@ function zoneNotFound(node: PlannedServer, names: readonly string[]): Problem {
   return {
     path: zoneKeyOf(node),
     cause: `zone ${node.availabilityZone} was not found; this cloud has ${listNames(names)}`,
-    mend: "use one of these zones",
+    hint: "use one of these zones",
   };
 }
 
@@ -114,7 +114,7 @@ export async function checkCloudResources(
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   const failed = change.kept.filter(
-    ({ planned, current }) => current.failed !== undefined && change.held.includes(planned.id),
+    ({ planned, current }) => current.failed !== undefined && change.protectedServers.includes(planned.id),
   );
   const releases = checkImageReleases(plan, deployed, change);
   const [addressProblems, quotaProblems, memoryProblems, network, ...problems] = await Promise.all([
@@ -144,14 +144,14 @@ async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }:
     networkId = (await openstack.networking.getNetwork({ name })).id;
   } catch (error) {
     const cause = `network ${name} was not found in this cloud: ${providerErrorMessage(error)}`;
-    return [{ path: "external.network", cause, mend: "use a name from `openstack network list`" }];
+    return [{ path: "external.network", cause, hint: "use a name from `openstack network list`" }];
   }
   if (deployedId !== undefined && networkId !== deployedId)
     return [
       {
         path: "external.network",
         cause: `${name} is not the network that the load balancers are attached to; changing it would replace all of them at once`,
-        mend: "use the name of their current network, or create a new stack for the new network",
+        hint: "use the name of their current network, or create a new stack for the new network",
       },
     ];
   const subnets = [
@@ -166,7 +166,7 @@ function zoneQueryFailed({ planned, current }: ServerPair, reason: string): Prob
   return {
     path: zoneKeyOf(planned),
     cause: `is ${planned.availabilityZone}, but the state records ${current.zone}, and querying Nova for the zone of ${current.hostname} failed: ${reason}`,
-    mend: "if the server was deleted, recreate it with `pulumi up --refresh` in the old zone, then change the zone",
+    hint: "if the server was deleted, recreate it with `pulumi up --refresh` in the old zone, then change the zone",
   };
 }
 
@@ -178,7 +178,7 @@ async function checkFailedResize({ planned, current }: ServerPair): Promise<Prob
   return {
     path: serverKeyOf(planned),
     cause: `resizing ${current.hostname} to ${current.flavor} failed (${current.failed!}); ${detail}`,
-    mend: "fix that error, run `pulumi refresh`, then run `pulumi up` with either the new or the old flavor",
+    hint: "fix that error, run `pulumi refresh`, then run `pulumi up` with either the new or the old flavor",
   };
 }
 
@@ -197,19 +197,19 @@ async function checkFlavor(
   const path = flavorKeyOf(planned);
   const [currentDisk, newDisk] = await Promise.all([queryDiskSize(current.flavor), queryDiskSize(wanted)]);
   if (typeof newDisk === "string") {
-    const mend = `use a name from \`openstack flavor list\`${
+    const hint = `use a name from \`openstack flavor list\`${
       lost
         ? `. Set it for ${planned.datacenter} only, delete the server (\`openstack server delete ${current.hostname}\`), then run \`pulumi up --refresh\``
         : ""
     }`;
-    return { path, cause: `flavor ${wanted} was not found in this cloud: ${newDisk}`, mend };
+    return { path, cause: `flavor ${wanted} was not found in this cloud: ${newDisk}`, hint };
   }
   // If the old flavor was retired, its disk size is unknown and Nova decides.
   if (!onDisk || typeof currentDisk === "string" || newDisk >= currentDisk) return undefined;
   return {
     path,
     cause: `${wanted} has a disk of ${newDisk} GiB, but ${current.hostname} has ${currentDisk} GiB (${current.flavor}), and Nova cannot shrink a disk`,
-    mend: `use a flavor with a disk of ${currentDisk} GiB or more`,
+    hint: `use a flavor with a disk of ${currentDisk} GiB or more`,
   };
 }
 

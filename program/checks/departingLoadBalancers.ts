@@ -16,22 +16,22 @@ type PortState = "open" | "refused" | "none";
  * running. Either could take the VIPs as soon as the others drop it from their configuration.
  */
 export async function checkDepartingLoadBalancers(
-  { leaving, away }: Pick<Change, "leaving" | "away">,
+  { leaving, unreachable }: Pick<Change, "leaving" | "unreachable">,
   probe: (host: string) => Promise<PortState> = (host) => probePort(host, 22),
 ): Promise<Problem[]> {
-  const problems = leaving.map(async ({ id, role, pushed, way: address, hostname }): Promise<Problem[]> => {
+  const problems = leaving.map(async ({ id, role, pushed, sshAddress: address, hostname }): Promise<Problem[]> => {
     if (role !== "load-balancer" || !pushed || address === undefined) return [];
     const portState = await probe(address);
     const datacenter = datacenterOf(id);
     const path = formatKeyPath(["datacenters", datacenter]);
-    if (away.includes(id))
+    if (unreachable.includes(id))
       return portState === "none"
         ? []
         : [
             {
               path,
               cause: `is declared lost, but ${hostname} is running (${address}). It would take the VIPs once the other load balancers drop it`,
-              mend: `remove ${id} from ${SWITCHES.lostServers}, or, if it is too broken to hand over, first run \`openstack server stop ${hostname}\``,
+              hint: `remove ${id} from ${SWITCHES.lostServers}, or, if it is too broken to hand over, first run \`openstack server stop ${hostname}\``,
             },
           ];
     if (portState === "open") return [];
@@ -40,7 +40,7 @@ export async function checkDepartingLoadBalancers(
       {
         path,
         cause: `was removed from the stack file, but ${hostname} does not answer (${address}), so the datacenter's servers cannot be decommissioned`,
-        mend: `make it reachable again. If it is permanently lost and the other databases are synced (\`ha-cluster verify\`), run \`${SWITCHES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
+        hint: `make it reachable again. If it is permanently lost and the other databases are synced (\`ha-cluster verify\`), run \`${SWITCHES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
       },
     ];
   });

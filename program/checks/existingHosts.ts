@@ -66,7 +66,7 @@ export function checkExistingHosts(
     ...Object.entries(withoutSftpByPath).flatMap(([path, names]) =>
       names.length === 0
         ? []
-        : [{ path, cause: `${listNames(names)}: ${SFTP_UNAVAILABLE.cause}`, mend: SFTP_UNAVAILABLE.mend }],
+        : [{ path, cause: `${listNames(names)}: ${SFTP_UNAVAILABLE.cause}`, hint: SFTP_UNAVAILABLE.hint }],
     ),
     ...(mismatched.length === 0 || canRotateVrrpPassword(plan, deployed)
       ? []
@@ -74,7 +74,7 @@ export function checkExistingHosts(
           {
             path: "vrrp.password",
             cause: `differs from the password on ${listNames(mismatched.map(({ name }) => name))}. All VRRP instances use it, so during the rollout the load balancers would ignore each other and two would hold the VIPs`,
-            mend: "first change it on all hosts at the same time; see docs/turn-over-secrets.md",
+            hint: "first change it on all hosts at the same time; see docs/turn-over-secrets.md",
           },
         ]),
   ];
@@ -92,7 +92,7 @@ function findTakeoverProblems(hosts: readonly ExistingHostFacts[], plan: Plan, d
       problems.push({
         path: `machines.loadBalancers.${datacenter}`,
         cause: `Cannot read the HAProxy and keepalived configuration of ${name} before the takeover: ${config.error}`,
-        mend: "Check the host's address, user and hostKey, and that the user may run sudo. `ha-cluster preflight` tests the login.",
+        hint: "Check the host's address, user and hostKey, and that the user may run sudo. `ha-cluster preflight` tests the login.",
       });
   }
   const loss = checkTakeover(plan, readable);
@@ -100,7 +100,7 @@ function findTakeoverProblems(hosts: readonly ExistingHostFacts[], plan: Plan, d
     problems.push({
       path: "machines.acceptLostRules",
       cause: `${loss.hosts.join(", ")} ${loss.message}`,
-      mend: loss.fix,
+      hint: loss.fix,
     });
   return problems;
 }

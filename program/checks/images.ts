@@ -55,7 +55,7 @@ export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promi
     {
       path: imageKeyOf(node),
       cause: `${node.image!} has a newer ${upgrade.title}. Once two databases are upgraded, the only way to roll back is to restore a backup`,
-      mend: `take a backup first (${upgrade.guide})`,
+      hint: `take a backup first (${upgrade.guide})`,
     },
   ];
 }
@@ -94,7 +94,7 @@ async function checkJoiningServer(node: PlannedServer, plan: Plan, change: Chang
     return {
       path: imageKeyOf(node),
       cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first to get it`,
-      mend: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
+      hint: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
     };
   };
   return (await Promise.all(peersOf(node, change).map(checkPeer))).flatMap((each) => each ?? []);
@@ -106,7 +106,7 @@ async function checkSameRelease(node: PlannedServer, peer: DeployedServer): Prom
   return {
     path: imageKeyOf(node),
     cause: `${node.image!} is ${wanted}, but ${peer.hostname} runs a different release, so ${node.id} could not exchange data with it`,
-    mend: `use an image of the same release as ${peer.hostname}`,
+    hint: `use an image of the same release as ${peer.hostname}`,
   };
 }
 
@@ -119,7 +119,7 @@ async function checkPinnedVersions(
   return {
     path: "loadBalancers.packages",
     cause: `${planned.image!} is ${wanted}, but ${listNames(versions)} came from the release that ${current.hostname} runs`,
-    mend: "remove this key, or, if no load balancer stays on the old release, pin versions that the new release has",
+    hint: "remove this key, or, if no load balancer stays on the old release, pin versions that the new release has",
   };
 }
 

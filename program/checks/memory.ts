@@ -24,7 +24,7 @@ export async function checkMemory({ source, appServers }: Plan): Promise<Problem
         {
           path: formatKeyPath(["appServers", node.group, "processes"]),
           cause: `${processes} processes need ${processes * perProcess} MiB of memory even with the smallest application, but ${node.flavor!} has ${available}`,
-          mend: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${flavorKeyOf(node)}\``,
+          hint: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${flavorKeyOf(node)}\``,
         },
       ];
     }),

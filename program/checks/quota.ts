@@ -12,7 +12,7 @@ import { providerErrorMessage } from "../cloud/providerError";
 
 /** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
 interface QuotaHeadroom {
-  left: number;
+  remaining: number;
   limit: number;
 }
 
@@ -44,7 +44,7 @@ export async function checkQuotas(
     const reason = flavors.get(node.flavor!);
     if (typeof reason !== "string") return [];
     const cause = `flavor ${node.flavor!} was not found in this cloud: ${reason}`;
-    return [{ path: flavorKeyOf(node), cause, mend: "use a name from `openstack flavor list`" }];
+    return [{ path: flavorKeyOf(node), cause, hint: "use a name from `openstack flavor list`" }];
   });
   if (unknown.length > 0) return firstProblemPerPath(unknown);
   const sum = (of: keyof FlavorSize): number =>
@@ -67,13 +67,13 @@ export async function checkQuotas(
 
 function findExceededQuotas(wanted: Record<string, number>, available: Record<string, QuotaHeadroom>): Problem[] {
   return Object.entries(wanted).flatMap(([resource, count]) => {
-    const { left, limit } = available[resource] ?? { left: Infinity, limit: Infinity };
-    if (count <= left) return [];
+    const { remaining, limit } = available[resource] ?? { remaining: Infinity, limit: Infinity };
+    if (count <= remaining) return [];
     return [
       {
         path: `(quota of ${resource})`,
-        cause: `this change needs ${count} more, but the project has ${left} of ${limit} left`,
-        mend: "ask the provider for a larger quota, or use fewer or smaller servers; `openstack quota show --usage` shows the current usage",
+        cause: `this change needs ${count} more, but the project has ${remaining} of ${limit} left`,
+        hint: "ask the provider for a larger quota, or use fewer or smaller servers; `openstack quota show --usage` shows the current usage",
       },
     ];
   });
@@ -89,7 +89,7 @@ function checkServerGroupSizes(plan: Plan, created: readonly PlannedServer[], li
       {
         path: serverKeyOf(newServer),
         cause: `${nodes.length} servers would be in one server group, but the project's limit is ${limit} per group`,
-        mend: "ask the provider for a larger quota `server-group-members`, or use fewer servers",
+        hint: "ask the provider for a larger quota `server-group-members`, or use fewer servers",
       },
     ];
   });
@@ -164,5 +164,5 @@ async function queryNeutronQuotas(session: CloudSession): Promise<Record<string,
 
 /** Nova and Neutron both report an unlimited quota as -1. */
 function toHeadroom(limit = -1, used = 0): QuotaHeadroom {
-  return limit < 0 ? { left: Infinity, limit: Infinity } : { left: Math.max(limit - used, 0), limit };
+  return limit < 0 ? { remaining: Infinity, limit: Infinity } : { remaining: Math.max(limit - used, 0), limit };
 }

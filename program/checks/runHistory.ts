@@ -9,7 +9,7 @@ import { isTiedToDatacenter } from "../../core/plan/servers";
 
 /** The author of this run, and the problems that arise if it would overwrite a newer run. */
 export interface RunHistory {
-  by: RunAuthor;
+  author: RunAuthor;
   problems: Problem[];
   /** Records this run in the cloud before it starts. @returns the run note that the cloud holds afterwards */
   note: () => Promise<string | undefined>;
@@ -36,7 +36,7 @@ export async function checkRunHistory(
       ? { commit: false, file: false }
       : await findMissingHistory(folder, file, author, rollout.by);
   return {
-    by: author,
+    author,
     problems: checkOverwrite(rollout, author, missing, notes?.texts ?? [], overwriteRun),
     note: async () => {
       const text = formatRunNote(rollout.number + 1, author);

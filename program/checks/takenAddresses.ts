@@ -80,10 +80,10 @@ async function checkAddressIsFree(
   const port = `port ${name === undefined || name === "" ? id : `${name} (${id})`}`;
   if (deviceId !== undefined && deviceId === machine) return undefined;
   if (deviceId !== undefined && deviceId !== "")
-    return { path, cause: `${address} is taken by ${port} of device ${deviceId}`, mend: "use a free address" };
+    return { path, cause: `${address} is taken by ${port} of device ${deviceId}`, hint: "use a free address" };
   return {
     path,
     cause: `${address} is taken by ${port}, which is not attached to a server`,
-    mend: `if an interrupted run of this stack created the port, run \`ha-cluster recover run\`. If the port only reserves the address for this cluster, which creates its own, run \`openstack port delete ${id}\`. Otherwise use a free address`,
+    hint: `if an interrupted run of this stack created the port, run \`ha-cluster recover run\`. If the port only reserves the address for this cluster, which creates its own, run \`openstack port delete ${id}\`. Otherwise use a free address`,
   };
 }

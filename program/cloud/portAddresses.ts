@@ -35,7 +35,7 @@ export async function checkSubnetExists(
     return {
       path,
       cause: `${cidr} is not a subnet of ${network}: ${providerErrorMessage(error)}`,
-      mend: `use a subnet from \`openstack subnet list --network ${network}\``,
+      hint: `use a subnet from \`openstack subnet list --network ${network}\``,
     };
   }
 }
@@ -50,13 +50,13 @@ export async function checkSubnetExists(
  */
 export async function addPortAddresses(
   plan: Pick<Plan, "external">,
-  { kept, moves }: Pick<Change, "kept" | "moves">,
+  { kept, transitions }: Pick<Change, "kept" | "transitions">,
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   const changes = kept.flatMap(({ planned: node, current }): AddressChange[] => {
-    const move = moves[node.id];
+    const move = transitions[node.id];
     if (node.role !== "load-balancer" || current.externalPort === undefined || !changesAddresses(move)) return [];
-    const former = (move!.transition!.formerly[node.id] ?? []).map(({ address }) => address);
+    const former = (move!.transition!.previousAddresses[node.id] ?? []).map(({ address }) => address);
     return [{ node, port: current.externalPort, deployed: current.addresses.external ?? [], former }];
   });
   if (changes.length === 0) return [];
@@ -70,9 +70,12 @@ export async function addPortAddresses(
     for (const undo of rollbacks) await undo().catch(() => undefined);
     return [
       {
-        path: keyOfAddressChange(Object.values(moves[change.node.id]!.transition!.formerly).flat()[0]!, plan),
+        path: keyOfAddressChange(
+          Object.values(transitions[change.node.id]!.transition!.previousAddresses).flat()[0]!,
+          plan,
+        ),
         cause: `cannot add the new addresses to the port of ${change.node.id}: ${error instanceof Error ? error.message : String(error)}`,
-        mend: "use addresses that are free and belong to a subnet of the same network",
+        hint: "use addresses that are free and belong to a subnet of the same network",
       },
     ];
   }

@@ -27,7 +27,7 @@ export async function checkCloudRole(
   } catch {
     return []; // probeAddresses reports a failed login.
   }
-  return [{ path: "external.network", cause: "the cloud user has only the role reader", mend: MEMBER_ROLE_HINT }];
+  return [{ path: "external.network", cause: "the cloud user has only the role reader", hint: MEMBER_ROLE_HINT }];
 }
 
 /**
@@ -54,16 +54,16 @@ export async function probeAddresses(
       // An existing server needs no new port, so other reasons to refuse one, such as a full quota, do not apply.
       if (machine !== undefined && !ALREADY_ALLOCATED.test(why)) return [];
       if (!ALREADY_ALLOCATED.test(why))
-        return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, mend: fixForStatus(status) }];
+        return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, hint: fixForStatus(status) }];
       if (await isPortVisible(session, network, address)) return [];
       return [
-        { path, cause: `${address} is taken by a port that this project cannot see`, mend: USE_ASSIGNED_ADDRESS_HINT },
+        { path, cause: `${address} is taken by a port that this project cannot see`, hint: USE_ASSIGNED_ADDRESS_HINT },
       ];
     });
     const found = (await Promise.all(problems)).flat();
     // Missing permissions and cloud failures affect every address, so report them once.
     return found.filter(
-      (each) => each.mend === USE_ASSIGNED_ADDRESS_HINT || each === found.find(({ mend }) => mend === each.mend),
+      (each) => each.hint === USE_ASSIGNED_ADDRESS_HINT || each === found.find(({ hint }) => hint === each.hint),
     );
   } catch (error) {
     if (error instanceof pulumi.RunError) throw error;

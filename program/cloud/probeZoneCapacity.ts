@@ -31,10 +31,10 @@ const NO_CAPACITY_FAULT = /no valid host|affinity/i;
 export async function probeZoneCapacity(
   { serverGroups }: Pick<Deployed, "serverGroups">,
   clusterName: string,
-  changeWith: (capacity: ZoneCapacity) => Pick<Change, "route" | "images">,
+  changeWith: (capacity: ZoneCapacity) => Pick<Change, "zoneMoves" | "images">,
   openSession: () => Promise<CloudSession>,
   pause = 1000,
-): Promise<{ rooms: ZoneCapacity; problems: Problem[] }> {
+): Promise<{ zoneCapacity: ZoneCapacity; problems: Problem[] }> {
   const capacity: Record<string, boolean> = {};
   const stopped = new AbortController();
   // Ctrl-C also reaches this process, and would leave the probe server behind.
@@ -47,8 +47,8 @@ export async function probeZoneCapacity(
   let prober: CapacityProber | undefined;
   try {
     for (;;) {
-      const { route, images } = changeWith(capacity);
-      step = route.unasked[0];
+      const { zoneMoves, images } = changeWith(capacity);
+      step = zoneMoves.unprobed[0];
       if (step === undefined) break;
       const { role, image, flavor } = step.planned;
       const group = serverGroups[role];
@@ -62,20 +62,20 @@ export async function probeZoneCapacity(
       });
     }
     await prober?.deleteProbes();
-    return { rooms: capacity, problems: [] };
+    return { zoneCapacity: capacity, problems: [] };
   } catch (error) {
     await prober?.deleteProbes().catch(() => undefined);
-    return { rooms: capacity, problems: step ? [probeFailed(step, error)] : [] };
+    return { zoneCapacity: capacity, problems: step ? [probeFailed(step, error)] : [] };
   } finally {
     for (const signal of signals) process.off(signal, stop);
   }
 }
 
-function probeFailed({ planned, beside: neighbors }: ZoneMove, error: unknown): Problem {
+function probeFailed({ planned, peersInZone: neighbors }: ZoneMove, error: unknown): Problem {
   return {
     path: zoneKeyOf(planned),
     cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${listNames(neighbors)}, but the zone's capacity could not be probed: ${error instanceof Error ? error.message : String(error)}`,
-    mend: `fix that error, or ${FREE_ZONE_HINT}`,
+    hint: `fix that error, or ${FREE_ZONE_HINT}`,
   };
 }
 

@@ -16,9 +16,9 @@ function describeServerFault(node: PlannedServer, { fault }: NovaServer): Proble
     ? {
         path: flavorKeyOf(node),
         cause,
-        mend: `the zone has no capacity for it: use a smaller flavor, change ${zoneKeyOf(node)}, or contact the provider; ${nextStep}`,
+        hint: `the zone has no capacity for it: use a smaller flavor, change ${zoneKeyOf(node)}, or contact the provider; ${nextStep}`,
       }
-    : { path: serverKeyOf(node), cause, mend: `report this error to the provider; ${nextStep}` };
+    : { path: serverKeyOf(node), cause, hint: `report this error to the provider; ${nextStep}` };
 }
 
 function describeServerFaults(nodes: readonly PlannedServer[], failed: readonly NovaServer[]): Problem[] {

@@ -20,16 +20,16 @@ export interface HostFacts {
   nonlocalBind: boolean;
   ipv6Disabled: boolean;
   /**
-   * Interfaces that accept IPv6 router advertisements. `routesByRouter` lists those whose default route comes from one.
+   * Interfaces that accept IPv6 router advertisements. `raRouteInterfaces` lists those whose default route comes from one.
    */
-  obeysRouters: string[];
-  routesByRouter: string[];
+  acceptRaInterfaces: string[];
+  raRouteInterfaces: string[];
   /** Daemons that unattended-upgrades may restart. */
   unattended: string[];
   /** Whether ha-cluster has already adopted the host. */
   adopted: boolean;
   /** Names that an application deployment would use but that already exist on the host. */
-  taken: string[];
+  conflictingNames: string[];
   /** The paths of all entries in /var/cache. */
   caches: string[];
   /** The longest value of each timeout in the host's haproxy.cfg, in seconds. */
@@ -64,11 +64,11 @@ export function parseHostFacts(text: string, startedAt: number, finishedAt: numb
     sourcesInterfaces: firstValue("sources-interfaces") === "yes",
     nonlocalBind: firstValue("nonlocal-bind") === "1",
     ipv6Disabled: firstValue("ipv6-disabled") === "1",
-    obeysRouters: rowsOf("obeys-routers").map(([name]) => name!),
-    routesByRouter: rowsOf("route-by-router").map(([name]) => name!),
+    acceptRaInterfaces: rowsOf("obeys-routers").map(([name]) => name!),
+    raRouteInterfaces: rowsOf("route-by-router").map(([name]) => name!),
     unattended: rowsOf("unattended").map(([daemon]) => daemon!),
     adopted: firstValue("adopted") === "yes",
-    taken: rowsOf("taken").map(([place]) => place!),
+    conflictingNames: rowsOf("taken").map(([place]) => place!),
     caches: rowsOf("cache").map((words) => words.join(" ")),
     timeouts: toRecord("timeout", Number),
   };
@@ -88,7 +88,7 @@ function parseEndpoint(text: string): Endpoint {
 export interface VrrpCapture {
   adverts: { interface: string; source: string; routerId: number }[];
   /** The tags of the test packets that reached the host's interface. */
-  seen: Set<string>;
+  receivedTags: Set<string>;
   /** The tags of the test packets that also passed the host's firewall. */
   passed: Set<string>;
 }
@@ -101,7 +101,7 @@ export function parseVrrpCapture(text: string): VrrpCapture {
     adverts: lines
       .filter(([kind]) => kind === "advert")
       .map(([, name, source, routerId]) => ({ interface: name!, source: source!, routerId: Number(routerId) })),
-    seen: tagsOf("seen"),
+    receivedTags: tagsOf("seen"),
     passed: tagsOf("passed"),
   };
 }

@@ -6,13 +6,13 @@ export interface HostFinding {
   level: "problem" | "warning";
   host: string;
   what: string;
-  mend: string;
+  hint: string;
 }
 
 /** The message for a host without SFTP. It also applies to a deployed host whose sshd configuration has changed. */
 export const SFTP_UNAVAILABLE = {
   cause: "sshd does not offer sftp, which is needed to copy the scripts",
-  mend: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
+  hint: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
 };
 
 export function checkHostReachable({
@@ -26,7 +26,7 @@ export function checkHostReachable({
   const hint = /sudo/.test(unreachable)
     ? "give the user passwordless sudo: `USER ALL=(ALL) NOPASSWD: ALL` in /etc/sudoers.d"
     : "check the address, port, user, key and hostKey in the stack file; ssh must log in without a prompt";
-  return [{ level: "problem", host: host.name, what: `cannot be inspected: ${unreachable}`, mend: hint }];
+  return [{ level: "problem", host: host.name, what: `cannot be inspected: ${unreachable}`, hint }];
 }
 
 /** Checks the basic requirements for deploying to a host: OS release, tools, and writable disk space. */
@@ -37,7 +37,7 @@ export function checkHostPrerequisites(
 ): HostFinding[] {
   const findings: HostFinding[] = [];
   const add = (level: HostFinding["level"], what: string, hint: string): void =>
-    void findings.push({ level, host: host.name, what, mend: hint });
+    void findings.push({ level, host: host.name, what, hint });
   if (host.release !== undefined && facts.release !== undefined && host.release !== facts.release)
     add(
       "problem",
@@ -47,7 +47,7 @@ export function checkHostPrerequisites(
   for (const tool of facts.missing.filter((each) => needed.tools.includes(each)))
     if (tool === "openssl")
       add("warning", "openssl is missing", "run apt-get install openssl; without it, deployments cannot check TLS");
-    else if (tool === "sftp") add("problem", SFTP_UNAVAILABLE.cause, SFTP_UNAVAILABLE.mend);
+    else if (tool === "sftp") add("problem", SFTP_UNAVAILABLE.cause, SFTP_UNAVAILABLE.hint);
     else add("problem", `${tool} is missing`, `install the package that provides ${tool}`);
   for (const [folder, mib] of Object.entries(facts.free))
     if (mib < needed.mib)

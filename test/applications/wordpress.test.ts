@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { applicationIn } from "../lab/application";
+import { appShellIn } from "../lab/application";
 import { removeLeftovers } from "../lab/leftovers";
-import { cluster, done, lab, open, stackFile, VIPS } from "../lab/support";
+import { cluster, runCliOrFail, lab, openTestStack, stackFile, VIPS } from "../lab/support";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
@@ -17,7 +17,7 @@ const OLD_POSTS = Array.from({ length: 40 }, (_, index) => `Old post ${index}`);
 
 /** Runs a query as the application does, through the internal VIP. */
 function query(sql: string): Promise<string> {
-  return applicationIn("dc1")(
+  return appShellIn("dc1")(
     `MYSQL_PWD=$DATABASE_PASSWORD mariadb --default-character-set=utf8mb4 -h $DATABASE_HOST -u $DATABASE_USER -Ne "${sql}" $DATABASE_NAME`,
   );
 }
@@ -37,13 +37,13 @@ describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
     dump = await dumpStandaloneSite(folder.path, OLD_POSTS);
     await removeLeftovers();
     const file = stackFile().delete("services.web.healthCheck").set("appServers.app", { runtime: "php", release });
-    stack = await open(file, folder.path);
+    stack = await openTestStack(file, folder.path);
     await stack.up();
   });
   after(() => removeLeftovers().finally(() => folder.remove()));
 
   test("`import` loads the dump, and every post is unchanged", async (t) => {
-    t.diagnostic(await done("import", stack, dump, "--yes"));
+    t.diagnostic(await runCliOrFail("import", stack, dump, "--yes"));
     // WordPress fails its health check while the import locks it out of the database.
     const homePage = () => browser("ipv4").request("/");
     await until("the site to be back in rotation", homePage, ({ status }) => status === 200, { seconds: 15 });
@@ -74,7 +74,7 @@ describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
         (csv) => csv.match(/-app-.*,UP,.*,L7OK,404,/g)?.length === 3,
       );
     }
-    await new Verifier(stack).clean();
+    await new Verifier(stack).waitUntilClean();
   });
 
   test("after the database writer loses power, every post is still there, and new posts can be published", async () => {

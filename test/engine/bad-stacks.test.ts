@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
 import { Stack } from "../../clients/pulumi/stack";
-import { tenth } from "../support/randomCases";
+import { sampleSlowCases } from "../support/randomCases";
 import { temporaryFolder } from "../support/folder";
-import { badStacks, basesOf, FOLDER } from "../unit/core/config/fixtures/bad-stacks";
+import { badStacks, basesOf, BAD_STACKS_FOLDER } from "../unit/core/config/fixtures/bad-stacks";
 
 interface StackYaml {
   encryptionsalt: string;
@@ -23,9 +23,9 @@ function read(path: string): StackYaml {
  */
 function merged(name: string): string {
   const dev = read(join(__dirname, "..", "..", "Pulumi.dev.yaml"));
-  const path = join(FOLDER, name);
+  const path = join(BAD_STACKS_FOLDER, name);
   if (name.startsWith("yaml-")) return readFileSync(path, "utf8");
-  const layers = [...basesOf(name), name].map((each) => read(join(FOLDER, each)).config);
+  const layers = [...basesOf(name), name].map((each) => read(join(BAD_STACKS_FOLDER, each)).config);
   const config = Object.assign({}, ...layers) as StackYaml["config"];
   const text = stringify({ encryptionsalt: dev.encryptionsalt, config });
   const { secure } = dev.config["ha-cluster:rootSecret"] as { secure: string };
@@ -49,7 +49,7 @@ describe("`pulumi preview` rejects invalid stack files", { concurrency: 2 }, () 
   const bad = badStacks();
   // Run all YAML cases, because Pulumi has its own parser. The unit tests cover the others, so a sample is enough.
   const ofYaml = bad.filter(({ name }) => name.startsWith("yaml-"));
-  for (const { name, expected } of [...ofYaml, ...tenth(bad.filter((each) => !ofYaml.includes(each)))]) {
+  for (const { name, expected } of [...ofYaml, ...sampleSlowCases(bad.filter((each) => !ofYaml.includes(each)))]) {
     test(name, async () => {
       const configFile = join(folder.path, `Pulumi.${name}`);
       writeFileSync(configFile, merged(name));

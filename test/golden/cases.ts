@@ -4,16 +4,16 @@ import type { ConfigFile } from "../../core/base/file";
 import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../core/render/files";
 import {
   dualStack,
-  elaborate,
-  existing,
-  existingElaborate,
-  existingHosts,
+  fullFeaturedStack,
+  stackOnExistingHosts,
+  fullFeaturedExistingStack,
+  stackWithExistingAppHosts,
   ipv4Only,
-  type Raw,
-  routed,
+  type RawStack,
+  stackWithRouting,
   specOf,
 } from "../support/specs";
-import { READERS } from "./releases/roots";
+import { TESTABLE_RELEASES } from "./releases/roots";
 import { SAMPLES } from "../support/samples";
 import { type OsRelease, OS_RELEASES } from "../../core/config/hosts";
 
@@ -26,67 +26,69 @@ export interface GoldenCase {
   files: ConfigFile[];
 }
 
-export const EXPECTED = join(__dirname, "expected");
+export const EXPECTED_FOLDER = join(__dirname, "expected");
 
 const POSTGRESQL = dualStack({ database: { engine: "postgresql", readPort: 5433 } });
 
-function load(raw: Raw): Plan {
+function planStack(raw: RawStack): Plan {
   return createPlan(specOf(raw));
 }
 
-function balancer(name: string, raw: Raw, id: string): GoldenCase {
-  const planned = load(raw);
-  const node = byId(planned.loadBalancers, id);
+function createBalancerCase(name: string, raw: RawStack, id: string): GoldenCase {
+  const planned = planStack(raw);
+  const node = findServerById(planned.loadBalancers, id);
   return { name, role: "load-balancer", release: node.release, files: loadBalancerFiles(planned, node) };
 }
 
-function byId<T extends { id: string }>(nodes: readonly T[], id: string): T {
+function findServerById<T extends { id: string }>(nodes: readonly T[], id: string): T {
   const found = nodes.find((node) => node.id === id);
   if (!found) throw new Error(`no server ${id}`);
   return found;
 }
 
 export function goldenCases(): GoldenCase[] {
-  const dual = load(dualStack());
-  const hosts = load(existingHosts({ environment: { DATABASE_HOST: "db.example.com" } }));
+  const dual = planStack(dualStack());
+  const hosts = planStack(stackWithExistingAppHosts({ environment: { DATABASE_HOST: "db.example.com" } }));
   return [
-    ...OS_RELEASES.map((release) => balancer(`existing-${release}`, existing(release), "lb-dc1")),
-    ...READERS.map((release) => balancer(`elaborate-${release}`, existingElaborate(release), "lb-dc1")),
-    ...READERS.map((release) => balancer(`routed-${release}`, routed(release), "lb-dc1")),
-    balancer("ipv4-lb-dc1", ipv4Only(), "lb-dc1"),
-    balancer("dual-lb-dc1", dualStack(), "lb-dc1"),
-    balancer("dual-lb-dc3", dualStack(), "lb-dc3"),
-    balancer("elaborate-lb-ams", elaborate(), "lb-ams"),
+    ...OS_RELEASES.map((release) => createBalancerCase(`existing-${release}`, stackOnExistingHosts(release), "lb-dc1")),
+    ...TESTABLE_RELEASES.map((release) =>
+      createBalancerCase(`elaborate-${release}`, fullFeaturedExistingStack(release), "lb-dc1"),
+    ),
+    ...TESTABLE_RELEASES.map((release) => createBalancerCase(`routed-${release}`, stackWithRouting(release), "lb-dc1")),
+    createBalancerCase("ipv4-lb-dc1", ipv4Only(), "lb-dc1"),
+    createBalancerCase("dual-lb-dc1", dualStack(), "lb-dc1"),
+    createBalancerCase("dual-lb-dc3", dualStack(), "lb-dc3"),
+    createBalancerCase("elaborate-lb-ams", fullFeaturedStack(), "lb-ams"),
     {
       name: "dual-db-dc1",
       role: "database",
       release: "debian-12",
-      files: databaseFiles(dual, byId(dual.databases, "db-dc1")),
+      files: databaseFiles(dual, findServerById(dual.databases, "db-dc1")),
     },
-    balancer("postgresql-lb-dc1", POSTGRESQL, "lb-dc1"),
+    createBalancerCase("postgresql-lb-dc1", POSTGRESQL, "lb-dc1"),
     {
       name: "postgresql-db-dc1",
       role: "database",
       release: "debian-12",
-      files: databaseFiles(load(POSTGRESQL), byId(load(POSTGRESQL).databases, "db-dc1")),
+      files: databaseFiles(planStack(POSTGRESQL), findServerById(planStack(POSTGRESQL).databases, "db-dc1")),
     },
     {
       name: "dual-db-dc3",
       role: "database",
       release: "debian-12",
-      files: databaseFiles(dual, byId(dual.databases, "db-dc3")),
+      files: databaseFiles(dual, findServerById(dual.databases, "db-dc3")),
     },
     {
       name: "dual-app-dc1-1",
       role: "app-server",
       release: "debian-12",
-      files: appServerFiles(dual, byId(dual.appServers, "app-dc1-1"), SAMPLES),
+      files: appServerFiles(dual, findServerById(dual.appServers, "app-dc1-1"), SAMPLES),
     },
     {
       name: "existing-app-web1",
       role: "app-server",
       release: "debian-12",
-      files: appServerFiles(hosts, byId(hosts.appServers, "app-web1"), SAMPLES),
+      files: appServerFiles(hosts, findServerById(hosts.appServers, "app-web1"), SAMPLES),
     },
   ];
 }

@@ -1,54 +1,57 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { createPlan } from "../../core/plan/plan";
-import { dualStack, existing, type Raw, specOf } from "../support/specs";
-import { Passage, VIP, VIP6 } from "./releases/passage";
-import { type Reader, READERS, readerRoots } from "./releases/roots";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../support/specs";
+import { HaproxySandbox, VIP, VIP6 } from "./releases/haproxySandbox";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./releases/roots";
 
 /** Every spelling of the headers that an application might trust as coming from a proxy. */
-const FORGED = [
+const PROXY_HEADER_NAMES = [
   ...["Client-IP", "Forwarded", "Proxy", "X-Client-IP", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Port"],
   ...["X-Forwarded-Proto", "X-Forwarded-Protocol", "X-Forwarded-Scheme", "X-Forwarded-Ssl", "X-Real-IP"],
 ]
   .flatMap((name) => [name, name.replaceAll("-", "_"), name.replace("-", "_"), name.replace(/-(?!.*-)/, "_")])
   .concat("SCRIPT_NAME", "PATH_INFO");
 
-const forging = FORGED.map((name) => `-H '${name}: forged'`).join(" ");
+const forgedHeaderOptions = PROXY_HEADER_NAMES.map((name) => `-H '${name}: forged'`).join(" ");
 
-function web(more: Raw): Raw {
+function webServiceWith(more: RawStack): RawStack {
   return { services: { web: { http: 80, https: 443, certificate: "www", servers: "app", ...more } } };
 }
 
 /** Upgrades a connection to the echo protocol, and stays idle for two seconds before sending data. */
-const UPGRADED = `bash -c 'exec 3<>/dev/tcp/${VIP}/80
+const IDLE_UPGRADE_SCRIPT = `bash -c 'exec 3<>/dev/tcp/${VIP}/80
 printf "GET / HTTP/1.1\\r\\nHost: www\\r\\nConnection: Upgrade\\r\\nUpgrade: echo\\r\\n\\r\\n" >&3
 sleep 2; echo still here >&3; timeout 2 cat <&3 || :'`;
 
-let roots: Record<Reader, string>;
+let roots: Record<TestableRelease, string>;
 before(async () => {
-  roots = await readerRoots();
+  roots = await prepareReleaseRoots();
 });
 
-for (const release of READERS) {
+for (const release of TESTABLE_RELEASES) {
   /** Declares a suite whose tests share one HAProxy with the given service settings. */
-  const passing = (title: string, more: Raw, tests: (open: () => Passage) => void): void => {
+  const describeWithHaproxy = (title: string, more: RawStack, tests: (open: () => HaproxySandbox) => void): void => {
     describe(`${release}: ${title}`, () => {
-      let passage: Passage;
+      let sandbox: HaproxySandbox;
       before(async () => {
-        passage = await Passage.open(createPlan(specOf(existing(release, web(more)))), roots[release]);
+        sandbox = await HaproxySandbox.open(
+          createPlan(specOf(stackOnExistingHosts(release, webServiceWith(more)))),
+          roots[release],
+        );
       });
-      after(() => passage.close());
-      tests(() => passage);
+      after(() => sandbox.close());
+      tests(() => sandbox);
     });
   };
 
-  passing("client identity headers", {}, (passage) => {
+  describeWithHaproxy("client identity headers", {}, (sandbox) => {
     for (const [url, client, scheme] of [
       [`http://${VIP}/`, VIP, "http"],
       [`https://${VIP6}/`, VIP6.slice(1, -1), "https"],
     ] as const)
       test(`forged headers are removed or replaced by HAProxy: ${scheme}`, () => {
-        const { headers } = passage().heard(url, `${forging} -H 'X-Api-Key: 1'`);
+        const { headers } = sandbox().echoRequest(url, `${forgedHeaderOptions} -H 'X-Api-Key: 1'`);
         assert.deepEqual(headers.filter(([name, value]) => name.startsWith("x-") || value === "forged").sort(), [
           ["x-api-key", "1"],
           ["x-forwarded-for", client],
@@ -58,21 +61,21 @@ for (const release of READERS) {
       });
   });
 
-  passing("TLS key exchange", {}, (passage) => {
+  describeWithHaproxy("TLS key exchange", {}, (sandbox) => {
     test("uses a fast curve even if the client prefers a slow one", () => {
       const shake = (groups: string): string =>
-        passage().inside(`openssl s_client -groups ${groups} -connect ${VIP}:443 </dev/null 2>/dev/null || :`);
+        sandbox().run(`openssl s_client -groups ${groups} -connect ${VIP}:443 </dev/null 2>/dev/null || :`);
       assert.match(shake("P-384:X25519"), /Temp Key: X25519/);
       assert.match(shake("P-521:P-256"), /Temp Key: ECDH, prime256v1/);
     });
   });
 
-  passing(
+  describeWithHaproxy(
     "underscoresInHeaders with a trusted proxy",
     { underscoresInHeaders: true, trustedProxies: [VIP] },
-    (passage) => {
+    (sandbox) => {
       test("headers with underscores are forwarded, except client identity headers", () => {
-        const { headers } = passage().heard(`http://${VIP6}/`, `${forging} -H 'X_Api_Key: 1'`);
+        const { headers } = sandbox().echoRequest(`http://${VIP6}/`, `${forgedHeaderOptions} -H 'X_Api_Key: 1'`);
         assert.deepEqual(
           headers.filter(([, value]) => ["forged", "1"].includes(value)),
           [["x_api_key", "1"]],
@@ -81,7 +84,7 @@ for (const release of READERS) {
       test("forwarding headers from the trusted proxy are kept", () => {
         const told =
           "-H 'X-Forwarded-For: 192.0.2.1, 192.0.2.2' -H 'X-Forwarded-Proto: https' -H 'X-Real-IP: 192.0.2.66'";
-        const { headers } = passage().heard(`http://${VIP}/`, told);
+        const { headers } = sandbox().echoRequest(`http://${VIP}/`, told);
         assert.deepEqual(headers.filter(([name]) => name.startsWith("x-")).sort(), [
           ["x-forwarded-for", "192.0.2.1, 192.0.2.2"],
           ["x-forwarded-for", VIP],
@@ -90,7 +93,7 @@ for (const release of READERS) {
         ]);
       });
       test("forwarding headers from other clients are replaced", () => {
-        const { headers } = passage().heard(
+        const { headers } = sandbox().echoRequest(
           `http://${VIP6}/`,
           "-H 'X-Forwarded-For: 192.0.2.1' -H 'X-Forwarded-Proto: https'",
         );
@@ -107,7 +110,7 @@ for (const release of READERS) {
     [80, 8443],
     [8080, 443],
   ] as const)
-    passing(`redirected from ${http} to ${https}`, { http, https, redirect: true }, (passage) => {
+    describeWithHaproxy(`redirected from ${http} to ${https}`, { http, https, redirect: true }, (sandbox) => {
       const shown = https === 443 ? "" : `:${https}`;
       for (const [host, wanted] of [
         ["www.example.com", "www.example.com"],
@@ -117,7 +120,7 @@ for (const release of READERS) {
       ] as const)
         test(`Host: ${host}`, () => {
           const ask = (more = ""): string =>
-            passage().curl(`http://${VIP}:${http}/a:1?b=:2`, `-H 'Host: ${host}' ${more}`);
+            sandbox().curl(`http://${VIP}:${http}/a:1?b=:2`, `-H 'Host: ${host}' ${more}`);
           for (const answer of [ask(), ask(`--request-target http://${host}/a:1?b=:2`)]) {
             assert.match(answer, /^HTTP\/1\.1 301 /);
             assert.equal(/^location: (.*)$/im.exec(answer)?.[1], `https://${wanted}${shown}/a:1?b=:2`);
@@ -130,33 +133,33 @@ for (const release of READERS) {
     [{ path: "/?status=302", status: 200 }, "L7STS/302", "GET /?status=302 HTTP/1.1", "www.example.com"],
     [{ path: "/?status=401", host: "[::1]:8080", status: 401 }, "L7OK/401", "GET /?status=401 HTTP/1.1", "[::1]:8080"],
   ] as const)
-    passing(`health check ${JSON.stringify(healthCheck)}`, { healthCheck }, (passage) => {
+    describeWithHaproxy(`health check ${JSON.stringify(healthCheck)}`, { healthCheck }, (sandbox) => {
       test(`sends Host ${host} and results in ${verdict}`, async () => {
-        assert.deepEqual(await passage().verdicts(), [verdict, verdict]);
-        const asked = passage().heard("http://198.51.100.31:8080/checked");
+        assert.deepEqual(await sandbox().healthCheckResults(), [verdict, verdict]);
+        const asked = sandbox().echoRequest("http://198.51.100.31:8080/checked");
         assert.deepEqual([asked.line, asked.headers.find(([name]) => name === "host")], [line, ["host", host]]);
       });
     });
 
-  passing("timeouts", { timeouts: { server: 1, tunnel: 4 } }, (passage) => {
+  describeWithHaproxy("timeouts", { timeouts: { server: 1, tunnel: 4 } }, (sandbox) => {
     test("a response that exceeds the server timeout becomes a 504", () => {
-      assert.match(passage().curl(`http://${VIP}/?after=2`), /^HTTP\/1\.1 504 /);
+      assert.match(sandbox().curl(`http://${VIP}/?after=2`), /^HTTP\/1\.1 504 /);
     });
     test("an upgraded connection may stay idle for longer than the server timeout", () => {
-      assert.match(passage().inside(UPGRADED), /^HTTP\/1\.1 101 [^]*\nstill here\n$/);
+      assert.match(sandbox().run(IDLE_UPGRADE_SCRIPT), /^HTTP\/1\.1 101 [^]*\nstill here\n$/);
     });
   });
 }
 
 describe("request buffering when servers have connection limits", () => {
-  let passage: Passage;
+  let sandbox: HaproxySandbox;
   before(async () => {
-    passage = await Passage.open(createPlan(specOf(dualStack())), roots["debian-12"]);
+    sandbox = await HaproxySandbox.open(createPlan(specOf(dualStack())), roots["debian-12"]);
   });
-  after(() => passage.close());
+  after(() => sandbox.close());
 
   test("a protocol upgrade is not treated as a pending request body", () => {
-    assert.match(passage.inside(UPGRADED), /^HTTP\/1\.1 101 [^]*\nstill here\n$/);
+    assert.match(sandbox.run(IDLE_UPGRADE_SCRIPT), /^HTTP\/1\.1 101 [^]*\nstill here\n$/);
   });
   test("30 WebSockets over HTTP/2 are not treated as pending request bodies", () => {
     const script = `const client = require("node:http2").connect("https://${VIP}", { rejectUnauthorized: false });
@@ -169,11 +172,11 @@ describe("request buffering when servers have connection limits", () => {
           stream.on("data", (text) => { console.log(String(text)); if (--left === 0) client.destroy(); });
         }
       });`;
-    const said = passage.inside(`timeout 10 ${process.execPath} -e '${script}' || :`).trim().split("\n");
+    const said = sandbox.run(`timeout 10 ${process.execPath} -e '${script}' || :`).trim().split("\n");
     assert.deepEqual(said.sort(), [...Array<string>(30).fill("200"), ...Array<string>(30).fill("heard")]);
   });
   test("a small request whose body never completes gets a 408 from HAProxy", () => {
     const slow = `exec 3<>/dev/tcp/${VIP}/80; printf "POST / HTTP/1.1\\r\\nHost: www\\r\\nContent-Length: 10\\r\\n\\r\\n12345" >&3; timeout 15 head -n 1 <&3`;
-    assert.match(passage.inside(`bash -c '${slow}'`), /^HTTP\/1\.1 408 /);
+    assert.match(sandbox.run(`bash -c '${slow}'`), /^HTTP\/1\.1 408 /);
   });
 });

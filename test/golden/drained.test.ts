@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
-import { type Reader, READERS, readerRoots } from "./releases/roots";
-import { Tree } from "./releases/tree";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./releases/roots";
+import { OverlayRoot } from "./releases/overlayRoot";
 
 const BALANCER = join(ROOT, "core", "scripts", "balancer");
 
@@ -33,24 +33,24 @@ backend database
 `;
 
 describe("HAProxy starts with exactly those servers drained that an operator has drained", () => {
-  let roots: Record<Reader, string>;
+  let roots: Record<TestableRelease, string>;
   before(async () => {
-    roots = await readerRoots();
+    roots = await prepareReleaseRoots();
   });
 
-  for (const release of READERS)
+  for (const release of TESTABLE_RELEASES)
     test(release, async () => {
-      const tree = new Tree(roots[release]);
+      const tree = new OverlayRoot(roots[release]);
       after(() => tree.remove());
-      mkdirSync(tree.locate("/run/haproxy"), { recursive: true });
+      mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
       tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
       tree.write("/here/ask.sh", readFileSync(join(ROOT, "core", "scripts", "push", "ask.pl"), "utf8"), 0o755);
       tree.write("/var/lib/ha-cluster/drained", ["app2", "db1", "gone"].map((name) => `${name} now ann -\n`).join(""));
       const places = {
-        STATE: tree.locate("/var/lib/ha-cluster"),
-        HAPROXY_CONFIG: tree.locate("/etc/haproxy/haproxy.cfg"),
-        HAPROXY_STATS: tree.locate("/run/haproxy/admin.sock"),
-        HERE: tree.locate("/here"),
+        STATE: tree.hostPath("/var/lib/ha-cluster"),
+        HAPROXY_CONFIG: tree.hostPath("/etc/haproxy/haproxy.cfg"),
+        HAPROXY_STATS: tree.hostPath("/run/haproxy/admin.sock"),
+        HERE: tree.hostPath("/here"),
       };
       const set = Object.entries(places).map(([name, value]) => `${name}=${value}`);
       const sh = (call: string): string =>
@@ -66,11 +66,11 @@ describe("HAProxy starts with exactly those servers drained that an operator has
           { seconds: 10 },
         );
         assert.deepEqual(statistics.match(/^.*(?= DRAIN$)/gm), ["web app2", "database db1"]);
-        assert.doesNotMatch(daemon.said, /server.state/);
+        assert.doesNotMatch(daemon.output, /server.state/);
       } catch (error) {
-        throw new Error(`haproxy output:\n${daemon.said}`, { cause: error });
+        throw new Error(`haproxy output:\n${daemon.output}`, { cause: error });
       } finally {
-        await daemon.end();
+        await daemon.stop();
       }
     });
 });

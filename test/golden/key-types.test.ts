@@ -7,25 +7,25 @@ import { checkKeyType } from "../../core/plan/lint/checkKeyType";
 import { createPlan } from "../../core/plan/plan";
 import { loadBalancerFiles } from "../../core/render/files";
 import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes";
-import { existing, specOf } from "../support/specs";
-import { plant } from "./installFiles";
-import { VIP } from "./releases/passage";
-import { readerRoots } from "./releases/roots";
+import { stackOnExistingHosts, specOf } from "../support/specs";
+import { installFiles } from "./installFiles";
+import { VIP } from "./releases/haproxySandbox";
+import { prepareReleaseRoots } from "./releases/roots";
 
 let root: string;
 before(async () => {
-  root = (await readerRoots())["debian-12"];
+  root = (await prepareReleaseRoots())["debian-12"];
 });
 
 // curl accepts explicit curve parameters in a self-signed certificate, so this test cannot show their rejection.
 for (const type of Object.keys(KEY_TYPES).filter((each) => each !== "explicit") as KeyType[])
   test(`${type} is refused exactly if curl cannot complete a handshake with HAProxy`, async () => {
-    const planned = createPlan(specOf(existing()));
+    const planned = createPlan(specOf(stackOnExistingHosts()));
     const node = planned.loadBalancers[0]!;
     const { certificate, key } = createCertificate(type);
-    const tree = plant(loadBalancerFiles(planned, node), root);
+    const tree = installFiles(loadBalancerFiles(planned, node), root);
     tree.write("/etc/haproxy/certs/www.pem", certificate + key);
-    mkdirSync(tree.locate("/run/haproxy"), { recursive: true });
+    mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
     const haproxy = tree.start(
       "haproxy -db -f /etc/haproxy/haproxy.cfg",
       ...[VIP, node.internal].map((address) => `ip addr add ${address} dev lo`),
@@ -33,17 +33,19 @@ for (const type of Object.keys(KEY_TYPES).filter((each) => each !== "explicit") 
     try {
       await until(
         "HAProxy to listen",
-        () => Promise.resolve(haproxy.ask("ss -Hltn")),
+        () => Promise.resolve(haproxy.runInNetwork("ss -Hltn")),
         (listeners) => listeners.includes(`${VIP}:443`),
       );
       const exitCodes = ["--tlsv1.3", "--tls-max 1.2"].map((version) =>
-        haproxy.ask(`curl -ks --max-time 10 -o /dev/null -w '%{exitcode}' ${version} https://${VIP}/ || :`).trim(),
+        haproxy
+          .runInNetwork(`curl -ks --max-time 10 -o /dev/null -w '%{exitcode}' ${version} https://${VIP}/ || :`)
+          .trim(),
       );
       // 35 is CURLE_SSL_CONNECT_ERROR.
       const expected = checkKeyType(new X509Certificate(certificate))?.isUnusable ? "35" : "0";
       assert.deepEqual(exitCodes, [expected, expected]);
     } finally {
-      await haproxy.end();
+      await haproxy.stop();
       tree.remove();
     }
   });

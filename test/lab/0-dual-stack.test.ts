@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { cluster, open, stackFile } from "./support";
+import { cluster, openTestStack, stackFile } from "./support";
 
 // Builds the cluster that the other integration tests use.
 test("the first `pulumi up` builds a cluster that serves IPv4 and IPv6", async (t) => {
@@ -13,7 +13,7 @@ test("the first `pulumi up` builds a cluster that serves IPv4 and IPv6", async (
   const caFile = join(folder.path, "ca.pem");
   writeFileSync(caFile, CERTIFICATE);
 
-  const stack = await open(stackFile(), folder.path);
+  const stack = await openTestStack(stackFile(), folder.path);
   assert.doesNotMatch(await stack.up(), /warning:/);
   for (const { url, family } of cluster.urls(["ipv4", "ipv6"]))
     await cluster.assertAllServersRespond(url, family, caFile);

@@ -6,8 +6,8 @@ import { tlsOptionsForUrl } from "../../harness/cluster";
 import { requestFromClient, requestFromHost } from "../../harness/http";
 import type { Stack } from "../../clients/pulumi/stack";
 import { CERTIFICATE } from "../support/specs";
-import { resources } from "./deployedResources";
-import { CLIENT, cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
+import { readStateResources } from "./deployedResources";
+import { CLIENT, cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./support";
 import { temporaryFolder } from "../support/folder";
 
 describe("`pulumi up` builds the cluster on IPv4", () => {
@@ -17,7 +17,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
 
   before(async () => {
     writeFileSync(caFile, CERTIFICATE);
-    stack = await open(stackFile().withoutIpv6(), folder.path);
+    stack = await openTestStack(stackFile().withoutIpv6(), folder.path);
   });
   after(() => folder.remove());
 
@@ -26,7 +26,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("the external ports and their security group are created first, without a dependency in the state", async () => {
-    const made = [...(await resources(stack))]
+    const made = [...(await readStateResources(stack))]
       .filter(([name]) => name.startsWith("openstack:"))
       .sort(([, a], [, b]) => Date.parse(a.created!) - Date.parse(b.created!));
     assert.deepEqual(

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
 import { CERTIFICATE } from "../support/specs";
-import { cluster, lab, open, stackFile, VIPS } from "./support";
+import { cluster, lab, openTestStack, stackFile, VIPS } from "./support";
 import { temporaryFolder } from "../support/folder";
 
-const BOTH = ["ipv4", "ipv6"] as const;
+const BOTH_FAMILIES = ["ipv4", "ipv6"] as const;
 
 describe("the IPv6 rollout", () => {
   const folder = temporaryFolder();
@@ -16,7 +16,7 @@ describe("the IPv6 rollout", () => {
 
   before(async () => {
     writeFileSync(caFile, CERTIFICATE);
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
   });
   after(() => folder.remove());
 
@@ -58,24 +58,24 @@ describe("the IPv6 rollout", () => {
     await stack.up();
   });
 
-  for (const { url, family } of cluster.urls(BOTH)) {
+  for (const { url, family } of cluster.urls(BOTH_FAMILIES)) {
     test(`${url} reaches every application server and passes on the client's address`, () =>
       cluster.assertAllServersRespond(url, family, caFile));
   }
 
   test("one load balancer holds the IPv4, IPv6 and internal VIPs", async () => {
-    await cluster.waitForMaster(cluster.addresses(BOTH));
+    await cluster.waitForMaster(cluster.addresses(BOTH_FAMILIES));
   });
 
   test("haproxy listens on both families on every load balancer, without ip_nonlocal_bind", async () => {
-    await cluster.assertListeningOnAllVips(BOTH);
+    await cluster.assertListeningOnAllVips(BOTH_FAMILIES);
   });
 
   test("/etc/network/interfaces has the server's own IPv6 address and no VIP", async () => {
     for (const [index, name] of cluster.loadBalancers.entries()) {
       const interfaces = await lab.sshOrThrow(name, "cat /etc/network/interfaces");
       assert.ok(interfaces.includes(`2001:db8:46:${(11 + index).toString(16)}::1/48`));
-      for (const vip of cluster.addresses(BOTH)) assert.ok(!interfaces.includes(vip));
+      for (const vip of cluster.addresses(BOTH_FAMILIES)) assert.ok(!interfaces.includes(vip));
     }
   });
 

@@ -3,7 +3,7 @@ import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { cluster, lab, open, stackFile, VIPS } from "./support";
+import { cluster, lab, openTestStack, stackFile, VIPS } from "./support";
 import { temporaryFolder } from "../support/folder";
 
 const PAIRS = Object.values(VIPS).flatMap((vip) => [vip.ipv4, vip.ipv6]);
@@ -22,7 +22,7 @@ describe("Neutron port security", () => {
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
   });
   after(() => folder.remove());
 

@@ -11,10 +11,10 @@ import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { RequestAttempt } from "../../operations/traffic/gap";
 import { groupFailures } from "../../operations/traffic/summary";
-import { listed } from "./deployedResources";
-import { cluster, lab, NAME, open, stackFile } from "./support";
+import { listNovaServers } from "./deployedResources";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
-import { stolen, withReadings } from "../support/cpuSteal";
+import { stolenCpuFraction, withCpuReadings } from "../support/cpuSteal";
 
 /**
  * New connections per second to each of the eight URLs. The client, load balancers and applications share two cores.
@@ -30,7 +30,7 @@ const FAULTS = ["planned", "power-off", "datacenter-cut-off"];
  * waiting for a CPU looks the same. A drill is therefore repeated, at most twice, if its only failures are timeouts
  * during such periods.
  */
-const STARVED = { share: 0.25, trials: 3 };
+const CPU_STEAL_RETRY = { share: 0.25, trials: 3 };
 
 describe("failover", () => {
   const folder = temporaryFolder();
@@ -38,41 +38,42 @@ describe("failover", () => {
   let setting: LabDrillSetup;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
-    setting = await openLabDrillSetup(stack, lab, join(folder.path, `Pulumi.${NAME}.yaml`), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
+    setting = await openLabDrillSetup(stack, lab, join(folder.path, `Pulumi.${STACK_NAME}.yaml`), folder.path);
   });
   after(async () => {
     await setting.fleet.close();
     folder.remove();
   });
 
-  async function tried(t: TestContext, name: string): Promise<{ trial: DrillResult; broken: Guarantee[] }> {
+  async function drillWithRetries(t: TestContext, name: string): Promise<{ trial: DrillResult; broken: Guarantee[] }> {
     for (let number = 1; ; number++) {
       const health = (): Promise<string[]> =>
         checkClusterHealth(setting.fleet, setting.vips).then(({ problems }) => problems);
-      await until("the cluster to be healthy", health, ({ length }) => length === 0, { seconds: 60, every: 500 });
+      await until("the cluster to be healthy", health, ({ length }) => length === 0, { seconds: 60, intervalMs: 500 });
       const conducted = (): Promise<DrillResult> =>
         conductDrill({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
-      const { result: trial, readings } = await withReadings(conducted);
-      const pledges = checkGuarantees(trial, computeDrillMetrics(trial.record), setting.advertInterval, 1000 / RATE);
-      const broken = pledges.filter(({ held, speed }) => !held && speed === undefined);
-      const starved = ({ at, late, milliseconds, error = "" }: RequestAttempt): boolean =>
-        error.startsWith("no answer") && stolen(readings, at, at + late + milliseconds) >= STARVED.share;
+      const { result: trial, readings } = await withCpuReadings(conducted);
+      const guarantees = checkGuarantees(trial, computeDrillMetrics(trial.record), setting.advertInterval, 1000 / RATE);
+      const broken = guarantees.filter(({ isMet, speed }) => !isMet && speed === undefined);
+      const starved = ({ at, sendDelayMs, milliseconds, error = "" }: RequestAttempt): boolean =>
+        error.startsWith("no answer") &&
+        stolenCpuFraction(readings, at, at + sendDelayMs + milliseconds) >= CPU_STEAL_RETRY.share;
       const excused =
         broken.map(({ text }) => text).join() === NO_REQUEST_FAILS &&
         trial.record.attempts.every((each) => each.ok || starved(each));
-      if (!excused || number === STARVED.trials) return { trial, broken };
+      if (!excused || number === CPU_STEAL_RETRY.trials) return { trial, broken };
       t.diagnostic(`repeating trial ${number}: requests timed out during high CPU steal`);
     }
   }
 
   for (const name of FAULTS) {
     test(`${name}: all failover guarantees are met, and the cluster recovers`, async (t) => {
-      const { trial, broken } = await tried(t, name);
-      const { bySchemes: ipv4, ...figures4 } = computeDrillMetrics(trial.record).ipv4!;
-      const { bySchemes: ipv6, ...figures6 } = computeDrillMetrics(trial.record).ipv6!;
-      const { twoMasters, apart, heal, gateway } = computeDrillMetrics(trial.record);
-      t.diagnostic(JSON.stringify({ ipv4: figures4, ipv6: figures6, gateway, twoMasters, apart, heal }));
+      const { trial, broken } = await drillWithRetries(t, name);
+      const { byScheme: ipv4, ...figures4 } = computeDrillMetrics(trial.record).ipv4!;
+      const { byScheme: ipv6, ...figures6 } = computeDrillMetrics(trial.record).ipv6!;
+      const { splitBrainMs, familiesSplitMs, heal, gateway } = computeDrillMetrics(trial.record);
+      t.diagnostic(JSON.stringify({ ipv4: figures4, ipv6: figures6, gateway, splitBrainMs, familiesSplitMs, heal }));
       assert.deepEqual(
         [ipv4, ipv6].map((each) => Object.keys(each)),
         [
@@ -81,10 +82,11 @@ describe("failover", () => {
         ],
       );
       const seen = groupFailures(trial.record.attempts).map((each) => JSON.stringify(each));
-      const said = [...broken.map(({ text }) => `broken: ${text}`), ...trial.after.problems, ...seen];
-      assert.equal(broken.length, 0, [...said, `fault at ${trial.record.began}`].join("\n"));
+      const said = [...broken.map(({ text }) => `broken: ${text}`), ...trial.finalHealth.problems, ...seen];
+      assert.equal(broken.length, 0, [...said, `fault at ${trial.record.startedAt}`].join("\n"));
       if (name !== "planned") assert.ok(figures4.failed > 0 && figures6.failed > 0, "the fault must cause failures");
-      if (name === "power-off") assert.notEqual(trial.after.active, trial.record.active, "VIPs must not fail back");
+      if (name === "power-off")
+        assert.notEqual(trial.finalHealth.active, trial.record.active, "VIPs must not fail back");
     });
   }
 
@@ -92,15 +94,15 @@ describe("failover", () => {
     const all = cluster.databases;
     for (const name of all) await lab.openstackDo("server", "stop", name);
     const states = async (): Promise<string[]> =>
-      (await listed()).filter(({ name }) => all.includes(name)).map(({ status }) => status);
+      (await listNovaServers()).filter(({ name }) => all.includes(name)).map(({ status }) => status);
     const reached = (state: string) => (seen: string[]) => seen.every((each) => each === state);
-    await until("all databases to be off", states, reached("SHUTOFF"), { seconds: 120, every: 1000 });
+    await until("all databases to be off", states, reached("SHUTOFF"), { seconds: 120, intervalMs: 1000 });
     await lab.openstackDo("server", "start", ...all);
     await until(
       "a row to be written and read again",
       () => cluster.writeAndReadAcrossDatacenters("return").then(Boolean, () => false),
       Boolean,
-      { seconds: 180, every: 1000 },
+      { seconds: 180, intervalMs: 1000 },
     );
   });
 

@@ -3,17 +3,17 @@ import { after, before, describe, test } from "node:test";
 import { exec } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { DerivedSecrets } from "../../core/secrets/derive";
-import { cluster, lab, open, stackFile } from "./support";
+import { cluster, lab, openTestStack, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
 
 describe("confidentiality of secrets", () => {
   const folder = temporaryFolder();
   let stack: Stack;
   /** The secret values to search for. A private key is represented by a line from its middle. */
-  let words: string[];
+  let secretValues: string[];
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     const config = (path: string): Promise<string> =>
       stack.runOrThrow([
         "config",
@@ -28,7 +28,7 @@ describe("confidentiality of secrets", () => {
     const root = (await config("rootSecret")).trim();
     const secrets = new DerivedSecrets(root);
     const middle = (key: string): string => key.trim().split("\n")[2]!;
-    words = [
+    secretValues = [
       root,
       secrets.vrrpPassword(),
       secrets.databasePassword("app"),
@@ -39,8 +39,8 @@ describe("confidentiality of secrets", () => {
   });
   after(() => folder.remove());
 
-  function noneIn(text: string, where: string): void {
-    words.forEach((word, index) => assert.ok(!text.includes(word), `secret number ${index} in ${where}`));
+  function assertNoSecretIn(text: string, where: string): void {
+    secretValues.forEach((word, index) => assert.ok(!text.includes(word), `secret number ${index} in ${where}`));
   }
 
   /** Returns the diff together with the preview summary, which is printed on standard error. */
@@ -51,24 +51,24 @@ describe("confidentiality of secrets", () => {
 
   test("the secrets that these tests search for are the deployed ones", async () => {
     const file = await lab.sshOrThrow("test-lb-dc1", "cat /etc/keepalived/password.conf");
-    assert.ok(file.includes(words[1]!));
+    assert.ok(file.includes(secretValues[1]!));
     const key = await lab.sshOrThrow("test-lb-dc1", "cat /etc/haproxy/certs/www.pem");
-    assert.ok(key.includes(words[5]!));
+    assert.ok(key.includes(secretValues[5]!));
   });
 
   test("`pulumi stack export` contains no secret", async () => {
-    noneIn(await stack.runOrThrow(["stack", "export", "--stack", "test"]), "the state");
+    assertNoSecretIn(await stack.runOrThrow(["stack", "export", "--stack", "test"]), "the state");
   });
 
   test("stack outputs and previews contain no secret", async () => {
-    noneIn(JSON.stringify(await stack.outputs()), "the outputs");
+    assertNoSecretIn(JSON.stringify(await stack.outputs()), "the outputs");
     // The preview of a changed stack handles both the deployed and the planned secrets, and must show none.
-    const other = await open(stackFile().set("customer", "other").set("clusterName", "test"), folder.path);
-    noneIn(await previewOf(other), "the preview");
+    const other = await openTestStack(stackFile().set("customer", "other").set("clusterName", "test"), folder.path);
+    assertNoSecretIn(await previewOf(other), "the preview");
   });
 
   test("a preview shows the name of a new secret variable, but not its value", async () => {
-    const other = await open(stackFile(), folder.path);
+    const other = await openTestStack(stackFile(), folder.path);
     const [file, path] = [other.options.configFile!, "appServers.app.secrets.PROBE"];
     await other.runOrThrow([
       "config",
@@ -88,7 +88,7 @@ describe("confidentiality of secrets", () => {
   });
 
   test("no server has a secret in a group- or world-readable file, the journal or the process list", async () => {
-    const patterns = `${words.join("\n")}\n`;
+    const patterns = `${secretValues.join("\n")}\n`;
     for (const machine of [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers]) {
       // The patterns come on stdin, or grep's own command line would be found.
       const script = [
@@ -107,7 +107,7 @@ describe("confidentiality of secrets", () => {
     const list = "find /var/lib/ha-cluster /var/cache/ha-cluster /tmp -xdev -type f -perm /044 -size -1024k -print0";
     // The patterns come on stdin, or grep's own command line would be found.
     const search = `patterns=$(mktemp); trap 'rm -f "$patterns"' EXIT; cat >"$patterns"; ${list} | xargs -0 -r grep --files-with-matches --fixed-strings --file="$patterns" --`;
-    const { stdout } = await exec("bash", ["-c", search], { input: `${words.join("\n")}\n` });
+    const { stdout } = await exec("bash", ["-c", search], { input: `${secretValues.join("\n")}\n` });
     assert.equal(stdout, "");
   });
 
@@ -121,7 +121,7 @@ describe("confidentiality of secrets", () => {
         [false],
         machine,
       );
-      noneIn(userData, `the user data of ${machine}`);
+      assertNoSecretIn(userData, `the user data of ${machine}`);
     }
   });
 

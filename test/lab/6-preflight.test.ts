@@ -11,8 +11,8 @@ import type { ClusterOutputs } from "../../clients/ssh/fleet";
 import { Stack } from "../../clients/pulumi/stack";
 import type { HostFinding } from "../../program/hosts/findings";
 import { temporaryFolder } from "../support/folder";
-import { digestsIn } from "../support/handwrittenConfigs";
-import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
+import { parseLostRuleDigests } from "../support/handwrittenConfigs";
+import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./support";
 
 /** Builds a configuration that treats this cluster's load balancers as existing hosts. */
 function existingStack({ servers, sshPrivateKey, sshKnownHosts }: ClusterOutputs): object {
@@ -46,7 +46,7 @@ describe("preflight", () => {
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     const config = Object.entries(existingStack(await stack.outputs<ClusterOutputs>({ secrets: true })));
     const keys = Object.fromEntries(config.map(([key, value]) => [`ha-cluster:${key}`, value as unknown]));
     writeFileSync(file, stringify({ config: keys }), { mode: 0o600 });
@@ -64,7 +64,7 @@ describe("preflight", () => {
 
   test("lists the database listener as lost, and reports nothing once that is accepted", async () => {
     const { code, findings } = await preflight();
-    const digests = digestsIn(findings.map(({ mend }) => mend).join("\n"));
+    const digests = parseLostRuleDigests(findings.map(({ hint }) => hint).join("\n"));
     StackFile.read(file).set("machines.acceptLostRules", digests).write(file);
     assert.deepEqual([code, findings.length], [1, 1], JSON.stringify(findings));
     assert.ok(findings[0]!.what.includes(`frontend database-in: bind ${INTERNAL_VIP}:`), findings[0]!.what);
@@ -95,7 +95,7 @@ describe("preflight", () => {
       );
       assert.match(said, new RegExp(`^${victim} VRRP does not reach ${other} on the external IPv6 network`, "m"));
       assert.match(said, new RegExp(`^${victim} cannot connect to the backend .*:8080$`, "m"));
-      assert.ok(findings.every(({ level, mend }) => level === "problem" && mend !== ""));
+      assert.ok(findings.every(({ level, hint }) => level === "problem" && hint !== ""));
     } finally {
       await lab.sshOrThrow(app, "systemctl start app");
       await lab.ssh(other, "nft delete table inet ha_cluster_test");

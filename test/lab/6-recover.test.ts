@@ -1,37 +1,37 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { temporaryFolder } from "../support/folder";
-import { cutAndRecovered, everythingIsKnown, isBegun } from "./interruptRun";
-import { DrawnCuts } from "./randomInterruptions";
-import { servers } from "./deployedResources";
-import { cluster, NAME, open, stackFile } from "./support";
-import { unnoticed } from "./withoutFailedRequests";
+import { interruptAndRecover, assertStateMatchesCloud, serverExists } from "./interruptRun";
+import { RandomInterruptions } from "./randomInterruptions";
+import { snapshotServers } from "./deployedResources";
+import { cluster, STACK_NAME, openTestStack, stackFile } from "./support";
+import { withoutFailedRequests } from "./withoutFailedRequests";
 
 const GROUPS = { api: { perDatacenter: 1 }, app: { runtime: "python", perDatacenter: 1 } };
 
 describe("adding and removing an application group whose name sorts first", () => {
   const folder = temporaryFolder();
-  const cuts = new DrawnCuts(2017);
-  let standing: Map<string, string>;
+  const interruptions = new RandomInterruptions(2017);
+  let originalServers: Map<string, string>;
 
   before(async () => {
-    standing = await servers();
+    originalServers = await snapshotServers();
   });
   after(() => folder.remove());
 
   test("`recover run` imports the servers of an interrupted `up`; no other server changes and no request fails", async (t) => {
-    const stack = await open(stackFile().set("appServers", GROUPS), folder.path);
+    const stack = await openTestStack(stackFile().set("appServers", GROUPS), folder.path);
     const { stdout } = await stack.preview();
     assert.match(stdout, /what this changes, by datacenter:\n\s+dc1 +api-dc1-1: created\n/);
     assert.match(stdout, /customers: no impact/);
-    const { output } = await unnoticed(t, async () => {
-      const said = await cutAndRecovered(stack, {
+    const { output } = await withoutFailedRequests(t, async () => {
+      const said = await interruptAndRecover(stack, {
         at: /Instance api-dc1-1 creating/,
-        once: () => isBegun(stack, `${NAME}-api-dc1-1`),
+        once: () => serverExists(stack, `${STACK_NAME}-api-dc1-1`),
         signal: "SIGKILL",
         whom: "engine",
       });
-      assert.ok(await cuts.cut(t, stack, "up", { at: /Command api-\S+-config creating/, lines: 1 }));
+      assert.ok(await interruptions.interrupt(t, stack, "up", { at: /Command api-\S+-config creating/, lines: 1 }));
       await stack.up();
       return said;
     });
@@ -44,16 +44,16 @@ describe("adding and removing an application group whose name sorts first", () =
       output,
       /\(pid \d+\) has held the stack lock since .*, but that process has exited\. Removing the lock/,
     );
-    await everythingIsKnown(stack);
-    const during = await servers();
-    assert.equal(during.size, standing.size + 3);
-    for (const [name, is] of standing) assert.equal(during.get(name), is);
+    await assertStateMatchesCloud(stack);
+    const during = await snapshotServers();
+    assert.equal(during.size, originalServers.size + 3);
+    for (const [name, is] of originalServers) assert.equal(during.get(name), is);
   });
 
   test("removing the group leaves the other servers unchanged", async (t) => {
-    const stack = await open(stackFile(), folder.path);
-    await unnoticed(t, () => stack.up());
-    assert.deepEqual(await servers(), standing);
+    const stack = await openTestStack(stackFile(), folder.path);
+    await withoutFailedRequests(t, () => stack.up());
+    assert.deepEqual(await snapshotServers(), originalServers);
     await stack.up(["--expect-no-changes"]);
     await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });

@@ -5,29 +5,39 @@ import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { resources, servers } from "./deployedResources";
-import { lab, open, stackFile } from "./support";
+import { readStateResources, snapshotServers } from "./deployedResources";
+import { lab, openTestStack, stackFile } from "./support";
 
 /** A dummy image whose metadata declares Debian 14. No server boots from it. */
-const FORKY = "ha-cluster-test-debian-14";
+const DEBIAN_14_IMAGE = "ha-cluster-test-debian-14";
 
 describe("unsafe changes to a running cluster", () => {
   const folder = temporaryFolder();
-  const stackOf = (file: StackFile): Promise<Stack> => open(file, folder.path);
+  const stackOf = (file: StackFile): Promise<Stack> => openTestStack(file, folder.path);
 
   before(async () => {
     const content = join(folder.path, "image");
     writeFileSync(content, "no system\n");
-    await lab.runAsAdmin("image", "delete", FORKY).catch(() => undefined);
+    await lab.runAsAdmin("image", "delete", DEBIAN_14_IMAGE).catch(() => undefined);
     const release = ["--property", "os_distro=debian", "--property", "os_version=14"];
-    await lab.runAsAdmin("image", "create", "--public", "--file", content, "--disk-format", "raw", ...release, FORKY);
+    await lab.runAsAdmin(
+      "image",
+      "create",
+      "--public",
+      "--file",
+      content,
+      "--disk-format",
+      "raw",
+      ...release,
+      DEBIAN_14_IMAGE,
+    );
   });
   after(async () => {
     folder.remove();
-    await lab.runAsAdmin("image", "delete", FORKY);
+    await lab.runAsAdmin("image", "delete", DEBIAN_14_IMAGE);
   });
 
-  for (const [what, change, words] of [
+  for (const [what, change, expected] of [
     [
       "changing the customer name",
       (file: StackFile) => file.set("customer", "acme"),
@@ -44,7 +54,7 @@ describe("unsafe changes to a running cluster", () => {
         file
           .set("datacenters", { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} })
           .set("database.flavor", "m1.tiny")
-          .set("database.image", FORKY)
+          .set("database.image", DEBIAN_14_IMAGE)
           .set("appServers.app.image", "debian-99")
           .set("mayReplace", ["db-dc1", "app-dc1-1"]),
       [
@@ -55,17 +65,18 @@ describe("unsafe changes to a running cluster", () => {
       ],
     ],
   ] as const) {
-    test(`${what}: \`up\` refuses and changes nothing`, () => refused(() => stackOf(change(stackFile())), words));
+    test(`${what}: \`up\` refuses and changes nothing`, () =>
+      assertRefused(() => stackOf(change(stackFile())), expected));
   }
 
   test("changing the root secret: `up` refuses and changes nothing", async () => {
     const changed = async (): Promise<Stack> => {
       const stack = await stackOf(stackFile());
-      const set = ["config", "set", "--secret", "ha-cluster:rootSecret", ...args(stack)];
+      const set = ["config", "set", "--secret", "ha-cluster:rootSecret", ...stackArguments(stack)];
       await stack.runOrThrow(set, { input: "another root secret of the tests, also 32 long" });
       return stack;
     };
-    await refused(changed, [/ha-cluster:rootSecret\n\s+is not the root secret of this cluster/]);
+    await assertRefused(changed, [/ha-cluster:rootSecret\n\s+is not the root secret of this cluster/]);
   });
 
   test("a VIP that another port uses: `up` names the port and changes nothing", async () => {
@@ -73,36 +84,36 @@ describe("unsafe changes to a running cluster", () => {
     await lab.openstackDo("port", "create", "--network", "external", "--fixed-ip", `ip-address=${address}`, "somebody");
     try {
       const file = stackFile().set("vips.third", { ipv4: address });
-      const words =
+      const expected =
         /ha-cluster:vips\.third\.ipv4\n\s+203\.0\.113\.246 is taken by port somebody \(\S+\), which is not attached to a server\n\s+→ .*`openstack port delete \S+`/;
-      await refused(() => stackOf(file), [words]);
+      await assertRefused(() => stackOf(file), [expected]);
     } finally {
       await lab.openstackDo("port", "delete", "somebody");
     }
   });
 
   /** Asserts that `up` refuses a change. All stacks here share one stack file, so `changed` must be called last. */
-  async function refused(changed: () => Promise<Stack>, words: readonly RegExp[]): Promise<void> {
-    const before = await resources(await stackOf(stackFile()));
+  async function assertRefused(changed: () => Promise<Stack>, expected: readonly RegExp[]): Promise<void> {
+    const before = await readStateResources(await stackOf(stackFile()));
     const stack = await changed();
     // A preview runs the same checks, so it is not tested separately.
-    const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...args(stack)]);
+    const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...stackArguments(stack)]);
     assert.notEqual(code, 0);
-    for (const each of words) assert.match(`${stdout}${stderr}`, each);
-    assert.deepEqual([...(await resources(stack)).keys()], [...before.keys()]);
+    for (const each of expected) assert.match(`${stdout}${stderr}`, each);
+    assert.deepEqual([...(await readStateResources(stack)).keys()], [...before.keys()]);
   }
 
   test("`destroy` deletes nothing without `mayDestroy`", async () => {
     const stack = await stackOf(stackFile());
-    const [state, cloud] = [await resources(stack), await servers()];
-    const { code, stdout } = await stack.pulumi(["destroy", "--yes", "--skip-preview", ...args(stack)]);
+    const [state, cloud] = [await readStateResources(stack), await snapshotServers()];
+    const { code, stdout } = await stack.pulumi(["destroy", "--yes", "--skip-preview", ...stackArguments(stack)]);
     assert.notEqual(code, 0);
     assert.match(stdout, /cluster-protection/);
-    assert.deepEqual([...(await resources(stack)).keys()], [...state.keys()]);
-    assert.deepEqual(await servers(), cloud);
+    assert.deepEqual([...(await readStateResources(stack)).keys()], [...state.keys()]);
+    assert.deepEqual(await snapshotServers(), cloud);
   });
 });
 
-function args({ options }: Stack): string[] {
+function stackArguments({ options }: Stack): string[] {
   return ["--stack", options.name, ...(options.configFile === undefined ? [] : ["--config-file", options.configFile])];
 }

@@ -7,52 +7,53 @@ import { type StackFile } from "../../harness/stackFile";
 import { ROOT } from "../../clients/lab/paths";
 import { temporaryFolder } from "../support/folder";
 import { writeRelease } from "../support/releases";
-import { DrawnCuts } from "./randomInterruptions";
-import { cluster, lab, open, stackFile, verb } from "./support";
-import { unnoticed } from "./withoutFailedRequests";
+import { RandomInterruptions } from "./randomInterruptions";
+import { cluster, lab, openTestStack, stackFile, runCli } from "./support";
+import { withoutFailedRequests } from "./withoutFailedRequests";
 
 describe("rollouts without failed requests", () => {
   const folder = temporaryFolder();
 
   after(() => folder.remove());
 
-  const released = async (): Promise<Set<string>> => {
+  const fetchReleaseBodies = async (): Promise<Set<string>> => {
     const bodies = new Set<string>();
     for (let count = 0; count < 9; count++)
       bodies.add((await requestFromClient(lab, cluster.url("ipv4", "/release"))).body);
     return bodies;
   };
 
-  for (const [what, change, cuts] of [
-    ["new VRRP timers, and a release together with a health check path that only it serves", changed],
+  for (const [what, change, interruptions] of [
+    ["new VRRP timers, and a release together with a health check path that only it serves", withNewRelease],
     [
       "reverting the stack file, with an interrupted run that the next run completes",
       (file: StackFile) => file,
-      new DrawnCuts(2019),
+      new RandomInterruptions(2019),
     ],
   ] as const) {
     test(what, async (t) => {
-      const stack = await open(change(stackFile()), folder.path);
-      const { mastership } = await unnoticed(t, async () => {
-        if (cuts) assert.ok(await cuts.cut(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 2 }));
+      const stack = await openTestStack(change(stackFile()), folder.path);
+      const { mastership } = await withoutFailedRequests(t, async () => {
+        if (interruptions)
+          assert.ok(await interruptions.interrupt(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 2 }));
         return stack.up();
       });
       assert.ok(mastership.handovers > 0, "the active load balancer must hand over");
-      assert.deepEqual(await released(), new Set(["of the tests"]));
+      assert.deepEqual(await fetchReleaseBodies(), new Set(["of the tests"]));
     });
   }
 
   test("`release --to previous` rolls the release back", async (t) => {
-    const stack = await open(stackFile(), folder.path);
-    await unnoticed(t, async () => {
-      const { code, stdout, stderr } = await verb("release", stack, "--to", "previous");
+    const stack = await openTestStack(stackFile(), folder.path);
+    await withoutFailedRequests(t, async () => {
+      const { code, stdout, stderr } = await runCli("release", stack, "--to", "previous");
       assert.equal(code, 0, stderr);
       return stdout;
     });
-    assert.ok(!(await released()).has("of the tests"));
+    assert.ok(!(await fetchReleaseBodies()).has("of the tests"));
   });
 
-  function changed(file: StackFile): StackFile {
+  function withNewRelease(file: StackFile): StackFile {
     const release = join(folder.path, "shop");
     writeRelease(release, {
       "sample.py": readFileSync(join(ROOT, "core/tiers/app/python/sample/wsgi.py"), "utf8"),

@@ -5,8 +5,8 @@ import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../operations/verify/status";
 import { temporaryFolder } from "../support/folder";
-import { driftsOn } from "./drifts";
-import { cluster, done, open, stackFile, verb } from "./support";
+import { listDrifts } from "./drifts";
+import { cluster, runCliOrFail, openTestStack, stackFile, runCli } from "./support";
 import { Verifier } from "./verifier";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
@@ -17,16 +17,16 @@ describe("`ha-cluster verify`, `status` and `ssh`", () => {
   let verifier: Verifier;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     verifier = new Verifier(stack);
   });
   after(() => folder.remove());
 
-  test("`verify` reports nothing on an unmodified cluster", () => verifier.clean());
+  test("`verify` reports nothing on an unmodified cluster", () => verifier.waitUntilClean());
 
   test("`status` shows the VIP holder, the backends, the database roles and the certificate", async () => {
     const master = await cluster.waitForMaster(ADDRESSES);
-    const status = JSON.parse(await done("status", stack, "--json")) as ClusterStatus;
+    const status = JSON.parse(await runCliOrFail("status", stack, "--json")) as ClusterStatus;
     assert.deepEqual(
       status.vips.map(({ address, holders }) => `${address} ${holders.join()}`).sort(),
       ADDRESSES.map((address) => `${address} ${master}`).sort(),
@@ -41,16 +41,16 @@ describe("`ha-cluster verify`, `status` and `ssh`", () => {
   });
 
   test("`ssh` runs a command on a load balancer and, through a jump host, on a database server", async () => {
-    assert.equal(await done("ssh", stack, "lb-dc1", "uname", "-n"), "test-lb-dc1\n");
-    const { code, stdout, stderr } = await verb("ssh", stack, "test-db-dc2", "uname -n; exit 7");
+    assert.equal(await runCliOrFail("ssh", stack, "lb-dc1", "uname", "-n"), "test-lb-dc1\n");
+    const { code, stdout, stderr } = await runCli("ssh", stack, "test-db-dc2", "uname -n; exit 7");
     assert.deepEqual([code, stdout], [7, "test-db-dc2\n"], stderr);
   });
 
   test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async (t) => {
     const master = await cluster.waitForMaster(ADDRESSES);
     const [first, second] = cluster.loadBalancers.filter((name) => name !== master) as [string, string];
-    const drifts = driftsOn(master, first, second, folder.path);
-    await Promise.all(drifts.map(({ make }) => make()));
+    const drifts = listDrifts(master, first, second, folder.path);
+    await Promise.all(drifts.map(({ apply }) => apply()));
 
     const { code, found } = await verifier.findings();
     assert.equal(code, 1);
@@ -64,7 +64,7 @@ describe("`ha-cluster verify`, `status` and `ssh`", () => {
 
     const { code: left, stdout, stderr } = await verifier.run("--repair");
     assert.equal(left, 0, stdout + stderr);
-    await verifier.clean();
+    await verifier.waitUntilClean();
     const { code: same, stdout: preview } = await stack.preview(["--refresh", "--expect-no-changes"]);
     assert.equal(same, 0, preview);
     await cluster.waitForMaster(ADDRESSES);

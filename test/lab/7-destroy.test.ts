@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
-import { DrawnCuts } from "./randomInterruptions";
-import { lab, NAME, open, stackFile } from "./support";
+import { RandomInterruptions } from "./randomInterruptions";
+import { lab, STACK_NAME, openTestStack, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
 
 describe("`pulumi destroy`", () => {
@@ -10,13 +10,13 @@ describe("`pulumi destroy`", () => {
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile().set("mayDestroy", NAME), folder.path);
+    stack = await openTestStack(stackFile().set("mayDestroy", STACK_NAME), folder.path);
   });
   after(() => folder.remove());
 
   test("with `mayDestroy`, deletes all of the stack's cloud resources, even after an interruption", async (t) => {
     await stack.up();
-    assert.ok(await new DrawnCuts(2018).cut(t, stack, "destroy", { at: /Instance \S+ deleting/ }));
+    assert.ok(await new RandomInterruptions(2018).interrupt(t, stack, "destroy", { at: /Instance \S+ deleting/ }));
     await stack.destroy();
     assert.deepEqual(await lab.openstack("server", "list"), []);
     assert.deepEqual(await lab.openstack("port", "list"), []);

@@ -9,11 +9,11 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { summarizeAttempts } from "../../operations/traffic/summary";
 import { Traffic } from "../../operations/traffic/traffic";
 import { temporaryFolder } from "../support/folder";
-import { digestsIn } from "../support/handwrittenConfigs";
-import { assertOnlyCut } from "../support/vipMoves";
+import { parseLostRuleDigests } from "../support/handwrittenConfigs";
+import { assertOnlyVipMoveResets } from "../support/vipMoves";
 import { killEngine } from "./engine";
 import * as theirs from "./existing/hosts";
-import { acceptLostRules, cli, type ExistingStack, NAME, openExisting } from "./existing/stack";
+import { acceptLostRules, runCli, type ExistingStack, NAME, openExistingHostsStack } from "./existing/stack";
 import { INTERNAL_VIP, lab } from "./support";
 
 const { HOSTS, VIP } = theirs;
@@ -30,7 +30,7 @@ describe("taking over existing hosts", () => {
   let traffic: Traffic;
   /** The times at which the VIPs moved. */
   const moves = new Set<number>();
-  let found: string[];
+  let originalHosts: string[];
   let cloud: string;
   /** All output of Pulumi and preflight, which the last test searches for secrets. */
   let printed = "";
@@ -38,9 +38,9 @@ describe("taking over existing hosts", () => {
   before(async () => {
     writeFileSync(caFile, theirs.CERTIFICATE);
     await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", "ops", "-f", keyFile]);
-    await theirs.makeHosts(`${keyFile}.pub`);
-    stack = await openExisting(folder.path, keyFile);
-    [found, cloud] = await Promise.all([theirs.footprints(), theirs.cloudPrint()]);
+    await theirs.createHosts(`${keyFile}.pub`);
+    stack = await openExistingHostsStack(folder.path, keyFile);
+    [originalHosts, cloud] = await Promise.all([theirs.snapshotHosts(), theirs.snapshotCloud()]);
     traffic = Traffic.start(
       ["http", "https"].map((scheme) => ({
         ...{ url: `${scheme}://${VIP.ipv4}/`, contains: "lb", caFile, servername: theirs.SERVER_NAME },
@@ -51,7 +51,7 @@ describe("taking over existing hosts", () => {
   });
   // Collect the VIP moves after each test, because the hosts keep only a short journal.
   afterEach(async () => {
-    for (const moment of await theirs.moves()) moves.add(moment);
+    for (const moment of await theirs.readVipMoveTimes()) moves.add(moment);
   });
   after(async () => {
     await traffic?.stop();
@@ -65,7 +65,7 @@ describe("taking over existing hosts", () => {
     return result;
   }
 
-  async function must(on: Stack, ...command: string[]): Promise<string> {
+  async function pulumiOrFail(on: Stack, ...command: string[]): Promise<string> {
     const { code, stdout, stderr } = await pulumi(on, ...command);
     assert.equal(code, 0, stdout + stderr);
     return stdout;
@@ -75,7 +75,13 @@ describe("taking over existing hosts", () => {
   const destroy = ["destroy", "--yes", "--skip-preview"];
 
   /** Runs Pulumi until the shell condition `when` is true on the host, then kills Pulumi and the script `what`. */
-  async function cut(on: Stack, command: string[], host: theirs.Host, when: string, what: string): Promise<void> {
+  async function interruptPulumi(
+    on: Stack,
+    command: string[],
+    host: theirs.Host,
+    when: string,
+    what: string,
+  ): Promise<void> {
     const signal = (name: string): string => `pkill -${name} -f /opt/ha-cluster/${what}`;
     const ended = pulumi(on, ...command);
     // Suspend the script first. If it died before the engine, the kill could hit the resulting state write.
@@ -86,15 +92,15 @@ describe("taking over existing hosts", () => {
     assert.notEqual((await ended).code, 0);
     await lab.sshWithInput(host.name, "sh", signal("KILL"));
     // `pulumi cancel` is not enough if the kill interrupted a state write.
-    const recovered = await cli("recover", on, "run");
+    const recovered = await runCli("recover", on, "run");
     assert.equal(recovered.code, 0, recovered.stdout + recovered.stderr);
   }
 
   test("preflight and the first up list the rules that would be lost, and change nothing until that is accepted", async () => {
-    const preflight = await cli("preflight", stack.ipv4);
+    const preflight = await runCli("preflight", stack.ipv4);
     printed += preflight.stdout + preflight.stderr;
     assert.equal(preflight.code, 1, preflight.stdout + preflight.stderr);
-    const digests = digestsIn(preflight.stdout);
+    const digests = parseLostRuleDigests(preflight.stdout);
     // Both stack files accept the loss before any assertion can fail, because the following tests depend on that.
     const refused = await pulumi(stack.ipv4, ...up);
     acceptLostRules(stack, digests);
@@ -110,9 +116,9 @@ describe("taking over existing hosts", () => {
           "/etc/haproxy/haproxy.cfg:16: frontend http-in: stats auth ***",
         ],
       );
-      assert.deepEqual(digestsIn(output), digests);
+      assert.deepEqual(parseLostRuleDigests(output), digests);
     }
-    assert.deepEqual(await theirs.footprints(), found);
+    assert.deepEqual(await theirs.snapshotHosts(), originalHosts);
   });
 
   test("a rule that is added after the acceptance stops up again", async () => {
@@ -123,19 +129,19 @@ describe("taking over existing hosts", () => {
     assert.notEqual(refused.code, 0);
     assert.ok(output.includes(`${LAST.name} would lose`), output);
     assert.ok(output.includes("backend appserver: http-request deny if { path /late }"), output);
-    assert.deepEqual(await theirs.footprints(), found);
+    assert.deepEqual(await theirs.snapshotHosts(), originalHosts);
   });
 
   test("preflight reports nothing once the loss is accepted", async () => {
-    const { code, stdout, stderr } = await cli("preflight", stack.ipv4, "--json");
+    const { code, stdout, stderr } = await runCli("preflight", stack.ipv4, "--json");
     assert.deepEqual([code, stdout.trim()], [0, "[]"], stderr);
   });
 
   test("`preflight --diff` shows the file changes of the first push, and changes no host", async () => {
-    const { code, stdout, stderr } = await cli("preflight", stack.ipv4, "--diff");
+    const { code, stdout, stderr } = await runCli("preflight", stack.ipv4, "--diff");
     printed += stdout + stderr;
     assert.equal(code, 0, stderr);
-    assert.deepEqual(stdout.match(/(?<=^### ).*/gm), [theirs.WEB.name, ...NAMES.toReversed()]);
+    assert.deepEqual(stdout.match(/(?<=^### ).*/gm), [theirs.APP_HOST.name, ...NAMES.toReversed()]);
     for (const each of stdout.split(/^(?=### )/m).slice(1)) {
       for (const line of [
         "--- /etc/keepalived/keepalived.conf (existing)",
@@ -151,11 +157,11 @@ describe("taking over existing hosts", () => {
         assert.ok(`\n${each}`.includes(`\n${line}\n`), `${line} is missing in:\n${each}`);
       }
     }
-    assert.deepEqual(await theirs.footprints(), found);
+    assert.deepEqual(await theirs.snapshotHosts(), originalHosts);
   });
 
   test("a preview shows the files that each host will get, and changes no host", async () => {
-    const shown = await must(stack.ipv4, "preview", "--diff", "--show-full-output");
+    const shown = await pulumiOrFail(stack.ipv4, "preview", "--diff", "--show-full-output");
     // Pulumi prints the input of a new resource as one string with escaped line ends.
     const lines = shown.replaceAll("\\n", "\n").split("\n");
     for (const line of [
@@ -169,24 +175,30 @@ describe("taking over existing hosts", () => {
         line,
       );
     }
-    assert.deepEqual(await theirs.footprints(), found);
+    assert.deepEqual(await theirs.snapshotHosts(), originalHosts);
   });
 
   test("the next `up` completes an interrupted takeover, and a further `up` changes nothing", async () => {
-    await cut(stack.ipv4, up, FIRST, '[ "$(head -n 1 /var/lib/ha-cluster/journal 2>&1)" = files ]', "push.sh");
+    await interruptPulumi(
+      stack.ipv4,
+      up,
+      FIRST,
+      '[ "$(head -n 1 /var/lib/ha-cluster/journal 2>&1)" = files ]',
+      "push.sh",
+    );
     // Simulate an interruption while the list of managed files was being written.
     await lab.sshOrThrow(FIRST.name, "echo /etc/keepalived/keepalived.conf >>/var/lib/ha-cluster/owned/files.new");
-    const said = await must(stack.ipv4, ...up);
+    const said = await pulumiOrFail(stack.ipv4, ...up);
     assert.match(said, /An earlier push was interrupted/);
     assert.match(said, /-\s+state EQUAL$/m);
     assert.match(said, /-\s+auth_pass \*\*\*$/m);
     assert.equal(said.match(/taken over: VG_1: (MASTER|BACKUP)/g)?.length, HOSTS.length);
-    await must(stack.ipv4, ...up, "--expect-no-changes");
-    await theirs.oneHolder(VIP.ipv4, INTERNAL_VIP);
+    await pulumiOrFail(stack.ipv4, ...up, "--expect-no-changes");
+    await theirs.waitForVipHolder(VIP.ipv4, INTERNAL_VIP);
   });
 
   test("a preview of the IPv6 rollout shows the added lines for each host", async () => {
-    const shown = await must(stack.ipv6, "preview", "--diff");
+    const shown = await pulumiOrFail(stack.ipv6, "preview", "--diff");
     const lines = shown.split("\n").filter((line) => /^\s*\+/.test(line));
     for (const [line, count] of [
       [`bind ${VIP.ipv6}:80 transparent`, HOSTS.length],
@@ -201,8 +213,8 @@ describe("taking over existing hosts", () => {
   });
 
   test("after the IPv6 rollout, the IPv6 VIP serves requests and one host holds all VIPs", async () => {
-    await must(stack.ipv6, ...up);
-    await theirs.oneHolder(VIP.ipv4, VIP.ipv6, INTERNAL_VIP);
+    await pulumiOrFail(stack.ipv6, ...up);
+    await theirs.waitForVipHolder(VIP.ipv4, VIP.ipv6, INTERNAL_VIP);
     const url = `https://${theirs.SERVER_NAME}/`;
     const secure = ["--cacert", caFile, "--resolve", `${theirs.SERVER_NAME}:443:[${VIP.ipv6}]`];
     for (const args of [
@@ -215,22 +227,22 @@ describe("taking over existing hosts", () => {
   });
 
   test("a load balancer reaches the application on the existing application host", async () => {
-    const { name, internal } = theirs.WEB;
+    const { name, internal } = theirs.APP_HOST;
     const said = await lab.sshOrThrow(HOSTS[0]!.name, `curl --silent --max-time 5 http://${internal}:8080/healthz`);
     assert.deepEqual(JSON.parse(said), { server: name, datacenter: "dc1" });
   });
 
   test("`verify` reports nothing", async () => {
-    const { stdout, stderr } = await cli("verify", stack.ipv6, "--json");
+    const { stdout, stderr } = await runCli("verify", stack.ipv6, "--json");
     assert.deepEqual((JSON.parse(stdout) as { findings: unknown[] }).findings, [], stderr);
   });
 
   test("after an interrupted `destroy`, the next one restores every host to its original state", async () => {
-    await cut(stack.ipv6, destroy, LAST, "grep -q EQUAL /etc/keepalived/keepalived.conf", "leave.sh");
-    await must(stack.ipv6, ...destroy);
-    await theirs.oneHolder(VIP.ipv4, INTERNAL_VIP);
-    assert.deepEqual(await theirs.footprints(), found);
-    assert.equal(await theirs.cloudPrint(), cloud);
+    await interruptPulumi(stack.ipv6, destroy, LAST, "grep -q EQUAL /etc/keepalived/keepalived.conf", "leave.sh");
+    await pulumiOrFail(stack.ipv6, ...destroy);
+    await theirs.waitForVipHolder(VIP.ipv4, INTERNAL_VIP);
+    assert.deepEqual(await theirs.snapshotHosts(), originalHosts);
+    assert.equal(await theirs.snapshotCloud(), cloud);
   });
 
   test("throughout these tests, IPv4 requests failed only by a reset while the VIP moved", async (t) => {
@@ -245,7 +257,7 @@ describe("taking over existing hosts", () => {
     t.diagnostic(
       `${sent} requests, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(traffic.lag)} ms late`,
     );
-    t.diagnostic(`reset while the VIP moved: ${assertOnlyCut(attempts, moves)}`);
+    t.diagnostic(`reset while the VIP moved: ${assertOnlyVipMoveResets(attempts, moves)}`);
   });
 
   test("no command printed a secret", () => {

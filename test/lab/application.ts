@@ -5,16 +5,17 @@ import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { databaseBackendOf } from "../../core/tiers/database/engines";
 import { storeBackendOf, STORES } from "../../core/tiers/store/stores";
-import { lostWrites } from "../monitors/writes";
-import { servers } from "./deployedResources";
-import { cluster, lab, verb } from "./support";
+import { countLostWrites } from "../monitors/writes";
+import { snapshotServers } from "./deployedResources";
+import { cluster, lab, runCli } from "./support";
 
-const TOLD = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
+const VARIABLE_PREFIXES = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
 
 /** Returns a function that runs shell commands on an application server, with its database and store variables. */
-export function applicationIn(datacenter: string): (script: string) => Promise<string> {
-  const told = `grep -zE '^(${TOLD})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
-  return async (script) => (await lab.sshOrThrow(`test-app-${datacenter}-1`, `export $(${told})\n${script}`)).trim();
+export function appShellIn(datacenter: string): (script: string) => Promise<string> {
+  const printVariables = `grep -zE '^(${VARIABLE_PREFIXES})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
+  return async (script) =>
+    (await lab.sshOrThrow(`test-app-${datacenter}-1`, `export $(${printVariables})\n${script}`)).trim();
 }
 
 /**
@@ -22,16 +23,16 @@ export function applicationIn(datacenter: string): (script: string) => Promise<s
  *
  * @param duringOutage receives a function that powers off all servers of the datacenter
  */
-export async function withoutDatacenter(
+export async function withDatacenterOutage(
   stack: Stack,
   datacenter: string,
-  meanwhile: (lose: () => Promise<unknown>) => Promise<void>,
+  duringOutage: (powerOff: () => Promise<unknown>) => Promise<void>,
 ): Promise<void> {
-  const there = [...(await servers()).keys()].filter((name) => name.includes(datacenter));
-  const power = (how: "on" | "off") => Promise.all(there.map((name) => lab.power(name, how)));
-  await meanwhile(() => power("off")).finally(() => power("on"));
-  const verified = () => verb("verify", stack);
-  await until("`verify` to pass", verified, ({ code }) => code === 0, { seconds: 300 });
+  const serverNames = [...(await snapshotServers()).keys()].filter((name) => name.includes(datacenter));
+  const power = (state: "on" | "off") => Promise.all(serverNames.map((name) => lab.power(name, state)));
+  await duringOutage(() => power("off")).finally(() => power("on"));
+  const runVerify = () => runCli("verify", stack);
+  await until("`verify` to pass", runVerify, ({ code }) => code === 0, { seconds: 300 });
 }
 
 /**
@@ -40,21 +41,26 @@ export async function withoutDatacenter(
  * @param kind the name of a database engine or store
  * @param maxLostWrites how many acknowledged writes may be lost each time
  */
-export async function loseWritersDatacenter(t: TestContext, stack: Stack, kind: string, underWay = 0): Promise<void> {
-  const its = kind in STORES ? storeBackendOf(kind) : databaseBackendOf({ engine: kind });
+export async function testWriterDatacenterOutage(
+  t: TestContext,
+  stack: Stack,
+  kind: string,
+  maxLostWrites = 0,
+): Promise<void> {
+  const writerBackend = kind in STORES ? storeBackendOf(kind) : databaseBackendOf({ engine: kind });
   for (let round = 0; round < 3; round++) {
-    const known = parseServerStatuses(await lab.sshOrThrow("test-lb-dc1", SHOW_BACKENDS));
-    const up = known.filter(({ backend, status }) => backend === its && status.startsWith("UP"));
-    const recorded = (await lab.sshOrThrow("test-lb-dc1", showStickyWriter(its))).trim();
+    const statuses = parseServerStatuses(await lab.sshOrThrow("test-lb-dc1", SHOW_BACKENDS));
+    const up = statuses.filter(({ backend, status }) => backend === writerBackend && status.startsWith("UP"));
+    const recorded = (await lab.sshOrThrow("test-lb-dc1", showStickyWriter(writerBackend))).trim();
     const lost = (up.find(({ server }) => server === recorded) ?? up[0]!).server.slice(-3);
-    const left = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
+    const survivors = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
     const master = () => cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
-    for (const what of ["stop", "start"]) {
-      for (const each of left) await lab.sshOrThrow(`test-lb-${each}`, `systemctl ${what} keepalived`);
+    for (const action of ["stop", "start"]) {
+      for (const each of survivors) await lab.sshOrThrow(`test-lb-${each}`, `systemctl ${action} keepalived`);
       await until("the VIPs to move to the writer's datacenter", master, (name) => name.endsWith(lost));
     }
-    await withoutDatacenter(stack, lost, async (lose) => {
-      assert.ok((await lostWrites(t, kind, applicationIn(left[0]!), lose)) <= underWay);
+    await withDatacenterOutage(stack, lost, async (powerOff) => {
+      assert.ok((await countLostWrites(t, kind, appShellIn(survivors[0]!), powerOff)) <= maxLostWrites);
     });
   }
 }

@@ -9,15 +9,15 @@ const address = "203.0.113.220";
  *
  * @returns the plain `backup` keys for the stack file, and the value of `backup.privateKey`
  */
-export async function startKeeper(): Promise<{ keys: Record<string, string>; privateKey: string }> {
+export async function createBackupHost(): Promise<{ keys: Record<string, string>; privateKey: string }> {
   await lab.openstackAll([
     `security group create ${name}`,
     `security group rule create --ingress --protocol tcp --dst-port 22 ${name}`,
     `port create --network external --fixed-ip subnet=external-ipv4,ip-address=${address} --security-group ${name} ${name}`,
     `server create --image debian-12 --flavor m1.tiny --availability-zone dc1 --port ${name} ${name}`,
   ]);
-  const booted = () => lab.ssh(name, "cloud-init status");
-  await until("the backup host to boot", booted, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
+  const readBootStatus = () => lab.ssh(name, "cloud-init status");
+  await until("the backup host to boot", readBootStatus, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
   // The setup from docs/backups.md.
   const privateKey = await lab.sshOrThrow(
     name,
@@ -28,6 +28,6 @@ export async function startKeeper(): Promise<{ keys: Record<string, string>; pri
   return { keys: { host: address, user: "acme", hostKey, path: "/srv/backups/acme" }, privateKey };
 }
 
-export async function removeKeeper(): Promise<void> {
+export async function deleteBackupHost(): Promise<void> {
   await lab.openstackAll([`server delete --wait ${name}`, `port delete ${name}`, `security group delete ${name}`]);
 }

@@ -3,7 +3,7 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { resolveCloudAccess, CloudSession } from "../../clients/openstack/session";
 import { lab } from "./support";
 
-export interface Row {
+export interface ExportedResource {
   urn: string;
   id?: string;
   created?: string;
@@ -13,9 +13,9 @@ export interface Row {
 }
 
 /** Reads the resources in the Pulumi state, keyed by `TYPE::NAME`. */
-export async function resources(stack: Stack): Promise<Map<string, Row>> {
+export async function readStateResources(stack: Stack): Promise<Map<string, ExportedResource>> {
   const text = await stack.runOrThrow(["stack", "export", "--stack", stack.options.name]);
-  const { deployment } = JSON.parse(text) as { deployment: Partial<Record<"resources", Row[]>> };
+  const { deployment } = JSON.parse(text) as { deployment: Partial<Record<"resources", ExportedResource[]>> };
   return new Map((deployment.resources ?? []).map((each) => [each.urn.split("$").at(-1)!, each]));
 }
 
@@ -27,20 +27,22 @@ interface Server {
 }
 
 /** Lists the test project's servers through the Nova API, because the openstack client takes seconds to start. */
-export async function listed(): Promise<Server[]> {
+export async function listNovaServers(): Promise<Server[]> {
   const session = await CloudSession.open(resolveCloudAccess({}, await lab.environment()));
   return (await session.read<Record<"servers", Server[]>>("compute", "servers/detail")).servers;
 }
 
 /** Maps each server name to `ID NETWORK=ADDRESS,ADDRESS …`, to detect recreated servers and changed addresses. */
-export async function servers(): Promise<Map<string, string>> {
-  return new Map((await listed()).map(({ id, name, addresses }) => [name, `${id} ${whereabouts(addresses)}`]));
+export async function snapshotServers(): Promise<Map<string, string>> {
+  return new Map(
+    (await listNovaServers()).map(({ id, name, addresses }) => [name, `${id} ${formatAddresses(addresses)}`]),
+  );
 }
 
-function whereabouts(addresses: Server["addresses"]): string {
+function formatAddresses(addresses: Server["addresses"]): string {
   const networks = Object.entries(addresses).map(
-    ([name, on]) =>
-      `${name}=${on
+    ([name, entries]) =>
+      `${name}=${entries
         .map(({ addr }) => addr)
         .sort()
         .join()}`,
@@ -54,8 +56,8 @@ export function parseServerAddresses(entry: string): string[] {
 }
 
 /** Asserts that the named server was recreated, and that all other servers are unchanged. */
-export async function onlyReplaced(name: string, before: Map<string, string>): Promise<void> {
-  const now = await servers();
+export async function assertOnlyReplaced(name: string, before: Map<string, string>): Promise<void> {
+  const now = await snapshotServers();
   assert.notEqual(now.get(name), before.get(name));
   for (const [other, id] of before) if (other !== name) assert.equal(now.get(other), id, other);
 }

@@ -9,7 +9,7 @@ import { lab, VIPS } from "./support";
 export interface Drift {
   kind: string;
   where: string;
-  make: () => Promise<unknown>;
+  apply: () => Promise<unknown>;
   check: string;
   what: RegExp;
 }
@@ -20,61 +20,61 @@ export interface Drift {
  * @param master the load balancer that holds the VIPs
  * @param folder receives key.pem, the private key of the replacement certificate
  */
-export function driftsOn(master: string, first: string, second: string, folder: string): Drift[] {
+export function listDrifts(master: string, first: string, second: string, folder: string): Drift[] {
   return [
     {
       kind: "a line edited in haproxy.cfg",
       where: first,
-      make: () => lab.sshOrThrow(first, "sed -i 's/timeout connect 3s/timeout connect 4s/' /etc/haproxy/haproxy.cfg"),
+      apply: () => lab.sshOrThrow(first, "sed -i 's/timeout connect 3s/timeout connect 4s/' /etc/haproxy/haproxy.cfg"),
       check: "files",
       what: /haproxy\.cfg/,
     },
     {
       kind: "the file mode of keepalived.conf changed",
       where: first,
-      make: () => lab.sshOrThrow(first, "chmod 0666 /etc/keepalived/keepalived.conf"),
+      apply: () => lab.sshOrThrow(first, "chmod 0666 /etc/keepalived/keepalived.conf"),
       check: "files",
       what: /keepalived\.conf/,
     },
     {
       kind: "a file removed",
       where: second,
-      make: () => lab.sshOrThrow(second, "rm /etc/sysctl.d/50-ha-cluster.conf"),
+      apply: () => lab.sshOrThrow(second, "rm /etc/sysctl.d/50-ha-cluster.conf"),
       check: "files",
       what: /50-ha-cluster\.conf/,
     },
     {
       kind: "haproxy stopped",
       where: second,
-      make: () => lab.sshOrThrow(second, "systemctl stop haproxy"),
+      apply: () => lab.sshOrThrow(second, "systemctl stop haproxy"),
       check: "daemons",
       what: /haproxy/,
     },
     {
       kind: "keepalived disabled",
       where: second,
-      make: () => lab.sshOrThrow(second, "systemctl disable keepalived"),
+      apply: () => lab.sshOrThrow(second, "systemctl disable keepalived"),
       check: "daemons",
       what: /keepalived/,
     },
     {
       kind: "nftables flushed",
       where: "test-db-dc1",
-      make: () => lab.sshOrThrow("test-db-dc1", "nft flush ruleset"),
+      apply: () => lab.sshOrThrow("test-db-dc1", "nft flush ruleset"),
       check: "firewall",
       what: /nftables/,
     },
     {
       kind: "the relay's rules deleted",
       where: second,
-      make: () => lab.sshOrThrow(second, "nft delete table inet ha_cluster_relay"),
+      apply: () => lab.sshOrThrow(second, "nft delete table inet ha_cluster_relay"),
       check: "firewall",
       what: /nftables/,
     },
     {
       kind: "an allowed address pair removed",
       where: "cloud",
-      make: () => {
+      apply: () => {
         const kept = [VIPS.www.ipv4, VIPS.api.ipv4, VIPS.api.ipv6];
         const pairs = kept.flatMap((pair) => ["--allowed-address", `ip-address=${pair}`]);
         return lab.openstackDo("port", "set", "--no-allowed-address", ...pairs, `${master}-external`);
@@ -85,7 +85,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "a rule of a security group removed",
       where: "cloud",
-      make: async () => {
+      apply: async () => {
         const rules = await lab.openstack<{ ID: string; "Port Range": string; Ethertype: string }[]>(
           ...["security", "group", "rule", "list", "test-lb-external", "--protocol", "tcp"],
         );
@@ -103,7 +103,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "a rule added to a security group",
       where: "cloud",
-      make: () =>
+      apply: () =>
         lab.openstackDo(
           "security",
           "group",
@@ -121,21 +121,21 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "ip_nonlocal_bind set",
       where: master,
-      make: () => lab.sshOrThrow(master, "sysctl -w net.ipv4.ip_nonlocal_bind=1"),
+      apply: () => lab.sshOrThrow(master, "sysctl -w net.ipv4.ip_nonlocal_bind=1"),
       check: "network",
       what: /ip_nonlocal_bind/,
     },
     {
       kind: "a VIP added to a standby load balancer",
       where: first,
-      make: () => lab.sshOrThrow(first, `ip addr add ${VIPS.www.ipv4}/32 dev eth0`),
+      apply: () => lab.sshOrThrow(first, `ip addr add ${VIPS.www.ipv4}/32 dev eth0`),
       check: "vrrp",
       what: new RegExp(VIPS.www.ipv4.replaceAll(".", "\\.")),
     },
     {
       kind: "a certificate replaced on the disk",
       where: first,
-      make: async () => {
+      apply: async () => {
         const [key, certificate] = [join(folder, "key.pem"), join(folder, "certificate.pem")];
         await execOrThrow("openssl", [
           ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"],
@@ -151,35 +151,35 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "a leftover maintenance flag",
       where: second,
-      make: () => lab.sshOrThrow(second, "touch /run/ha-cluster/maintenance"),
+      apply: () => lab.sshOrThrow(second, "touch /run/ha-cluster/maintenance"),
       check: "vrrp",
       what: /maintenance/,
     },
     {
       kind: "an application stopped",
       where: "test-app-dc3-1",
-      make: () => lab.sshOrThrow("test-app-dc3-1", "systemctl stop app"),
+      apply: () => lab.sshOrThrow("test-app-dc3-1", "systemctl stop app"),
       check: "daemons",
       what: /app\.service/,
     },
     {
       kind: "a database stopped",
       where: "test-db-dc3",
-      make: () => lab.sshOrThrow("test-db-dc3", "systemctl stop mariadb"),
+      apply: () => lab.sshOrThrow("test-db-dc3", "systemctl stop mariadb"),
       check: "databases",
       what: /MariaDB/,
     },
     {
       kind: "a script edited",
       where: "test-app-dc2-1",
-      make: () => lab.sshOrThrow("test-app-dc2-1", "echo '# by hand' >>/opt/ha-cluster/validate.sh"),
+      apply: () => lab.sshOrThrow("test-app-dc2-1", "echo '# by hand' >>/opt/ha-cluster/validate.sh"),
       check: "files",
       what: /validate\.sh/,
     },
     {
       kind: "HAProxy runs a configuration that differs from the file on disk",
       where: master,
-      make: async () => {
+      apply: async () => {
         const edit = (from: number, to: number): string =>
           `sed -i 's/timeout connect ${from}s/timeout connect ${to}s/' /etc/haproxy/haproxy.cfg`;
         const worker = (): Promise<string> =>

@@ -15,7 +15,7 @@ const PASSWORD = "only-ever-in-the-lab";
  *
  * @returns the operator's environment variables
  */
-export async function anotherOperator(
+export async function createOperator(
   name: string,
   folder: string,
   role: "member" | "reader" = "member",
@@ -23,13 +23,12 @@ export async function anotherOperator(
   const user = `test-${name}`;
   await lab.runAsAdmin("user", "create", "--or-show", "--project", "test", "--password", PASSWORD, user);
   await lab.runAsAdmin("role", "add", "--project", "test", "--user", user, "member");
-  const as = ["--os-username", user, "--os-password", PASSWORD];
+  const loginArgs = ["--os-username", user, "--os-password", PASSWORD];
   const env = { ...process.env, OS_CLOUD: "lab-test" };
   const create = ["application", "credential", "create", "--role", role, "-f", "json", name];
-  const credential = JSON.parse(await execOrThrow(LAB_SCRIPT, ["openstack", ...as, ...create], { env })) as Record<
-    string,
-    string
-  >;
+  const credential = JSON.parse(
+    await execOrThrow(LAB_SCRIPT, ["openstack", ...loginArgs, ...create], { env }),
+  ) as Record<string, string>;
   const { OS_CLIENT_CONFIG_FILE } = await lab.environment();
   const { clouds } = parse(readFileSync(OS_CLIENT_CONFIG_FILE!, "utf8")) as {
     clouds: Record<string, { auth: { auth_url: string } }>;
@@ -50,16 +49,16 @@ export async function anotherOperator(
 }
 
 /** Deletes the cloud user, which also deletes its application credential. */
-export function operatorLeaves(name: string): Promise<void> {
+export function deleteOperator(name: string): Promise<void> {
   return lab.runAsAdmin("user", "delete", `test-${name}`);
 }
 
 /** Asserts that `up` refuses to overwrite the last deployment, then repeats it with HA_CLUSTER_OVERWRITE_RUN. */
-export async function upWhenTold(stack: Stack, older: "state" | "checkout", args: string[]): Promise<void> {
+export async function upWithOverwrite(stack: Stack, older: "state" | "checkout", args: string[]): Promise<void> {
   const file = ["--stack", stack.options.name, "--config-file", stack.options.configFile!];
   const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);
   assert.notEqual(code, 0);
-  const said = /\((\w+)\)\n +.* the last deployment: pulumi up (\d+), \S+@\S+ .*at /.exec(stdout);
-  assert.ok(said?.[1] === older, stdout + stderr);
-  await stack.up(args, { env: { ...stack.env, HA_CLUSTER_OVERWRITE_RUN: said[2] } });
+  const refusal = /\((\w+)\)\n +.* the last deployment: pulumi up (\d+), \S+@\S+ .*at /.exec(stdout);
+  assert.ok(refusal?.[1] === older, stdout + stderr);
+  await stack.up(args, { env: { ...stack.env, HA_CLUSTER_OVERWRITE_RUN: refusal[2] } });
 }

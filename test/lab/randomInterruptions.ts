@@ -2,20 +2,33 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
 import { fc } from "../support/randomCases";
-import { type Command, type Cut, cutShort, everythingIsKnown, recovered } from "./interruptRun";
-import { engineOf } from "./engine";
+import {
+  type InterruptibleCommand,
+  type RunInterruption,
+  interruptRun,
+  assertStateMatchesCloud,
+  recoverRun,
+} from "./interruptRun";
+import { findEnginePid } from "./engine";
 
 /** Where to interrupt a run. `lines` is the number of matching output lines to choose from. Default: 3. */
-export type Point = Pick<Cut, "at"> & { once?: (stack: Stack) => Promise<boolean>; lines?: number };
+export type InterruptionPoint = Pick<RunInterruption, "at"> & {
+  once?: (stack: Stack) => Promise<boolean>;
+  lines?: number;
+};
 
-const HITS = fc.record({
+const RANDOM_CHOICES = fc.record({
   whom: fc.constantFrom("engine" as const, "plugin" as const, "program" as const),
   signal: fc.constantFrom("SIGINT" as const, "SIGHUP" as const, "SIGTERM" as const, "SIGKILL" as const),
   line: fc.nat(5),
 });
 
 /** Chooses the process to signal. "plugin" means the provider of that step, as the other may not be running yet. */
-function whomOf(whom: "engine" | "plugin" | "program", { at }: Point, command: Command): Cut["whom"] {
+function chooseTarget(
+  whom: "engine" | "plugin" | "program",
+  { at }: InterruptionPoint,
+  command: InterruptibleCommand,
+): RunInterruption["whom"] {
   if (typeof command !== "string") return "cli";
   if (whom === "engine") return whom;
   // Pulumi deletes resources after the program has exited.
@@ -24,7 +37,7 @@ function whomOf(whom: "engine" | "plugin" | "program", { at }: Point, command: C
 }
 
 /** Interrupts runs with a randomly chosen signal, target process and matching output line. */
-export class DrawnCuts {
+export class RandomInterruptions {
   readonly seed: number;
   private count = 0;
 
@@ -38,16 +51,23 @@ export class DrawnCuts {
    *
    * @returns whether the run reached the interruption point
    */
-  async cut(t: TestContext, stack: Stack, command: Command, point: Point): Promise<boolean> {
+  async interrupt(
+    t: TestContext,
+    stack: Stack,
+    command: InterruptibleCommand,
+    point: InterruptionPoint,
+  ): Promise<boolean> {
     const { at, once, lines = 3 } = point;
-    const { signal, ...hit } = fc.sample(HITS, { numRuns: ++this.count, seed: this.seed }).at(-1)!;
-    const [whom, nth] = [whomOf(hit.whom, point, command), once ? 1 : 1 + (hit.line % lines)];
-    const cut: Cut = { at, signal, whom, nth, ...(once && { once: () => once(stack) }) };
-    const came = (await cutShort(stack, command, cut)) !== undefined;
-    t.diagnostic(`seed ${this.seed}, ${String(at)} ${nth}: ${came ? `${signal} to ${whom}` : "not interrupted"}`);
-    t.diagnostic((await recovered(stack)).trim().split("\n").join("; "));
-    assert.equal(engineOf(stack.options.state!, stack.options.name), undefined);
-    await everythingIsKnown(stack);
-    return came;
+    const { signal, ...choice } = fc.sample(RANDOM_CHOICES, { numRuns: ++this.count, seed: this.seed }).at(-1)!;
+    const [whom, nth] = [chooseTarget(choice.whom, point, command), once ? 1 : 1 + (choice.line % lines)];
+    const interrupt: RunInterruption = { at, signal, whom, nth, ...(once && { once: () => once(stack) }) };
+    const wasInterrupted = (await interruptRun(stack, command, interrupt)) !== undefined;
+    t.diagnostic(
+      `seed ${this.seed}, ${String(at)} ${nth}: ${wasInterrupted ? `${signal} to ${whom}` : "not interrupted"}`,
+    );
+    t.diagnostic((await recoverRun(stack)).trim().split("\n").join("; "));
+    assert.equal(findEnginePid(stack.options.state!, stack.options.name), undefined);
+    await assertStateMatchesCloud(stack);
+    return wasInterrupted;
   }
 }

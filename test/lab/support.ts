@@ -9,7 +9,7 @@ import { Stack } from "../../clients/pulumi/stack";
 import { StackFile } from "../../harness/stackFile";
 
 /** The stack that the end-to-end tests build, change and remove, in the lab's project of the same name. */
-export const NAME = "test";
+export const STACK_NAME = "test";
 
 export const VIPS = {
   www: { ipv4: "203.0.113.241", ipv6: "2001:db8:46:67bb::1" },
@@ -39,18 +39,18 @@ export function stackFile(checkout = ROOT): StackFile {
 }
 
 /** Returns these longer timers, which suit a busy lab host. HA_CLUSTER_TIMERS=default tests the defaults instead. */
-export function patient(timers: Record<string, number>): Record<string, number> {
+export function relaxedTimers(timers: Record<string, number>): Record<string, number> {
   return process.env.HA_CLUSTER_TIMERS === "default" ? {} : timers;
 }
 
 /** Runs a `ha-cluster` subcommand on the stack. */
-export function verb(name: string, stack: Stack, ...args: string[]): Promise<ExecResult> {
-  return watchedVerb(name, stack, args, () => undefined);
+export function runCli(name: string, stack: Stack, ...args: string[]): Promise<ExecResult> {
+  return runCliStreaming(name, stack, args, () => undefined);
 }
 
 /** Like {@link runCli}, but asserts success and returns stdout. */
-export async function done(name: string, stack: Stack, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await verb(name, stack, ...args);
+export async function runCliOrFail(name: string, stack: Stack, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli(name, stack, ...args);
   assert.equal(code, 0, stdout + stderr);
   return stdout;
 }
@@ -61,18 +61,18 @@ export async function done(name: string, stack: Stack, ...args: string[]): Promi
  * @param echo receives the output as it is printed
  * @param wrapper a program and its arguments, to put before the command
  */
-export function watchedVerb(
+export function runCliStreaming(
   name: string,
   { options }: Stack,
   args: readonly string[],
   echo: (text: string) => void,
-  within: readonly string[] = [],
+  wrapper: readonly string[] = [],
 ): Promise<ExecResult> {
   const file = options.configFile === undefined ? [] : ["--config-file", options.configFile];
-  const [program, ...before] = [...within, process.execPath];
+  const [program, ...programArgs] = [...wrapper, process.execPath];
   return exec(
     program,
-    [...before, "--import", "tsx", join(ROOT, "cli", "main.ts"), name, "--stack", options.name, ...file, ...args],
+    [...programArgs, "--import", "tsx", join(ROOT, "cli", "main.ts"), name, "--stack", options.name, ...file, ...args],
     {
       cwd: ROOT,
       timeout: 900_000,
@@ -92,13 +92,13 @@ export function watchedVerb(
  *
  * @param checkout the folder of the ha-cluster version to run
  */
-export async function open(file: StackFile, folder: string, checkout = ROOT): Promise<Stack> {
-  const state = getLabStackStateFolder(NAME);
+export async function openTestStack(file: StackFile, folder: string, checkout = ROOT): Promise<Stack> {
+  const state = getLabStackStateFolder(STACK_NAME);
   mkdirSync(state, { recursive: true, mode: 0o700 });
   return Stack.open({
-    name: NAME,
+    name: STACK_NAME,
     checkout,
-    configFile: file.write(join(folder, `Pulumi.${NAME}.yaml`)),
+    configFile: file.write(join(folder, `Pulumi.${STACK_NAME}.yaml`)),
     state,
     passphrase: LAB_PASSPHRASE,
     environment: await lab.environment(),

@@ -9,11 +9,11 @@ import { buildLabClientCommand, LAB_SCRIPT } from "../../clients/lab/lab";
 import { groupFailures, summarizeAttempts } from "../../operations/traffic/summary";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { record } from "../support/table";
-import type { Seen } from "../monitors/lines";
-import { databaseSession, holders } from "../monitors/monitorCommands";
-import { RELEASE } from "../monitors/release";
-import { Witnesses } from "../monitors/monitors";
+import { recordImpactResult } from "../support/impactTable";
+import type { MonitorSummary } from "../monitors/lines";
+import { addDatabaseMonitor, addHttpMonitors } from "../monitors/monitorCommands";
+import { MONITOR_RELEASE } from "../monitors/release";
+import { ConnectionMonitors } from "../monitors/monitors";
 import { CLIENT, cluster, lab } from "./support";
 
 /** New connections per second and IP family. Lower it on a slow machine; the results record the rate. */
@@ -23,12 +23,12 @@ export const RATE = Number(process.env.HA_CLUSTER_RATE ?? 200);
  * How many of those connections request content, half of them over HTTPS. A TLS handshake costs the client as much as
  * four plain requests.
  */
-const COSTLY = Number(process.env.HA_CLUSTER_COSTLY ?? RATE);
+const CONTENT_RATE = Number(process.env.HA_CLUSTER_COSTLY ?? RATE);
 
-export const LOAD = { perSecond: COSTLY / 2, inAll: RATE };
+export const LOAD = { perSecond: CONTENT_RATE / 2, totalPerSecond: RATE };
 
 /** Describes a change for {@link changeUnderLoad}. */
-export interface Row {
+export interface LoadScenario {
   /** The label in the results table. */
   name: string;
   /** The cluster before the change. Default: the shared test cluster. */
@@ -45,28 +45,33 @@ export interface Row {
  * Runs a change under continuous requests, with open downloads, WebSockets, keep-alive connections and a database
  * session. No request may fail. A long-lived connection may break only once for each stopped server on its path.
  */
-export async function throughout(t: TestContext, row: Row, change: () => Promise<string>): Promise<MeasuredRollout> {
+export async function changeUnderLoad(
+  t: TestContext,
+  row: LoadScenario,
+  change: () => Promise<string>,
+): Promise<MeasuredRollout> {
   const { name, of = cluster, session = "test-app-dc2-1", stops = {} } = row;
   const folder = temporaryFolder();
   const token = "written-before";
-  const says = (family: IpFamily): string => `release=${RELEASE} row=${token} client=${CLIENT[family]} `;
+  const expectedBody = (family: IpFamily): string =>
+    `release=${MONITOR_RELEASE} row=${token} client=${CLIENT[family]} `;
   const caFile = join(folder.path, "ca.pem");
   const ca = `${CERTIFICATE}\n${row.trusted ?? ""}`;
   writeFileSync(caFile, ca);
   const { status } = await requestFromClient(lab, of.url("ipv4", `/rows/${token}`), { method: "PUT" });
   assert.equal(status, 201);
   const path = `/content/${token}`;
-  const witnesses = holders(new Witnesses(), of, path, says, buildLabClientCommand, ca);
-  databaseSession(witnesses, (script) => [LAB_SCRIPT, ["ssh", "--project", of.facts.project, session, script]]);
+  const monitors = addHttpMonitors(new ConnectionMonitors(), of, path, expectedBody, buildLabClientCommand, ca);
+  addDatabaseMonitor(monitors, (script) => [LAB_SCRIPT, ["ssh", "--project", of.facts.project, session, script]]);
   try {
-    await witnesses.begun();
-    const options = { families: ["ipv4", "ipv6"] as const, ...LOAD, caFile, path, contains: says };
+    await monitors.waitUntilConnected();
+    const options = { families: ["ipv4", "ipv6"] as const, ...LOAD, caFile, path, contains: expectedBody };
     const rollout = await runUnderTraffic(of, options, change);
-    const seen = await witnesses.stop();
+    const seen = await monitors.stop();
     const failures = groupFailures(rollout.attempts);
     const { sent, failed, slowest, retransmitted } = summarizeAttempts(rollout.attempts);
     const result = {
-      row: COSTLY < RATE ? `${name} (${COSTLY} content requests per second)` : name,
+      row: CONTENT_RATE < RATE ? `${name} (${CONTENT_RATE} content requests per second)` : name,
       rate: RATE,
       seconds: rollout.seconds,
       ...{ sent, failed, slowest, retransmitted },
@@ -75,28 +80,28 @@ export async function throughout(t: TestContext, row: Row, change: () => Promise
       failures,
       seen,
     };
-    for (const line of record(result)) t.diagnostic(line);
+    for (const line of recordImpactResult(result)) t.diagnostic(line);
     assert.deepEqual(failures, []);
-    assertHeld(seen, stops);
+    assertConnectionsSurvived(seen, stops);
     return rollout;
   } finally {
-    await witnesses.stop();
+    await monitors.stop();
     folder.remove();
   }
 }
 
-function assertHeld(
-  seen: readonly Seen[],
-  { loadBalancers = 0, databases = 0, appServers = 0, session = 0 }: Row["stops"] & {},
+function assertConnectionsSurvived(
+  seen: readonly MonitorSummary[],
+  { loadBalancers = 0, databases = 0, appServers = 0, session = 0 }: LoadScenario["stops"] & {},
 ): void {
   for (const { witness, breaks, refused, beats } of seen) {
-    const meant = { download: loadBalancers + appServers, socket: loadBalancers + appServers, kept: 0 };
-    const most = { ...meant, session: loadBalancers + databases + session }[/^\w+/.exec(witness)![0]]!;
-    const told = breaks.map(({ at, error, age }) => `${new Date(at).toISOString()} after ${age} ms: ${error}`);
+    const allowedBreaks = { download: loadBalancers + appServers, socket: loadBalancers + appServers, kept: 0 };
+    const maxBreaks = { ...allowedBreaks, session: loadBalancers + databases + session }[/^\w+/.exec(witness)![0]]!;
+    const details = breaks.map(({ at, error, age }) => `${new Date(at).toISOString()} after ${age} ms: ${error}`);
     assert.ok(beats > 0, `${witness} was never open`);
     assert.ok(
-      breaks.length <= most,
-      `${witness} broke ${breaks.length} times, expected at most ${most}: ${told.join("; ")}`,
+      breaks.length <= maxBreaks,
+      `${witness} broke ${breaks.length} times, expected at most ${maxBreaks}: ${details.join("; ")}`,
     );
     assert.deepEqual(refused, [], `${witness} must reconnect on the first attempt`);
   }

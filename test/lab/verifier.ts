@@ -3,30 +3,30 @@ import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { Finding } from "../../operations/verify/finding";
-import { watchedVerb } from "./support";
+import { runCliStreaming } from "./support";
 
-export type Shown = Omit<Finding, "repair"> & { repairable: boolean };
+export type JsonFinding = Omit<Finding, "repair"> & { repairable: boolean };
 
 /** Runs `ha-cluster verify` on one stack. */
 export class Verifier {
   /** @param wrapper see {@link runCliStreaming} */
   constructor(
     private readonly stack: Stack,
-    private readonly within: readonly string[] = [],
+    private readonly wrapper: readonly string[] = [],
   ) {}
 
   run(...options: string[]): Promise<ExecResult> {
-    return watchedVerb("verify", this.stack, options, () => undefined, this.within);
+    return runCliStreaming("verify", this.stack, options, () => undefined, this.wrapper);
   }
 
-  async findings(): Promise<{ code: number; found: Shown[] }> {
+  async findings(): Promise<{ code: number; found: JsonFinding[] }> {
     const { code, stdout, stderr } = await this.run("--json");
     assert.notEqual(stdout, "", stderr);
-    return { code, found: (JSON.parse(stdout) as { findings: Shown[] }).findings };
+    return { code, found: (JSON.parse(stdout) as { findings: JsonFinding[] }).findings };
   }
 
   /** Waits until `verify` reports no finding. */
-  async clean(): Promise<void> {
+  async waitUntilClean(): Promise<void> {
     await until(
       "`verify` to report no finding",
       () => this.findings(),

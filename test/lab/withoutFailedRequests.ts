@@ -18,14 +18,14 @@ const PER_SECOND = 10;
  * @param options.path the request path. With `/`, each request writes a row and reads it back. Default: `/healthz`.
  * @param options.of the cluster before the change. Default: the shared test cluster.
  */
-export async function unnoticed(
+export async function withoutFailedRequests(
   t: TestContext,
   change: () => Promise<string>,
   {
     path,
     of = cluster,
     ...load
-  }: { path?: string; of?: LabCluster } & Partial<Pick<RolloutTrafficOptions, "perSecond" | "inAll">> = {},
+  }: { path?: string; of?: LabCluster } & Partial<Pick<RolloutTrafficOptions, "perSecond" | "totalPerSecond">> = {},
 ): Promise<MeasuredRollout> {
   const folder = temporaryFolder();
   try {

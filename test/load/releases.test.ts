@@ -15,12 +15,12 @@ import { bundleFiles } from "../../core/render/bundle";
 import { appServerFiles, loadBalancerFiles } from "../../core/render/files";
 import type { Release } from "../../core/tiers/app/release";
 import { RATE } from "../lab/underLoad";
-import { bootApp, letServeSample, pushApp } from "../node/harness/apps";
-import { assertDone, certificate, Client, secretsWith } from "../node/harness/load-balancers";
+import { bootApp, allowSampleApp, pushApp } from "../node/harness/apps";
+import { assertDone, generateCertificate, ExternalClient, balancerSecretsBundle } from "../node/harness/load-balancers";
 import type { Machine } from "../node/harness/machine";
-import { ask, bring } from "../node/harness/releases";
-import { RENDERED_VIPS, renderedSpec } from "../node/harness/rendered";
-import type { Result } from "../node/harness/shell";
+import { requestApp, uploadRelease } from "../node/harness/releases";
+import { RENDERED_VIPS, testNetworkSpec } from "../node/harness/rendered";
+import type { ShellResult } from "../node/harness/shell";
 import { Site } from "../node/harness/site";
 import { temporaryFolder } from "../support/folder";
 import { RELEASES, writeRelease } from "../support/releases";
@@ -36,56 +36,55 @@ const TARGETS = [`http://${RENDERED_VIPS[0]!}/`, `http://[${RENDERED_VIPS[1]!}]/
   contains: "good",
 }));
 
-for (const [runtime, { says, broken }] of Object.entries(RELEASES))
+for (const [runtime, { responding, broken }] of Object.entries(RELEASES))
   describe(`${runtime}: three servers behind a load balancer, at ${RATE} new connections per second and IP family`, () => {
     const folder = temporaryFolder();
-    const spec = renderedSpec({ appServers: { app: { runtime, release: "shop" } } });
+    const spec = testNetworkSpec({ appServers: { app: { runtime, release: "shop" } } });
     const planned = createPlan(spec);
     const nodes = planned.appServers;
     let site: Site;
-    let client: Client;
+    let client: ExternalClient;
     let balancer: Machine;
     let apps: Machine[];
     let first: Release;
 
     async function build(files: Record<string, string>): Promise<Release> {
       writeRelease(join(folder.path, "shop"), files);
-      return (await readReleases(spec, planned, folder.path, { servers: [], releases: {}, brought: {} })).releases[
-        "app"
-      ]!;
+      return (await readReleases(spec, planned, folder.path, { servers: [], releases: {}, uploadedReleases: {} }))
+        .releases["app"]!;
     }
 
-    async function deploy(at: number, release: Release): Promise<Result> {
-      assertDone(await bring(apps[at]!, release));
+    async function deploy(at: number, release: Release): Promise<ShellResult> {
+      assertDone(await uploadRelease(apps[at]!, release));
       const node = { ...nodes[at]!, release: release.path };
       return pushApp(apps[at]!, node, bundleFiles(appServerFiles(planned, node, SAMPLES)));
     }
 
-    async function allSay(word: string): Promise<void> {
-      for (const [at, app] of apps.entries()) assert.equal(await ask(app, nodes[at]!), word);
+    async function assertAllReturn(word: string): Promise<void> {
+      for (const [at, app] of apps.entries()) assert.equal(await requestApp(app, nodes[at]!), word);
     }
 
-    async function inRotation(count: number): Promise<void> {
+    async function waitForServersUp(count: number): Promise<void> {
       const look = `${SHOW_BACKENDS} | grep -c '^web .*-app-.* UP$'`;
       await until(
         `${count} servers in rotation`,
         () => balancer.output(look),
         (said) => said === `${count}`,
-        { seconds: 120, every: 1000 },
+        { seconds: 120, intervalMs: 1000 },
       );
     }
 
     /** Reads HAProxy's retry and redispatch counters (`wretr` and `wredis`). */
-    const retried = () =>
+    const readRetryCounters = () =>
       balancer.output(
         "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | grep ^web,BACKEND | cut -d , -f 16,17",
       );
 
-    async function asked(change: () => Promise<unknown>): Promise<RequestAttempt[]> {
+    async function recordTrafficDuring(change: () => Promise<unknown>): Promise<RequestAttempt[]> {
       const traffic = Traffic.start(TARGETS, {
         perSecond: RATE,
         timeout: 5000,
-        via: (...command) => client.inside(...command),
+        via: (...command) => client.wrapCommand(...command),
       });
       try {
         await waitForSteadyTraffic(traffic, RATE);
@@ -97,8 +96,8 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
       return traffic.attempts;
     }
 
-    async function unnoticed(t: TestContext, change: () => Promise<void>): Promise<void> {
-      const attempts = await asked(change);
+    async function assertNoFailedRequests(t: TestContext, change: () => Promise<void>): Promise<void> {
+      const attempts = await recordTrafficDuring(change);
       const { sent, failed, slowest } = summarizeAttempts(attempts);
       t.diagnostic(`${failed} of ${sent} requests failed, slowest ${slowest} ms`);
       assert.deepEqual(groupFailures(attempts), []);
@@ -106,13 +105,19 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
 
     before(async () => {
       site = Site.open();
-      client = Client.on(site);
+      client = ExternalClient.create(site);
       balancer = await site.boot("lb1", ["external", "internal"]);
       apps = await Promise.all(nodes.map((node, at) => bootApp(site, `app${at + 1}`, node)));
-      first = await build(says({ word: "good one" }));
-      await letServeSample(apps[0]!);
+      first = await build(responding({ word: "good one" }));
+      await allowSampleApp(apps[0]!);
       for (const at of nodes.keys()) assertDone(await deploy(at, first));
-      assertDone(await balancer.push("load-balancer", "secrets", secretsWith(await certificate(balancer, "www"))));
+      assertDone(
+        await balancer.push(
+          "load-balancer",
+          "secrets",
+          balancerSecretsBundle(await generateCertificate(balancer, "www")),
+        ),
+      );
       assertDone(
         await balancer.push(
           "load-balancer",
@@ -120,7 +125,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
           bundleFiles(loadBalancerFiles(planned, planned.loadBalancers[0]!)),
         ),
       );
-      await inRotation(3);
+      await waitForServersUp(3);
       for (const { url } of TARGETS)
         await until(
           url,
@@ -134,42 +139,42 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
     });
 
     test("deploying a release and rolling it back fails no request", (t) =>
-      unnoticed(t, async () => {
-        const next = await build(says({ word: "good two" }));
-        const before = await retried();
+      assertNoFailedRequests(t, async () => {
+        const next = await build(responding({ word: "good two" }));
+        const before = await readRetryCounters();
         for (const at of nodes.keys()) assertDone(await deploy(at, next));
-        await allSay("good two");
+        await assertAllReturn("good two");
         for (const app of apps)
           assertDone(await app.run(`/opt/ha-cluster/switch-release.sh ${first.path.replace("releases/", "")}`));
-        await allSay("good one");
-        assert.equal(await retried(), before, "a server was not drained before it refused connections");
+        await assertAllReturn("good one");
+        assert.equal(await readRetryCounters(), before, "a server was not drained before it refused connections");
       }));
 
     for (const [what, files, words] of [
       ["does not load", broken, /no_such|parse error/i],
-      ["answers 500", says({ word: "bad", status: 500 }), /fails its health check: 500/],
-      ["hangs", says({ word: "bad", seconds: 60 }), /fails its health check/],
+      ["answers 500", responding({ word: "bad", status: 500 }), /fails its health check: 500/],
+      ["hangs", responding({ word: "bad", seconds: 60 }), /fails its health check/],
     ] as const)
       test(`a release that ${what} is never served to clients`, (t) =>
-        unnoticed(t, async () => {
+        assertNoFailedRequests(t, async () => {
           const { stderr } = await deploy(0, await build(files));
           assert.match(stderr, words);
           assert.match(stderr, /The previous files were restored and applied/);
-          await inRotation(3);
-          await allSay("good one");
+          await waitForServersUp(3);
+          await assertAllReturn("good one");
         }));
 
     test("a truncated upload is refused, and a complete upload then succeeds", (t) =>
-      unnoticed(t, async () => {
-        const next = await build(says({ word: "good three" }));
+      assertNoFailedRequests(t, async () => {
+        const next = await build(responding({ word: "good three" }));
         const { path } = await next.archive!.packed();
         const whole = readFileSync(path);
         truncateSync(path, whole.length >> 1);
-        assert.match((await bring(apps[0]!, next)).stderr, /incomplete or corrupt .*\n.*pulumi up/);
-        await allSay("good one");
+        assert.match((await uploadRelease(apps[0]!, next)).stderr, /incomplete or corrupt .*\n.*pulumi up/);
+        await assertAllReturn("good one");
         writeFileSync(path, whole);
         for (const at of nodes.keys()) assertDone(await deploy(at, next));
-        await allSay("good three");
+        await assertAllReturn("good three");
       }));
 
     test("after a worker is killed or a server loses power, requests fail only until health checks detect it", async (t) => {
@@ -178,13 +183,13 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
         killed: () => apps[0]!.output(`${main}; kill -9 $(pgrep -o -P $main || echo $main)`),
         off: async () => {
           apps[0]!.powerOff();
-          await inRotation(2);
+          await waitForServersUp(2);
           await apps[0]!.powerOn();
         },
       };
       for (const [what, fault] of Object.entries(faults)) {
-        const attempts = await asked(fault);
-        await inRotation(3);
+        const attempts = await recordTrafficDuring(fault);
+        await waitForServersUp(3);
         const failed = attempts.filter(({ ok }) => !ok).map(({ at }) => at);
         const span = Math.round((failed.at(-1) ?? 0) - (failed[0] ?? 0));
         t.diagnostic(`${what}: ${failed.length} of ${attempts.length} requests failed, within ${span} ms`);

@@ -6,27 +6,33 @@ import { parseAdverts } from "../../core/diff/adverts";
 import { exec, type ExecResult } from "../../clients/exec";
 import { Lab } from "../../clients/lab/lab";
 import { until } from "../../clients/poll";
-import { Provider, ROUTER, ROUTER_LEG } from "../lab/provider";
-import { CLIENT, cluster, lab, open, stackFile, VIPS } from "../lab/support";
-import { throughout } from "../lab/underLoad";
-import { advert, redirect, routerAdvertisement, sending, syn } from "../node/harness/forged";
+import { ProviderRouter, ROUTER_NAMESPACE, ROUTER_INTERFACE } from "../lab/providerRouter";
+import { CLIENT, cluster, lab, openTestStack, stackFile, VIPS } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
+import {
+  forgeVrrpAdvert,
+  forgeIcmpRedirect,
+  forgeRouterAdvertisement,
+  sendFramesCommand,
+  forgeTcpSyn,
+} from "../node/harness/forged-packets";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../monitors/release";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
 /** Client addresses beyond the gateway, which the forged redirects name. */
-const FAR = { ipv4: "203.0.113.7", ipv6: "2001:db8:7::7" };
+const REMOTE_CLIENT = { ipv4: "203.0.113.7", ipv6: "2001:db8:7::7" };
 const SECONDS = 15;
 /** The number of source addresses in the SYN flood. Each sends eight packets per second. */
 const SOURCES = 500;
 
 describe("an attacker with a server on the provider's network, and one behind a router", () => {
   const admin = new Lab("admin");
-  const provider = new Provider([]);
+  const provider = new ProviderRouter([]);
   let frames: Buffer[];
 
   before(async () => {
-    await deploy(cluster);
+    await deployMonitorRelease(cluster);
     await admin.deleteResources(ATTACKER.name);
     const { id } = await lab.openstack<{ id: string }>("network", "show", "external");
     const fixed = [ATTACKER.ipv4, ATTACKER.ipv6].flatMap((address) => ["--fixed-ip", `ip-address=${address}`]);
@@ -44,22 +50,24 @@ describe("an attacker with a server on the provider's network, and one behind a 
     );
     const script = readFileSync(join(__dirname, "attacker.py"), "utf8");
     assert.equal((await admin.sshWithInput(ATTACKER.name, "cat >/root/attacker.py", script)).code, 0);
-    await provider.give();
-    frames = await forged();
+    await provider.create();
+    frames = await buildForgedFrames();
   });
   after(async () => {
-    await provider.takeBack();
+    await provider.remove();
     await admin.deleteResources(ATTACKER.name);
-    await withdraw(cluster);
+    await restoreSampleRelease(cluster);
   });
 
   const onServer = (script: string): Promise<ExecResult> => admin.ssh(ATTACKER.name, script);
 
   const behindRouter = (all: readonly Buffer[]): Promise<ExecResult> =>
-    exec("ip", ["netns", "exec", ROUTER, ...sending(all, SECONDS, ROUTER_LEG)], { timeout: 120_000 });
+    exec("ip", ["netns", "exec", ROUTER_NAMESPACE, ...sendFramesCommand(all, SECONDS, ROUTER_INTERFACE)], {
+      timeout: 120_000,
+    });
 
   /** Builds VRRP adverts that appear to come from peer load balancers, ICMP redirects and a router advertisement. */
-  async function forged(): Promise<Buffer[]> {
+  async function buildForgedFrames(): Promise<Buffer[]> {
     const balancers = await Promise.all(
       cluster.loadBalancers.map(async (name) => {
         const [mac, ...lines] = (
@@ -77,24 +85,24 @@ describe("an attacker with a server on the provider's network, and one behind a 
     const adverts = balancers.flatMap(({ mac, adverts: said, sources }, index) =>
       [...sources].map(([name, destination]) => {
         const source = balancers[(index + 1) % balancers.length]!.sources.get(name)!;
-        return advert(said[name]!, { to: mac, hops: 254, source, destination });
+        return forgeVrrpAdvert(said[name]!, { to: mac, hops: 254, source, destination });
       }),
     );
     const router = { to: "33:33:00:00:00:01", hops: 255, source: "fe80::bad", destination: "ff02::1" };
     const redirects = balancers.flatMap(({ mac: to, sources }) => [
-      redirect(FAR.ipv4, ATTACKER.ipv4, {
+      forgeIcmpRedirect(REMOTE_CLIENT.ipv4, ATTACKER.ipv4, {
         to,
         hops: 255,
         source: "203.0.113.193",
         destination: sources.get("EXTERN")!,
       }),
-      redirect(FAR.ipv6, "fe80::bad:2", { ...router, to, destination: sources.get("EXTERN6")! }),
+      forgeIcmpRedirect(REMOTE_CLIENT.ipv6, "fe80::bad:2", { ...router, to, destination: sources.get("EXTERN6")! }),
     ]);
-    return [...adverts, ...redirects, routerAdvertisement(router)];
+    return [...adverts, ...redirects, forgeRouterAdvertisement(router)];
   }
 
-  async function unmoved(t: TestContext, name: string, attack: () => Promise<ExecResult>): Promise<void> {
-    const { mastership } = await throughout(t, { name }, async () => {
+  async function assertUnaffected(t: TestContext, name: string, attack: () => Promise<ExecResult>): Promise<void> {
+    const { mastership } = await changeUnderLoad(t, { name }, async () => {
       const { code, stdout, stderr } = await attack();
       assert.equal(code, 0, stderr);
       return stdout;
@@ -103,11 +111,18 @@ describe("an attacker with a server on the provider's network, and one behind a 
   }
 
   test("forged VRRP adverts, router advertisements and redirects change no VIP or route", async (t) => {
-    const command = sending(frames, SECONDS, "eth0").map((word) => `'${word}'`);
-    await unmoved(t, "forged adverts, routers and redirects, from a server", () => onServer(command.join(" ")));
-    await unmoved(t, "forged adverts, routers and redirects, from behind a router", () => behindRouter(frames));
+    const command = sendFramesCommand(frames, SECONDS, "eth0").map((word) => `'${word}'`);
+    await assertUnaffected(t, "forged adverts, routers and redirects, from a server", () =>
+      onServer(command.join(" ")),
+    );
+    await assertUnaffected(t, "forged adverts, routers and redirects, from behind a router", () =>
+      behindRouter(frames),
+    );
     for (const name of cluster.loadBalancers) {
-      const routes = await lab.sshOrThrow(name, `ip route get ${FAR.ipv4} && ip route get ${FAR.ipv6}`);
+      const routes = await lab.sshOrThrow(
+        name,
+        `ip route get ${REMOTE_CLIENT.ipv4} && ip route get ${REMOTE_CLIENT.ipv6}`,
+      );
       assert.deepEqual(routes.match(/via \S+/g), ["via 203.0.113.193", "via 2001:db8:46::1"]);
     }
   });
@@ -117,21 +132,21 @@ describe("an attacker with a server on the provider's network, and one behind a 
     const to = (await lab.sshOrThrow(master, "cat /sys/class/net/eth0/address")).trim();
     const begun = Array.from({ length: SOURCES }, (_, index) => {
       const source = `2001:db8:bad::${index.toString(16)}`;
-      return syn(80, { to, hops: 60, source, destination: VIPS.www.ipv6 });
+      return forgeTcpSyn(80, { to, hops: 60, source, destination: VIPS.www.ipv6 });
     });
-    await unmoved(t, `${SOURCES * 8} SYNs a second from forged addresses`, () => behindRouter(begun));
+    await assertUnaffected(t, `${SOURCES * 8} SYNs a second from forged addresses`, () => behindRouter(begun));
   });
 
   test("idle connections block no other client, nor do slow uploads with maxUploadsPerClient", async (t) => {
     const run = (words: string): Promise<ExecResult> => onServer(`ulimit -n 9000; python3 /root/attacker.py ${words}`);
-    await unmoved(t, "3,000 silent connections", () => run(`hold ${VIPS.www.ipv4} 443 3000 ${SECONDS}`));
+    await assertUnaffected(t, "3,000 silent connections", () => run(`hold ${VIPS.www.ipv4} 443 3000 ${SECONDS}`));
     const folder = temporaryFolder();
     t.after(async () => {
-      await (await open(stackFile(), folder.path)).up();
+      await (await openTestStack(stackFile(), folder.path)).up();
       folder.remove();
     });
-    await (await open(stackFile().set("services.web.maxUploadsPerClient", 16), folder.path)).up();
-    await unmoved(t, "200 slow uploads", () => run(`upload ${VIPS.www.ipv6} 80 200 ${SECONDS}`));
+    await (await openTestStack(stackFile().set("services.web.maxUploadsPerClient", 16), folder.path)).up();
+    await assertUnaffected(t, "200 slow uploads", () => run(`upload ${VIPS.www.ipv6} 80 200 ${SECONDS}`));
   });
 
   test("only the service ports and SSH are open", async () => {

@@ -5,12 +5,12 @@ import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { removeKeeper, startKeeper } from "../lab/backupHost";
-import { cluster, done, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { deleteBackupHost, createBackupHost } from "../lab/backupHost";
+import { cluster, runCliOrFail, INTERNAL_VIP, lab, openTestStack, stackFile, runCli } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { moment } from "../support/nextSecond";
+import { waitForNextSecond } from "../support/nextSecond";
 import { formatUtc } from "../../operations/backup/list";
 
 const REDIS = { downAfter: 3000 };
@@ -18,7 +18,7 @@ const REDIS = { downAfter: 3000 };
 describe("backups of a running cluster", () => {
   const folder = temporaryFolder();
   const password = randomBytes(24).toString("base64");
-  const ofAuthor = randomBytes(16).toString("hex");
+  const authorPassword = randomBytes(16).toString("hex");
   let privateKey: string;
   let stack: Stack;
   let id: string;
@@ -26,17 +26,17 @@ describe("backups of a running cluster", () => {
   const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
   const setSecret = (key: string, input: string): Promise<string> =>
     stack.runOrThrow(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
-  const does = async (name: string, ...words: string[]) => done(name, stack, ...words);
+  const haCluster = async (name: string, ...words: string[]) => runCliOrFail(name, stack, ...words);
   const row = async (token: string, method = "GET"): Promise<number | undefined> =>
     (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
 
   before(async () => {
-    const keeper = await startKeeper();
-    privateKey = keeper.privateKey;
-    await (await open(stackFile().set("stores", { redis: REDIS }), folder.path)).up();
-    stack = await open(
+    const backupHost = await createBackupHost();
+    privateKey = backupHost.privateKey;
+    await (await openTestStack(stackFile().set("stores", { redis: REDIS }), folder.path)).up();
+    stack = await openTestStack(
       stackFile()
-        .set("backup", { ...keeper.keys, logDays: 1 })
+        .set("backup", { ...backupHost.keys, logDays: 1 })
         .set("stores", { redis: { ...REDIS, backup: true } })
         .set("database.databases", ["blog"])
         .set("database.users", { author: { writes: ["blog"] } }),
@@ -44,10 +44,10 @@ describe("backups of a running cluster", () => {
     );
     await setSecret("backup.privateKey", privateKey);
     await setSecret("backup.password", password);
-    await setSecret("database.users.author.password", `${ofAuthor}\n`);
+    await setSecret("database.users.author.password", `${authorPassword}\n`);
   });
   after(async () => {
-    await removeKeeper();
+    await deleteBackupHost();
     folder.remove();
   });
 
@@ -61,29 +61,29 @@ describe("backups of a running cluster", () => {
       stack.options.configFile!,
     ]);
     assert.match(said, /\+ +KEEP_DAYS=30/);
-    await unnoticed(t, async () => (said += await stack.up()));
+    await withoutFailedRequests(t, async () => (said += await stack.up()));
     assert.match(said, /the database restarts[^]*database\.users\.author: writes blog/);
     said += await stack.runOrThrow(["stack", "export", "--stack", "test"]);
-    for (const secret of [password, ofAuthor, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
+    for (const secret of [password, authorPassword, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
   });
 
   test("the timer takes scheduled backups, and `verify` reports nothing", async (t) => {
-    const listed = () => does("backup", "list");
+    const listed = () => haCluster("backup", "list");
     t.diagnostic(
       await until("the scheduled backups", listed, (said) => /blog +scheduled/.test(said) && said.includes("(redis,"), {
         seconds: 700,
-        every: 20_000,
+        intervalMs: 20_000,
       }),
     );
-    await new Verifier(stack).clean();
+    await new Verifier(stack).waitUntilClean();
   });
 
   test("`backup now` and `backup check` succeed without a failed request", async (t) => {
     assert.equal(await row("before-the-backup", "PUT"), 201);
-    await unnoticed(t, async () => {
-      const taken = await does("backup", "now");
+    await withoutFailedRequests(t, async () => {
+      const taken = await haCluster("backup", "now");
       id = /^backup (\w{8}): taken on test-db-dc3/m.exec(taken)![1]!;
-      const checked = await does("backup", "check");
+      const checked = await haCluster("backup", "check");
       t.diagnostic(taken + checked);
       assert.match(checked, new RegExp(`backup ${id}: restored into a scratch instance`));
       assert.match(checked, /of blog of cluster test[^]*part\(s\) replayed[^]*of redis of cluster test/);
@@ -93,20 +93,20 @@ describe("backups of a running cluster", () => {
 
   test("`restore` requires confirmation, restores the backed-up rows and discards later ones", async (t) => {
     assert.equal(await row("after-the-backup", "PUT"), 201);
-    const unasked = await verb("restore", stack, "--from", id);
-    assert.deepEqual([unasked.code, await row("after-the-backup")], [1, 200]);
-    t.diagnostic(await does("restore", "--from", id, "--yes"));
+    const unconfirmed = await runCli("restore", stack, "--from", id);
+    assert.deepEqual([unconfirmed.code, await row("after-the-backup")], [1, 200]);
+    t.diagnostic(await haCluster("restore", "--from", id, "--yes"));
     await until(
       "the application to read the restored row",
       () => row("before-the-backup"),
       (status) => status === 200,
     );
     assert.equal(await row("after-the-backup"), 404);
-    t.diagnostic(await does("backup", "list"));
+    t.diagnostic(await haCluster("backup", "list"));
   });
 
   test("point-in-time recovery of an additional database undoes DROP TABLE without a failed request", async (t) => {
-    const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${ofAuthor}", database="blog", autocommit=True)`;
+    const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${authorPassword}", database="blog", autocommit=True)`;
     const asAuthor = (statement: string): Promise<string> =>
       lab.sshOrThrow(
         "test-app-dc1-1",
@@ -114,10 +114,10 @@ describe("backups of a running cluster", () => {
       );
     await asAuthor("CREATE TABLE posts (id INT PRIMARY KEY)");
     await asAuthor("INSERT INTO posts VALUES (1), (2)");
-    const at = formatUtc(new Date((await moment()) * 1000));
+    const at = formatUtc(new Date((await waitForNextSecond()) * 1000));
     await asAuthor("DROP TABLE posts");
-    await unnoticed(t, async () => {
-      const said = await does("restore", "--at", at, "--database", "blog", "--yes");
+    await withoutFailedRequests(t, async () => {
+      const said = await haCluster("restore", "--at", at, "--database", "blog", "--yes");
       t.diagnostic(said);
       return said;
     });
@@ -129,32 +129,32 @@ describe("backups of a running cluster", () => {
     const onAll = (words: string) =>
       lab.sshOrThrow("test-redis-dc1", `${login}; for each in $PLACES; do redis-cli -h $each ${words}; done`);
     await onAll("SET cart full");
-    const [, taken] = /^backup (\w{8}): taken on test-redis/m.exec(await does("backup", "now"))!;
+    const [, taken] = /^backup (\w{8}): taken on test-redis/m.exec(await haCluster("backup", "now"))!;
     await onAll("FLUSHALL");
-    await unnoticed(t, async () => {
-      const said = await does("restore", "--from", taken!, "--yes");
+    await withoutFailedRequests(t, async () => {
+      const said = await haCluster("restore", "--from", taken!, "--yes");
       t.diagnostic(said);
       return said;
     });
     assert.match(await onAll("GET cart"), /^(full\s*){3}$/);
     await lab.sshOrThrow("test-redis-dc2", "/opt/ha-cluster/backup.sh shut");
-    assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore.*\(redis\)/);
-    await does("restore", "--reopen", "--yes");
-    await new Verifier(stack).clean();
+    assert.match((await runCli("verify", stack)).stdout, /locked out by a running or unfinished restore.*\(redis\)/);
+    await haCluster("restore", "--reopen", "--yes");
+    await new Verifier(stack).waitUntilClean();
   });
 
   test("`verify` reports an interrupted restore and a stopped backup timer", async () => {
     await lab.sshOrThrow("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
-    assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore/);
-    await does("restore", "--reopen", "--yes");
+    assert.match((await runCli("verify", stack)).stdout, /locked out by a running or unfinished restore/);
+    await haCluster("restore", "--reopen", "--yes");
     await lab.sshOrThrow("test-db-dc2", "systemctl stop ha-cluster-backup.timer");
-    assert.match(await does("verify", "--repair"), /test-db-dc2[^]*timer/);
+    assert.match(await haCluster("verify", "--repair"), /test-db-dc2[^]*timer/);
   });
 
   test("`up` reports a changed backup password, and older backups stay readable", async () => {
     await setSecret("backup.password", `${password}, but another`);
     assert.match(await stack.up(), /backup\.password: changed/);
-    await does("backup", "check", id);
+    await haCluster("backup", "check", id);
   });
 
   test("backups stay readable after the root secret is rotated", async () => {
@@ -167,21 +167,21 @@ describe("backups of a running cluster", () => {
       await setSecret("formerRootSecret", from);
       await setSecret("rootSecret", to);
       await stack.up();
-      await does("backup", "check", id);
+      await haCluster("backup", "check", id);
     }
   });
 
   test("disabling backups removes their files and timer without a failed request", async (t) => {
-    stack = await open(stackFile().set("stores", { redis: REDIS }), folder.path);
-    await unnoticed(t, () => stack.up());
+    stack = await openTestStack(stackFile().set("stores", { redis: REDIS }), folder.path);
+    await withoutFailedRequests(t, () => stack.up());
     assert.doesNotMatch(
       await lab.sshOrThrow("test-redis-dc1", "ls -R /etc/ha-cluster; systemctl list-timers 'ha-*'"),
       /backup/,
     );
-    stack = await open(stackFile().set("mayDelete", ["redis"]), folder.path);
+    stack = await openTestStack(stackFile().set("mayDelete", ["redis"]), folder.path);
     await stack.up();
-    assert.match((await verb("backup", stack, "now")).stderr, /This cluster has no backups/);
+    assert.match((await runCli("backup", stack, "now")).stderr, /This cluster has no backups/);
     await lab.sshOrThrow("test-db-dc1", "mariadb -e 'DROP DATABASE blog'");
-    await new Verifier(stack).clean();
+    await new Verifier(stack).waitUntilClean();
   });
 });

@@ -4,44 +4,44 @@ import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { makeFlavor, removeFlavor } from "../lab/flavors";
-import { resources, servers } from "../lab/deployedResources";
-import { cluster, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { createFlavor, removeFlavor } from "../lab/flavors";
+import { readStateResources, snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, openTestStack, stackFile } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 
-const WIDE = "ha-cluster-test-wide";
+const LARGER_FLAVOR = "ha-cluster-test-wide";
 
 /** A newer image build and an unused availability zone, both provided by the lab. */
-const NEWER = "debian-12-next";
-const SPARE = "dc4";
+const NEWER_IMAGE = "debian-12-next";
+const SPARE_ZONE = "dc4";
 const MOVED = ["lb-dc1", "db-dc1", "app-dc1-1"];
 
 describe("several changes in one run", () => {
   const folder = temporaryFolder();
 
   before(async () => {
-    await makeFlavor(WIDE, 3072);
+    await createFlavor(LARGER_FLAVOR, 3072);
   });
   after(async () => {
     folder.remove();
-    await removeFlavor(WIDE);
+    await removeFlavor(LARGER_FLAVOR);
   });
 
-  const stackOf = (file: StackFile): Promise<Stack> => open(file, folder.path);
+  const stackOf = (file: StackFile): Promise<Stack> => openTestStack(file, folder.path);
 
-  async function becomes(t: TestContext, file: StackFile): Promise<void> {
+  async function applyStackFile(t: TestContext, file: StackFile): Promise<void> {
     const stack = await stackOf(file);
-    await unnoticed(t, () => stack.up());
+    await withoutFailedRequests(t, () => stack.up());
   }
 
-  async function threeDatabases(): Promise<void> {
+  async function assertThreeGaleraNodes(): Promise<void> {
     for (const name of cluster.databases) {
       const size = await lab.sshOrThrow(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\"");
       assert.match(size, /3/);
     }
   }
 
-  async function rowIsThere(token: string): Promise<void> {
+  async function assertRowExists(token: string): Promise<void> {
     const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     assert.match(body, new RegExp(token));
@@ -52,18 +52,18 @@ describe("several changes in one run", () => {
   }
 
   test("changing flavor, image and zone resizes or recreates one server at a time, without a failed request", async (t) => {
-    const before = await servers();
+    const before = await snapshotServers();
     const token = "written-before-the-servers-went";
     await cluster.writeAndReadAcrossDatacenters(token);
-    const flavor = { dc1: "m1.small", dc2: WIDE, dc3: "m1.small" };
+    const flavor = { dc1: "m1.small", dc2: LARGER_FLAVOR, dc3: "m1.small" };
     const file = stackFile()
       .set("loadBalancers", { flavor })
       .set("database.flavor", flavor)
-      .set("image", NEWER)
-      .set("datacenters", { dc1: { availabilityZone: SPARE }, dc2: {}, dc3: {} });
-    const unasked = await (await stackOf(file)).preview();
+      .set("image", NEWER_IMAGE)
+      .set("datacenters", { dc1: { availabilityZone: SPARE_ZONE }, dc2: {}, dc3: {} });
+    const withoutMayReplace = await (await stackOf(file)).preview();
     assert.match(
-      unasked.stdout,
+      withoutMayReplace.stdout,
       /runs in dc1: it would have to be deleted.*\n.*mayReplace: \[lb-dc1, db-dc1, app-dc1-1\]/,
     );
     const { stdout } = await (await stackOf(file.set("mayReplace", MOVED))).preview();
@@ -73,8 +73,8 @@ describe("several changes in one run", () => {
       /db-dc1: DELETED and recreated, image debian-12 \(.*\) to debian-12-next \(.*\), zone dc1 to dc4;/,
     );
     assert.match(stdout, /image: .*lb-dc3.* do not run the configured image/);
-    await becomes(t, file);
-    const after = await servers();
+    await applyStackFile(t, file);
+    const after = await snapshotServers();
     assert.deepEqual([...after.keys()].sort(), [...before.keys()].sort());
     for (const [name, is] of after) {
       const [id, addresses] = is.split(/ (.*)/);
@@ -87,12 +87,12 @@ describe("several changes in one run", () => {
       );
     }
     for (const id of MOVED) {
-      assert.match(await lab.sshOrThrow(`test-${id}`, "cat /etc/cloud/build.info"), new RegExp(NEWER));
-      assert.equal(await zoneOf(`test-${id}`), SPARE);
+      assert.match(await lab.sshOrThrow(`test-${id}`, "cat /etc/cloud/build.info"), new RegExp(NEWER_IMAGE));
+      assert.equal(await zoneOf(`test-${id}`), SPARE_ZONE);
     }
-    await rowIsThere(token);
-    await threeDatabases();
-    const state = await resources(await stackOf(stackFile()));
+    await assertRowExists(token);
+    await assertThreeGaleraNodes();
+    const state = await readStateResources(await stackOf(stackFile()));
     const when = (name: string): number => Date.parse(state.get(name)!.modified!);
     const resized = ["lb-dc2", "db-dc2"];
     for (const id of [...resized, ...MOVED]) {
@@ -119,14 +119,14 @@ describe("several changes in one run", () => {
       );
     for (const name of resized.map((id) => `test-${id}`)) {
       const { flavor } = await lab.openstack<{ flavor: unknown }>("server", "show", name);
-      assert.match(JSON.stringify(flavor), new RegExp(WIDE));
+      assert.match(JSON.stringify(flavor), new RegExp(LARGER_FLAVOR));
     }
   });
 
   test("reverting all changes fails no request, and a second `up` changes nothing", async (t) => {
-    await becomes(t, stackFile().set("mayReplace", MOVED));
+    await applyStackFile(t, stackFile().set("mayReplace", MOVED));
     for (const id of MOVED) assert.equal(await zoneOf(`test-${id}`), "dc1");
-    await threeDatabases();
+    await assertThreeGaleraNodes();
     await (await stackOf(stackFile())).up(["--expect-no-changes"]);
   });
 });

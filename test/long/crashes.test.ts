@@ -2,9 +2,16 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { exec, execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
-import { App } from "../node/harness/app";
-import { behind, connected, keptAlive } from "../node/harness/handovers";
-import { Client, VIPS, bootPair, untilDrained, untilMaster, vips } from "../node/harness/load-balancers";
+import { SlowAppServer } from "../node/harness/app";
+import { withSlowBackend, waitForConnection, startKeepAliveClient } from "../node/harness/handovers";
+import {
+  ExternalClient,
+  VIPS,
+  bootPair,
+  untilDrained,
+  untilMaster,
+  listHeldVips,
+} from "../node/harness/load-balancers";
 import type { Machine } from "../node/harness/machine";
 import { Site } from "../node/harness/site";
 
@@ -19,14 +26,14 @@ const RECEIVING_FAILED = 56;
 
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
-let app: App;
+let client: ExternalClient;
+let app: SlowAppServer;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
-  app = await App.on(site);
-  ({ lb1, lb2 } = await bootPair(site, behind));
+  client = ExternalClient.create(site);
+  app = await SlowAppServer.start(site);
+  ({ lb1, lb2 } = await bootPair(site, withSlowBackend));
 });
 after(() => {
   app.stop();
@@ -34,8 +41,8 @@ after(() => {
 });
 
 /** Collects the neighbor table, relay rules, addresses, VRRP state and journal for a failure message. */
-async function scene(master: Machine): Promise<string> {
-  const [file, args] = client.inside("ip", "-s", "neigh");
+async function describeNetworkState(master: Machine): Promise<string> {
+  const [file, args] = client.wrapCommand("ip", "-s", "neigh");
   return `${await execOrThrow(file, args)}${await master.output("nft list table inet ha_cluster_relay; ip -4 -o addr; ip -4 rule; cat /run/ha-cluster/group-*; journalctl -n 40 --no-pager -o short-precise")}`;
 }
 
@@ -44,7 +51,7 @@ test("connections to a draining load balancer are reset when it loses power", as
   await untilMaster(lb2);
   await untilDrained(lb1);
   await lb1.output("rm -f /run/ha-cluster/maintenance");
-  const [file, args] = client.inside("curl", "-gs", "--max-time", "90", "http://203.0.113.48/held");
+  const [file, args] = client.wrapCommand("curl", "-gs", "--max-time", "90", "http://203.0.113.48/held");
   const held = exec(file, args);
   await until(
     "lb2 to serve the download",
@@ -55,7 +62,7 @@ test("connections to a draining load balancer are reset when it loses power", as
   await untilMaster(lb1);
   lb2.powerOff();
   const { code } = await held;
-  const seen = await scene(lb1);
+  const seen = await describeNetworkState(lb1);
   await lb2.powerOn();
   assert.equal(code, RECEIVING_FAILED, seen);
 });
@@ -66,10 +73,10 @@ test("after a crash, the new master resets the old master's connections", async 
     () => lb2.run("cat /run/ha-cluster/group-VG_1"),
     ({ stdout }) => stdout === "BACKUP\n",
   );
-  const { port, kept } = keptAlive(client);
-  await connected(lb1, port);
+  const { port, outcome } = startKeepAliveClient(client);
+  await waitForConnection(lb1, port);
   lb1.powerOff();
-  const met = await kept;
-  assert.equal(met, "ECONNRESET", await scene(lb2));
-  assert.deepEqual(await vips(lb2), VIPS);
+  const met = await outcome;
+  assert.equal(met, "ECONNRESET", await describeNetworkState(lb2));
+  assert.deepEqual(await listHeldVips(lb2), VIPS);
 });

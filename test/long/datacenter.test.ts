@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { until } from "../../clients/poll";
-import { applicationIn, loseWritersDatacenter, withoutDatacenter } from "../lab/application";
-import { cluster, lab, open, stackFile } from "../lab/support";
+import { appShellIn, testWriterDatacenterOutage, withDatacenterOutage } from "../lab/application";
+import { cluster, lab, openTestStack, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
 
 const folder = temporaryFolder();
-const opened = () => open(stackFile(), folder.path);
+const opened = () => openTestStack(stackFile(), folder.path);
 after(() => folder.remove());
 
 test("no write is lost when the Galera writer's datacenter loses power", async (t) =>
-  loseWritersDatacenter(t, await opened(), "galera"));
+  testWriterDatacenterOutage(t, await opened(), "galera"));
 
 test("a waiting database client without a timeout gets an error after its load balancer dies", async () => {
   const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   const lost = active.slice(-3);
-  const client = applicationIn(lost === "dc1" ? "dc2" : "dc1");
+  const client = appShellIn(lost === "dc1" ? "dc2" : "dc1");
   const sql = (statement: string) =>
     `MYSQL_PWD=$DATABASE_PASSWORD timeout 300 mariadb -N -h $DATABASE_HOST -u $DATABASE_USER -e '${statement}'`;
   await client(`${sql("DO SLEEP(300)")} </dev/null >/run/waiting 2>&1 &`);
@@ -24,7 +24,7 @@ test("a waiting database client without a timeout gets an error after its load b
     () => client(sql("SHOW PROCESSLIST")),
     (said) => said.includes("SLEEP"),
   );
-  await withoutDatacenter(await opened(), lost, async (lose) => {
+  await withDatacenterOutage(await opened(), lost, async (lose) => {
     // Power off the load balancer first. Otherwise it would close the connection when the database dies.
     await lab.power(active, "off");
     await lose();

@@ -4,34 +4,34 @@ import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { onlyReplaced, servers } from "../lab/deployedResources";
-import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
+import { assertOnlyReplaced, snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
 
 describe("dead database servers", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
   });
   after(async () => {
     // The last test removes dc3, but later test files need all three datacenters.
-    await (await open(stackFile(), folder.path)).up();
+    await (await openTestStack(stackFile(), folder.path)).up();
     folder.remove();
   });
 
   test("`replace` recreates a dead node, but refuses while another node is not synced", async () => {
-    const before = await servers();
+    const before = await snapshotServers();
     const [broken, other] = ["test-db-dc2", "test-db-dc1"];
     const token = "written-before-it-died";
     await cluster.writeAndReadAcrossDatacenters(token);
     await lab.sshOrThrow(other, "systemctl stop mariadb");
     try {
-      const { code, stderr } = await verb("replace", stack, "--yes", broken);
+      const { code, stderr } = await runCli("replace", stack, "--yes", broken);
       assert.equal(code, 1, stderr);
       assert.match(stderr, new RegExp(`^Nothing was changed: ${other} is not synced\\. Fix that first`));
-      assert.deepEqual(await servers(), before);
+      assert.deepEqual(await snapshotServers(), before);
     } finally {
       await lab.sshOrThrow(other, "systemctl start mariadb");
     }
@@ -41,13 +41,13 @@ describe("dead database servers", () => {
       () => lab.sshOrThrow(other, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_%'"`),
       (shown) => /wsrep_cluster_size\t2\n/.test(shown) && /wsrep_cluster_status\tPrimary\n/.test(shown),
     );
-    const { code, stdout, stderr } = await verb("replace", stack, "--yes", broken);
+    const { code, stdout, stderr } = await runCli("replace", stack, "--yes", broken);
     assert.equal(code, 0, stdout + stderr);
     assert.match(
       stdout,
       new RegExp(`${broken} cannot be decommissioned \\(unreachable over SSH\\) and will be deleted as it is`),
     );
-    await onlyReplaced(broken, before);
+    await assertOnlyReplaced(broken, before);
     const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     assert.match(await lab.sshOrThrow(broken, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`), /3/);
@@ -58,7 +58,7 @@ describe("dead database servers", () => {
     const token = "written-before-two-died";
     await cluster.writeAndReadAcrossDatacenters(token);
     const row = async () => (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status;
-    const recover = (...more: string[]) => verb("recover", stack, "database", "--yes", ...more);
+    const recover = (...more: string[]) => runCli("recover", stack, "database", "--yes", ...more);
     assert.match((await recover()).stdout, /accepts writes, so no recovery is needed/);
     await Promise.all(lost.map((name) => lab.power(name, "off")));
     await until("the remaining node to lose quorum", row, (status) => status === 503);
@@ -83,7 +83,7 @@ describe("dead database servers", () => {
     }
     await until(
       "`verify` to pass",
-      () => verb("verify", stack),
+      () => runCli("verify", stack),
       (result) => result.code === 0,
       { seconds: 180 },
     );
@@ -93,23 +93,23 @@ describe("dead database servers", () => {
     const gone = ["test-lb-dc3", "test-db-dc3", "test-app-dc3-1"];
     const token = "written-before-the-datacenter-died";
     await cluster.writeAndReadAcrossDatacenters(token);
-    const before = await servers();
+    const before = await snapshotServers();
     for (const name of gone) await lab.power(name, "off");
     const two = stackFile()
       .set("datacenters", { dc1: {}, dc2: {} })
       .set("quorumRisk", { acceptedBy: "the tests", on: "2026-12-22" })
       .set("mayDelete", ["db-dc3"]);
-    stack = await open(two, folder.path);
-    const file = ["--stack", NAME, "--config-file", stack.options.configFile!];
+    stack = await openTestStack(two, folder.path);
+    const file = ["--stack", STACK_NAME, "--config-file", stack.options.configFile!];
     const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);
     assert.notEqual(code, 0);
     const said = /test-lb-dc3 does not answer [^]*`HA_CLUSTER_LOST_SERVERS=(\S+) pulumi up`/.exec(stdout + stderr);
     assert.ok(said, stdout + stderr);
-    assert.deepEqual(await servers(), before);
+    assert.deepEqual(await snapshotServers(), before);
     await stack.up([], { env: { ...stack.env, HA_CLUSTER_LOST_SERVERS: said[1] } });
-    assert.deepEqual(await servers(), new Map([...before].filter(([name]) => !gone.includes(name))));
+    assert.deepEqual(await snapshotServers(), new Map([...before].filter(([name]) => !gone.includes(name))));
     assert.match(
-      (await verb("verify", stack)).stdout,
+      (await runCli("verify", stack)).stdout,
       /^two datacenters have no majority: .* Accepted by the tests on/m,
     );
     const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));

@@ -3,13 +3,13 @@ import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
 import { buildImage } from "../node/harness/image";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/deployedResources";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/underLoad";
-import { deploy, withdraw } from "../monitors/release";
+import { snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, openTestStack, stackFile, runCli } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 const RELEASE = "debian-13";
-const MOVED = ["lb-dc1", "lb-dc2", "lb-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
+const RECREATED_SERVERS = ["lb-dc1", "lb-dc2", "lb-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
 
 /** The database session breaks once more, because its client runs on a recreated application server. */
 const STOPS = { loadBalancers: 3, appServers: 3, session: 1 };
@@ -18,10 +18,10 @@ describe("Debian 13 on load balancers and application servers", () => {
   const folder = temporaryFolder();
   before(async () => {
     await buildImage(RELEASE);
-    await deploy(cluster);
+    await deployMonitorRelease(cluster);
   });
   after(async () => {
-    await withdraw(cluster);
+    await restoreSampleRelease(cluster);
     folder.remove();
   });
 
@@ -37,26 +37,26 @@ describe("Debian 13 on load balancers and application servers", () => {
   }
 
   for (const [what, file, version] of [
-    ["upgrading to Debian 13", next().set("mayReplace", MOVED), "13"],
-    ["downgrading to Debian 12", stackFile().set("mayReplace", MOVED), "12"],
+    ["upgrading to Debian 13", next().set("mayReplace", RECREATED_SERVERS), "13"],
+    ["downgrading to Debian 12", stackFile().set("mayReplace", RECREATED_SERVERS), "12"],
   ] as const) {
     test(`${what} recreates the servers without a failed request`, async (t) => {
-      const before = await servers();
-      const stack = await open(file, folder.path);
+      const before = await snapshotServers();
+      const stack = await openTestStack(file, folder.path);
       const row = { name: `Debian ${version} on load balancers and application servers`, stops: STOPS };
-      await throughout(t, row, () => stack.up());
+      await changeUnderLoad(t, row, () => stack.up());
       const [lb, app] = [version, version].map((each) => [each, each, each]);
       assert.deepEqual(await releases(), { lb, db: ["12", "12", "12"], app });
-      const now = await servers();
+      const now = await snapshotServers();
       for (const [name, is] of before) {
         assert.equal(
           now.get(name) !== is,
-          MOVED.some((id) => name === `test-${id}`),
+          RECREATED_SERVERS.some((id) => name === `test-${id}`),
           name,
         );
       }
       await stack.up(["--expect-no-changes"]);
-      const { stdout, stderr } = await verb("verify", stack, "--json");
+      const { stdout, stderr } = await runCli("verify", stack, "--json");
       assert.deepEqual((JSON.parse(stdout) as { findings: unknown[] }).findings, [], stderr);
     });
   }

@@ -6,7 +6,7 @@ import { after, describe, test } from "node:test";
 import { Lab } from "../../clients/lab/lab";
 import { ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
-import { engineOf } from "../lab/engine";
+import { findEnginePid } from "../lab/engine";
 
 const CTRL_C = "\x03";
 
@@ -20,7 +20,7 @@ stty -a; echo ==; npm run demo; echo "== $?"; stty -a; echo ==; ps -o args= -t "
 const lab = new Lab("dev");
 
 /** Runs the demo in a pseudo-terminal, and presses Ctrl-C when `moment` resolves. Returns the output sections. */
-async function inTerminal(moment?: () => Promise<unknown>): Promise<string[]> {
+async function runDemoInTerminal(moment?: () => Promise<unknown>): Promise<string[]> {
   const terminal = spawn("script", ["--quiet", "--flush", "--command", SESSION, "/dev/null"], {
     cwd: ROOT,
     env: { ...process.env, SHELL: "/bin/bash", TERM: "xterm" },
@@ -53,13 +53,13 @@ describe("npm run demo in a terminal", () => {
         (servers) => servers.some(({ Status }) => Status === "BUILD"),
         { seconds: 300 },
       );
-    const [before, said, settings, left] = await inTerminal(begun);
+    const [before, said, settings, left] = await runDemoInTerminal(begun);
     assert.match(said!, /interrupted: waiting for /);
     assert.equal(settings, before);
     assert.doesNotMatch(left!, /pulumi|node/);
-    assert.equal(engineOf(getLabStackStateFolder("dev"), "dev"), undefined);
+    assert.equal(findEnginePid(getLabStackStateFolder("dev"), "dev"), undefined);
 
-    const [, again] = await inTerminal();
+    const [, again] = await runDemoInTerminal();
     assert.match(again!, /The cluster is running\./);
   });
 });

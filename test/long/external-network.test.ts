@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
-import { Provider } from "../lab/provider";
-import { parseServerAddresses, servers } from "../lab/deployedResources";
-import { cluster, lab, open, stackFile, verb, VIPS } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { ProviderRouter } from "../lab/providerRouter";
+import { parseServerAddresses, snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, openTestStack, stackFile, runCli, VIPS } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
 interface Network {
@@ -18,7 +18,7 @@ interface Network {
   own: [string, string, string];
 }
 
-interface Way {
+interface NetworkMove {
   what: string;
   family: "ipv4" | "ipv6";
   old: Network;
@@ -27,7 +27,7 @@ interface Way {
   router: string;
 }
 
-const WAYS: Way[] = [
+const NETWORK_MOVES: NetworkMove[] = [
   {
     what: "moving to a new IPv6 prefix",
     family: "ipv6",
@@ -70,34 +70,34 @@ const WAYS: Way[] = [
 
 describe("changing the external network", () => {
   const folder = temporaryFolder();
-  const provider = new Provider(
-    WAYS.map(({ family, given: { cidr, gateway }, router }) => ({
+  const provider = new ProviderRouter(
+    NETWORK_MOVES.map(({ family, given: { cidr, gateway }, router }) => ({
       name: `external-${family}-given`,
       cidr,
       gateway,
-      before: router,
+      routerAddress: router,
     })),
   );
 
-  before(() => provider.give());
+  before(() => provider.create());
   after(async () => {
-    await provider.takeBack();
+    await provider.remove();
     folder.remove();
   });
 
-  for (const { what, family, old, given } of WAYS) {
+  for (const { what, family, old, given } of NETWORK_MOVES) {
     for (const [title, from, to] of [
       [what, old, given],
       [`${what}, reverted`, given, old],
     ] as const) {
       test(`${title}: adding the new VIPs recreates no server and fails no request`, async (t) => {
         const change = { [family]: { from: from.own, to: to.own } };
-        await moves(t, both(family, from, to), change, seenBy(family, from));
+        await testAddressMove(t, fileWithBothNetworks(family, from, to), change, clusterWithVips(family, from));
       });
 
       test(`${title}: removing the old VIPs fails no request`, async (t) => {
-        const stack = await open(alone(family, to), folder.path);
-        await unnoticed(t, () => stack.up(), { path: "/", of: seenBy(family, to) });
+        const stack = await openTestStack(fileWithOneNetwork(family, to), folder.path);
+        await withoutFailedRequests(t, () => stack.up(), { path: "/", of: clusterWithVips(family, to) });
         await stack.up(["--expect-no-changes"]);
       });
     }
@@ -108,14 +108,14 @@ describe("changing the load balancers' addresses within the external network", (
   const folder = temporaryFolder();
   after(() => folder.remove());
 
-  const [defaults, given]: [Own, Own] = [
-    { ipv4: WAYS[1]!.old.own, ipv6: WAYS[0]!.old.own },
+  const [defaults, given]: [BalancerAddresses, BalancerAddresses] = [
+    { ipv4: NETWORK_MOVES[1]!.old.own, ipv6: NETWORK_MOVES[0]!.old.own },
     {
       ipv4: ["203.0.113.213", "203.0.113.214", "203.0.113.215"],
       ipv6: ["2001:db8:46:1b::1", "2001:db8:46:1c::1", "2001:db8:46:1d::1"],
     },
   ];
-  const between = (from: Own, to: Own): Moving => ({
+  const between = (from: BalancerAddresses, to: BalancerAddresses): AddressMoves => ({
     ipv4: { from: from.ipv4, to: to.ipv4 },
     ipv6: { from: from.ipv6, to: to.ipv6 },
   });
@@ -124,32 +124,37 @@ describe("changing the load balancers' addresses within the external network", (
     const file = stackFile()
       .set("external.ipv4.loadBalancers", ["203.0.113.213-203.0.113.215"])
       .set("external.ipv6.firstSubnet", "2001:db8:46:1b::/64");
-    await moves(t, file, between(defaults, given));
+    await testAddressMove(t, file, between(defaults, given));
   });
 
-  test("switching back to the default addresses does the same", (t) => moves(t, stackFile(), between(given, defaults)));
+  test("switching back to the default addresses does the same", (t) =>
+    testAddressMove(t, stackFile(), between(given, defaults)));
 });
 
 /** Returns the test cluster with the VIPs of the given network. */
-function seenBy(family: Way["family"], { vips }: Network): LabCluster {
+function clusterWithVips(family: NetworkMove["family"], { vips }: Network): LabCluster {
   return new LabCluster({
     ...cluster.facts,
     vips: cluster.facts.vips.map((vip, index) => ({ ...vip, [family]: vips[index]! })),
   });
 }
 
-function alone(family: Way["family"], network: Network): StackFile {
-  return external(family, network).set("vips", vipsOf(family, network));
+function fileWithOneNetwork(family: NetworkMove["family"], network: Network): StackFile {
+  return fileWithExternalNetwork(family, network).set("vips", vipsOf(family, network));
 }
 
-function both(family: Way["family"], from: Network, to: Network): StackFile {
+function fileWithBothNetworks(family: NetworkMove["family"], from: Network, to: Network): StackFile {
   const [www, api] = to.vips;
-  return external(family, to, from)
+  return fileWithExternalNetwork(family, to, from)
     .set("vips", { ...vipsOf(family, from), "www-there": { [family]: www }, "api-there": { [family]: api } })
     .set("services.web.vips", ["www", "api", "www-there", "api-there"]);
 }
 
-function external(family: Way["family"], { cidr, gateway, range }: Network, former?: Network): StackFile {
+function fileWithExternalNetwork(
+  family: NetworkMove["family"],
+  { cidr, gateway, range }: Network,
+  former?: Network,
+): StackFile {
   const other = family === "ipv6" ? "203.0.113.240/29" : "2001:db8:46:67bb::/64";
   return stackFile()
     .set(`external.${family}`, {
@@ -160,24 +165,24 @@ function external(family: Way["family"], { cidr, gateway, range }: Network, form
     .set("external.vipRanges", [other, range, ...(former ? [former.range] : [])]);
 }
 
-function vipsOf(family: Way["family"], { vips: [www, api] }: Network): object {
+function vipsOf(family: NetworkMove["family"], { vips: [www, api] }: Network): object {
   return { www: { ...VIPS.www, [family]: www, primary: true }, api: { ...VIPS.api, [family]: api } };
 }
 
 /** The load balancers' addresses for each IP family, in datacenter order. */
-type Own = Record<Way["family"], readonly string[]>;
-type Moving = Partial<Record<Way["family"], { from: readonly string[]; to: readonly string[] }>>;
+type BalancerAddresses = Record<NetworkMove["family"], readonly string[]>;
+type AddressMoves = Partial<Record<NetworkMove["family"], { from: readonly string[]; to: readonly string[] }>>;
 
-async function moves(t: TestContext, file: StackFile, moving: Moving, of = cluster): Promise<void> {
+async function testAddressMove(t: TestContext, file: StackFile, moving: AddressMoves, of = cluster): Promise<void> {
   const folder = temporaryFolder();
   try {
-    const stack = await open(file, folder.path);
-    const standing = new Map([...(await servers())].map(([name, where]) => [name, where.split(" ")[0]]));
-    await watched(async () => {
-      await unnoticed(t, () => stack.up(), { path: "/", of });
+    const stack = await openTestStack(file, folder.path);
+    const originalIds = new Map([...(await snapshotServers())].map(([name, where]) => [name, where.split(" ")[0]]));
+    await withAddressLog(async () => {
+      await withoutFailedRequests(t, () => stack.up(), { path: "/", of });
     });
-    const now = await servers();
-    assert.deepEqual(new Map([...now].map(([name, where]) => [name, where.split(" ")[0]])), standing);
+    const now = await snapshotServers();
+    assert.deepEqual(new Map([...now].map(([name, where]) => [name, where.split(" ")[0]])), originalIds);
     for (const [index, name] of cluster.loadBalancers.entries()) {
       const said = await lab.sshOrThrow(name, "systemctl stop watch; cat /run/watched");
       for (const { from, to } of Object.values(moving)) {
@@ -187,7 +192,7 @@ async function moves(t: TestContext, file: StackFile, moving: Moving, of = clust
       }
     }
     await stack.up(["--expect-no-changes"]);
-    const { code, stdout } = await verb("verify", stack);
+    const { code, stdout } = await runCli("verify", stack);
     assert.equal(code, 0, stdout);
   } finally {
     folder.remove();
@@ -195,7 +200,7 @@ async function moves(t: TestContext, file: StackFile, moving: Moving, of = clust
 }
 
 /** Runs a change while each load balancer logs its address changes to /run/watched. */
-async function watched(change: () => Promise<void>): Promise<void> {
+async function withAddressLog(change: () => Promise<void>): Promise<void> {
   const watch =
     "systemctl stop watch 2>/dev/null; systemd-run -q --unit=watch sh -c 'exec ip -o monitor address >/run/watched'";
   await Promise.all(cluster.loadBalancers.map((name) => lab.sshOrThrow(name, watch)));

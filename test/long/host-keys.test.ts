@@ -4,9 +4,9 @@ import { DerivedSecrets } from "../../core/secrets/derive";
 import type { Stack } from "../../clients/pulumi/stack";
 import { getLabStackStateFolder } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
-import { recovered } from "../lab/interruptRun";
-import { alive, childrenOf, engineOf } from "../lab/engine";
-import { lab, NAME, open, stackFile } from "../lab/support";
+import { recoverRun } from "../lab/interruptRun";
+import { filterRunningPids, listChildPids, findEnginePid } from "../lab/engine";
+import { lab, STACK_NAME, openTestStack, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
 
 describe("host keys", () => {
@@ -34,7 +34,7 @@ describe("host keys", () => {
       `cp -p ${key} /root/kept-key && rm ${key} && ssh-keygen -q -t ed25519 -N '' -f ${key} && systemctl restart ssh`,
     );
     try {
-      const changed = await open(stackFile().set("nameservers", ["203.0.113.253"]), folder.path);
+      const changed = await openTestStack(stackFile().set("nameservers", ["203.0.113.253"]), folder.path);
       const { code, stdout, stderr } = await changed.pulumi([
         "up",
         "--yes",
@@ -55,7 +55,7 @@ describe("host keys", () => {
         `mv /root/kept-key ${key} && ssh-keygen -y -f ${key} >${key}.pub && systemctl restart ssh`,
       );
     }
-    const healed = await open(stackFile(), folder.path);
+    const healed = await openTestStack(stackFile(), folder.path);
     await healed.up();
     await healed.up(["--expect-no-changes"]);
   });
@@ -67,8 +67,8 @@ describe("host keys", () => {
       ["test-app-dc1-1", "test-db-dc1"].map((each) => lab.sshOrThrow(each, "hostname -I")),
     );
     const rule = `oifname != lo ip daddr != { ${standing.map((each) => each.trim()).join(", ")} } tcp dport 22 reject`;
-    const stack = await open(grown(), folder.path);
-    const up = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
+    const stack = await openTestStack(grown(), folder.path);
+    const up = ["up", "--yes", "--skip-preview", "--stack", STACK_NAME, "--config-file", stack.options.configFile!];
     await lab.sshOrThrow(
       "test-lb-dc1",
       `nft 'table inet mute { chain output { type filter hook output priority 0; ${rule}; }; }'`,
@@ -83,27 +83,27 @@ describe("host keys", () => {
           (text) => text.includes("waiting for app-dc1-2 to answer SSH: "),
           { seconds: 240 },
         );
-        const engine = engineOf(getLabStackStateFolder(NAME), NAME)!;
-        const all = [engine, ...(await childrenOf(await childrenOf([engine])))];
+        const engine = findEnginePid(getLabStackStateFolder(STACK_NAME), STACK_NAME)!;
+        const all = [engine, ...(await listChildPids(await listChildPids([engine])))];
         process.kill(engine, signal);
         await until(
           `the engine and the program to exit after ${signal}`,
-          () => alive(all),
+          () => filterRunningPids(all),
           (left) => left.length === 0,
         );
         const { code, stdout } = await ended;
         assert.notEqual(code, 0, stdout);
-        await recovered(stack);
+        await recoverRun(stack);
       }
     } finally {
       await lab.sshOrThrow("test-lb-dc1", "nft delete table inet mute");
     }
-    await (await open(grown().set("secretVersions", { hostKeys: 2 }), folder.path)).up();
+    await (await openTestStack(grown().set("secretVersions", { hostKeys: 2 }), folder.path)).up();
     const { publicKey } = new DerivedSecrets(await rootSecret(stack)).hostKey("app-dc1-2", 2);
     assert.equal(
       await lab.sshOrThrow(name, "ssh-keyscan 127.0.0.1 2>/dev/null | cut -d ' ' -f 3"),
       `${publicKey.split(" ")[1]!}\n`,
     );
-    await (await open(stackFile(), folder.path)).up();
+    await (await openTestStack(stackFile(), folder.path)).up();
   });
 });

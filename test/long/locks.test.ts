@@ -7,14 +7,14 @@ import { type ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { recovered } from "../lab/interruptRun";
+import { recoverRun } from "../lab/interruptRun";
 import { killEngine } from "../lab/engine";
-import { cluster, lab, NAME, open, stackFile } from "../lab/support";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../lab/support";
 
-const UNDER_WAY = "until [ -e /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done";
+const WAIT_FOR_PUSH = "until [ -e /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done";
 
 /** Kills a push's SSH session once the bundle has arrived. `[f]` keeps pgrep from matching this script itself. */
-const CUT_OFF = `set -e
+const KILL_PUSH_SESSION = `set -e
 until p=$(pgrep -fo 'push.sh load-balancer [f]iles') && [ -s /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done
 until [ "$(cat /proc/$p/comm)" = sshd ]; do p=$(awk '{ print $4 }' /proc/$p/stat); done
 kill -KILL $p`;
@@ -24,7 +24,7 @@ describe("two `pulumi up`s on the same stack", () => {
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
   });
   after(() => folder.remove());
 
@@ -33,10 +33,10 @@ describe("two `pulumi up`s on the same stack", () => {
    *
    * @param waits a script for that server. It starts before `up`, because the push may take only a second.
    */
-  async function begin(changed: Stack, waits = "true"): Promise<{ ended: Promise<ExecResult> }> {
+  async function startUp(changed: Stack, waits = "true"): Promise<{ ended: Promise<ExecResult> }> {
     let printed = "";
     const met = lab.sshOrThrow("test-lb-dc3", waits);
-    const ended = changed.pulumi(up(changed), { echo: (text) => (printed += text) });
+    const ended = changed.pulumi(upArguments(changed), { echo: (text) => (printed += text) });
     await until(
       "the first push",
       () => Promise.resolve(printed),
@@ -47,14 +47,14 @@ describe("two `pulumi up`s on the same stack", () => {
     return { ended };
   }
 
-  function up({ options }: Stack): string[] {
-    return ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", options.configFile!];
+  function upArguments({ options }: Stack): string[] {
+    return ["up", "--yes", "--skip-preview", "--stack", STACK_NAME, "--config-file", options.configFile!];
   }
 
   test("a concurrent `up` fails on the stack lock, and the first one completes", async (t) => {
-    const changed = await open(stackFile().set("services.web.healthCheck", "/"), folder.path);
-    const { ended } = await begin(changed);
-    const second = await changed.pulumi(up(changed));
+    const changed = await openTestStack(stackFile().set("services.web.healthCheck", "/"), folder.path);
+    const { ended } = await startUp(changed);
+    const second = await changed.pulumi(upArguments(changed));
     assert.notEqual(second.code, 0);
     assert.match(second.stdout + second.stderr, /the stack is currently locked by 1 lock/);
     t.diagnostic((second.stdout + second.stderr).trim());
@@ -64,17 +64,17 @@ describe("two `pulumi up`s on the same stack", () => {
   });
 
   test("an engine killed in mid-push leaves its lock; after `pulumi cancel` the next up converges", async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     // Once the push runs on the server, the engine has finished recording it. The last test covers a kill during a
     // state write.
-    const { ended } = await begin(stack, UNDER_WAY);
-    await killEngine(getLabStackStateFolder(NAME), NAME);
+    const { ended } = await startUp(stack, WAIT_FOR_PUSH);
+    await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
     assert.notEqual((await ended).code, 0);
 
-    const refused = await stack.pulumi(up(stack));
+    const refused = await stack.pulumi(upArguments(stack));
     assert.notEqual(refused.code, 0);
     assert.match(refused.stdout + refused.stderr, /pulumi cancel/);
-    await stack.runOrThrow(["cancel", "--yes", "--stack", NAME]);
+    await stack.runOrThrow(["cancel", "--yes", "--stack", STACK_NAME]);
     await stack.up();
     await stack.up(["--expect-no-changes"]);
     await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
@@ -82,14 +82,14 @@ describe("two `pulumi up`s on the same stack", () => {
 
   test("a push continues after its SSH connection drops, and `up` with the old stack file reverts it", async () => {
     const path = "/?broken";
-    const changed = await open(stackFile().set("services.web.healthCheck", path), folder.path);
-    const { ended } = await begin(changed, CUT_OFF);
+    const changed = await openTestStack(stackFile().set("services.web.healthCheck", path), folder.path);
+    const { ended } = await startUp(changed, KILL_PUSH_SESSION);
     assert.notEqual((await ended).code, 0);
     const asked = (): Promise<string> =>
       lab.sshOrThrow("test-lb-dc3", "grep 'http-check send' /etc/haproxy/haproxy.cfg");
     await until("the server to install the new file", asked, (text) => text.includes(path), { seconds: 60 });
 
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     const { stdout } = await stack.preview();
     assert.match(stdout, /rollout \d+ was interrupted: scripts and files are pushed to every server again/);
     await stack.up();
@@ -99,13 +99,19 @@ describe("two `pulumi up`s on the same stack", () => {
   });
 
   test("`recover run` deletes the empty attributes file that a kill during a state write leaves behind", async () => {
-    const attributes = join(getLabStackStateFolder(NAME), ".pulumi", "stacks", "ha-cluster", `${NAME}.json.zst.attrs`);
+    const attributes = join(
+      getLabStackStateFolder(STACK_NAME),
+      ".pulumi",
+      "stacks",
+      "ha-cluster",
+      `${STACK_NAME}.json.zst.attrs`,
+    );
     writeFileSync(attributes, "");
-    const { code, stderr } = await stack.pulumi(up(stack));
+    const { code, stderr } = await stack.pulumi(upArguments(stack));
     assert.notEqual(code, 0);
     assert.match(stderr, /failed to load checkpoint: EOF/);
     assert.match(
-      await recovered(stack),
+      await recoverRun(stack),
       new RegExp(`^Deleted ${attributes}, which a killed Pulumi process left empty`),
     );
     await stack.up(["--expect-no-changes"]);

@@ -4,29 +4,29 @@ import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { Finding } from "../../operations/verify/finding";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/deployedResources";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, openTestStack, stackFile, runCli } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
-const CLOSED = ["--no-security-group", "--disable-port-security"];
+const NO_PORT_SECURITY = ["--no-security-group", "--disable-port-security"];
 
 describe("deleted Neutron ports", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
   });
   after(() => folder.remove());
 
   async function ids(): Promise<Map<string, string>> {
-    return new Map([...(await servers())].map(([name, each]) => [name, each.split(" ")[0]!]));
+    return new Map([...(await snapshotServers())].map(([name, each]) => [name, each.split(" ")[0]!]));
   }
 
   async function findings(): Promise<Finding[]> {
-    const { stdout, stderr } = await verb("verify", stack, "--json");
+    const { stdout, stderr } = await runCli("verify", stack, "--json");
     assert.notEqual(stdout, "", stderr);
     return (JSON.parse(stdout) as { findings: Finding[] }).findings;
   }
@@ -36,16 +36,16 @@ describe("deleted Neutron ports", () => {
   }
 
   /** Deletes a port as the cloud administrator, because only that role may delete an attached port. */
-  async function lose(name: string): Promise<void> {
+  async function deletePort(name: string): Promise<void> {
     await lab.openstackDo("--os-cloud", "lab-admin", "port", "delete", await portId(name));
   }
 
   /** Runs `verify --repair` under write requests, none of which may fail, and returns its output. */
-  async function mended(t: TestContext): Promise<string> {
-    const { output } = await unnoticed(
+  async function repairUnderTraffic(t: TestContext): Promise<string> {
+    const { output } = await withoutFailedRequests(
       t,
       async () => {
-        const { code, stdout, stderr } = await verb("verify", stack, "--repair");
+        const { code, stdout, stderr } = await runCli("verify", stack, "--repair");
         assert.equal(code, 0, stdout + stderr);
         return stdout + stderr;
       },
@@ -61,7 +61,7 @@ describe("deleted Neutron ports", () => {
   }
 
   /** Asserts that no server was recreated, and that neither `verify` nor a preview finds a difference. */
-  async function whole(before: Map<string, string>): Promise<void> {
+  async function assertFullyRepaired(before: Map<string, string>): Promise<void> {
     assert.deepEqual(await ids(), before);
     await until("`verify` to report no finding", findings, (found) => found.length === 0, { seconds: 90 });
     const { code, stdout } = await stack.preview(["--refresh", "--expect-no-changes"]);
@@ -74,7 +74,7 @@ describe("deleted Neutron ports", () => {
     const token = "written-before-the-port-went";
     await cluster.writeAndReadAcrossDatacenters(token);
     const port = await portId(`${lost}-internal`);
-    await lose(`${lost}-internal`);
+    await deletePort(`${lost}-internal`);
     await until(
       "Galera to evict the disconnected node",
       () => lab.sshOrThrow("test-db-dc1", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`),
@@ -85,15 +85,15 @@ describe("deleted Neutron ports", () => {
       found.map(({ what, found: said }) => [what, said]),
       [[`port ${lost}-internal`, "missing"]],
     );
-    const refused = await verb("replace", stack, "--yes", lost);
+    const refused = await runCli("replace", stack, "--yes", lost);
     assert.match(
       refused.stderr,
       new RegExp(`^Nothing was changed: port ${lost}-internal of ${lost} is missing\\. To restore the port`),
     );
 
-    const output = await mended(t);
+    const output = await repairUnderTraffic(t);
     assert.match(output, new RegExp(`repair: ${lost} will be stopped to attach port ${lost}-internal \\(recreated`));
-    await whole(before);
+    await assertFullyRepaired(before);
     assert.notEqual(await portId(`${lost}-internal`), port);
     const query = `mariadb -BNe "SELECT COUNT(*) FROM app.ha_cluster_rows WHERE token = '${token}'"`;
     assert.match(await lab.sshOrThrow(lost, query), /^[1-9]/);
@@ -103,7 +103,7 @@ describe("deleted Neutron ports", () => {
     const before = await ids();
     for (const which of ["external", "internal"]) {
       const lost = await cluster.waitForMaster(ADDRESSES);
-      await lose(`${lost}-${which}`);
+      await deletePort(`${lost}-${which}`);
       await until(
         "another load balancer to become active",
         () => cluster.waitForMaster(ADDRESSES),
@@ -114,14 +114,14 @@ describe("deleted Neutron ports", () => {
         found.map(({ what, found: said }) => [what, said]),
         [[`port ${lost}-${which}`, "missing"]],
       );
-      await mended(t);
-      await whole(before);
+      await repairUnderTraffic(t);
+      await assertFullyRepaired(before);
     }
   });
 
   test("after a refresh, `up` recreates the port and names the command that attaches it", async (t) => {
     const [lost, before] = ["test-app-dc2-1", await ids()];
-    await lose(`${lost}-internal`);
+    await deletePort(`${lost}-internal`);
     await stack.runOrThrow(["refresh", "--yes", "--skip-preview", ...stackOptions()]);
     const output = await stack.up();
     assert.match(output, /app-dc2-1: its internal port is recreated; .*`ha-cluster verify --repair` attaches the port/);
@@ -132,15 +132,15 @@ describe("deleted Neutron ports", () => {
       found.map(({ what, found: said }) => [what, said]),
       [[`port ${lost}-internal`, "detached"]],
     );
-    await mended(t);
-    await whole(before);
+    await repairUnderTraffic(t);
+    await assertFullyRepaired(before);
   });
 
   test("--repair attaches the ports after an interrupted repair", async (t) => {
     const before = await ids();
     const active = await cluster.waitForMaster(ADDRESSES);
     const lost = cluster.loadBalancers.find((name) => name !== active)!;
-    await lose(`${lost}-external`);
+    await deletePort(`${lost}-external`);
     await stack.up(["--refresh"]);
     // Simulate the first steps of reattach.ts.
     await lab.openstackDo("server", "stop", lost);
@@ -150,8 +150,8 @@ describe("deleted Neutron ports", () => {
       ({ status }) => status === "SHUTOFF",
     );
     await lab.openstackDo("server", "remove", "port", lost, await portId(`${lost}-internal`));
-    await mended(t);
-    await whole(before);
+    await repairUnderTraffic(t);
+    await assertFullyRepaired(before);
   });
 
   test("`verify` reports a manually recreated port with the commands to remove it, and no server is replaced", async (t) => {
@@ -160,16 +160,25 @@ describe("deleted Neutron ports", () => {
       fixed_ips: { ip_address: string }[];
       network_id: string;
     }>("port", "show", `${lost}-internal`);
-    await lose(`${lost}-internal`);
+    await deletePort(`${lost}-internal`);
     const address = `ip-address=${fixed[0]!.ip_address}`;
-    await lab.openstackDo("port", "create", "--network", network, "--fixed-ip", address, ...CLOSED, "by-hand");
+    await lab.openstackDo(
+      "port",
+      "create",
+      "--network",
+      network,
+      "--fixed-ip",
+      address,
+      ...NO_PORT_SECURITY,
+      "by-hand",
+    );
     const other = await portId("by-hand");
     await lab.openstackDo("server", "add", "port", lost, other);
 
     const [found] = (await findings()).filter(({ what }) => what === `port ${lost}-internal`);
     assert.equal(found!.found, `replaced by another port (${other})`);
     assert.match(
-      found!.mend,
+      found!.hint,
       new RegExp(`^openstack server remove port ${lost} ${other}; openstack port delete ${other}; `),
     );
     const up = await stack.pulumi(["up", "--yes", "--skip-preview", "--refresh", ...stackOptions()]);
@@ -180,9 +189,9 @@ describe("deleted Neutron ports", () => {
     await lab.openstackDo("server", "remove", "port", lost, other);
     await lab.openstackDo("port", "delete", other);
     // The repair does not finish the failed run, because it cannot push to a disconnected server.
-    assert.match(await mended(t), /warning +stack +last pulumi up +interrupted/);
+    assert.match(await repairUnderTraffic(t), /warning +stack +last pulumi up +interrupted/);
     await stack.up();
-    await whole(before);
+    await assertFullyRepaired(before);
   });
 
   function stackOptions(): string[] {

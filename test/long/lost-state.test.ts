@@ -5,15 +5,17 @@ import { getLabStackStateFolder } from "../../clients/lab/paths";
 import type { Stack } from "../../clients/pulumi/stack";
 import { RESOURCE_MATCHERS } from "../../operations/recover/match";
 import { getUrnType } from "../../clients/pulumi/resources";
-import { everythingIsKnown, recovered } from "../lab/interruptRun";
-import { resources } from "../lab/deployedResources";
-import { NAME, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { assertStateMatchesCloud, recoverRun } from "../lab/interruptRun";
+import { readStateResources } from "../lab/deployedResources";
+import { STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
 /** Maps the URN of each cloud resource in the state to its ID. */
-async function ids(stack: Stack): Promise<Map<string, string | undefined>> {
-  const rows = [...(await resources(stack)).values()].filter(({ urn }) => getUrnType(urn) in RESOURCE_MATCHERS);
+async function readCloudResourceIds(stack: Stack): Promise<Map<string, string | undefined>> {
+  const rows = [...(await readStateResources(stack)).values()].filter(
+    ({ urn }) => getUrnType(urn) in RESOURCE_MATCHERS,
+  );
   return new Map(rows.map(({ urn, id }) => [urn, id] as const).sort());
 }
 
@@ -22,21 +24,21 @@ describe("a lost Pulumi state without a backup", () => {
   after(() => folder.remove());
 
   test("`recover run` rebuilds the state from the cloud, with no server recreated and no failed request", async (t) => {
-    let stack = await open(stackFile(), folder.path);
+    let stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
-    const before = await ids(stack);
-    await unnoticed(t, async () => {
-      rmSync(getLabStackStateFolder(NAME), { recursive: true });
-      stack = await open(stackFile(), folder.path);
-      const said = await recovered(stack);
-      await everythingIsKnown(stack);
-      assert.deepEqual(await ids(stack), before);
+    const before = await readCloudResourceIds(stack);
+    await withoutFailedRequests(t, async () => {
+      rmSync(getLabStackStateFolder(STACK_NAME), { recursive: true });
+      stack = await openTestStack(stackFile(), folder.path);
+      const said = await recoverRun(stack);
+      await assertStateMatchesCloud(stack);
+      assert.deepEqual(await readCloudResourceIds(stack), before);
       await stack.up(["--refresh"]);
       return said;
     });
-    assert.deepEqual(await ids(stack), before);
+    assert.deepEqual(await readCloudResourceIds(stack), before);
     await stack.up(["--expect-no-changes"]);
-    const { code, stdout } = await verb("verify", stack);
+    const { code, stdout } = await runCli("verify", stack);
     assert.equal(code, 0, stdout);
   });
 });

@@ -3,71 +3,71 @@ import { after, describe, test } from "node:test";
 import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/deployedResources";
-import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { snapshotServers } from "../lab/deployedResources";
+import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 
 const VIP = "198.51.100.130";
 
-interface Way {
+interface SettingChange {
   what: string;
-  there: (file: StackFile) => StackFile;
+  apply: (file: StackFile) => StackFile;
   /** The cluster after the change, if its VIPs differ. */
-  then?: LabCluster;
+  changedCluster?: LabCluster;
   /** Asserts that the servers use the new setting. */
-  look: () => Promise<void>;
-  back: () => Promise<void>;
+  assertApplied: () => Promise<void>;
+  assertReverted: () => Promise<void>;
 }
 
-const WAYS: Way[] = [
+const SETTING_CHANGES: SettingChange[] = [
   {
     what: "changing the application port",
-    there: (file) => file.set("appServers.app.port", 9000),
-    look: () => applicationsListen(9000, 8080),
-    back: () => applicationsListen(8080, 9000),
+    apply: (file) => file.set("appServers.app.port", 9000),
+    assertApplied: () => assertApplicationPort(9000, 8080),
+    assertReverted: () => assertApplicationPort(8080, 9000),
   },
   {
     what: "changing the database port",
-    there: (file) => file.set("database.port", 3307),
-    look: () => databaseAt(`${INTERNAL_VIP}:3307`),
-    back: () => databaseAt(`${INTERNAL_VIP}:3306`),
+    apply: (file) => file.set("database.port", 3307),
+    assertApplied: () => assertDatabaseEndpoint(`${INTERNAL_VIP}:3307`),
+    assertReverted: () => assertDatabaseEndpoint(`${INTERNAL_VIP}:3306`),
   },
   {
     what: "adding a database read port",
-    there: (file) => file.set("database.readPort", 3316),
-    look: async () => {
+    apply: (file) => file.set("database.readPort", 3316),
+    assertApplied: async () => {
       const ask = `. /etc/ha-cluster/app.env; . /etc/ha-cluster/secrets/app.env; for _ in 1 2 3 4 5 6; do
 MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P $DATABASE_READ_PORT -u app -e 'SELECT @@hostname'; done | sort -u`;
       assert.deepEqual((await lab.sshOrThrow("test-app-dc1-1", ask)).trim().split("\n"), cluster.databases);
     },
-    back: async () => {
+    assertReverted: async () => {
       for (const name of cluster.loadBalancers) assert.doesNotMatch(await lab.sshOrThrow(name, "ss -Hltn"), /:3316 /);
     },
   },
   {
     what: "changing the internal VIP",
-    there: (file) => file.set("internal.vip", VIP),
-    then: new LabCluster({ ...cluster.facts, internalVip: VIP }),
-    look: async () => {
-      await databaseAt(`${VIP}:3306`);
-      await gatewayIs(VIP, INTERNAL_VIP);
+    apply: (file) => file.set("internal.vip", VIP),
+    changedCluster: new LabCluster({ ...cluster.facts, internalVip: VIP }),
+    assertApplied: async () => {
+      await assertDatabaseEndpoint(`${VIP}:3306`);
+      await assertGateway(VIP, INTERNAL_VIP);
     },
-    back: async () => {
-      await databaseAt(`${INTERNAL_VIP}:3306`);
-      await gatewayIs(INTERNAL_VIP, VIP);
+    assertReverted: async () => {
+      await assertDatabaseEndpoint(`${INTERNAL_VIP}:3306`);
+      await assertGateway(INTERNAL_VIP, VIP);
     },
   },
   {
     what: "changing all VRRP router IDs",
-    there: (file) => file.set("vrrp.routerIds", { ipv4: 61, ipv6: 62, internal: 63 }),
-    look: () => routerIds("61 62 63"),
-    back: () => routerIds("51 52 53"),
+    apply: (file) => file.set("vrrp.routerIds", { ipv4: 61, ipv6: 62, internal: 63 }),
+    assertApplied: () => assertRouterIds("61 62 63"),
+    assertReverted: () => assertRouterIds("51 52 53"),
   },
   {
     what: "changing the primary VIP",
-    there: (file) => file.set("vips", { www: VIPS.www, api: { ...VIPS.api, primary: true } }),
-    look: () => advertised(VIPS.api.ipv4),
-    back: () => advertised(VIPS.www.ipv4),
+    apply: (file) => file.set("vips", { www: VIPS.www, api: { ...VIPS.api, primary: true } }),
+    assertApplied: () => assertAdvertisedVip(VIPS.api.ipv4),
+    assertReverted: () => assertAdvertisedVip(VIPS.www.ipv4),
   },
 ];
 
@@ -76,18 +76,18 @@ describe("settings that must change on several servers together", () => {
 
   after(() => folder.remove());
 
-  for (const { what, there, then = cluster, look, back } of WAYS) {
-    for (const [title, file, of, see] of [
-      [what, there(stackFile()), cluster, look],
-      [`${what}, reverted`, stackFile(), then, back],
+  for (const { what, apply, changedCluster = cluster, assertApplied, assertReverted } of SETTING_CHANGES) {
+    for (const [title, file, of, assertResult] of [
+      [what, apply(stackFile()), cluster, assertApplied],
+      [`${what}, reverted`, stackFile(), changedCluster, assertReverted],
     ] as const) {
       test(`${title}: takes one run, recreates no server and fails no request`, async (t) => {
-        const stack = await open(file, folder.path);
-        const standing = await servers();
-        const { mastership } = await unnoticed(t, () => stack.up(), { path: "/", of });
-        t.diagnostic(`${mastership.handovers} handovers, two masters for ${Math.round(mastership.twoMasters)} ms`);
-        assert.deepEqual(await servers(), standing);
-        await see();
+        const stack = await openTestStack(file, folder.path);
+        const originalServers = await snapshotServers();
+        const { mastership } = await withoutFailedRequests(t, () => stack.up(), { path: "/", of });
+        t.diagnostic(`${mastership.handovers} handovers, two masters for ${Math.round(mastership.splitBrainMs)} ms`);
+        assert.deepEqual(await snapshotServers(), originalServers);
+        await assertResult();
         await stack.up(["--expect-no-changes"]);
       });
     }
@@ -98,14 +98,14 @@ test("renaming an application group with `serversNamed` changes nothing", async 
   const folder = temporaryFolder();
   try {
     const file = stackFile().set("services.web.servers", "web");
-    file.set("appServers", { web: { runtime: "python", perDatacenter: 1, serversNamed: "app" } });
-    await (await open(file, folder.path)).up(["--expect-no-changes"]);
+    file.set("appServers", { web: { runtime: "python", perDatacenter: 1, serverNamePrefix: "app" } });
+    await (await openTestStack(file, folder.path)).up(["--expect-no-changes"]);
   } finally {
     folder.remove();
   }
 });
 
-async function applicationsListen(port: number, old: number): Promise<void> {
+async function assertApplicationPort(port: number, old: number): Promise<void> {
   for (const name of cluster.appServers) {
     const rules = await lab.sshOrThrow(name, "ss -Hltn; nft list table inet ha_cluster");
     assert.match(rules, new RegExp(`:${port} `));
@@ -117,7 +117,7 @@ async function applicationsListen(port: number, old: number): Promise<void> {
 }
 
 /** Asserts that the load balancers accept database connections only at this endpoint. */
-async function databaseAt(endpoint: string): Promise<void> {
+async function assertDatabaseEndpoint(endpoint: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
     const listening = await lab.sshOrThrow(name, "ss -Hltn");
     const found = [...listening.matchAll(/ (198\.51\.100\.\d+:330\d) /g)].map(([, each]) => each);
@@ -125,7 +125,7 @@ async function databaseAt(endpoint: string): Promise<void> {
   }
 }
 
-async function gatewayIs(vip: string, old: string): Promise<void> {
+async function assertGateway(vip: string, old: string): Promise<void> {
   for (const name of [...cluster.appServers, ...cluster.databases]) {
     assert.match(
       await lab.sshOrThrow(name, "ip route show default; cat /etc/network/interfaces"),
@@ -139,7 +139,7 @@ async function gatewayIs(vip: string, old: string): Promise<void> {
   );
 }
 
-async function routerIds(ids: string): Promise<void> {
+async function assertRouterIds(ids: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
     const found = await lab.sshOrThrow(
       name,
@@ -149,7 +149,7 @@ async function routerIds(ids: string): Promise<void> {
   }
 }
 
-async function advertised(vip: string): Promise<void> {
+async function assertAdvertisedVip(vip: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
     const text = await lab.sshOrThrow(name, "cat /etc/keepalived/keepalived.conf");
     assert.match(text, new RegExp(`vrrp_instance EXTERN \\{[^}]*\\}[^}]*virtual_ipaddress \\{\\s+${vip}/32`), name);

@@ -5,36 +5,36 @@ import { after, before, describe, test } from "node:test";
 import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
-import { everythingIsKnown } from "../lab/interruptRun";
-import { Guest, GUEST_VIP, guestFile } from "../lab/guest";
-import { CLIENT, cluster, INTERNAL_VIP, lab, verb, VIPS } from "../lab/support";
-import { throughout } from "../lab/underLoad";
+import { assertStateMatchesCloud } from "../lab/interruptRun";
+import { Tenant, TENANT_VIP, tenantStackFile } from "../lab/tenant";
+import { CLIENT, cluster, INTERNAL_VIP, lab, runCli, VIPS } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { deploy, withdraw } from "../monitors/release";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 const OTHER = "neighbour";
 
 describe("two isolated projects on one external network", () => {
   const folder = temporaryFolder();
-  const other = new LabCluster({ project: OTHER, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
-  const guest = new Guest(OTHER);
+  const other = new LabCluster({ project: OTHER, vips: [TENANT_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
+  const guest = new Tenant(OTHER);
   const caFile = join(folder.path, "ca.pem");
 
   before(async () => {
     writeFileSync(caFile, CERTIFICATE);
-    await guest.come();
-    await deploy(cluster);
+    await guest.create();
+    await deployMonitorRelease(cluster);
   });
   after(async () => {
-    await withdraw(cluster);
-    await guest.leave();
+    await restoreSampleRelease(cluster);
+    await guest.remove();
     folder.remove();
   });
 
   const open = (file: StackFile): Promise<Stack> => guest.open(file, folder.path);
 
-  async function refused(file: StackFile, words: readonly RegExp[]): Promise<void> {
+  async function assertRefused(file: StackFile, words: readonly RegExp[]): Promise<void> {
     const stack = await open(file);
     const { code, stdout, stderr } = await stack.pulumi([
       ...["up", "--yes", "--skip-preview", "--stack", OTHER, "--config-file", stack.options.configFile!],
@@ -51,7 +51,7 @@ describe("two isolated projects on one external network", () => {
   }
 
   test("up refuses all addresses of the other project at once and creates nothing; a preview does not probe them", async () => {
-    const file = guestFile()
+    const file = tenantStackFile()
       .set("external.vipRanges", ["203.0.113.240/29", "2001:db8:46:1ff::/64"])
       .set("vips.www.ipv4", VIPS.www.ipv4)
       .delete("external.ipv4.loadBalancers");
@@ -59,17 +59,17 @@ describe("two isolated projects on one external network", () => {
       /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.241 is taken by a port that this project cannot see/,
       /ha-cluster:external\.ipv4\.loadBalancers\n\s+203\.0\.113\.203 is taken by a port that this project cannot see/,
     ];
-    await refused(file, words);
+    await assertRefused(file, words);
     const { code, stdout, stderr } = await (await open(file)).preview();
     assert.equal(code, 0, stdout + stderr);
     for (const each of words) assert.doesNotMatch(stdout, each);
-    const free = await open(guestFile());
-    assert.match((await verb("preflight", free)).stdout, /You can run `pulumi up`/);
-    await everythingIsKnown(free);
+    const free = await open(tenantStackFile());
+    assert.match((await runCli("preflight", free)).stdout, /You can run `pulumi up`/);
+    await assertStateMatchesCloud(free);
   });
 
   test("a preview warns about a VIP range that overlaps Neutron's allocation pool", async () => {
-    const stack = await open(guestFile().set("external.vipRanges", ["203.0.113.224/28", "2001:db8:46:1ff::/64"]));
+    const stack = await open(tenantStackFile().set("external.vipRanges", ["203.0.113.224/28", "2001:db8:46:1ff::/64"]));
     const { code, stdout } = await stack.preview();
     assert.equal(code, 0, stdout);
     assert.match(stdout, /vipRanges\n.* overlaps the subnet's allocation pool 203\.0\.113\.216-203\.0\.113\.231/);
@@ -77,10 +77,10 @@ describe("two isolated projects on one external network", () => {
   });
 
   test("a missing image and a wrong cloud password produce clear errors", async () => {
-    await refused(guestFile().set("image", "debian-7"), [
+    await assertRefused(tenantStackFile().set("image", "debian-7"), [
       /ha-cluster:image\n\s+image debian-7 was not found in this cloud/,
     ]);
-    const stack = await open(guestFile());
+    const stack = await open(tenantStackFile());
     const { code, stdout } = await stack.preview([], { env: { ...stack.env, OS_PASSWORD: "another" } });
     assert.notEqual(code, 0);
     assert.match(stdout, /Cannot connect to the cloud: Authentication failed.*Nothing was changed/);
@@ -92,24 +92,26 @@ describe("two isolated projects on one external network", () => {
     t.after(() => role("add", "member"));
     await role("add", "reader");
     await role("remove", "member");
-    await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*only the role reader\n.*role member/]);
-    const stack = await open(guestFile());
+    await assertRefused(tenantStackFile(), [
+      /: 1 problem, nothing was changed\n[^]*only the role reader\n.*role member/,
+    ]);
+    const stack = await open(tenantStackFile());
     assert.equal((await stack.preview()).code, 0, "a read-only user must be able to preview");
-    await everythingIsKnown(stack);
+    await assertStateMatchesCloud(stack);
   });
 
   test("`up` refuses a cluster that exceeds the project's quota", async () => {
     await lab.runAsAdmin("quota", "set", "--instances", "8", OTHER);
-    await refused(guestFile(), [
+    await assertRefused(tenantStackFile(), [
       /\(quota of instances\)\n\s+this change needs 9 more, but the project has 8 of 8 left/,
     ]);
     await lab.runAsAdmin("quota", "set", "--instances", "9", OTHER);
   });
 
   test("building the second cluster fails no request to the first, and both serve IPv4 and IPv6", async (t) => {
-    const stack = await open(guestFile());
+    const stack = await open(tenantStackFile());
     const row = { name: "building a second cluster on the same network" };
-    const { mastership } = await throughout(t, row, () => stack.up());
+    const { mastership } = await changeUnderLoad(t, row, () => stack.up());
     assert.equal(mastership.handovers, 0, "clusters with the same VRRP router IDs must not affect each other");
     for (const each of [cluster, other])
       for (const { url, family } of each.urls(["ipv4", "ipv6"]))
@@ -129,8 +131,8 @@ describe("two isolated projects on one external network", () => {
   });
 
   test("destroying the second cluster fails no request to the first", async (t) => {
-    const stack = await open(guestFile().set("mayDestroy", OTHER));
-    await throughout(t, { name: "destroying the second cluster" }, async () => {
+    const stack = await open(tenantStackFile().set("mayDestroy", OTHER));
+    await changeUnderLoad(t, { name: "destroying the second cluster" }, async () => {
       await stack.up();
       return stack.destroy();
     });

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
-import { cutAndRecovered, everythingIsKnown, isLeaving, recovered } from "../lab/interruptRun";
-import { upWhenTold } from "../lab/operators";
-import { servers } from "../lab/deployedResources";
-import { lab, NAME, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { interruptAndRecover, assertStateMatchesCloud, isServerDeleting, recoverRun } from "../lab/interruptRun";
+import { upWithOverwrite } from "../lab/operators";
+import { snapshotServers } from "../lab/deployedResources";
+import { lab, STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
-const REMADE = `${NAME}-app-dc1-1`;
+const RECREATED_SERVER = `${STACK_NAME}-app-dc1-1`;
 
 describe("a state backup from before three servers were added and one was recreated", () => {
   const folder = temporaryFolder();
@@ -16,24 +16,24 @@ describe("a state backup from before three servers were added and one was recrea
   let backup: string;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
-    backup = await stack.runOrThrow(["stack", "export", "--stack", NAME]);
-    stack = await open(stackFile().set("appServers.app.perDatacenter", 2), folder.path);
+    backup = await stack.runOrThrow(["stack", "export", "--stack", STACK_NAME]);
+    stack = await openTestStack(stackFile().set("appServers.app.perDatacenter", 2), folder.path);
     await stack.up();
-    await lab.openstackDo("server", "delete", "--wait", REMADE);
+    await lab.openstackDo("server", "delete", "--wait", RECREATED_SERVER);
     await stack.up(["--refresh"]);
   });
   after(() => folder.remove());
 
   test("`verify` reports the outdated state, and `recover run` updates it without recreating a server", async (t) => {
-    const standing = await servers();
-    await stack.runOrThrow(["stack", "import", "--stack", NAME], { input: backup });
-    const { output } = await unnoticed(t, async () => {
-      const { code, stdout, stderr } = await verb("verify", stack, "--repair");
+    const originalServers = await snapshotServers();
+    await stack.runOrThrow(["stack", "import", "--stack", STACK_NAME], { input: backup });
+    const { output } = await withoutFailedRequests(t, async () => {
+      const { code, stdout, stderr } = await runCli("verify", stack, "--repair");
       assert.equal(code, 1, stdout + stderr);
-      const said = await recovered(stack);
-      await upWhenTold(stack, "state", ["--refresh"]);
+      const said = await recoverRun(stack);
+      await upWithOverwrite(stack, "state", ["--refresh"]);
       return stdout + stderr + said;
     });
     assert.match(
@@ -42,17 +42,17 @@ describe("a state backup from before three servers were added and one was recrea
     );
     assert.match(output, /^Repair refused: run ha-cluster recover run first/m);
     assert.match(output, /^The Pulumi state was older than the cloud/m);
-    assert.deepEqual(await servers(), standing);
-    await everythingIsKnown(stack);
+    assert.deepEqual(await snapshotServers(), originalServers);
+    await assertStateMatchesCloud(stack);
     await stack.up(["--expect-no-changes"]);
   });
 
   test("after an interrupted scale-down, `recover run` removes the deleted servers from the state", async (t) => {
-    stack = await open(stackFile(), folder.path);
-    const { output } = await unnoticed(t, async () => {
-      const said = await cutAndRecovered(stack, {
+    stack = await openTestStack(stackFile(), folder.path);
+    const { output } = await withoutFailedRequests(t, async () => {
+      const said = await interruptAndRecover(stack, {
         at: /Instance app-dc2-2 deleting/,
-        once: () => isLeaving(stack, `${NAME}-app-dc2-2`),
+        once: () => isServerDeleting(stack, `${STACK_NAME}-app-dc2-2`),
         signal: "SIGKILL",
         whom: "engine",
       });
@@ -63,7 +63,7 @@ describe("a state backup from before three servers were added and one was recrea
       output,
       /^Removed from the state because they no longer exist in the cloud: .*\bapp-dc2-2\b.*\. Run `pulumi up` to recreate/m,
     );
-    await everythingIsKnown(stack);
+    await assertStateMatchesCloud(stack);
     await stack.up(["--expect-no-changes"]);
   });
 });

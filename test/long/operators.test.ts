@@ -6,9 +6,9 @@ import { execOrThrow } from "../../clients/exec";
 import { ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { recovered } from "../lab/interruptRun";
-import { anotherOperator, operatorLeaves, upWhenTold } from "../lab/operators";
-import { NAME, open, stackFile, verb } from "../lab/support";
+import { recoverRun } from "../lab/interruptRun";
+import { createOperator, deleteOperator, upWithOverwrite } from "../lab/operators";
+import { STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
 
 describe("a second operator with an application credential for the role member", () => {
   const folder = temporaryFolder();
@@ -16,11 +16,11 @@ describe("a second operator with an application credential for the role member",
   let environment: Record<string, string>;
 
   before(async () => {
-    environment = await anotherOperator("bob", folder.path);
-    first = await open(stackFile(), folder.path);
+    environment = await createOperator("bob", folder.path);
+    first = await openTestStack(stackFile(), folder.path);
   });
   after(async () => {
-    await operatorLeaves("bob");
+    await deleteOperator("bob");
     folder.remove();
   });
 
@@ -33,10 +33,10 @@ describe("a second operator with an application credential for the role member",
 
   test("after the second operator replaces a server, `verify` passes for both and shows who deployed last", async () => {
     const other = await bob(first.options.state!);
-    const replaced = await verb("replace", other, "--yes", "lb-dc2");
+    const replaced = await runCli("replace", other, "--yes", "lb-dc2");
     assert.equal(replaced.code, 0, replaced.stdout + replaced.stderr);
     for (const stack of [other, first]) {
-      const { code, stdout } = await verb("verify", stack);
+      const { code, stdout } = await runCli("verify", stack);
       assert.equal(code, 0, stdout);
       assert.match(stdout, /^last pulumi up: \d+, bob@/m);
     }
@@ -44,12 +44,12 @@ describe("a second operator with an application credential for the role member",
 
   test("`up` with an outdated copy of the state requires HA_CLUSTER_OVERWRITE_RUN", async () => {
     const state = join(folder.path, "state");
-    cpSync(getLabStackStateFolder(NAME), state, { recursive: true });
+    cpSync(getLabStackStateFolder(STACK_NAME), state, { recursive: true });
     const other = await bob(state);
     await first.up(["--expect-no-changes"]);
-    assert.match(await recovered(other), /^Next, run: /m);
-    await upWhenTold(other, "state", ["--expect-no-changes"]);
-    await upWhenTold(first, "state", ["--expect-no-changes"]);
+    assert.match(await recoverRun(other), /^Next, run: /m);
+    await upWithOverwrite(other, "state", ["--expect-no-changes"]);
+    await upWithOverwrite(first, "state", ["--expect-no-changes"]);
   });
 
   test("`up` from a checkout older than the operator's own last deployment requires HA_CLUSTER_OVERWRITE_RUN", async () => {
@@ -58,7 +58,7 @@ describe("a second operator with an application credential for the role member",
     symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));
     const ann = ["-c", "user.name=Ann", "-c", "user.email=ann@acme.example"];
     await execOrThrow("git", [...ann, "commit", "--quiet", "--allow-empty", "--message=newer"], { cwd: checkout });
-    await (await open(stackFile(), folder.path, checkout)).up();
-    await upWhenTold(first, "checkout", []);
+    await (await openTestStack(stackFile(), folder.path, checkout)).up();
+    await upWithOverwrite(first, "checkout", []);
   });
 });

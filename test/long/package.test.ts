@@ -7,7 +7,7 @@ import { execOrThrow } from "../../clients/exec";
 import { LAB_PASSPHRASE } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../operations/verify/status";
-import { Guest, GUEST_VIP, guestFile } from "../lab/guest";
+import { Tenant, TENANT_VIP, tenantStackFile } from "../lab/tenant";
 import { CLIENT, INTERNAL_VIP } from "../lab/support";
 import { findGitUrl, installPackage, packTarball, runInstalled } from "../package/install";
 import { temporaryFolder } from "../support/folder";
@@ -17,11 +17,11 @@ const NAME = "packaged";
 
 describe("in an empty folder, `ha-cluster init` and `pulumi up` build a serving cluster", () => {
   const folder = temporaryFolder();
-  const guest = new Guest(NAME);
-  const cluster = new LabCluster({ project: NAME, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
+  const guest = new Tenant(NAME);
+  const cluster = new LabCluster({ project: NAME, vips: [TENANT_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
 
-  beforeEach(() => guest.come());
-  afterEach(() => guest.leave());
+  beforeEach(() => guest.create());
+  afterEach(() => guest.remove());
   after(() => folder.remove());
 
   // The git URL installs the last commit, without uncommitted changes.
@@ -36,7 +36,7 @@ describe("in an empty folder, `ha-cluster init` and `pulumi up` build a serving 
         return stdout;
       };
 
-      await haCluster("init", "--from", guestFile().write(join(folder.path, `Pulumi.${NAME}.yaml`)));
+      await haCluster("init", "--from", tenantStackFile().write(join(folder.path, `Pulumi.${NAME}.yaml`)));
       await execOrThrow("pulumi", ["up", "--yes", "--non-interactive"], { cwd: project, env, timeout: 1_800_000 });
 
       const caFile = join(folder.path, "ca.pem");

@@ -4,11 +4,11 @@ import { localRepositoryScript } from "../../harness/packages";
 import type { ExecResult } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { cluster, lab, openTestStack, stackFile, runCli } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 
 /** One server of each role, in patch order. */
-const IN_TURN = ["test-lb-dc2", "test-db-dc2", "test-app-dc2-1"];
+const PATCHED_SERVERS = ["test-lb-dc2", "test-db-dc2", "test-app-dc2-1"];
 
 const ALL = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers];
 
@@ -17,26 +17,28 @@ describe("`ha-cluster patch`", () => {
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
     // Update a package that serves no traffic, so that servers of one role keep the same daemon versions.
     await Promise.all(
-      IN_TURN.map((name) => lab.sshOrThrow(name, localRepositoryScript([{ package: "hostname", suffix: "+patched" }]))),
+      PATCHED_SERVERS.map((name) =>
+        lab.sshOrThrow(name, localRepositoryScript([{ package: "hostname", suffix: "+patched" }])),
+      ),
     );
   });
   after(() => folder.remove());
 
   const patch = (...options: string[]): Promise<ExecResult> =>
-    verb("patch", stack, "--only", ...IN_TURN.map((name) => name.replace("test-", "")), ...options);
+    runCli("patch", stack, "--only", ...PATCHED_SERVERS.map((name) => name.replace("test-", "")), ...options);
 
-  async function boots(): Promise<Map<string, string>> {
+  async function readBootIds(): Promise<Map<string, string>> {
     const ask = (name: string): Promise<string> => lab.sshOrThrow(name, "cat /proc/sys/kernel/random/boot_id");
     return new Map(await Promise.all(ALL.map(async (name) => [name, await ask(name)] as const)));
   }
 
   test("updates and reboots one server at a time without a failed request", async (t) => {
-    const before = await boots();
-    const { output } = await unnoticed(t, async () => {
+    const before = await readBootIds();
+    const { output } = await withoutFailedRequests(t, async () => {
       const { code, stdout, stderr } = await patch("--reboot", "always", "--yes");
       assert.equal(code, 0, stdout + stderr);
       return stdout;
@@ -46,11 +48,11 @@ describe("`ha-cluster patch`", () => {
     );
     assert.deepEqual(
       turns,
-      IN_TURN.flatMap((name) => [`${name} patching`, `${name} rebooting`, `${name} patched`]),
+      PATCHED_SERVERS.flatMap((name) => [`${name} patching`, `${name} rebooting`, `${name} patched`]),
     );
-    const now = await boots();
-    assert.deepEqual(ALL.filter((name) => now.get(name) !== before.get(name)).sort(), [...IN_TURN].sort());
-    for (const name of IN_TURN) {
+    const now = await readBootIds();
+    assert.deepEqual(ALL.filter((name) => now.get(name) !== before.get(name)).sort(), [...PATCHED_SERVERS].sort());
+    for (const name of PATCHED_SERVERS) {
       assert.match(await lab.sshOrThrow(name, "dpkg-query -W -f='${Version}' hostname"), /\+patched$/);
     }
   });

@@ -4,41 +4,41 @@ import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { makeFlavor, removeFlavor } from "../lab/flavors";
-import { servers } from "../lab/deployedResources";
-import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/underLoad";
+import { createFlavor, removeFlavor } from "../lab/flavors";
+import { snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../monitors/release";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
-const WIDE = "ha-cluster-test-wider";
+const LARGER_FLAVOR = "ha-cluster-test-wider";
 /** A flavor that is too large for every hypervisor. */
-const HUGE = "ha-cluster-test-hugest";
+const OVERSIZED_FLAVOR = "ha-cluster-test-hugest";
 
 const [LOAD_BALANCER, DATABASE] = ["test-lb-dc2", "test-db-dc2"];
 
 describe("a resize that fails", () => {
   const folder = temporaryFolder();
   const token = "written-before-the-resize";
-  const stackOf = (file: StackFile): Promise<Stack> => open(file, folder.path);
+  const stackOf = (file: StackFile): Promise<Stack> => openTestStack(file, folder.path);
 
   before(async () => {
-    await makeFlavor(WIDE, 3072);
-    await makeFlavor(HUGE, 9_999_999);
+    await createFlavor(LARGER_FLAVOR, 3072);
+    await createFlavor(OVERSIZED_FLAVOR, 9_999_999);
     await (await stackOf(stackFile())).up();
-    await deploy(cluster);
+    await deployMonitorRelease(cluster);
     await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
-    await withdraw(cluster);
+    await restoreSampleRelease(cluster);
     folder.remove();
-    for (const name of [WIDE, HUGE]) await removeFlavor(name);
+    for (const name of [LARGER_FLAVOR, OVERSIZED_FLAVOR]) await removeFlavor(name);
   });
 
   const inDc2 = (flavor: string): Record<string, string> => ({ dc1: "m1.small", dc2: flavor, dc3: "m1.small" });
 
-  async function failing(stack: Stack, words: RegExp): Promise<string> {
-    const args = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
+  async function assertUpFails(stack: Stack, words: RegExp): Promise<string> {
+    const args = ["up", "--yes", "--skip-preview", "--stack", STACK_NAME, "--config-file", stack.options.configFile!];
     const { code, stdout, stderr } = await stack.pulumi(args);
     assert.notEqual(code, 0);
     assert.match(stdout + stderr, words);
@@ -46,7 +46,7 @@ describe("a resize that fails", () => {
   }
 
   async function refresh(stack: Stack): Promise<void> {
-    const args = ["refresh", "--yes", "--skip-preview", "--stack", NAME];
+    const args = ["refresh", "--yes", "--skip-preview", "--stack", STACK_NAME];
     await stack.runOrThrow([...args, "--config-file", stack.options.configFile!]);
   }
 
@@ -54,7 +54,7 @@ describe("a resize that fails", () => {
     return JSON.stringify((await lab.openstack<{ flavor: unknown }>("server", "show", name)).flavor);
   }
 
-  async function rebooted(name: string): Promise<void> {
+  async function hardReboot(name: string): Promise<void> {
     await lab.openstackDo("server", "reboot", "--hard", name);
     await until(
       `${name} to be active`,
@@ -71,27 +71,27 @@ describe("a resize that fails", () => {
   }
 
   /** Asserts that the servers and the data are unchanged, and that `up` and `verify` find no difference. */
-  async function whole(before: Map<string, string>): Promise<void> {
+  async function assertClusterIntact(before: Map<string, string>): Promise<void> {
     const stack = await stackOf(stackFile());
-    assert.deepEqual(await servers(), before);
+    assert.deepEqual(await snapshotServers(), before);
     const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     for (const name of cluster.databases)
       assert.match(await lab.sshOrThrow(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\""), /3/, name);
     await stack.up(["--expect-no-changes"]);
-    const { code, stdout, stderr } = await verb("verify", stack);
+    const { code, stdout, stderr } = await runCli("verify", stack);
     assert.equal(code, 0, stdout + stderr);
   }
 
   test("if Nova refuses a resize, the database keeps its flavor, and the old stack file deploys after a refresh", async (t) => {
-    const before = await servers();
+    const before = await snapshotServers();
     const row = { name: "a resize that Nova refuses, and the old flavor again", stops: { databases: 2 } };
-    await throughout(t, row, async () => {
-      const stack = await stackOf(stackFile().set("database.flavor", inDc2(HUGE)));
-      await failing(stack, /db-dc2[^]*unexpected state 'ACTIVE', wanted target 'VERIFY_RESIZE'/);
+    await changeUnderLoad(t, row, async () => {
+      const stack = await stackOf(stackFile().set("database.flavor", inDc2(OVERSIZED_FLAVOR)));
+      await assertUpFails(stack, /db-dc2[^]*unexpected state 'ACTIVE', wanted target 'VERIFY_RESIZE'/);
       assert.match(await flavorOf(DATABASE), /m1\.small/);
       const old = await stackOf(stackFile());
-      const said = await failing(old, /resizing test-db-dc2 to ha-cluster-test-hugest failed/);
+      const said = await assertUpFails(old, /resizing test-db-dc2 to ha-cluster-test-hugest failed/);
       assert.match(
         said,
         /it still has m1\.small\n\s+→ .*`pulumi refresh`, then run `pulumi up` with either the new or the old flavor/,
@@ -99,33 +99,37 @@ describe("a resize that fails", () => {
       await refresh(old);
       return old.up();
     });
-    await whole(before);
+    await assertClusterIntact(before);
   });
 
   test("after a resize ends in ERROR, `up` can continue with either the new or the old flavor", async (t) => {
-    const before = await servers();
+    const before = await snapshotServers();
     const wide = (): Promise<Stack> =>
       stackOf(
         stackFile()
-          .set("loadBalancers", { flavor: inDc2(WIDE) })
-          .set("database.flavor", inDc2(WIDE)),
+          .set("loadBalancers", { flavor: inDc2(LARGER_FLAVOR) })
+          .set("database.flavor", inDc2(LARGER_FLAVOR)),
       );
     const row = {
       name: "resizes that end in ERROR, then the new flavor, then the old",
       stops: { loadBalancers: 3, databases: 2 },
     };
-    await throughout(t, row, async () => {
+    await changeUnderLoad(t, row, async () => {
       await lab.failNextAction(LOAD_BALANCER, "resize");
       let stack = await wide();
-      await failing(stack, /lb-dc2[^]*ERROR/);
+      await assertUpFails(stack, /lb-dc2[^]*ERROR/);
       assert.match(await flavorOf(DATABASE), /m1\.small/, "the next server must not be resized");
-      await rebooted(LOAD_BALANCER);
+      await hardReboot(LOAD_BALANCER);
       await refresh(stack);
 
       await lab.failNextAction(DATABASE, "resize");
-      await failing(stack, /db-dc2[^]*ERROR/);
-      assert.match(await flavorOf(LOAD_BALANCER), new RegExp(WIDE), "the second run must apply the new flavor");
-      await rebooted(DATABASE);
+      await assertUpFails(stack, /db-dc2[^]*ERROR/);
+      assert.match(
+        await flavorOf(LOAD_BALANCER),
+        new RegExp(LARGER_FLAVOR),
+        "the second run must apply the new flavor",
+      );
+      await hardReboot(DATABASE);
       stack = await stackOf(stackFile());
       await refresh(stack);
       const output = await stack.up();
@@ -133,6 +137,6 @@ describe("a resize that fails", () => {
       assert.match(await flavorOf(DATABASE), /m1\.small/);
       return output;
     });
-    await whole(before);
+    await assertClusterIntact(before);
   });
 });

@@ -14,9 +14,9 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { groupFailures, summarizeAttempts } from "../../operations/traffic/summary";
 import { HAPROXY_TIMERS } from "../../core/plan/timers";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
+import { cluster, lab, openTestStack, stackFile, runCli } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
-import { type Manner, RELEASES, writeRelease } from "../support/releases";
+import { type ResponseBehavior, RELEASES, writeRelease } from "../support/releases";
 
 const FAMILIES = ["ipv4", "ipv6"] as const;
 /**
@@ -30,16 +30,16 @@ const group = (runtime: string): string => (runtime === "python" ? "app" : `in-$
 const port = (runtime: string): number => (runtime === "python" ? 80 : 8001 + NAMES.indexOf(runtime));
 
 /** Resets any SSH connection that has uploaded more than 1 MB. */
-const CUTS_UPLOADS = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority -20; }
+const RESET_LARGE_UPLOADS = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority -20; }
 add rule inet cut in tcp dport 22 ct original bytes > 1000000 reject with tcp reset'`;
 
-async function isSeen(server: string, status: string): Promise<void> {
+async function waitForBackendStatus(server: string, status: string): Promise<void> {
   const look = `${SHOW_BACKENDS} | sed -n 's/^[^ ]* ${server} //p'`;
   await until(
     `HAProxy to report ${server} as ${status}`,
     () => lab.sshOrThrow("test-lb-dc1", look),
     (said) => said.trim() === status,
-    { seconds: 120, every: 1000 },
+    { seconds: 120, intervalMs: 1000 },
   );
 }
 
@@ -65,7 +65,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
     cluster.url(family, `:${port(runtime)}${path}`);
 
   async function up(): Promise<string> {
-    stack = await open(file(), folder.path);
+    stack = await openTestStack(file(), folder.path);
     return stack.up();
   }
 
@@ -77,9 +77,10 @@ describe("a group of application servers for each runtime, in one cluster", () =
     execFileSync("python3", ["-m", "zipfile", "-c", releases[runtime], ...readdirSync(cwd)], { cwd });
   }
 
-  const build = (runtime: string, manner: Manner): void => write(runtime, RELEASES[runtime]!.says(manner));
+  const build = (runtime: string, manner: ResponseBehavior): void =>
+    write(runtime, RELEASES[runtime]!.responding(manner));
 
-  async function says(runtime: string, word: string): Promise<void> {
+  async function assertResponseBody(runtime: string, word: string): Promise<void> {
     for (let count = 0; count < 6; count++) {
       const { status, body } = await requestFromClient(lab, url(runtime, "ipv4"));
       assert.deepEqual([status, body.trim()], [200, word]);
@@ -87,13 +88,17 @@ describe("a group of application servers for each runtime, in one cluster", () =
   }
 
   /** Runs a change under continuous requests to this runtime's servers. */
-  function asked(runtime: string, change: () => Promise<string>): Promise<MeasuredRollout> {
+  function withTraffic(runtime: string, change: () => Promise<string>): Promise<MeasuredRollout> {
     const targets = FAMILIES.map((family) => ({ url: url(runtime, family, "/healthz") }));
     return runUnderTraffic(cluster, { families: FAMILIES, perSecond: RATE, caFile: "", targets }, change);
   }
 
-  async function unnoticed(t: TestContext, runtime: string, change: () => Promise<string>): Promise<string> {
-    const { attempts, output, seconds } = await asked(runtime, change);
+  async function withoutFailedRequests(
+    t: TestContext,
+    runtime: string,
+    change: () => Promise<string>,
+  ): Promise<string> {
+    const { attempts, output, seconds } = await withTraffic(runtime, change);
     const { sent, failed, slowest } = summarizeAttempts(attempts);
     t.diagnostic(`${seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms`);
     assert.deepEqual(groupFailures(attempts), []);
@@ -102,8 +107,8 @@ describe("a group of application servers for each runtime, in one cluster", () =
 
   before(() => up());
   after(async () => {
-    await verb("release", stack, "--group", "app", "--to", "sample");
-    await (await open(stackFile(), folder.path)).up();
+    await runCli("release", stack, "--group", "app", "--to", "sample");
+    await (await openTestStack(stackFile(), folder.path)).up();
     folder.remove();
   });
 
@@ -120,7 +125,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
             return names.add(server).size;
           },
           (count) => count === 3,
-          { seconds: 30, every: 20 },
+          { seconds: 30, intervalMs: 20 },
         );
         assert.deepEqual(
           [...names].sort(),
@@ -132,17 +137,17 @@ describe("a group of application servers for each runtime, in one cluster", () =
     test(`${runtime}: two releases and a rollback fail no request`, async (t) => {
       for (const word of ["one", "two"]) {
         build(runtime, { word });
-        await unnoticed(t, runtime, up);
-        await says(runtime, word);
+        await withoutFailedRequests(t, runtime, up);
+        await assertResponseBody(runtime, word);
       }
-      await unnoticed(t, runtime, async () => {
-        const { code, stdout, stderr } = await verb("release", stack, "--group", group(runtime), "--to", "previous");
+      await withoutFailedRequests(t, runtime, async () => {
+        const { code, stdout, stderr } = await runCli("release", stack, "--group", group(runtime), "--to", "previous");
         assert.equal(code, 0, stderr);
         return stdout;
       });
-      await says(runtime, "one");
+      await assertResponseBody(runtime, "one");
       await stack.up();
-      await says(runtime, "one");
+      await assertResponseBody(runtime, "one");
     });
 
     const bad: [string, () => void, RegExp][] = [
@@ -158,7 +163,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
     for (const [what, make, words] of bad) {
       test(`${runtime}: a release that ${what} is rolled back before it gets traffic`, async (t) => {
         make();
-        await unnoticed(t, runtime, async () => {
+        await withoutFailedRequests(t, runtime, async () => {
           const failed = await up().then(
             () => assert.fail("`up` accepted the broken release"),
             (error: unknown) => String(error),
@@ -167,7 +172,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
           assert.match(failed, /The previous files were restored and applied/);
           return failed;
         });
-        await says(runtime, "one");
+        await assertResponseBody(runtime, "one");
       });
     }
 
@@ -175,11 +180,11 @@ describe("a group of application servers for each runtime, in one cluster", () =
 
     test(`${runtime}: an interrupted upload keeps the old release, and the next \`up\` completes it`, async (t) => {
       write(runtime, {
-        ...RELEASES[runtime]!.says({ word: "three" }),
+        ...RELEASES[runtime]!.responding({ word: "three" }),
         ballast: randomBytes(4_000_000).toString("base64"),
       });
-      await lab.sshOrThrow(first, CUTS_UPLOADS);
-      await unnoticed(t, runtime, async () => {
+      await lab.sshOrThrow(first, RESET_LARGE_UPLOADS);
+      await withoutFailedRequests(t, runtime, async () => {
         try {
           await assert.rejects(up(), /^(?=.*release-copy)(?=.*upload of a release is interrupted.*`pulumi up` again)/s);
         } finally {
@@ -187,10 +192,10 @@ describe("a group of application servers for each runtime, in one cluster", () =
         }
         const came = Number(await lab.sshOrThrow(first, "stat -c %s /home/*/.ha-cluster-release*"));
         assert.ok(came > 0 && came < 4_000_000, `${came} bytes were uploaded`);
-        await says(runtime, "one");
+        await assertResponseBody(runtime, "one");
         return up();
       });
-      await says(runtime, "three");
+      await assertResponseBody(runtime, "three");
     });
 
     test(`${runtime}: after a killed worker or a power loss, requests fail only until the health check detects it`, async (t) => {
@@ -200,13 +205,13 @@ describe("a group of application servers for each runtime, in one cluster", () =
         killed: () => lab.sshOrThrow(first, worker),
         off: () => lab.power(first, "off"),
       })) {
-        const { attempts } = await asked(runtime, async () => {
+        const { attempts } = await withTraffic(runtime, async () => {
           await fault();
-          if (what === "off") await isSeen(first, "DOWN");
+          if (what === "off") await waitForBackendStatus(first, "DOWN");
           return "";
         });
         if (what === "off") await lab.power(first, "on");
-        await isSeen(first, "UP");
+        await waitForBackendStatus(first, "UP");
         const failed = attempts.filter(({ ok }) => !ok).map(({ at }) => at);
         const span = failed.length === 0 ? 0 : Math.round(Math.max(...failed) - Math.min(...failed));
         t.diagnostic(`${what}: ${failed.length} of ${attempts.length} requests failed, within ${span} ms`);

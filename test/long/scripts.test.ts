@@ -3,13 +3,13 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../clients/lab/paths";
-import { drill } from "../lab/runDrill";
-import { cluster, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { runDrill } from "../lab/runDrill";
+import { cluster, lab, openTestStack, stackFile } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
 const SCRIPT = "core/scripts/keepalived/check-haproxy.sh";
-const GOOD = readFileSync(join(ROOT, SCRIPT), "utf8");
+const VALID_SCRIPT = readFileSync(join(ROOT, SCRIPT), "utf8");
 
 describe("upgrading the server scripts", () => {
   const folder = temporaryFolder();
@@ -20,7 +20,7 @@ describe("upgrading the server scripts", () => {
 
   async function upWith(text: string): Promise<string> {
     writeFileSync(join(checkout, SCRIPT), text);
-    return (await open(stackFile(), folder.path, checkout)).up();
+    return (await openTestStack(stackFile(), folder.path, checkout)).up();
   }
 
   before(async () => {
@@ -32,24 +32,24 @@ describe("upgrading the server scripts", () => {
   after(() => folder.remove());
 
   for (const [what, text, words] of [
-    ["a syntax error", `${GOOD}fi\n`, /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh/],
-    ["Windows line endings", GOOD.replaceAll("\n", "\r\n"), /check-haproxy\.sh has Windows line endings/],
+    ["a syntax error", `${VALID_SCRIPT}fi\n`, /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh/],
+    ["Windows line endings", VALID_SCRIPT.replaceAll("\n", "\r\n"), /check-haproxy\.sh has Windows line endings/],
     ["exit 1", "#!/bin/sh\nexit 1\n", /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh fails/],
   ] as const)
     test(`a script with ${what} is installed on no server`, async (t) => {
-      await unnoticed(t, () => assert.rejects(upWith(text), words).then(() => ""));
+      await withoutFailedRequests(t, () => assert.rejects(upWith(text), words).then(() => ""));
       assert.deepEqual(await scripts(), first);
     });
 
   test("failover still works after the refused upgrades", async () => {
-    const { code, stdout, stderr } = await drill(await open(stackFile(), folder.path), []);
+    const { code, stdout, stderr } = await runDrill(await openTestStack(stackFile(), folder.path), []);
     assert.equal(code, 0, stdout + stderr);
   });
 
   test("valid scripts are installed on all servers and can be downgraded, without a failed request", async (t) => {
-    await unnoticed(t, () => upWith(GOOD));
+    await withoutFailedRequests(t, () => upWith(VALID_SCRIPT));
     for (const [at, each] of (await scripts()).entries()) assert.notEqual(each, first[at], everybody[at]);
-    await unnoticed(t, async () => (await open(stackFile(), folder.path)).up());
+    await withoutFailedRequests(t, async () => (await openTestStack(stackFile(), folder.path)).up());
     assert.deepEqual(await scripts(), first);
   });
 });

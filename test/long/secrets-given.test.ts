@@ -9,37 +9,37 @@ import { buildLabClientCommand } from "../../clients/lab/lab";
 import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { DerivedSecrets } from "../../core/secrets/derive";
-import { cluster, lab, NAME, open, stackFile, VIPS } from "../lab/support";
-import { throughout } from "../lab/underLoad";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile, VIPS } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { deploy, withdraw } from "../monitors/release";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 describe("rotating secrets that the operator supplies", () => {
   const folder = temporaryFolder();
   const keyOf = (name: string) => new DerivedSecrets(name).clientKey();
   /** The tests change this file cumulatively. A whole-second advert interval selects VRRPv2, which has a password. */
   const file = stackFile().set("vrrp", { advertInterval: 1 });
-  const opened = () => open(file, folder.path);
+  const opened = () => openTestStack(file, folder.path);
   const operators = (...names: string[]) =>
     file.set("ssh.authorizedKeys", Object.fromEntries(names.map((name) => [name, keyOf(name).publicKey])));
   const secret = async (text: string) => encryptStackSecret(await opened(), text);
 
   before(async () => {
-    await deploy(cluster);
+    await deployMonitorRelease(cluster);
     operators("ann", "bob").set("vrrp.password", await secret("f1rst-pw"));
     await (await opened()).up();
   });
   after(async () => {
-    await (await open(stackFile(), folder.path)).up();
-    await withdraw(cluster);
+    await (await openTestStack(stackFile(), folder.path)).up();
+    await restoreSampleRelease(cluster);
     folder.remove();
   });
 
   test("changing `ssh.authorizedKeys` revokes one key, adds one and keeps one", async (t) => {
     operators("bob", "carl");
     const stack = await opened();
-    const letIn = async (name: string): Promise<number> => {
+    const countLogins = async (name: string): Promise<number> => {
       const fleet = Fleet.fromOutputs({
         ...(await stack.outputs<ClusterOutputs>()),
         sshPrivateKey: keyOf(name).privateKey,
@@ -51,15 +51,15 @@ describe("rotating secrets that the operator supplies", () => {
         await fleet.close();
       }
     };
-    assert.equal(await letIn("ann"), 9);
-    await throughout(t, { name: "changing the operators' SSH keys" }, () => stack.up());
-    assert.deepEqual([await letIn("ann"), await letIn("bob"), await letIn("carl")], [0, 9, 9]);
+    assert.equal(await countLogins("ann"), 9);
+    await changeUnderLoad(t, { name: "changing the operators' SSH keys" }, () => stack.up());
+    assert.deepEqual([await countLogins("ann"), await countLogins("bob"), await countLogins("carl")], [0, 9, 9]);
   });
 
   test("after a VRRP password change, adverts with the old password are rejected, and one master remains", async (t) => {
     file.set("vrrp.password", await secret("s3cond"));
     const stack = await opened();
-    const { begin } = await throughout(t, { name: "rotating the VRRP password" }, () => stack.up());
+    const { begin } = await changeUnderLoad(t, { name: "rotating the VRRP password" }, () => stack.up());
     // lb-dc3 is updated first, so it receives adverts with the old password.
     const said = await lab.sshOrThrow(
       "test-lb-dc3",
@@ -76,19 +76,19 @@ describe("rotating secrets that the operator supplies", () => {
     const now = await Stack.existing({ ...old.options, passphrase: "another one" });
     // change-secrets-provider has no --config-file option. It uses the stack file next to Pulumi.yaml.
     copyFileSync(join(ROOT, "Pulumi.yaml"), join(folder.path, "Pulumi.yaml"));
-    const turn = (stack: Stack, input: string): Promise<string> =>
-      stack.runOrThrow(["stack", "change-secrets-provider", "passphrase", "--stack", NAME], {
+    const changePassphrase = (stack: Stack, input: string): Promise<string> =>
+      stack.runOrThrow(["stack", "change-secrets-provider", "passphrase", "--stack", STACK_NAME], {
         input,
         cwd: folder.path,
       });
-    await throughout(t, { name: "changing the stack passphrase" }, async () => {
-      await turn(old, "another one\n");
+    await changeUnderLoad(t, { name: "changing the stack passphrase" }, async () => {
+      await changePassphrase(old, "another one\n");
       try {
         await assert.rejects(old.outputs({ secrets: true }), /incorrect passphrase/);
         await assert.rejects(old.config(), /incorrect passphrase/);
         return await now.up(["--expect-no-changes"]);
       } finally {
-        await turn(now, `${LAB_PASSPHRASE}\n`);
+        await changePassphrase(now, `${LAB_PASSPHRASE}\n`);
       }
     });
   });
@@ -97,8 +97,8 @@ describe("rotating secrets that the operator supplies", () => {
     const { certificate, privateKey } = await createSelfSignedCertificate(folder.path);
     file.set("certificates.www", { certificate, privateKey: await secret(privateKey) });
     const stack = await opened();
-    await throughout(t, { name: "replacing a certificate and its key", trusted: certificate }, () => stack.up());
-    const isShown = async (trusted: string): Promise<boolean> => {
+    await changeUnderLoad(t, { name: "replacing a certificate and its key", trusted: certificate }, () => stack.up());
+    const isServed = async (trusted: string): Promise<boolean> => {
       const ca = join(folder.path, "ca.pem");
       writeFileSync(ca, trusted);
       const to = ["--resolve", `www.example.com:443:${VIPS.www.ipv4}`, "https://www.example.com/healthz"];
@@ -110,6 +110,6 @@ describe("rotating secrets that the operator supplies", () => {
         ).code === 0
       );
     };
-    assert.deepEqual([await isShown(CERTIFICATE), await isShown(certificate)], [false, true]);
+    assert.deepEqual([await isServed(CERTIFICATE), await isServed(certificate)], [false, true]);
   });
 });

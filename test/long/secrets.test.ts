@@ -8,37 +8,37 @@ import { getLabStackStateFolder } from "../../clients/lab/paths";
 import type { Stack } from "../../clients/pulumi/stack";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import { temporaryFolder } from "../support/folder";
-import { recovered } from "../lab/interruptRun";
+import { recoverRun } from "../lab/interruptRun";
 import { killEngine } from "../lab/engine";
-import { upWhenTold } from "../lab/operators";
-import { cluster, INTERNAL_VIP, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { LOAD, throughout } from "../lab/underLoad";
-import { unnoticed } from "../lab/withoutFailedRequests";
-import { deploy, withdraw } from "../monitors/release";
+import { upWithOverwrite } from "../lab/operators";
+import { cluster, INTERNAL_VIP, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
+import { LOAD, changeUnderLoad } from "../lab/underLoad";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 /** SSH's errors for an unknown host key and for a rejected client key. */
 const REFUSED = /Host key verification failed|Permission denied \(publickey/;
 
 /** Rejected keys are tested only on this role, because ssh does not report the cause through a jump host. */
-const WAY_IN = "load-balancer";
+const JUMP_HOST_ROLE = "load-balancer";
 
 describe("rotating derived secrets", () => {
   const folder = temporaryFolder();
 
   /** Applications read the password from a file, because a restart would break the monitored downloads. */
-  const reading = () => stackFile().set("appServers.app.readsPasswordFile", true);
+  const withPasswordFile = () => stackFile().set("appServers.app.readsPasswordFile", true);
 
-  before(() => deploy(cluster));
+  before(() => deployMonitorRelease(cluster));
   after(async () => {
-    await (await open(stackFile(), folder.path)).up();
-    await withdraw(cluster);
+    await (await openTestStack(stackFile(), folder.path)).up();
+    await restoreSampleRelease(cluster);
     folder.remove();
   });
 
   /** Both functions overwrite the same stack file. */
-  const plain = () => open(reading(), folder.path);
+  const plain = () => openTestStack(withPasswordFile(), folder.path);
   const version = (databasePassword: number) =>
-    open(reading().set("secretVersions", { databasePassword }), folder.path);
+    openTestStack(withPasswordFile().set("secretVersions", { databasePassword }), folder.path);
 
   /** Reads an application server's database login, as a `[client]` section of my.cnf. */
   const login = (server: string): Promise<string> =>
@@ -47,34 +47,46 @@ describe("rotating derived secrets", () => {
       "sed -n 's/^DATABASE_PASSWORD=/[client]\\nuser=app\\npassword=/p' /etc/ha-cluster/secrets/app.env",
     );
 
-  async function isTaken(options: string): Promise<boolean> {
+  async function isLoginAccepted(options: string): Promise<boolean> {
     const client = `mariadb --defaults-extra-file=/dev/stdin -h ${INTERNAL_VIP} -N app -e 'SELECT 1'`;
     return (await lab.sshWithInput("test-db-dc1", client, `${options}\n`)).code === 0;
   }
 
-  async function killedAtSecondApplication(stack: Stack): Promise<void> {
+  async function killUpAtSecondAppServer(stack: Stack): Promise<void> {
     let printed = "";
-    const command = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
+    const command = [
+      "up",
+      "--yes",
+      "--skip-preview",
+      "--stack",
+      STACK_NAME,
+      "--config-file",
+      stack.options.configFile!,
+    ];
     const ended = stack.pulumi(command, { echo: (text) => (printed += text) });
     await until(
       "the secrets push to the second application server",
       () => Promise.resolve(printed),
       (text) => text.includes("app-dc2-1-secrets updating"),
-      { seconds: 180, every: 20 },
+      { seconds: 180, intervalMs: 20 },
     );
-    await killEngine(getLabStackStateFolder(NAME), NAME);
+    await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
     assert.notEqual((await ended).code, 0);
-    await stack.runOrThrow(["cancel", "--yes", "--stack", NAME]);
+    await stack.runOrThrow(["cancel", "--yes", "--stack", STACK_NAME]);
   }
 
   /** Lists the servers that accept an SSH login. `keys` overrides the keys from the stack outputs. */
-  async function reached(stack: Stack, keys: Partial<ClusterOutputs> = {}, role?: string): Promise<string[]> {
+  async function listReachableServers(
+    stack: Stack,
+    keys: Partial<ClusterOutputs> = {},
+    role?: string,
+  ): Promise<string[]> {
     const fleet = Fleet.fromOutputs({ ...(await stack.outputs<ClusterOutputs>({ secrets: true })), ...keys });
     try {
       const found = fleet.listServers(role).map(async (name) => {
         const ask = () => fleet.run(name, "true");
-        const isSaid = ({ code, stderr }: ExecResult): boolean => code === 0 || REFUSED.test(stderr);
-        return (await until(`${name} to accept or reject the login`, ask, isSaid, { seconds: 120 })).code === 0
+        const isConclusive = ({ code, stderr }: ExecResult): boolean => code === 0 || REFUSED.test(stderr);
+        return (await until(`${name} to accept or reject the login`, ask, isConclusive, { seconds: 120 })).code === 0
           ? [name]
           : [];
       });
@@ -86,35 +98,35 @@ describe("rotating derived secrets", () => {
 
   test("database password: no request fails when applications restart, or when they switch to the password file", async (t) => {
     const old = await login("test-app-dc1-1");
-    const up = (stack: Stack) => unnoticed(t, () => stack.up(), { ...LOAD, path: "/" });
-    await up(await open(stackFile().set("secretVersions", { databasePassword: 4 }), folder.path));
-    assert.deepEqual([await isTaken(old), await isTaken(await login("test-app-dc1-1"))], [false, true]);
+    const up = (stack: Stack) => withoutFailedRequests(t, () => stack.up(), { ...LOAD, path: "/" });
+    await up(await openTestStack(stackFile().set("secretVersions", { databasePassword: 4 }), folder.path));
+    assert.deepEqual([await isLoginAccepted(old), await isLoginAccepted(await login("test-app-dc1-1"))], [false, true]);
     await up(await plain());
   });
 
   test("database password: rotation fails no request, and the old password is rejected afterwards", async (t) => {
     const old = await login("test-app-dc1-1");
-    assert.ok(await isTaken(old));
+    assert.ok(await isLoginAccepted(old));
     const stack = await version(2);
-    const { output } = await throughout(t, { name: "rotating the database password" }, () => stack.up());
+    const { output } = await changeUnderLoad(t, { name: "rotating the database password" }, () => stack.up());
     assert.match(output, /databases: accept password versions 1 and 2 until/);
     const now = await login("test-app-dc1-1");
     assert.notEqual(now, old);
-    assert.deepEqual([await isTaken(old), await isTaken(now)], [false, true]);
+    assert.deepEqual([await isLoginAccepted(old), await isLoginAccepted(now)], [false, true]);
     await stack.up(["--expect-no-changes"]);
-    const { code, stdout } = await verb("verify", stack);
+    const { code, stdout } = await runCli("verify", stack);
     assert.equal(code, 0, stdout);
   });
 
   test("database password: an interrupted rotation can be reverted", async (t) => {
-    await killedAtSecondApplication(await version(3));
+    await killUpAtSecondAppServer(await version(3));
 
     const passwords = await Promise.all(["test-app-dc3-1", "test-app-dc1-1"].map(login));
     assert.equal(new Set(passwords).size, 2);
-    assert.deepEqual(await Promise.all(passwords.map(isTaken)), [true, true]);
+    assert.deepEqual(await Promise.all(passwords.map(isLoginAccepted)), [true, true]);
     const back = await version(2);
-    await throughout(t, { name: "reverting an interrupted password rotation" }, () => back.up());
-    assert.deepEqual(await Promise.all(passwords.map(isTaken)), [false, true]);
+    await changeUnderLoad(t, { name: "reverting an interrupted password rotation" }, () => back.up());
+    assert.deepEqual(await Promise.all(passwords.map(isLoginAccepted)), [false, true]);
     await back.up(["--expect-no-changes"]);
     await (await plain()).up();
   });
@@ -133,10 +145,10 @@ describe("rotating derived secrets", () => {
     await assert.rejects(stack.up(), /db-dc3/);
     const now = await login("test-app-dc1-1");
     assert.notEqual(now, before, "the rotation must continue through another node");
-    const { code, stdout, stderr } = await verb("replace", stack, "--yes", "db-dc3");
+    const { code, stdout, stderr } = await runCli("replace", stack, "--yes", "db-dc3");
     assert.equal(code, 0, stdout + stderr);
     assert.match(stdout, /^pulumi up \d+ did not finish; the replacement will complete it$/m);
-    assert.deepEqual(await Promise.all([before, now].map(isTaken)), [false, true]);
+    assert.deepEqual(await Promise.all([before, now].map(isLoginAccepted)), [false, true]);
     await stack.up(["--expect-no-changes"]);
     await (await plain()).up();
   });
@@ -158,16 +170,16 @@ describe("rotating derived secrets", () => {
       }
     };
     assert.equal((await holders(before)).length, 9);
-    const backup = await before.runOrThrow(["stack", "export", "--stack", NAME]);
-    const stack = await open(reading().set("secretVersions", { sshKey: 2 }), folder.path);
-    const { mastership } = await throughout(t, { name: "rotating the deployment SSH key" }, () => stack.up());
+    const backup = await before.runOrThrow(["stack", "export", "--stack", STACK_NAME]);
+    const stack = await openTestStack(withPasswordFile().set("secretVersions", { sshKey: 2 }), folder.path);
+    const { mastership } = await changeUnderLoad(t, { name: "rotating the deployment SSH key" }, () => stack.up());
     assert.equal(mastership.handovers, 0, "the VIPs must not move");
     assert.deepEqual(await holders(stack), []);
     await stack.up(["--expect-no-changes"]);
 
-    await stack.runOrThrow(["stack", "import", "--stack", NAME], { input: backup });
-    assert.match(await recovered(stack), /^Secrets were rotated .* The servers have SSH key version 2, /m);
-    await upWhenTold(stack, "state", ["--refresh"]);
+    await stack.runOrThrow(["stack", "import", "--stack", STACK_NAME], { input: backup });
+    assert.match(await recoverRun(stack), /^Secrets were rotated .* The servers have SSH key version 2, /m);
+    await upWithOverwrite(stack, "state", ["--refresh"]);
     assert.deepEqual(await holders(stack), [], "an outdated state must not restore the old key");
     await stack.up(["--expect-no-changes"]);
     await (await plain()).up();
@@ -177,13 +189,13 @@ describe("rotating derived secrets", () => {
   test("host keys: the next run completes an interrupted rotation, and the old keys no longer match", async (t) => {
     const before = await plain();
     const { sshKnownHosts } = await before.outputs<ClusterOutputs>();
-    const stack = await open(reading().set("secretVersions", { hostKeys: 2 }), folder.path);
-    await killedAtSecondApplication(stack);
-    assert.equal((await reached(stack)).length, 9, "all servers must stay reachable");
-    const { mastership } = await throughout(t, { name: "rotating the host keys" }, () => stack.up());
+    const stack = await openTestStack(withPasswordFile().set("secretVersions", { hostKeys: 2 }), folder.path);
+    await killUpAtSecondAppServer(stack);
+    assert.equal((await listReachableServers(stack)).length, 9, "all servers must stay reachable");
+    const { mastership } = await changeUnderLoad(t, { name: "rotating the host keys" }, () => stack.up());
     assert.equal(mastership.handovers, 0, "the VIPs must not move");
-    assert.equal((await reached(stack)).length, 9);
-    assert.deepEqual(await reached(stack, { sshKnownHosts }, WAY_IN), []);
+    assert.equal((await listReachableServers(stack)).length, 9);
+    assert.deepEqual(await listReachableServers(stack, { sshKnownHosts }, JUMP_HOST_ROLE), []);
     await stack.up(["--expect-no-changes"]);
     await (await plain()).up();
     await (await plain()).up(["--expect-no-changes"]);
@@ -196,13 +208,13 @@ describe("rotating derived secrets", () => {
     const former = String((await before.config()).rootSecret);
     const root = `v2.${randomBytes(33).toString("base64")}`;
     const withRoots = async (roots: Record<string, string>, hostKeys: number): Promise<Stack> => {
-      const stack = await open(reading().set("secretVersions", { hostKeys }), folder.path);
-      const file = ["--stack", NAME, "--config-file", stack.options.configFile!];
+      const stack = await openTestStack(withPasswordFile().set("secretVersions", { hostKeys }), folder.path);
+      const file = ["--stack", STACK_NAME, "--config-file", stack.options.configFile!];
       for (const [key, input] of Object.entries(roots))
         await stack.runOrThrow(["config", "set", "--secret", `ha-cluster:${key}`, ...file], { input });
       return stack;
     };
-    await killedAtSecondApplication(await withRoots({ rootSecret: root, formerRootSecret: former }, 2));
+    await killUpAtSecondAppServer(await withRoots({ rootSecret: root, formerRootSecret: former }, 2));
     const alone = await withRoots({ rootSecret: root }, 2);
     await assert.rejects(
       alone.up(),
@@ -210,12 +222,13 @@ describe("rotating derived secrets", () => {
       "formerRootSecret must be required until the rotation is complete",
     );
     const stack = await withRoots({ rootSecret: root, formerRootSecret: former }, 2);
-    assert.equal((await reached(stack)).length, 9, "all servers must stay reachable");
-    await throughout(t, { name: "rotating the root secret" }, () => stack.up());
+    assert.equal((await listReachableServers(stack)).length, 9, "all servers must stay reachable");
+    await changeUnderLoad(t, { name: "rotating the root secret" }, () => stack.up());
     const now = await login("test-app-dc1-1");
-    assert.deepEqual([await isTaken(old), await isTaken(now)], [false, true]);
-    assert.equal((await reached(stack)).length, 9);
-    for (const old of [{ sshKnownHosts }, { sshPrivateKey }]) assert.deepEqual(await reached(stack, old, WAY_IN), []);
+    assert.deepEqual([await isLoginAccepted(old), await isLoginAccepted(now)], [false, true]);
+    assert.equal((await listReachableServers(stack)).length, 9);
+    for (const old of [{ sshKnownHosts }, { sshPrivateKey }])
+      assert.deepEqual(await listReachableServers(stack, old, JUMP_HOST_ROLE), []);
     await (await withRoots({ rootSecret: root }, 2)).up(["--expect-no-changes"]);
     const back = await withRoots({ rootSecret: former, formerRootSecret: root }, 1);
     await back.up();

@@ -5,31 +5,31 @@ import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import type { ExecResult } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
-import { makeFlavor, removeFlavor } from "../lab/flavors";
-import { resources, servers } from "../lab/deployedResources";
-import { CLIENT, cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { type Row, throughout } from "../lab/underLoad";
+import { createFlavor, removeFlavor } from "../lab/flavors";
+import { readStateResources, snapshotServers } from "../lab/deployedResources";
+import { CLIENT, cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../lab/support";
+import { type LoadScenario, changeUnderLoad } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../monitors/release";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
-const WIDE = "ha-cluster-test-wide";
+const LARGER_FLAVOR = "ha-cluster-test-wide";
 /** A flavor that is too large for every hypervisor. */
-const HUGE = "ha-cluster-test-huge";
-const NEWER = "debian-12-next";
-const EVERYBODY = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers].map((name) =>
+const OVERSIZED_FLAVOR = "ha-cluster-test-huge";
+const NEWER_IMAGE = "debian-12-next";
+const ALL_SERVER_IDS = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers].map((name) =>
   name.replace("test-", ""),
 );
 
 const risk = { acceptedBy: "the tests", on: "2026-11-26" };
 const others = { dc2: {}, dc3: {} };
 const sortsFirst = { ams: { availabilityZone: "dc1" }, ...others };
-const two = (): StackFile => stackFile().set("datacenters", others).set("quorumRisk", risk);
-const one = { loadBalancers: 1, databases: 1, appServers: 1 };
-const three = { loadBalancers: 3, databases: 3, appServers: 3 };
+const fileWithoutDc1 = (): StackFile => stackFile().set("datacenters", others).set("quorumRisk", risk);
+const ONE_PER_ROLE = { loadBalancers: 1, databases: 1, appServers: 1 };
+const THREE_PER_ROLE = { loadBalancers: 3, databases: 3, appServers: 3 };
 const withAms = new LabCluster({ ...cluster.facts, datacenters: ["ams", "dc2", "dc3"] });
 
 /** The changes to test. The order matters, because each starts from the result of the previous one. */
-const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
+const SCENARIOS: (LoadScenario & { file: () => StackFile; preview: RegExp[] })[] = [
   {
     name: "adding an application group whose name sorts first",
     file: () =>
@@ -39,9 +39,9 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   { name: "removing the added application group", file: stackFile, preview: [/api-dc1-1: .*DELETED/] },
   {
     name: "removing the first datacenter",
-    file: () => two().set("mayDelete", ["db-dc1"]),
+    file: () => fileWithoutDc1().set("mayDelete", ["db-dc1"]),
     preview: [/db-dc1: .*DELETED/],
-    stops: one,
+    stops: ONE_PER_ROLE,
   },
   {
     name: "adding a datacenter whose name sorts first",
@@ -51,9 +51,9 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   {
     name: "removing the added datacenter",
     of: withAms,
-    file: () => two().set("mayDelete", ["db-ams"]),
+    file: () => fileWithoutDc1().set("mayDelete", ["db-ams"]),
     preview: [/db-ams: .*DELETED/],
-    stops: one,
+    stops: ONE_PER_ROLE,
   },
   {
     name: "adding the first datacenter again",
@@ -62,7 +62,7 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   },
   {
     name: "resizing all load balancers and databases",
-    file: () => stackFile().set("loadBalancers", { flavor: WIDE }).set("database.flavor", WIDE),
+    file: () => stackFile().set("loadBalancers", { flavor: LARGER_FLAVOR }).set("database.flavor", LARGER_FLAVOR),
     preview: [/db-dc2: STOPPED and started again, m1\.small → ha-cluster-test-wide; one server at a time/],
     stops: { loadBalancers: 3, databases: 3 },
   },
@@ -74,15 +74,15 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   },
   {
     name: "recreating all nine servers with a newer image",
-    file: () => stackFile().set("image", NEWER).set("mayReplace", EVERYBODY),
+    file: () => stackFile().set("image", NEWER_IMAGE).set("mayReplace", ALL_SERVER_IDS),
     preview: [/db-dc3: DELETED and recreated, image debian-12 \(.*\) to debian-12-next \(.*\)/],
-    stops: three,
+    stops: THREE_PER_ROLE,
   },
   {
     name: "recreating all nine servers with the original image",
-    file: () => stackFile().set("mayReplace", EVERYBODY),
+    file: () => stackFile().set("mayReplace", ALL_SERVER_IDS),
     preview: [/db-dc3: DELETED and recreated, image debian-12-next \(.*\) to debian-12 \(.*\)/],
-    stops: three,
+    stops: THREE_PER_ROLE,
   },
 ];
 
@@ -106,7 +106,7 @@ const REFUSED: [name: string, file: () => StackFile, words: RegExp][] = [
   ],
   [
     "removing a datacenter without `mayDelete`",
-    two,
+    fileWithoutDc1,
     /test-db-dc1 would be deleted with its copy of the data\n\s+→ .*mayDelete: \[db-dc1\]/,
   ],
 ];
@@ -114,55 +114,58 @@ const REFUSED: [name: string, file: () => StackFile, words: RegExp][] = [
 describe("infrastructure changes under load", () => {
   const folder = temporaryFolder();
   const token = "written-before-the-table";
-  const stackOf = (file: StackFile): Promise<Stack> => open(file, folder.path);
+  const stackOf = (file: StackFile): Promise<Stack> => openTestStack(file, folder.path);
 
   before(async () => {
-    await makeFlavor(WIDE, 3072);
-    await makeFlavor(HUGE, 9_999_999);
+    await createFlavor(LARGER_FLAVOR, 3072);
+    await createFlavor(OVERSIZED_FLAVOR, 9_999_999);
     await (await stackOf(stackFile())).up();
-    await deploy(cluster);
+    await deployMonitorRelease(cluster);
     await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
-    await withdraw(cluster);
+    await restoreSampleRelease(cluster);
     folder.remove();
-    for (const name of [WIDE, HUGE]) await removeFlavor(name);
+    for (const name of [LARGER_FLAVOR, OVERSIZED_FLAVOR]) await removeFlavor(name);
   });
 
   for (const [name, file, words] of REFUSED) {
     test(`${name}: \`up\` refuses and changes nothing`, async () => {
-      const [state, cloud] = [await resources(await stackOf(stackFile())), await servers()];
+      const [state, cloud] = [await readStateResources(await stackOf(stackFile())), await snapshotServers()];
       const stack = await stackOf(file());
-      assert.match(await refusal(stack), words);
-      assert.deepEqual(await servers(), cloud);
-      assert.deepEqual([...(await resources(stack)).keys()], [...state.keys()]);
+      assert.match(await runFailingUp(stack), words);
+      assert.deepEqual(await snapshotServers(), cloud);
+      assert.deepEqual([...(await readStateResources(stack)).keys()], [...state.keys()]);
     });
   }
 
   test("`up` and `verify` report new servers in ERROR, and reverting the stack file removes them", async (t) => {
-    const before = await servers();
-    const groups = { api: { perDatacenter: 1, flavor: HUGE }, app: { runtime: "python", perDatacenter: 1 } };
-    await throughout(t, { name: "servers that Nova puts in ERROR, and the old file again" }, async () => {
+    const before = await snapshotServers();
+    const groups = {
+      api: { perDatacenter: 1, flavor: OVERSIZED_FLAVOR },
+      app: { runtime: "python", perDatacenter: 1 },
+    };
+    await changeUnderLoad(t, { name: "servers that Nova puts in ERROR, and the old file again" }, async () => {
       const stack = await stackOf(stackFile().set("appServers", groups));
       assert.match(
-        await refusal(stack),
+        await runFailingUp(stack),
         /appServers\.api\.flavor\n +Nova cannot create test-api-dc\d-1 .*: No valid host/,
       );
-      const found = await verb("verify", stack);
+      const found = await runCli("verify", stack);
       assert.equal(found.code, 1);
       assert.match(found.stdout, /api-dc\d-1.*\n?.*ERROR/);
-      assert.match(await refusal(stack), /test-api-dc\d-1 could not be created: No valid host[^]*→ fix the cause/);
+      assert.match(await runFailingUp(stack), /test-api-dc\d-1 could not be created: No valid host[^]*→ fix the cause/);
       return (await stackOf(stackFile())).up();
     });
-    assert.deepEqual(await servers(), before);
+    assert.deepEqual(await snapshotServers(), before);
   });
 
   test("renaming the stack recreates no server", async (t) => {
-    const before = await servers();
-    await throughout(t, { name: "`pulumi stack rename`, and back" }, async () => {
+    const before = await snapshotServers();
+    await changeUnderLoad(t, { name: "`pulumi stack rename`, and back" }, async () => {
       const stack = await stackOf(stackFile());
       const { configFile } = stack.options;
-      await stack.runOrThrow(["stack", "rename", "renamed", "--stack", NAME]);
+      await stack.runOrThrow(["stack", "rename", "renamed", "--stack", STACK_NAME]);
       try {
         const output = await stack.runOrThrow([
           "up",
@@ -173,20 +176,20 @@ describe("infrastructure changes under load", () => {
           "--config-file",
           configFile!,
         ]);
-        assert.deepEqual(await servers(), before);
+        assert.deepEqual(await snapshotServers(), before);
         return output;
       } finally {
-        await stack.runOrThrow(["stack", "rename", NAME, "--stack", "renamed"]);
+        await stack.runOrThrow(["stack", "rename", STACK_NAME, "--stack", "renamed"]);
       }
     });
     await (await stackOf(stackFile())).up(["--expect-no-changes"]);
-    assert.deepEqual(await servers(), before);
+    assert.deepEqual(await snapshotServers(), before);
   });
 
   test("`monitoring.from` opens the metrics port to an external client, and removing it closes the port", async (t) => {
     const ask = (): Promise<ExecResult> =>
       lab.client("curl", "--silent", "--max-time", "2", "http://203.0.113.203:8404/metrics");
-    await throughout(t, { name: "opening and closing the metrics port" }, async () => {
+    await changeUnderLoad(t, { name: "opening and closing the metrics port" }, async () => {
       await (await stackOf(stackFile().set("monitoring", { from: [CLIENT.ipv4] }))).up();
       assert.match((await ask()).stdout, /^haproxy_server_status\{/m);
       return (await stackOf(stackFile())).up();
@@ -194,25 +197,25 @@ describe("infrastructure changes under load", () => {
     assert.notEqual((await ask()).code, 0);
   });
 
-  for (const row of ROWS) {
+  for (const row of SCENARIOS) {
     test(row.name, async (t) => {
-      await previews(t, row);
+      await assertPreview(t, row);
       const stack = await stackOf(row.file());
-      await throughout(t, row, () => stack.up());
+      await changeUnderLoad(t, row, () => stack.up());
       const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
       assert.equal(status, 200, body);
     });
   }
 
   /** Runs `up`, asserts that it fails, and returns its output. */
-  async function refusal(stack: Stack): Promise<string> {
-    const args = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
+  async function runFailingUp(stack: Stack): Promise<string> {
+    const args = ["up", "--yes", "--skip-preview", "--stack", STACK_NAME, "--config-file", stack.options.configFile!];
     const { code, stdout, stderr } = await stack.pulumi(args);
     assert.notEqual(code, 0);
     return stdout + stderr;
   }
 
-  async function previews(t: TestContext, { file, preview }: (typeof ROWS)[number]): Promise<void> {
+  async function assertPreview(t: TestContext, { file, preview }: (typeof SCENARIOS)[number]): Promise<void> {
     const { stdout } = await (await stackOf(file())).preview();
     const said =
       /what this changes, by datacenter:\n[^]*?customers: .*\n/.exec(

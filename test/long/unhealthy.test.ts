@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../clients/poll";
-import { lab, open, stackFile } from "../lab/support";
-import { type Shown, Verifier } from "../lab/verifier";
+import { lab, openTestStack, stackFile } from "../lab/support";
+import { type JsonFinding, Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 
 describe("`ha-cluster verify` with unhealthy servers", () => {
@@ -10,7 +10,7 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
   let verifier: Verifier;
 
   before(async () => {
-    const stack = await open(stackFile(), folder.path);
+    const stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
     verifier = new Verifier(stack);
   });
@@ -27,7 +27,7 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
     } finally {
       await lab.power(lost, "on");
     }
-    await verifier.clean();
+    await verifier.waitUntilClean();
   });
 
   test("a server in ERROR, an empty disk and a lost port are one finding each; --repair deletes no server", async (t) => {
@@ -49,7 +49,7 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
         (answer) => answer.found.some(({ where, what }) => where === rebuilt && what === "disk"),
         { seconds: 60 },
       );
-      const own = (name: string): Shown[] => found.filter(({ where }) => where === name);
+      const own = (name: string): JsonFinding[] => found.filter(({ where }) => where === name);
       assert.deepEqual(
         own(failed).map(({ what, found: said }) => [what, said]),
         [["server", "in ERROR: the cloud reports no cause"]],
@@ -76,6 +76,6 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
       new RegExp(`repair: ${cut} will be stopped to attach port ${cut}-internal \\(recreated .*its disk is kept`),
     );
     assert.deepEqual([await idOf(cut), await idOf(rebuilt)], [cutId, rebuiltId]);
-    await verifier.clean();
+    await verifier.waitUntilClean();
   });
 });

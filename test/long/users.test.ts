@@ -7,17 +7,17 @@ import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { killEngine } from "../lab/engine";
-import { servers } from "../lab/deployedResources";
-import { cluster, lab, NAME, open, stackFile } from "../lab/support";
-import { throughout } from "../lab/underLoad";
-import { deploy, withdraw } from "../monitors/release";
+import { snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 describe("changing `ssh.user`", () => {
   const folder = temporaryFolder();
 
-  before(() => deploy(cluster));
+  before(() => deployMonitorRelease(cluster));
   after(async () => {
-    await withdraw(cluster);
+    await restoreSampleRelease(cluster);
     folder.remove();
   });
 
@@ -37,14 +37,14 @@ describe("changing `ssh.user`", () => {
   }
 
   test("existing and new servers accept the new user, and no request fails", async (t) => {
-    const before = await servers();
+    const before = await snapshotServers();
     const file = as("ops").set("appServers.app.perDatacenter", { dc1: 1, dc2: 2, dc3: 1 });
-    const stack = await open(file, folder.path);
-    const { output } = await throughout(t, { name: "changing `ssh.user` and adding an application server" }, () =>
+    const stack = await openTestStack(file, folder.path);
+    const { output } = await changeUnderLoad(t, { name: "changing `ssh.user` and adding an application server" }, () =>
       stack.up(),
     );
     assert.match(output, /lb-dc1: the new SSH user or key is authorized; nothing stops/);
-    const now = await servers();
+    const now = await snapshotServers();
     assert.ok(now.has("test-app-dc2-2"));
     for (const [name, id] of before) assert.equal(now.get(name), id);
     assert.deepEqual([...new Set((await logins(stack)).values())], ["ops"]);
@@ -52,34 +52,34 @@ describe("changing `ssh.user`", () => {
   });
 
   test("after an interrupted change of the user, `up` works with either user", async (t) => {
-    const back = await open(as("debian"), folder.path);
+    const back = await openTestStack(as("debian"), folder.path);
     let printed = "";
-    const command = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", back.options.configFile!];
+    const command = ["up", "--yes", "--skip-preview", "--stack", STACK_NAME, "--config-file", back.options.configFile!];
     const ended = back.pulumi(command, { echo: (text) => (printed += text) });
     await until(
       "the secrets push to the last load balancer",
       () => Promise.resolve(printed),
       (text) => text.includes("lb-dc1-secrets updating"),
-      { seconds: 120, every: 20 },
+      { seconds: 120, intervalMs: 20 },
     );
     // As in locks.test.ts, avoid killing the engine while it writes the state.
     await until(
       "the push to start on the server",
       () => lab.ssh("test-lb-dc1", "test -d /var/lib/ha-cluster/incoming"),
       ({ code }) => code === 0,
-      { every: 20 },
+      { intervalMs: 20 },
     );
-    await killEngine(getLabStackStateFolder(NAME), NAME);
+    await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
     assert.notEqual((await ended).code, 0);
-    await back.runOrThrow(["cancel", "--yes", "--stack", NAME]);
+    await back.runOrThrow(["cancel", "--yes", "--stack", STACK_NAME]);
 
-    const onwards = await open(as("ops"), folder.path);
+    const onwards = await openTestStack(as("ops"), folder.path);
     await onwards.up();
     assert.deepEqual([...new Set((await logins(onwards)).values())], ["ops"]);
     await onwards.up(["--expect-no-changes"]);
 
-    const stack = await open(stackFile(), folder.path);
-    const { mastership } = await throughout(
+    const stack = await openTestStack(stackFile(), folder.path);
+    const { mastership } = await changeUnderLoad(
       t,
       { name: "restoring the original `ssh.user`", stops: { appServers: 1 } },
       () => stack.up(),

@@ -1,34 +1,34 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { buildLabClientCommand } from "../../clients/lab/lab";
-import { assertClosed, passwordsOfStore, upInSecret } from "../lab/storeAccess";
+import { assertPeerPortsClosed, readStorePasswords, upWithoutLeaks } from "../lab/storeAccess";
 import { drillWriter } from "../lab/runDrill";
-import { applicationIn, loseWritersDatacenter } from "../lab/application";
-import { servers } from "../lab/deployedResources";
-import { CLIENT, done, lab, open, patient, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { appShellIn, testWriterDatacenterOutage } from "../lab/application";
+import { snapshotServers } from "../lab/deployedResources";
+import { CLIENT, runCliOrFail, lab, openTestStack, relaxedTimers, stackFile } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { askElasticsearch, askMongodb } from "../vendors/queries";
+import { queryElasticsearch, queryMongodb } from "../vendors/queries";
 import { type Repository, serveRepository, VERSIONS } from "../vendors/repository";
-import { lostWrites } from "../monitors/writes";
+import { countLostWrites } from "../monitors/writes";
 
-const asApplication = applicationIn("dc1");
+const asApplication = appShellIn("dc1");
 
 const STORES = [
   {
     name: "mongodb",
     unit: "mongod",
-    write: () => askMongodb(asApplication, `db.things.insert_one({"is": "kept"})`),
-    read: () => askMongodb(asApplication, "db.things.find_one()"),
-    list: () => askMongodb(asApplication, "db.list_collection_names()"),
+    write: () => queryMongodb(asApplication, `db.things.insert_one({"is": "kept"})`),
+    read: () => queryMongodb(asApplication, "db.things.find_one()"),
+    list: () => queryMongodb(asApplication, "db.list_collection_names()"),
   },
   {
     name: "elasticsearch",
     unit: "elasticsearch",
-    write: () => askElasticsearch(asApplication, "PUT /things/_doc/first", { is: "kept" }),
-    read: () => askElasticsearch(asApplication, "GET /things/_doc/first"),
-    list: () => askElasticsearch(asApplication, "GET /_cat/indices"),
+    write: () => queryElasticsearch(asApplication, "PUT /things/_doc/first", { is: "kept" }),
+    read: () => queryElasticsearch(asApplication, "GET /things/_doc/first"),
+    list: () => queryElasticsearch(asApplication, "GET /_cat/indices"),
   },
 ] as const;
 
@@ -37,9 +37,9 @@ for (const { name, unit, write, read, list } of STORES)
     const folder = temporaryFolder();
     const file = stackFile();
     let repository: Repository | undefined;
-    const opened = () => open(file, folder.path);
+    const opened = () => openTestStack(file, folder.path);
     const up = async (...options: string[]) => (await opened()).up(options);
-    const does = async (which: string, ...words: string[]) => done(which, await opened(), ...words);
+    const haCluster = async (which: string, ...words: string[]) => runCliOrFail(which, await opened(), ...words);
     after(() => {
       repository?.close();
       folder.remove();
@@ -47,13 +47,13 @@ for (const { name, unit, write, read, list } of STORES)
 
     test("installs from its repository through the load balancers, with no failed request and no `verify` finding", async (t) => {
       repository = await serveRepository(name, CLIENT.ipv4, buildLabClientCommand);
-      file.set("stores", { [name]: { ...repository.keys, ...patient({ downAfter: 15_000 }) } });
+      file.set("stores", { [name]: { ...repository.keys, ...relaxedTimers({ downAfter: 15_000 }) } });
       file.set("appServers.app.uses", [name]);
-      await unnoticed(t, async () => upInSecret(await opened(), () => passwordsOfStore(name)));
-      await assertClosed(name);
+      await withoutFailedRequests(t, async () => upWithoutLeaks(await opened(), () => readStorePasswords(name)));
+      await assertPeerPortsClosed(name);
       await write();
       assert.match(await read(), /kept/);
-      await new Verifier(await opened()).clean();
+      await new Verifier(await opened()).waitUntilClean();
     });
 
     test("the writer drills pass and leave no test data", async (t) => {
@@ -63,7 +63,7 @@ for (const { name, unit, write, read, list } of STORES)
     });
 
     test("no write is lost when the writer's datacenter loses power", async (t) =>
-      loseWritersDatacenter(t, await opened(), name));
+      testWriterDatacenterOutage(t, await opened(), name));
 
     test("the store's password rotates with the database password", async () => {
       const old = await asApplication(`echo $${name.toUpperCase()}_PASSWORD`);
@@ -76,14 +76,17 @@ for (const { name, unit, write, read, list } of STORES)
 
     test("upgrading the store and replacing the server that bootstrapped it lose no write", async (t) => {
       file.set(`stores.${name}.version`, VERSIONS[name][1]);
-      assert.equal(await lostWrites(t, name, asApplication, () => up()), 0);
-      assert.equal(await lostWrites(t, name, asApplication, () => does("replace", "--yes", `${name}-dc3`)), 0);
+      assert.equal(await countLostWrites(t, name, asApplication, () => up()), 0);
+      assert.equal(
+        await countLostWrites(t, name, asApplication, () => haCluster("replace", "--yes", `${name}-dc3`)),
+        0,
+      );
       assert.match(await read(), /kept/);
     });
 
     test("`verify --repair` starts a stopped daemon", async () => {
       await lab.sshOrThrow(`test-${name}-dc2`, `systemctl stop ${unit}`);
-      assert.match(await does("verify", "--repair"), /does not answer/);
+      assert.match(await haCluster("verify", "--repair"), /does not answer/);
     });
 
     test("an unused store is removed with `mayDelete`", async () => {
@@ -91,6 +94,6 @@ for (const { name, unit, write, read, list } of STORES)
       await up();
       file.delete("stores").delete("secretVersions").set("mayDelete", [name]);
       await up();
-      assert.equal((await servers()).size, 9);
+      assert.equal((await snapshotServers()).size, 9);
     });
   });

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { cluster, lab, open, stackFile, verb, VIPS } from "../lab/support";
-import { type Shown, Verifier } from "../lab/verifier";
+import { cluster, lab, openTestStack, stackFile, runCli, VIPS } from "../lab/support";
+import { type JsonFinding, Verifier } from "../lab/verifier";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
 
@@ -14,14 +14,14 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
   let verifier: Verifier;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     verifier = new Verifier(stack);
   });
   after(() => folder.remove());
 
   test("if the operator's machine has no IPv6, the IPv6 VIPs are checked from a load balancer", async () => {
     const elsewhere = new Verifier(stack, ["perl", join(__dirname, "without-ipv6.pl")]);
-    await elsewhere.clean();
+    await elsewhere.waitUntilClean();
     const master = await cluster.waitForMaster(ADDRESSES);
     const chain = "add chain ip6 deaf input { type filter hook input priority -200; }";
     await lab.sshOrThrow(
@@ -43,7 +43,7 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
 
   test("a drained server is a warning", async () => {
     const server = async (...words: string[]): Promise<string> => {
-      const { code, stdout, stderr } = await verb("server", stack, ...words);
+      const { code, stdout, stderr } = await runCli("server", stack, ...words);
       assert.equal(code, 0, stdout + stderr);
       return stdout;
     };
@@ -53,10 +53,10 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
       [code, ...found.map(({ severity, where }) => `${severity} ${where}`)],
       [0, "warning test-app-dc1-1"],
     );
-    assert.match(found[0]!.mend, /^ha-cluster server ready test-app-dc1-1 /);
+    assert.match(found[0]!.hint, /^ha-cluster server ready test-app-dc1-1 /);
     assert.match(await server("status"), /^test-app-dc1-1 +drain +drain +drain *$/m);
     await server("ready", "app-dc1-1");
-    await verifier.clean();
+    await verifier.waitUntilClean();
   });
 
   test("a pending reboot is a warning, which fails --strict", async () => {
@@ -64,7 +64,7 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
     await lab.sshOrThrow("test-db-dc1", `echo libc6 | tee ${marks}`);
     try {
       const { code, stdout, stderr } = await verifier.run("--strict", "--json");
-      const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
+      const { findings: found } = JSON.parse(stdout) as { findings: JsonFinding[] };
       assert.deepEqual(
         [code, ...found.map((each) => `${each.where} ${each.what}: ${each.found}`)],
         [3, "test-db-dc1 reboot: required by libc6"],
@@ -76,20 +76,20 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
   });
 
   test("an undeployed change to the stack file is a warning, and --repair refuses to roll it out", async () => {
-    const moved = await open(stackFile().set("services.web.healthCheck", "/"), folder.path);
+    const moved = await openTestStack(stackFile().set("services.web.healthCheck", "/"), folder.path);
     try {
       await lab.sshOrThrow("test-app-dc1-1", "systemctl stop app");
       const { code, stdout, stderr } = await verifier.run("--repair", "--json");
       assert.equal(code, 1);
       assert.match(stderr, /Repair refused: the stack file or the program has changed/);
-      const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
+      const { findings: found } = JSON.parse(stdout) as { findings: JsonFinding[] };
       assert.ok(found.some(({ check, severity }) => check === "stack" && severity === "warning"));
       assert.ok(found.some(({ where, check }) => where === "test-app-dc1-1" && check === "daemons"));
     } finally {
       await lab.sshOrThrow("test-app-dc1-1", "systemctl start app");
-      stack = await open(stackFile(), folder.path);
+      stack = await openTestStack(stackFile(), folder.path);
     }
     assert.equal(moved.options.configFile, stack.options.configFile);
-    await verifier.clean();
+    await verifier.waitUntilClean();
   });
 });

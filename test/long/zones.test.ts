@@ -3,17 +3,17 @@ import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
-import { resources, servers } from "../lab/deployedResources";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/underLoad";
+import { readStateResources, snapshotServers } from "../lab/deployedResources";
+import { cluster, lab, openTestStack, stackFile, runCli } from "../lab/support";
+import { changeUnderLoad } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../monitors/release";
+import { deployMonitorRelease, restoreSampleRelease } from "../monitors/release";
 
 /** In the lab, zone dc1 has two hypervisors. Every other zone has one, so it fits only one server of each role. */
 const MOVING = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];
 
 /** The monitored connections pass through the servers that move. */
-const WATCHED = { session: "test-app-dc3-1", stops: { loadBalancers: 2, databases: 2, appServers: 2 } };
+const MONITOR_OPTIONS = { session: "test-app-dc3-1", stops: { loadBalancers: 2, databases: 2, appServers: 2 } };
 
 describe("two datacenters exchange their zones", () => {
   const folder = temporaryFolder();
@@ -21,13 +21,13 @@ describe("two datacenters exchange their zones", () => {
   let stack: Stack;
 
   before(async () => {
-    stack = await open(stackFile(), folder.path);
+    stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
-    await deploy(cluster);
+    await deployMonitorRelease(cluster);
     await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
-    await withdraw(cluster);
+    await restoreSampleRelease(cluster);
     folder.remove();
   });
 
@@ -41,7 +41,7 @@ describe("two datacenters exchange their zones", () => {
     return Object.fromEntries(list.map((each) => [each.Name, each["Availability Zone"]]));
   }
 
-  async function nothingIsLost(): Promise<void> {
+  async function assertDatabaseIntact(): Promise<void> {
     const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     for (const name of cluster.databases)
@@ -49,13 +49,13 @@ describe("two datacenters exchange their zones", () => {
   }
 
   test("if one zone has spare capacity, the servers move one at a time without a failed request", async (t) => {
-    const before = await servers();
-    stack = await open(inZones({ dc1: "dc2", dc2: "dc1" }, MOVING), folder.path);
+    const before = await snapshotServers();
+    stack = await openTestStack(inZones({ dc1: "dc2", dc2: "dc1" }, MOVING), folder.path);
     const { stdout: preview } = await stack.preview();
     assert.match(preview, /zones: `pulumi up` first checks the capacity of dc1 by creating/);
-    assert.deepEqual(await servers(), before, "a preview must create no server");
-    const row = { name: "two datacenters exchange their zones", ...WATCHED };
-    const { output } = await throughout(t, row, () => stack.up());
+    assert.deepEqual(await snapshotServers(), before, "a preview must create no server");
+    const row = { name: "two datacenters exchange their zones", ...MONITOR_OPTIONS };
+    const { output } = await changeUnderLoad(t, row, () => stack.up());
     assert.match(
       output,
       /zones: lb-dc2 to dc1 alongside lb-dc1, then lb-dc1 to dc2, then db-dc2 to dc1 alongside db-dc1, then db-dc1 to dc2\n/,
@@ -67,20 +67,20 @@ describe("two datacenters exchange their zones", () => {
       ),
       "the zones must be swapped, and the capacity probe servers deleted",
     );
-    const now = await servers();
+    const now = await snapshotServers();
     for (const [name, is] of before) assert.equal(now.get(name) === is, name.includes("dc3"), name);
-    await nothingIsLost();
+    await assertDatabaseIntact();
     await stack.up(["--expect-no-changes"]);
   });
 
   test("if neither zone has spare capacity, `up` refuses and changes nothing", async () => {
     // Datacenter dc1 is in zone dc2 by now.
-    const [state, before] = [await resources(stack), await servers()];
+    const [state, before] = [await readStateResources(stack), await snapshotServers()];
     const exchanged = inZones({ dc1: "dc3", dc2: "dc1", dc3: "dc2" }, [
       ...["lb-dc1", "db-dc1", "app-dc1-1"],
       ...["lb-dc3", "db-dc3", "app-dc3-1"],
     ]);
-    const refused = await open(exchanged, folder.path);
+    const refused = await openTestStack(exchanged, folder.path);
     const args = ["up", "--yes", "--skip-preview", "--stack", "test", "--config-file", refused.options.configFile!];
     const { code, stdout, stderr } = await refused.pulumi(args);
     assert.notEqual(code, 0);
@@ -88,21 +88,21 @@ describe("two datacenters exchange their zones", () => {
       stdout + stderr,
       /availabilityZone\n\s+would move lb-dc3 to dc2 alongside `lb-dc1`: .*, and Nova has no capacity for another one in that zone\n\s+→ move through an unused zone/,
     );
-    assert.deepEqual(await servers(), before);
-    assert.deepEqual([...(await resources(refused)).keys()], [...state.keys()]);
+    assert.deepEqual(await snapshotServers(), before);
+    assert.deepEqual([...(await readStateResources(refused)).keys()], [...state.keys()]);
   });
 
   test("swapping the zones back fails no request, and `verify` passes", async (t) => {
-    stack = await open(inZones({}, MOVING), folder.path);
-    await throughout(t, { name: "swapping the zones back", ...WATCHED }, () => stack.up());
+    stack = await openTestStack(inZones({}, MOVING), folder.path);
+    await changeUnderLoad(t, { name: "swapping the zones back", ...MONITOR_OPTIONS }, () => stack.up());
     assert.deepEqual(
       await zones(),
-      Object.fromEntries([...(await servers()).keys()].map((name) => [name, /dc\d/.exec(name)![0]])),
+      Object.fromEntries([...(await snapshotServers()).keys()].map((name) => [name, /dc\d/.exec(name)![0]])),
     );
-    await nothingIsLost();
-    stack = await open(stackFile(), folder.path);
+    await assertDatabaseIntact();
+    stack = await openTestStack(stackFile(), folder.path);
     await stack.up();
-    const { code, stdout, stderr } = await verb("verify", stack);
+    const { code, stdout, stderr } = await runCli("verify", stack);
     assert.equal(code, 0, stdout + stderr);
   });
 });

@@ -1,21 +1,32 @@
-import { type Asked, download, type Hold, kept, pause, socket } from "./openConnections";
-import { Reporter } from "./reporter";
+import {
+  type MonitorTarget,
+  holdDownload,
+  type ConnectionHolder,
+  holdKeepAliveConnection,
+  pause,
+  holdWebSocket,
+} from "./openConnections";
+import { MonitorReporter } from "./reporter";
 
 /** A connection to monitor. `witness` is the monitor's name, and `kind` selects a function of openConnections.ts. */
-export interface Order extends Asked {
+export interface MonitorSpec extends MonitorTarget {
   witness: string;
-  kind: keyof typeof HOLDS;
+  kind: keyof typeof HOLDERS_BY_KIND;
 }
 
-const HOLDS = { download, socket, kept } satisfies Record<string, Hold>;
+const HOLDERS_BY_KIND = {
+  download: holdDownload,
+  socket: holdWebSocket,
+  kept: holdKeepAliveConnection,
+} satisfies Record<string, ConnectionHolder>;
 
 /** Holds one connection open, and reconnects whenever it ends, until `stop` fires. */
-async function watch({ witness, kind, ...asked }: Order, stop: AbortSignal): Promise<void> {
-  const report = new Reporter(witness, (line) => process.stdout.write(`${JSON.stringify(line)}\n`));
+async function runMonitor({ witness, kind, ...target }: MonitorSpec, stop: AbortSignal): Promise<void> {
+  const report = new MonitorReporter(witness, (line) => process.stdout.write(`${JSON.stringify(line)}\n`));
   while (!stop.aborted) {
-    const why = await HOLDS[kind](asked, report, stop);
+    const reason = await HOLDERS_BY_KIND[kind](target, report, stop);
     if (stop.aborted) break;
-    report.failed(why);
+    report.recordFailure(reason);
     await pause(100, stop);
   }
   report.close();
@@ -27,6 +38,6 @@ if (require.main === module) {
   process.stdin.resume().on("end", () => stop.abort());
   // A write error means that the parent process has exited.
   process.stdout.on("error", () => process.exit(1));
-  const orders = JSON.parse(process.argv[2]!) as Order[];
-  void Promise.all(orders.map((order) => watch(order, stop.signal))).then(() => process.exit(0));
+  const specs = JSON.parse(process.argv[2]!) as MonitorSpec[];
+  void Promise.all(specs.map((spec) => runMonitor(spec, stop.signal))).then(() => process.exit(0));
 }

@@ -8,13 +8,13 @@
  * - `broke`: the connection ended in any other way. The monitor reconnects.
  * - `refused`: the connection could not be established. The monitor retries.
  */
-export type Line = { witness: string; at: number } & (
+export type MonitorEvent = { witness: string; at: number } & (
   | { what: "opened" | "renewed" }
   | { what: "beats"; count: number; silence: number }
   | { what: "broke" | "refused"; error: string }
 );
 
-export interface Break {
+export interface ConnectionBreak {
   /** Milliseconds since the epoch. */
   at: number;
   error: string;
@@ -25,47 +25,47 @@ export interface Break {
 }
 
 /** The summary of all events of one connection monitor. */
-export interface Seen {
+export interface MonitorSummary {
   witness: string;
   beats: number;
   renewed: number;
-  breaks: Break[];
+  breaks: ConnectionBreak[];
   refused: { at: number; error: string }[];
   /** The longest gap between responses on an open connection, in milliseconds. */
   silence: number;
 }
 
-export class Tally {
-  readonly seen: Seen;
-  private since = 0;
+export class MonitorTally {
+  readonly summary: MonitorSummary;
+  private openedAt = 0;
   private open = false;
 
   constructor(witness: string) {
-    this.seen = { witness, beats: 0, renewed: 0, breaks: [], refused: [], silence: 0 };
+    this.summary = { witness, beats: 0, renewed: 0, breaks: [], refused: [], silence: 0 };
   }
 
-  take(line: Line): void {
-    const { seen } = this;
+  addEvent(line: MonitorEvent): void {
+    const { summary } = this;
     switch (line.what) {
       case "opened": {
-        const last = seen.breaks.at(-1);
+        const last = summary.breaks.at(-1);
         if (last !== undefined) last.away ??= line.at - last.at;
-        [this.since, this.open] = [line.at, true];
+        [this.openedAt, this.open] = [line.at, true];
         break;
       }
       case "renewed":
-        seen.renewed++;
+        summary.renewed++;
         this.open = false;
         break;
       case "beats":
-        seen.beats += line.count;
-        seen.silence = Math.max(seen.silence, line.silence);
+        summary.beats += line.count;
+        summary.silence = Math.max(summary.silence, line.silence);
         break;
       case "broke":
-        this.breaks(line.at, line.error);
+        this.recordBreak(line.at, line.error);
         break;
       case "refused":
-        seen.refused.push({ at: line.at, error: line.error });
+        summary.refused.push({ at: line.at, error: line.error });
         break;
       default:
         line satisfies never;
@@ -73,12 +73,12 @@ export class Tally {
   }
 
   /** Records an unexpected exit of the monitor process as a break, because later failures would go unnoticed. */
-  lost(at: number, error: string): void {
-    this.breaks(at, error);
+  recordProcessExit(at: number, error: string): void {
+    this.recordBreak(at, error);
   }
 
-  private breaks(at: number, error: string): void {
-    this.seen.breaks.push({ at, error, age: this.open ? at - this.since : 0 });
+  private recordBreak(at: number, error: string): void {
+    this.summary.breaks.push({ at, error, age: this.open ? at - this.openedAt : 0 });
     this.open = false;
   }
 }

@@ -1,41 +1,41 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LabCluster, IpFamily } from "../../harness/cluster";
-import type { Order } from "./client";
-import type { Witnesses } from "./monitors";
+import type { MonitorSpec } from "./client";
+import type { ConnectionMonitors } from "./monitors";
 
 /** Wraps a command so that it runs elsewhere, such as in the client's network namespace. */
-type Via = (...command: string[]) => [file: string, args: string[]];
+type CommandWrapper = (...command: string[]) => [file: string, args: string[]];
 
 /** Monitors a download, a WebSocket and a keep-alive connection per IP family, alternating between HTTP and HTTPS. */
-export function holders(
-  witnesses: Witnesses,
+export function addHttpMonitors(
+  monitors: ConnectionMonitors,
   cluster: LabCluster,
   path: string,
-  says: (family: IpFamily) => string,
-  via: Via,
+  expectedText: (family: IpFamily) => string,
+  via: CommandWrapper,
   ca: string,
-): Witnesses {
-  const order = (kind: Order["kind"], family: IpFamily, secure: boolean, to: string): Order => {
+): ConnectionMonitors {
+  const createSpec = (kind: MonitorSpec["kind"], family: IpFamily, secure: boolean, to: string): MonitorSpec => {
     const url = cluster.url(family, to);
     return {
       kind,
       witness: `${kind} ${family}${secure ? " TLS" : ""}`,
-      contains: says(family),
+      contains: expectedText(family),
       ...(secure ? { url: url.replace("http:", "https:"), ca, servername: "www.example.com" } : { url }),
     };
   };
-  const orders = [
-    order("download", "ipv4", false, "/download"),
-    order("download", "ipv6", true, "/download"),
-    order("socket", "ipv4", true, "/socket"),
-    order("socket", "ipv6", false, "/socket"),
-    order("kept", "ipv4", false, path),
-    order("kept", "ipv6", true, path),
+  const specs = [
+    createSpec("download", "ipv4", false, "/download"),
+    createSpec("download", "ipv6", true, "/download"),
+    createSpec("socket", "ipv4", true, "/socket"),
+    createSpec("socket", "ipv6", false, "/socket"),
+    createSpec("kept", "ipv4", false, path),
+    createSpec("kept", "ipv6", true, path),
   ];
-  const command = via(process.execPath, "--import", "tsx", join(__dirname, "client.ts"), JSON.stringify(orders));
-  return witnesses.add(
-    orders.map(({ witness }) => witness),
+  const command = via(process.execPath, "--import", "tsx", join(__dirname, "client.ts"), JSON.stringify(specs));
+  return monitors.add(
+    specs.map(({ witness }) => witness),
     command,
   );
 }
@@ -45,16 +45,16 @@ export function holders(
  *
  * @param on builds the command that runs a shell script as root on the application server
  */
-export function databaseSession(
-  witnesses: Witnesses,
+export function addDatabaseMonitor(
+  monitors: ConnectionMonitors,
   on: (script: string) => [file: string, args: string[]],
-): Witnesses {
+): ConnectionMonitors {
   const name = "session";
   const script = readFileSync(join(__dirname, "session.py")).toString("base64");
   const settings = ["/etc/ha-cluster/app.env", "/etc/ha-cluster/secrets/app.env"].map(
     (file) => `-p EnvironmentFile=${file}`,
   );
-  return witnesses.add(
+  return monitors.add(
     [name],
     on(
       `exec systemd-run -q --pipe --wait --collect ${settings.join(" ")} /usr/bin/python3 -Bc "$(echo ${script} | base64 -d)" ${name}`,

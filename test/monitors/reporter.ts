@@ -1,69 +1,73 @@
-import type { Line } from "./lines";
+import type { MonitorEvent } from "./lines";
 
 /** Prints the events of one connection monitor for the parent process. */
-export class Reporter {
+export class MonitorReporter {
   private count = 0;
   private silence = 0;
-  private last = 0;
+  private lastResponseAt = 0;
   private open = false;
-  private readonly telling: NodeJS.Timeout;
+  private readonly flushTimer: NodeJS.Timeout;
 
   constructor(
     private readonly witness: string,
-    private readonly print: (line: Line) => void,
+    private readonly print: (line: MonitorEvent) => void,
   ) {
-    this.telling = setInterval(() => this.flush(), TELL);
+    this.flushTimer = setInterval(() => this.flush(), FLUSH_INTERVAL_MS);
   }
 
   get isOpen(): boolean {
     return this.open;
   }
 
-  opened(): void {
+  recordOpened(): void {
     this.open = true;
-    this.last = performance.now();
-    this.tell({ what: "opened" });
+    this.lastResponseAt = performance.now();
+    this.emit({ what: "opened" });
   }
 
   /** Records that a response, or part of one, has arrived. */
-  beat(): void {
+  recordResponse(): void {
     const now = performance.now();
     this.count++;
-    this.silence = Math.max(this.silence, Math.round(now - this.last));
-    this.last = now;
+    this.silence = Math.max(this.silence, Math.round(now - this.lastResponseAt));
+    this.lastResponseAt = now;
   }
 
-  renewed(): void {
+  recordRenewed(): void {
     this.end({ what: "renewed" });
   }
 
   /** Records that the connection broke or could not be established. */
-  failed(error: string): void {
+  recordFailure(error: string): void {
     this.end({ what: this.open ? "broke" : "refused", error });
   }
 
   close(): void {
-    clearInterval(this.telling);
+    clearInterval(this.flushTimer);
     this.flush();
   }
 
-  private end(line: Untold): void {
+  private end(line: EventDetails): void {
     this.flush();
     this.open = false;
-    this.tell(line);
+    this.emit(line);
   }
 
   private flush(): void {
-    if (this.count > 0) this.tell({ what: "beats", count: this.count, silence: this.silence });
+    if (this.count > 0) this.emit({ what: "beats", count: this.count, silence: this.silence });
     [this.count, this.silence] = [0, 0];
   }
 
-  private tell(line: Untold): void {
+  private emit(line: EventDetails): void {
     this.print({ witness: this.witness, at: Date.now(), ...line });
   }
 }
 
-type Untold = Line extends infer Each ? (Each extends Line ? Omit<Each, "witness" | "at"> : never) : never;
+type EventDetails = MonitorEvent extends infer Each
+  ? Each extends MonitorEvent
+    ? Omit<Each, "witness" | "at">
+    : never
+  : never;
 
 /** How often the response count is printed. */
-const TELL = 500;
+const FLUSH_INTERVAL_MS = 500;

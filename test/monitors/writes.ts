@@ -5,7 +5,7 @@ import type { TestContext } from "node:test";
 import { until } from "../../clients/poll";
 
 /** The most writes that can be in flight at once: one for each connection of writer.py. */
-export const UNDER_WAY = 4;
+export const MAX_WRITES_IN_FLIGHT = 4;
 
 /**
  * Writes continuously to a store or database before, during and after a disruption.
@@ -15,35 +15,35 @@ export const UNDER_WAY = 4;
  * @param disrupt causes the disruption; its argument waits until writes are acknowledged again
  * @returns the number of acknowledged writes that were lost
  */
-export async function lostWrites(
+export async function countLostWrites(
   t: TestContext,
   kind: string,
   on: (script: string) => Promise<string>,
-  happens: (writes: () => Promise<void>) => Promise<unknown>,
+  disrupt: (waitForWrites: () => Promise<void>) => Promise<unknown>,
 ): Promise<number> {
   const stop = `/run/${randomUUID()}`;
   const script = readFileSync(join(__dirname, "writer.py")).toString("base64");
   await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${kind} ${stop} </dev/null >${stop}.said 2>&1 &`);
   const count = async (): Promise<number> => Number(await on(`cat ${stop}.count 2>/dev/null || :`));
-  const writes = async (): Promise<void> => {
+  const waitForWrites = async (): Promise<void> => {
     const before = await count();
     await until("writes to be acknowledged", count, (now) => now > before + 100, { seconds: 90 });
   };
   try {
-    await writes();
-    await happens(writes);
-    await writes();
+    await waitForWrites();
+    await disrupt(waitForWrites);
+    await waitForWrites();
   } finally {
     await on(`touch ${stop}`);
   }
-  const said = await until(
+  const output = await until(
     "writer.py to print its result",
     () => on(`cat ${stop}.said`),
     (text) => text.trimEnd().endsWith("}"),
     { seconds: 40 },
   );
   // The database driver may have printed warnings before the JSON.
-  const { acknowledged, lost, gap, searches } = JSON.parse(said.slice(said.lastIndexOf("{"))) as Record<
+  const { acknowledged, lost, gap, searches } = JSON.parse(output.slice(output.lastIndexOf("{"))) as Record<
     "acknowledged" | "lost" | "gap",
     number
   > & { searches: number | null };

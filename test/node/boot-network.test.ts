@@ -1,10 +1,17 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { edit } from "./harness/bundles";
-import { assertDone, assertRefused, certificate, files, secretsWith, untilMaster } from "./harness/load-balancers";
+import { replaceOrThrow } from "./harness/bundles";
+import {
+  assertDone,
+  assertRefused,
+  generateCertificate,
+  BALANCER_BUNDLES,
+  balancerSecretsBundle,
+  untilMaster,
+} from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { repacked } from "./harness/repository";
+import { repackAndPurgeScript } from "./harness/repository";
 import { Site } from "./harness/site";
 
 /* Tests a server like Debian's cloud image: netplan and systemd-networkd use DHCP, and ifupdown is not installed. */
@@ -16,7 +23,7 @@ let site: Site;
 let lb1: Machine;
 
 /** Sets up a DHCP server for lb1, and writes a stub DNS server. */
-const PROVIDES = `cat >/etc/systemd/network/eth0.network <<END
+const DHCP_AND_DNS_SETUP = `cat >/etc/systemd/network/eth0.network <<END
 [Match]
 Name=eth0
 [Network]
@@ -39,7 +46,7 @@ while True:
 END
 `;
 
-const AS_DEBIANS_IMAGE = `cat >/etc/netplan/50-cloud-init.yaml <<END
+const DEBIAN_CLOUD_NETWORK_SETUP = `cat >/etc/netplan/50-cloud-init.yaml <<END
 network:
   version: 2
   ethernets:
@@ -53,8 +60,8 @@ systemctl -q unmask systemd-resolved
 systemctl -q enable --now systemd-resolved systemd-networkd
 `;
 
-const address = (): Promise<string> => lb1.output("ip -o -4 addr show dev eth0 scope global");
-const networkd = async (): Promise<string> =>
+const readEth0Addresses = (): Promise<string> => lb1.output("ip -o -4 addr show dev eth0 scope global");
+const readNetworkdStatus = async (): Promise<string> =>
   (await lb1.run("systemctl is-active systemd-networkd; systemctl is-enabled systemd-networkd")).stdout;
 
 before(async () => {
@@ -64,17 +71,17 @@ before(async () => {
     site.boot("lb1", ["external", "internal"]),
   ]);
   lb1 = machine;
-  await lb1.output(repacked("ifupdown"));
-  await provider.output(PROVIDES);
+  await lb1.output(repackAndPurgeScript("ifupdown"));
+  await provider.output(DHCP_AND_DNS_SETUP);
   await until(
     "the provider's address",
     () =>
       provider.run(`ip -o addr show to ${PROVIDER} | grep -q . && systemd-run -q --unit=names python3 /run/names.py`),
     ({ code }) => code === 0,
   );
-  await lb1.output(AS_DEBIANS_IMAGE);
-  await until("an address by DHCP", address, (text) => text.includes(`${ADDRESS}/27`));
-  assertDone(await lb1.push("load-balancer", "secrets", secretsWith(await certificate(lb1, "www"))));
+  await lb1.output(DEBIAN_CLOUD_NETWORK_SETUP);
+  await until("an address by DHCP", readEth0Addresses, (text) => text.includes(`${ADDRESS}/27`));
+  assertDone(await lb1.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb1, "www"))));
 });
 after(() => site.close());
 
@@ -82,42 +89,45 @@ test("a failed first push hands the network back to systemd-networkd", async () 
   // Add an address that networkd does not manage, as a server in a second subnet has.
   const wide = "198.51.100.222/25";
   await lb1.output(`systemd-run -q --unit=squatter python3 -m http.server 80; ip addr add ${wide} dev eth1`);
-  assertRefused(await lb1.push("load-balancer", "files", files.lb1), /previous files were restored and applied/);
+  assertRefused(
+    await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1),
+    /previous files were restored and applied/,
+  );
   await lb1.output("systemctl stop squatter");
-  assert.equal(await networkd(), "active\nenabled\n");
+  assert.equal(await readNetworkdStatus(), "active\nenabled\n");
   assert.equal(await lb1.output("readlink /etc/resolv.conf"), "../run/systemd/resolve/stub-resolv.conf");
-  await until("an address by DHCP", address, (text) => text.includes(`${ADDRESS}/27`));
+  await until("an address by DHCP", readEth0Addresses, (text) => text.includes(`${ADDRESS}/27`));
   await lb1.output(`ip addr del ${wide} dev eth1`);
 });
 
 test("a push switches from systemd-networkd to ifupdown without ever dropping an address", async () => {
   await lb1.output("systemd-run -q --unit=watch sh -c 'exec ip monitor address >/run/watched'");
-  const pushed = await lb1.push("load-balancer", "files", files.lb1);
+  const pushed = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1);
   assertDone(pushed);
   assert.match(pushed.stdout, /no longer by systemd-networkd/);
   await untilMaster(lb1);
   assert.doesNotMatch(await lb1.output("systemctl stop watch; cat /run/watched"), /^Deleted.* (203|198)/m);
-  assert.match(await address(), /valid_lft forever/);
-  assert.match(await networkd(), /^inactive\nmasked/);
+  assert.match(await readEth0Addresses(), /valid_lft forever/);
+  assert.match(await readNetworkdStatus(), /^inactive\nmasked/);
   assert.match(await lb1.output("cat /etc/resolv.conf"), new RegExp(`^nameserver ${PROVIDER}$`));
-  assert.match((await lb1.push("load-balancer", "files", files.lb1)).stdout, /nothing to change/);
+  assert.match((await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1)).stdout, /nothing to change/);
 });
 
 test("addresses, name servers and VIPs survive a reboot", async () => {
   lb1.powerOff();
   await lb1.powerOn();
   await untilMaster(lb1);
-  assert.match(await address(), new RegExp(`${ADDRESS}/27`));
+  assert.match(await readEth0Addresses(), new RegExp(`${ADDRESS}/27`));
   assert.match(await lb1.output("ip route show default"), new RegExp(`via ${PROVIDER}`));
   assert.match(await lb1.output("cat /etc/resolv.conf"), new RegExp(`^nameserver ${PROVIDER}$`));
-  assert.match(await networkd(), /^inactive\nmasked/);
+  assert.match(await readNetworkdStatus(), /^inactive\nmasked/);
 });
 
 test("the next push disables a re-enabled systemd-networkd, and the server is still VRRP master", async () => {
   await lb1.output("systemctl unmask systemd-networkd; systemctl enable systemd-networkd");
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   await untilMaster(lb1);
-  assert.match(await networkd(), /^inactive\nmasked/);
+  assert.match(await readNetworkdStatus(), /^inactive\nmasked/);
 });
 
 test("a push restores the name servers after a rolled-back upgrade and a reboot", async () => {
@@ -126,13 +136,17 @@ test("a push restores the name servers after a rolled-back upgrade and a reboot"
     "sed -i '\\|^/etc/resolv.conf$|d' /var/lib/ha-cluster/owned/files; ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl restart systemd-resolved",
   );
   assert.doesNotMatch(await lb1.output("cat /run/systemd/resolve/resolv.conf"), /^nameserver/m);
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   assert.match(await lb1.output("cat /etc/resolv.conf"), new RegExp(`^nameserver ${PROVIDER}$`));
 });
 
 test("unresponsive name servers are refused, and working ones take effect immediately", async () => {
   const asking = (server: string): string =>
-    edit(files.lb1, "==> end\n", `==> /etc/resolv.conf 0644 root:root\nnameserver ${server}\n==> end\n`);
+    replaceOrThrow(
+      BALANCER_BUNDLES.lb1,
+      "==> end\n",
+      `==> /etc/resolv.conf 0644 root:root\nnameserver ${server}\n==> end\n`,
+    );
   const refused = await lb1.push("load-balancer", "files", asking("203.0.113.50"));
   assertRefused(refused, /none of the name servers in the stack file responds[^]*203\.0\.113\.50/);
   assertDone(await lb1.push("load-balancer", "files", asking(`${PROVIDER}\nnameserver 203.0.113.50`)));

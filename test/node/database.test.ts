@@ -3,9 +3,17 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { ROOT } from "../../clients/lab/paths";
-import { Application, PASSWORD, appFiles, assertDone } from "./harness/application";
-import { edit, fixture, sampleApp } from "./harness/bundles";
-import { address, bootDatabase, databaseFiles, databaseSecrets, HOSTS, letFound, synced } from "./harness/databases";
+import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "./harness/application";
+import { replaceOrThrow, renderFixture, readSampleApp } from "./harness/bundles";
+import {
+  internalAddress,
+  bootDatabase,
+  databaseFiles,
+  databaseSecrets,
+  DATABASE_OCTETS,
+  allowBootstrap,
+  waitUntilSynced,
+} from "./harness/databases";
 import type { Machine } from "./harness/machine";
 import { until } from "../../clients/poll";
 import { Site } from "./harness/site";
@@ -19,25 +27,25 @@ interface Visit {
 let site: Site;
 let databases: Machine[];
 let app: Machine;
-let application: Application;
+let application: DatabaseClientApp;
 
 before(async () => {
   site = Site.open();
   // The first server already runs a standalone MariaDB, as after a manual installation.
   databases = await Promise.all(
-    HOSTS.map((host, index) => bootDatabase(site, `db${index + 1}`, host, index === 0 ? ["mariadb"] : [])),
+    DATABASE_OCTETS.map((host, index) => bootDatabase(site, `db${index + 1}`, host, index === 0 ? ["mariadb"] : [])),
   );
-  application = await Application.boot(site);
+  application = await DatabaseClientApp.boot(site);
   app = application.machine;
 });
 after(() => site.close());
 
-const status = (host: number): Promise<string> => application.status(host);
-const ask = (path: string, ...options: string[]): Promise<string> => application.ask(path, ...options);
+const status = (host: number): Promise<string> => application.fetchNodeStatus(host);
+const requestApp = (path: string, ...options: string[]): Promise<string> => application.ask(path, ...options);
 
 test("a first push that fails after bootstrapping the cluster can be retried", async () => {
   const db1 = databases[0]!;
-  await db1.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${address(211)} 9200`);
+  await db1.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${internalAddress(211)} 9200`);
   await until(
     "another process to occupy the status port",
     async () => (await db1.output("ss -Hltn")).includes(":9200"),
@@ -46,7 +54,7 @@ test("a first push that fails after bootstrapping the cluster can be retried", a
       seconds: 10,
     },
   );
-  await letFound(db1);
+  await allowBootstrap(db1);
   const result = await db1.push("database", "files", databaseFiles(211));
   await db1.output("systemctl stop squatter");
   assert.notEqual(result.code, 0);
@@ -63,7 +71,7 @@ test("pushes to three servers form a Galera cluster", async () => {
   assert.match(started.stdout, /bootstrapped the cluster/);
   // Join one at a time, as a deployment does. Parallel joins can cost the donor its quorum (long/joining.test.ts).
   for (const index of [1, 2]) {
-    const joined = await databases[index]!.push("database", "files", databaseFiles(HOSTS[index]!));
+    const joined = await databases[index]!.push("database", "files", databaseFiles(DATABASE_OCTETS[index]!));
     assert.match(assertDone(joined).stdout, /joined and synced after [0-9.]+ s, [23] nodes/);
   }
   assert.equal(
@@ -76,7 +84,7 @@ test("pushes to three servers form a Galera cluster", async () => {
 });
 
 test("the application's account exists, and its writes replicate to other nodes", async () => {
-  const client = `mariadb --defaults-extra-file=/tmp/client -h ${address(211)} -N app`;
+  const client = `mariadb --defaults-extra-file=/tmp/client -h ${internalAddress(211)} -N app`;
   const options = `[client]\nuser=app\npassword='${PASSWORD.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'\n`;
   await databases[2]!.run("umask 077; cat >/tmp/client", options);
   await databases[2]!.output(`echo 'CREATE TABLE t (i INT PRIMARY KEY); INSERT INTO t VALUES (42);' | ${client}`);
@@ -104,7 +112,11 @@ test("repeating a push changes nothing", async () => {
 
 test("a push is refused while MariaDB is unresponsive, and does not restart it", async () => {
   const pid = await databases[1]!.output("systemctl show -p MainPID --value mariadb");
-  const text = edit(databaseFiles(212), "meta l4proto icmp accept\n", "meta l4proto icmp accept\n        counter\n");
+  const text = replaceOrThrow(
+    databaseFiles(212),
+    "meta l4proto icmp accept\n",
+    "meta l4proto icmp accept\n        counter\n",
+  );
   await databases[1]!.output("mv /run/mysqld/mysqld.sock /run/mysqld/away");
   try {
     const refused = await databases[1]!.push("database", "files", text);
@@ -121,7 +133,7 @@ test("a push is refused while MariaDB is unresponsive, and does not restart it",
 });
 
 test("the status service returns 200 for a synced node, and otherwise 503 with the reason", async () => {
-  const balancersHear = (words: string) => application.balancersHear(212, words);
+  const balancersHear = (words: string) => application.waitForHealthResponse(212, words);
   await balancersHear("synced\n200");
   await databases[1]!.output("install -D /dev/null /run/ha-cluster/leaving");
   await balancersHear("about to stop (farewell.sh)\n503");
@@ -148,7 +160,7 @@ test("the status service returns 200 for a synced node, and otherwise 503 with t
 });
 
 test("a change that restarts MariaDB is refused while another node is down, and applied once it is back", async () => {
-  const text = edit(databaseFiles(213), "skip-name-resolve\n", "skip-name-resolve\nmax_connections = 222\n");
+  const text = replaceOrThrow(databaseFiles(213), "skip-name-resolve\n", "skip-name-resolve\nmax_connections = 222\n");
   const refused = await databases[2]!.push("database", "files", text);
   assert.notEqual(refused.code, 0);
   assert.match(refused.stderr, /198\.51\.100\.212 is not synced: .*MariaDB does not answer/s);
@@ -171,7 +183,7 @@ test("a push with an unknown MariaDB option or an invalid value is refused", asy
     const result = await databases[0]!.push(
       "database",
       "files",
-      edit(databaseFiles(211), "skip-name-resolve\n", `skip-name-resolve\n${line}\n`),
+      replaceOrThrow(databaseFiles(211), "skip-name-resolve\n", `skip-name-resolve\n${line}\n`),
     );
     assert.notEqual(result.code, 0);
     assert.match(result.stderr, words);
@@ -179,7 +191,7 @@ test("a push with an unknown MariaDB option or an invalid value is refused", asy
 });
 
 test("an option that fails only at startup is rolled back, and the node syncs again", async () => {
-  const bad = edit(databaseFiles(211), "libgalera_smm.so", "libgalera_none.so");
+  const bad = replaceOrThrow(databaseFiles(211), "libgalera_smm.so", "libgalera_none.so");
   const result = await databases[0]!.push("database", "files", bad);
   assert.notEqual(result.code, 0);
   assert.match(result.stderr, /libgalera_none\.so/);
@@ -188,15 +200,15 @@ test("an option that fails only at startup is rolled back, and the node syncs ag
 });
 
 test("the sample application serves requests that write to and read from the database", async () => {
-  await application.serve();
-  assert.equal(await ask("/healthz"), '{"datacenter":"dc1","server":"app1"}\n 200');
-  const visit = JSON.parse((await ask("/", "-H 'X-Real-IP: 203.0.113.58'")).replace(/ 200$/, "")) as Visit;
+  await application.deploySample();
+  assert.equal(await requestApp("/healthz"), '{"datacenter":"dc1","server":"app1"}\n 200');
+  const visit = JSON.parse((await requestApp("/", "-H 'X-Real-IP: 203.0.113.58'")).replace(/ 200$/, "")) as Visit;
   assert.deepEqual([visit.server, visit.client.realIp, visit.database.server], ["app1", "203.0.113.58", "db1"]);
   assert.equal(visit.database.read, visit.database.written);
-  assert.match(await ask("/rows/some.token-1", "-X POST"), /"token":"some.token-1".* 201$/s);
-  assert.match(await ask("/rows/some.token-1"), /"token":"some.token-1".* 200$/s);
-  assert.match(await ask("/rows/none"), /no such row.* 404$/s);
-  assert.match(assertDone(await app.push("app-server", "files", appFiles())).stdout, /nothing to change/);
+  assert.match(await requestApp("/rows/some.token-1", "-X POST"), /"token":"some.token-1".* 201$/s);
+  assert.match(await requestApp("/rows/some.token-1"), /"token":"some.token-1".* 200$/s);
+  assert.match(await requestApp("/rows/none"), /no such row.* 404$/s);
+  assert.match(assertDone(await app.push("app-server", "files", appFixtureBundle())).stdout, /nothing to change/);
 });
 
 test("a password rotation keeps the application connected, and revokes the old password at the end", async () => {
@@ -210,15 +222,15 @@ test("a password rotation keeps the application connected, and revokes the old p
     assert.equal(text, `app: the databases accept ${passwords.length} password(s)\n`);
   };
   const tellApp = async (password: string): Promise<void> => {
-    const secrets = fixture("app-server.secrets", { PASSWORD: password });
+    const secrets = renderFixture("app-server.secrets", { PASSWORD: password });
     assert.match(assertDone(await app.push("app-server", "secrets", secrets)).stdout, /app: restarted/);
   };
   const logsIn = async (password: string): Promise<boolean> => {
     const options = `[client]\nuser=app\npassword='${password.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'\n`;
-    const client = `umask 077; cat >/tmp/client; mariadb --defaults-extra-file=/tmp/client -h ${address(213)} -N app`;
+    const client = `umask 077; cat >/tmp/client; mariadb --defaults-extra-file=/tmp/client -h ${internalAddress(213)} -N app`;
     return (await databases[0]!.run(`${client} -e 'SELECT 1'`, options)).code === 0;
   };
-  const serves = async (): Promise<void> => assert.match(await ask("/"), / 200$/);
+  const serves = async (): Promise<void> => assert.match(await requestApp("/"), / 200$/);
 
   for (const machine of databases) assertDone(await machine.push("database", "secrets", databaseSecrets(first)));
   assert.deepEqual([await logsIn(old), await logsIn(first)], [false, true]);
@@ -258,37 +270,51 @@ test("error messages do not reveal a rejected password", async () => {
 
 test("the application returns 503 while its database is down, but passes its health check", async () => {
   await databases[0]!.output("systemctl stop mariadb");
-  assert.match(await ask("/"), /the database does not answer.* 503$/s);
-  assert.match(await ask("/healthz"), /200$/);
+  assert.match(await requestApp("/"), /the database does not answer.* 503$/s);
+  assert.match(await requestApp("/healthz"), /200$/);
   await databases[0]!.output("systemctl start mariadb");
-  await until("the application writes again", async () => (await ask("/")).endsWith(" 200"), Boolean, { seconds: 30 });
+  await until("the application writes again", async () => (await requestApp("/")).endsWith(" 200"), Boolean, {
+    seconds: 30,
+  });
 });
 
 test("a release is refused on a syntax error, rolled back without a restart on an import error, and otherwise reloaded", async () => {
-  const uncompiled = await app.push("app-server", "files", appFiles(`def nothing(:\n${sampleApp()}`));
+  const uncompiled = await app.push("app-server", "files", appFixtureBundle(`def nothing(:\n${readSampleApp()}`));
   assert.match(uncompiled.stderr, /python3 rejected.*SyntaxError/s);
   const process = await app.output("systemctl show -p MainPID --value app");
-  const unloadable = await app.push("app-server", "files", appFiles(`import no_such_module\n${sampleApp()}`));
+  const unloadable = await app.push(
+    "app-server",
+    "files",
+    appFixtureBundle(`import no_such_module\n${readSampleApp()}`),
+  );
   assert.equal(await app.output("systemctl show -p MainPID --value app"), process);
   assert.match(unloadable.stderr, /No module named 'no_such_module'.*previous files were restored and applied/s);
-  assert.match(await ask("/healthz"), /200$/);
+  assert.match(await requestApp("/healthz"), /200$/);
 
   // Check the Host header, as Django does with ALLOWED_HOSTS.
   const answer = 'return jsonify(release="next") if request.host == "www.example.com" else ("who?", 400)';
-  const changed = sampleApp().replace("return jsonify(SERVER)", answer);
-  assert.match(assertDone(await app.push("app-server", "files", appFiles(changed))).stdout, /app: reloaded/);
-  assert.match(await ask("/healthz", "-H 'Host: www.example.com'"), /"release":"next"/);
-  const mute = await app.push("app-server", "files", appFiles(changed.replace("www.example.com", "example.com")));
+  const changed = readSampleApp().replace("return jsonify(SERVER)", answer);
+  assert.match(assertDone(await app.push("app-server", "files", appFixtureBundle(changed))).stdout, /app: reloaded/);
+  assert.match(await requestApp("/healthz", "-H 'Host: www.example.com'"), /"release":"next"/);
+  const mute = await app.push(
+    "app-server",
+    "files",
+    appFixtureBundle(changed.replace("www.example.com", "example.com")),
+  );
   assert.match(mute.stderr, /fails its health check: 400 on .*\/healthz \(Host: www\.example\.com\)/);
 });
 
 test("after staggered power failures, a push explains why two nodes wait, and the cluster recovers when the third returns", async () => {
   const [first, second, third] = databases as [Machine, Machine, Machine];
   second.powerOff();
-  await synced(first, 2);
+  await waitUntilSynced(first, 2);
   for (const machine of [first, third]) machine.powerOff();
   await Promise.all([first, second].map((machine) => machine.powerOn()));
-  const result = await databases[0]!.push("database", "files", edit(databaseFiles(211), "skip-name-resolve\n", ""));
+  const result = await databases[0]!.push(
+    "database",
+    "files",
+    replaceOrThrow(databaseFiles(211), "skip-name-resolve\n", ""),
+  );
   assert.notEqual(result.code, 0);
   assert.match(
     result.stderr,
@@ -299,7 +325,7 @@ test("after staggered power failures, a push explains why two nodes wait, and th
   await until(
     "all nodes to be synced",
     async () => {
-      const all = await Promise.all(HOSTS.map(status));
+      const all = await Promise.all(DATABASE_OCTETS.map(status));
       return all.every((answer) => answer.includes("200 OK"));
     },
     Boolean,

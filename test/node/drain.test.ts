@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { App } from "./harness/app";
-import { edit } from "./harness/bundles";
+import { SlowAppServer } from "./harness/app";
+import { replaceOrThrow } from "./harness/bundles";
 import {
-  Client,
+  ExternalClient,
   assertDone,
-  certificate,
-  secretsWith,
+  generateCertificate,
+  balancerSecretsBundle,
   untilDrained,
   untilMaster as untilMasterOf,
-  vips,
+  listHeldVips,
 } from "./harness/load-balancers";
-import { kept } from "./harness/keepAliveClients";
+import { countReconnectsDuring } from "./harness/keepAliveClients";
 import type { Machine } from "./harness/machine";
-import { RENDERED_APP, RENDERED_VIPS, rendered } from "./harness/rendered";
-import type { Result } from "./harness/shell";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered";
+import type { ShellResult } from "./harness/shell";
 import { Site } from "./harness/site";
 import { Upload } from "./harness/upload";
 
@@ -25,13 +25,13 @@ const MEGABYTES = 64;
 
 let site: Site;
 let lb1: Machine, lb2: Machine, lb3: Machine;
-let client: Client;
-let app: App;
+let client: ExternalClient;
+let app: SlowAppServer;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
-  app = await App.on(site, RENDERED_APP);
+  client = ExternalClient.create(site);
+  app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS);
   const names = ["lb1", "lb2", "lb3"];
   [lb1, lb2, lb3] = (await Promise.all(names.map((name) => site.boot(name, ["external", "internal"])))) as [
     Machine,
@@ -40,8 +40,8 @@ before(async () => {
   ];
   // Use the MTU of a cloud's overlay network, so that relayed packets exceed it.
   for (const machine of [lb1, lb2, lb3]) await machine.output("ip link set eth1 mtu 1450");
-  const secrets = secretsWith(await certificate(lb1, "www"));
-  const bundles = rendered();
+  const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
+  const bundles = renderBalancerBundles();
   const push = async (machine: Machine, files: string): Promise<void> => {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
     assertDone(await machine.push("load-balancer", "files", files));
@@ -71,18 +71,18 @@ async function untilServed(): Promise<void> {
       { seconds: 60 },
     );
   }
-  const held = await Promise.all([lb1, lb2, lb3].map((machine) => vips(machine, RENDERED_VIPS)));
+  const held = await Promise.all([lb1, lb2, lb3].map((machine) => listHeldVips(machine, RENDERED_VIPS)));
   assert.deepEqual(held.flat().sort(), [...RENDERED_VIPS].sort());
 }
 
 /** Returns how many packets the load balancer has sent through the relay. */
-async function relayed(machine: Machine): Promise<number> {
+async function countRelayedPackets(machine: Machine): Promise<number> {
   return Number(await machine.output("cat /sys/class/net/ha-relay/statistics/tx_packets"));
 }
 
-async function holder(): Promise<Machine | undefined> {
+async function findVipHolder(): Promise<Machine | undefined> {
   const machines = [lb1, lb2, lb3];
-  const held = await Promise.all(machines.map((machine) => vips(machine, RENDERED_VIPS)));
+  const held = await Promise.all(machines.map((machine) => listHeldVips(machine, RENDERED_VIPS)));
   return machines.find((_, index) => held[index]!.length === RENDERED_VIPS.length);
 }
 
@@ -91,7 +91,7 @@ async function handOver(from: Machine): Promise<Machine> {
   await from.output("touch /run/ha-cluster/maintenance");
   const to = await until(
     `another load balancer has the VIPs of ${from.name}`,
-    holder,
+    findVipHolder,
     (machine) => machine !== undefined && machine !== from,
     { seconds: 60 },
   );
@@ -99,23 +99,23 @@ async function handOver(from: Machine): Promise<Machine> {
 }
 
 async function untilRelays(machine: Machine, packets: number): Promise<void> {
-  const before = await relayed(machine);
+  const before = await countRelayedPackets(machine);
   await until(
     `${machine.name} relays ${packets} packets`,
-    () => relayed(machine),
+    () => countRelayedPackets(machine),
     (count) => count >= before + packets,
     { seconds: 60 },
   );
 }
 
 /** Waits for the drain to finish, then removes the maintenance marker. */
-async function end(machine: Machine): Promise<void> {
+async function endMaintenance(machine: Machine): Promise<void> {
   await untilDrained(machine);
   await machine.output("rm /run/ha-cluster/maintenance");
 }
 
 /** Asserts that a held download has all its numbered lines and its end marker. */
-function assertWhole(text: string): void {
+function assertDownloadComplete(text: string): void {
   const lines = text.trimEnd().split("\n");
   assert.equal(lines.pop(), "end");
   assert.deepEqual(
@@ -125,33 +125,33 @@ function assertWhole(text: string): void {
 }
 
 /** Starts a download per IP family through `machine`. The returned function asserts that both complete intact. */
-async function heldDownloads(machine: Machine): Promise<() => Promise<void>> {
+async function startHeldDownloads(machine: Machine): Promise<() => Promise<void>> {
   const bodies = URLS.map((url) => client.get(`${url}/held`, 300));
   await until(
     `${machine.name} serves the downloads`,
     () => machine.output("ss -Htn state established 'sport = :80'"),
     (shown) => shown.split("\n").filter((line) => line.includes("203.0.113.48") || line.includes("67bb")).length >= 2,
   );
-  return async () => (await Promise.all(bodies)).forEach(assertWhole);
+  return async () => (await Promise.all(bodies)).forEach(assertDownloadComplete);
 }
 
 test("a client's keep-alive connection survives when the application closes its own between requests", async () => {
-  assert.deepEqual(await kept(client, URLS, "/once", () => Promise.resolve()), [0, 0]);
+  assert.deepEqual(await countReconnectsDuring(client, URLS, "/once", () => Promise.resolve()), [0, 0]);
 });
 
 test("a keep-alive connection closes cleanly and reconnects once, after a manual handover or a push", async () => {
-  const operators = await kept(client, URLS, "/", async () => {
-    const drains = (await holder())!;
+  const operators = await countReconnectsDuring(client, URLS, "/", async () => {
+    const drains = (await findVipHolder())!;
     await handOver(drains);
     // If the connections stayed on this load balancer, the drain would last for minutes.
     await untilDrained(drains);
-    await end(drains);
+    await endMaintenance(drains);
   });
   assert.deepEqual(operators, [1, 1]);
-  const pushed = await kept(client, URLS, "/", async () => {
-    const drains = (await holder())!;
-    const files = rendered()[[lb1, lb2, lb3].indexOf(drains)]!;
-    const result = await drains.push("load-balancer", "files", edit(files, "weight 50", "weight 49"));
+  const pushed = await countReconnectsDuring(client, URLS, "/", async () => {
+    const drains = (await findVipHolder())!;
+    const files = renderBalancerBundles()[[lb1, lb2, lb3].indexOf(drains)]!;
+    const result = await drains.push("load-balancer", "files", replaceOrThrow(files, "weight 50", "weight 49"));
     assertDone(result);
     assert.match(result.stdout, /another load balancer took the VIPs/);
     await untilDrained(drains);
@@ -161,13 +161,13 @@ test("a keep-alive connection closes cleanly and reconnects once, after a manual
 });
 
 test("the drain does not wait for a finished connection that the client leaves half-open", async () => {
-  const drains = (await holder())!;
+  const drains = (await findVipHolder())!;
   const script = `
     const socket = require("node:net").connect({ host: "203.0.113.48", port: 80, allowHalfOpen: true });
     socket.write("GET / HTTP/1.1\\r\\nHost: x\\r\\nConnection: close\\r\\n\\r\\n");
     socket.resume();
     process.stdin.on("end", () => process.exit()).resume();`;
-  const [file, args] = client.inside(process.execPath, "-e", script);
+  const [file, args] = client.wrapCommand(process.execPath, "-e", script);
   const child = spawn(file, args, { stdio: ["pipe", "inherit", "inherit"] });
   try {
     const halves = (): Promise<string> => drains.output("ss -Htn state fin-wait-2 src 203.0.113.48");
@@ -178,12 +178,12 @@ test("the drain does not wait for a finished connection that the client leaves h
   } finally {
     child.stdin.end();
   }
-  await end(drains);
+  await endMaintenance(drains);
   await untilServed();
 });
 
 test("an upload in progress survives a handover intact", async () => {
-  const drains = (await holder())!;
+  const drains = (await findVipHolder())!;
   const uploads = URLS.map((url) => Upload.start(client, `${url}/upload`, MEGABYTES));
   await until(
     `both uploads reach ${drains.name}`,
@@ -196,13 +196,13 @@ test("an upload in progress survives a handover intact", async () => {
     assert.equal(received, sent);
     assert.ok(Number(sent.split(" ")[0]) >= MEGABYTES * 1024 * 1024, sent);
   }
-  await end(drains);
+  await endMaintenance(drains);
   await untilServed();
 });
 
 test("restarting HAProxy during a drain waits for its connections to close", async () => {
-  const drains = (await holder())!;
-  const whole = await heldDownloads(drains);
+  const drains = (await findVipHolder())!;
+  const whole = await startHeldDownloads(drains);
   const relays = await handOver(drains);
   // systemd skips ExecStop if it stops a unit that is still reloading.
   await until(
@@ -222,15 +222,15 @@ test("restarting HAProxy during a drain waits for its connections to close", asy
   await whole();
   assert.equal((await restarted).code, 0);
   assert.notEqual(await drains.output("systemctl show -p MainPID --value haproxy"), pid);
-  await end(drains);
+  await endMaintenance(drains);
   await untilServed();
 });
 
 test("two load balancers can drain at once, and each completes its own downloads", async () => {
-  const one = (await holder())!;
-  const first = await heldDownloads(one);
+  const one = (await findVipHolder())!;
+  const first = await startHeldDownloads(one);
   const other = await handOver(one);
-  const second = await heldDownloads(other);
+  const second = await startHeldDownloads(other);
   const last = await handOver(other);
   assert.equal(
     await Promise.all([one, other].map((machine) => machine.output("systemctl is-active ha-cluster-drain"))).then(
@@ -242,18 +242,19 @@ test("two load balancers can drain at once, and each completes its own downloads
   assert.equal(await client.get(`${URLS[1]}/release`), "released");
   await first();
   await second();
-  await end(one);
-  await end(other);
+  await endMaintenance(one);
+  await endMaintenance(other);
   await untilServed();
 });
 
 test("decommissioning hands over the VIPs, is undone by the next push, and is refused on the last load balancer", async () => {
-  const goes = (await holder())!;
+  const goes = (await findVipHolder())!;
   const others = [lb1, lb2, lb3].filter((machine) => machine !== goes);
-  const farewell = (machine: Machine): Promise<Result> => machine.run("/opt/ha-cluster/farewell.sh load-balancer");
-  let said: Result;
-  const renewed = await kept(client, URLS, "/", async () => {
-    said = await farewell(goes);
+  const decommission = (machine: Machine): Promise<ShellResult> =>
+    machine.run("/opt/ha-cluster/farewell.sh load-balancer");
+  let said: ShellResult;
+  const renewed = await countReconnectsDuring(client, URLS, "/", async () => {
+    said = await decommission(goes);
   });
   assert.deepEqual(renewed, [1, 1]);
   assert.equal(said!.code, 0, said!.text);
@@ -262,17 +263,17 @@ test("decommissioning hands over the VIPs, is undone by the next push, and is re
   assert.equal(await goes.output("systemctl is-active keepalived || :"), "inactive");
   await untilServed();
 
-  const stays = (await holder())!;
+  const stays = (await findVipHolder())!;
   const third = others.find((machine) => machine !== stays)!;
   await third.output("systemctl stop keepalived");
-  const refused = await farewell(stays);
+  const refused = await decommission(stays);
   assert.notEqual(refused.code, 0);
   assert.match(refused.stderr, /no other load balancer took the VIPs, so this one stays/);
   await untilServed();
-  assert.equal(await holder(), stays);
+  assert.equal(await findVipHolder(), stays);
 
   await third.output("systemctl start keepalived");
-  const bundles = rendered();
+  const bundles = renderBalancerBundles();
   const back = await goes.push("load-balancer", "files", bundles[[lb1, lb2, lb3].indexOf(goes)]!);
   assertDone(back);
   assert.match(back.stdout, /configuration reapplied/);

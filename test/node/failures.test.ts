@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { Asking, failsWith } from "./harness/requestLoop";
-import { edit } from "./harness/bundles";
+import { RequestLoop, assertPushFails } from "./harness/requestLoop";
+import { replaceOrThrow } from "./harness/bundles";
 import {
-  Client,
+  ExternalClient,
   assertDone,
   bootPair,
   assertRefused,
-  certificate,
-  files,
-  secretsWith,
+  generateCertificate,
+  BALANCER_BUNDLES,
+  balancerSecretsBundle,
   untilDrained,
   untilMaster,
   VIPS,
-  vips,
+  listHeldVips,
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
@@ -22,20 +22,24 @@ import { Site } from "./harness/site";
 /* Tests failing pushes while a client sends requests continuously. None of its requests may fail. */
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
+let client: ExternalClient;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   ({ lb1, lb2 } = await bootPair(site));
 });
 after(() => site.close());
 
-const asking = new Asking(() => client);
+const backgroundRequests = new RequestLoop(() => client);
 
 test("a push is rolled back if a listener closes every connection", async () => {
-  const mute = edit(files.lb1, "frontend http-in\n", "frontend http-in\n    tcp-request connection reject\n");
-  await failsWith(
+  const mute = replaceOrThrow(
+    BALANCER_BUNDLES.lb1,
+    "frontend http-in\n",
+    "frontend http-in\n    tcp-request connection reject\n",
+  );
+  await assertPushFails(
     lb1,
     "files",
     mute.replace("first", "second"),
@@ -46,24 +50,24 @@ test("a push is rolled back if a listener closes every connection", async () => 
 });
 
 test("a push is rolled back if it leaves a working service without backend servers", async () => {
-  const empty = files.lb1.replace(/ {4}http-request return status 200 .*\n/, "    default_backend none\n");
-  await failsWith(
+  const empty = BALANCER_BUNDLES.lb1.replace(/ {4}http-request return status 200 .*\n/, "    default_backend none\n");
+  await assertPushFails(
     lb1,
     "files",
-    edit(empty, "frontend http-in\n", "backend none\n\nfrontend http-in\n"),
+    replaceOrThrow(empty, "frontend http-in\n", "backend none\n\nfrontend http-in\n"),
     /203\.0\.113\.48 port 80 \(IPv4, http\): 503; before the push: 200/,
   );
 });
 
 test("a push fails if a listener serves the wrong certificate", async () => {
-  const other = edit(
-    files.lb1,
+  const other = replaceOrThrow(
+    BALANCER_BUNDLES.lb1,
     "443 transparent ssl crt /etc/haproxy/certs/www.pem",
     "443 transparent ssl crt /etc/ssl/other.pem",
   );
   await lb1.output(`openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 2 -subj /CN=other \
     -keyout /tmp/key -out /tmp/crt 2>/dev/null; cat /tmp/crt /tmp/key >/etc/ssl/other.pem`);
-  await failsWith(
+  await assertPushFails(
     lb1,
     "files",
     other,
@@ -72,50 +76,60 @@ test("a push fails if a listener serves the wrong certificate", async () => {
 });
 
 test("a push fails if an HTTPS listener does not speak TLS", async () => {
-  const plain = files.lb1.replaceAll(/443 transparent ssl .*/g, "443 transparent");
-  await failsWith(lb1, "files", plain, /2001:db8:40::80 port 443 \(IPv6, https\): no TLS handshake/);
+  const plain = BALANCER_BUNDLES.lb1.replaceAll(/443 transparent ssl .*/g, "443 transparent");
+  await assertPushFails(lb1, "files", plain, /2001:db8:40::80 port 443 \(IPv6, https\): no TLS handshake/);
 });
 
 test("a certificate that does not match its key is refused", async () => {
-  const [one, other] = await Promise.all([certificate(lb1, "one"), certificate(lb1, "two")]);
+  const [one, other] = await Promise.all([generateCertificate(lb1, "one"), generateCertificate(lb1, "two")]);
   const end = "-----END CERTIFICATE-----\n";
   const mixed = one.slice(0, one.indexOf(end) + end.length) + other.slice(other.indexOf(end) + end.length);
-  await failsWith(lb1, "secrets", secretsWith(mixed), /haproxy rejected.*www\.pem/s);
+  await assertPushFails(lb1, "secrets", balancerSecretsBundle(mixed), /haproxy rejected.*www\.pem/s);
 });
 
 test("a bad haproxy file and a bad keepalived file are refused", async () => {
-  await failsWith(lb1, "files", edit(files.lb1, "mode http", "mode htpp"), /haproxy rejected/);
-  await failsWith(lb1, "files", edit(files.lb1, "priority 128", "priorty 128"), /Unknown keyword 'priorty'/);
+  await assertPushFails(
+    lb1,
+    "files",
+    replaceOrThrow(BALANCER_BUNDLES.lb1, "mode http", "mode htpp"),
+    /haproxy rejected/,
+  );
+  await assertPushFails(
+    lb1,
+    "files",
+    replaceOrThrow(BALANCER_BUNDLES.lb1, "priority 128", "priorty 128"),
+    /Unknown keyword 'priorty'/,
+  );
 });
 
 /** Mounts a small, nearly full tmpfs over `folder`, with a copy of the folder's content. */
-async function fill(folder: string): Promise<void> {
+async function fillDisk(folder: string): Promise<void> {
   await lb1.output(`rm -rf /root/kept; cp -a ${folder} /root/kept; mount -t tmpfs -o size=6m,mode=0700 tmpfs ${folder}
     cp -a /root/kept/. ${folder}; dd if=/dev/zero of=${folder}/filler bs=1k count=5000 status=none`);
 }
 
 for (const folder of ["/var/lib/ha-cluster", "/etc/haproxy"]) {
   test(`a push is refused with a disk space error if ${folder} is full`, async () => {
-    await fill(folder);
+    await fillDisk(folder);
     try {
-      await failsWith(
+      await assertPushFails(
         lb1,
         "files",
-        files.lb1.replaceAll("first", "second"),
+        BALANCER_BUNDLES.lb1.replaceAll("first", "second"),
         /Not enough disk space: .*(.*\n)*.*KiB are left/,
       );
     } finally {
       await lb1.output(`umount -l ${folder}`);
     }
-    assertDone(await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second")));
-    assertDone(await lb1.push("load-balancer", "files", files.lb1));
+    assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "second")));
+    assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   });
 }
 
 test("a push keeps a maintenance marker that an operator created", async () => {
   await lb1.output("touch /run/ha-cluster/maintenance");
-  assertDone(await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second")));
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "second")));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   assert.equal(await lb1.output("stat -c %s /run/ha-cluster/maintenance"), "0");
   await lb1.output("rm /run/ha-cluster/maintenance");
 });
@@ -128,19 +142,19 @@ async function bringVipsToLb1(): Promise<void> {
 
 test("a push keeps a maintenance marker that an operator touched during the push", async () => {
   await bringVipsToLb1();
-  const pushing = lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second"));
+  const pushing = lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "second"));
   const mark = "/run/ha-cluster/maintenance";
   await until(
     "the push to create the maintenance marker",
     () => lb1.run(`cat ${mark}`),
     ({ stdout }) => stdout === "set by a push\n",
-    { every: 10 },
+    { intervalMs: 10 },
   );
   await lb1.output(`touch ${mark}`);
   const result = await pushing;
   assertDone(result);
   assert.match(result.stdout, /keeping .*, because an operator touched it/);
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   assert.equal(await lb1.output(`stat -c %s ${mark}`), "0");
   await lb1.output(`rm ${mark}`);
 });
@@ -151,7 +165,7 @@ test("if the rollback also fails, the server stays in maintenance mode until a p
   const text = "[Service]\nExecReload=\nExecReload=/bin/false\n";
   await lb1.output(`mkdir ${folder}; printf '${text}' >${folder}/zz.conf; systemctl daemon-reload`);
   try {
-    const failed = await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second"));
+    const failed = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "second"));
     assertRefused(
       failed,
       /previous files were restored, but this server is still unhealthy(.*\n)*.*keeps the maintenance marker/,
@@ -161,28 +175,30 @@ test("if the rollback also fails, the server stays in maintenance mode until a p
   } finally {
     await lb1.output(`rm -r ${folder}; systemctl daemon-reload`);
   }
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   assert.equal(await lb1.output("ls /run/ha-cluster/maintenance /var/lib/ha-cluster/journal 2>/dev/null || :"), "");
 });
 
 /** Pushes changed files to lb1 while it holds the VIPs, and powers it off as soon as `ready` returns true. */
-async function cutInMidPush(ready: () => Promise<boolean>): Promise<void> {
+async function powerOffDuringPush(ready: () => Promise<boolean>): Promise<void> {
   await bringVipsToLb1();
-  const pushing = lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "half"));
-  await until("the push to reach the point for the power failure", ready, Boolean, { every: 10 });
+  const pushing = lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "half"));
+  await until("the push to reach the point for the power failure", ready, Boolean, { intervalMs: 10 });
   lb1.powerOff();
   assert.notEqual((await pushing).code, 0, "the push finished before the power failure");
 }
 
-const isSwapped = async (): Promise<boolean> => (await lb1.run("grep -qs half /etc/haproxy/haproxy.cfg")).code === 0;
+const hasNewConfig = async (): Promise<boolean> => (await lb1.run("grep -qs half /etc/haproxy/haproxy.cfg")).code === 0;
 
 /** Whether the new files are installed, lb2 holds the VIPs, and lb1 has no client connections left. */
 const hasHandedOver = async (): Promise<boolean> => {
   const connections = "ss -Htn state established '( sport = :80 or sport = :443 )'";
-  return (await isSwapped()) && (await vips(lb2)).length === VIPS.length && (await lb1.output(connections)) === "";
+  return (
+    (await hasNewConfig()) && (await listHeldVips(lb2)).length === VIPS.length && (await lb1.output(connections)) === ""
+  );
 };
 
-async function comesUpAsBefore(): Promise<void> {
+async function assertBootsWithPreviousFiles(): Promise<void> {
   await lb1.powerOn();
   await until(
     "lb1 to be a healthy VRRP backup",
@@ -194,23 +210,23 @@ async function comesUpAsBefore(): Promise<void> {
     "0",
   );
   assert.match(await lb1.output("journalctl -q -b -o cat -u ha-cluster-recover"), /rolled back an interrupted push/);
-  assert.match((await lb1.push("load-balancer", "files", files.lb1)).stdout, /nothing to change/);
+  assert.match((await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1)).stdout, /nothing to change/);
   await bringVipsToLb1();
   assert.equal(await client.get("http://203.0.113.48/", 10), "lb1: first");
 }
 
 test("after a power failure during a push, following the handover, the server boots with the previous files", async () => {
-  await cutInMidPush(hasHandedOver);
-  await comesUpAsBefore();
+  await powerOffDuringPush(hasHandedOver);
+  await assertBootsWithPreviousFiles();
 });
 
 test("a power failure during a push, before the handover, affects clients only until the failover", async () => {
-  await cutInMidPush(isSwapped);
+  await powerOffDuringPush(hasNewConfig);
   const cut = Date.now();
   await untilMaster(lb2);
   const taken = Date.now();
-  asking.excuse(({ began, ended }) => ended >= cut && began <= taken);
-  await comesUpAsBefore();
+  backgroundRequests.allowFailures(({ began, ended }) => ended >= cut && began <= taken);
+  await assertBootsWithPreviousFiles();
 });
 
 test("a booting load balancer whose networks come up at different times does not disturb the only active one", async () => {
@@ -235,6 +251,6 @@ test("a booting load balancer whose networks come up at different times does not
     { seconds: 60 },
   );
   assert.equal(await said(), before);
-  assert.deepEqual(await vips(lb1), VIPS);
+  assert.deepEqual(await listHeldVips(lb1), VIPS);
   await lb2.output(`rm ${hook}`);
 });

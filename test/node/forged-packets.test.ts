@@ -5,34 +5,34 @@ import { after, before, test } from "node:test";
 import { parseAdverts } from "../../core/diff/adverts";
 import { until } from "../../clients/poll";
 import { Traffic } from "../../operations/traffic/traffic";
-import { App } from "./harness/app";
-import { advert, routerAdvertisement, send, syn } from "./harness/forged";
+import { SlowAppServer } from "./harness/app";
+import { forgeVrrpAdvert, forgeRouterAdvertisement, sendFrames, forgeTcpSyn } from "./harness/forged-packets";
 import {
-  Client,
+  ExternalClient,
   assertDone,
   assertRefused,
-  certificate,
-  secretsWith,
+  generateCertificate,
+  balancerSecretsBundle,
   untilDrained,
   untilMaster,
-  vips,
+  listHeldVips,
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { RENDERED_APP, RENDERED_VIPS as VIPS, rendered } from "./harness/rendered";
-import { must, run } from "./harness/shell";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS as VIPS, renderBalancerBundles } from "./harness/rendered";
+import { runSyncOrThrow, run } from "./harness/shell";
 import { Site } from "./harness/site";
 
 const GATEWAY = "2001:db8:40::94";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
-let app: App;
+let client: ExternalClient;
+let app: SlowAppServer;
 let metadata: ChildProcess;
-const [files1, files2] = rendered();
+const [files1, files2] = renderBalancerBundles();
 
 /** Removes the protections against forged packets, to reproduce the configuration of an earlier release. */
-function former(files: string): string {
+function withoutHardening(files: string): string {
   return files
     .replaceAll(/^ +unicast_ttl 255\n/gm, "")
     .replaceAll(" min_ttl 255", "")
@@ -43,23 +43,23 @@ function former(files: string): string {
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
-  must("ip", "-n", `${site.name}-client`, "address", "add", `${GATEWAY}/48`, "dev", "eth0", "nodad");
+  client = ExternalClient.create(site);
+  runSyncOrThrow("ip", "-n", `${site.name}-client`, "address", "add", `${GATEWAY}/48`, "dev", "eth0", "nodad");
   // Use all three servers. One handles 11 concurrent requests, about 60 per second, so the rest would queue.
-  app = await App.on(site, RENDERED_APP, "198.51.100.224", "198.51.100.225");
-  must("ip", "-n", `${site.name}-app`, "route", "add", "default", "via", VIPS[2]!);
+  app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS, "198.51.100.224", "198.51.100.225");
+  runSyncOrThrow("ip", "-n", `${site.name}-app`, "route", "add", "default", "via", VIPS[2]!);
   metadata = await serveMetadata();
   [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),
     site.boot("lb2", ["external", "internal"]),
   ]);
-  const secrets = secretsWith(await certificate(lb1, "www"));
+  const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
   for (const [machine, files] of [
     [lb1, files1],
     [lb2, files2],
   ] as const) {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
-    assertDone(await machine.push("load-balancer", "files", former(files)));
+    assertDone(await machine.push("load-balancer", "files", withoutHardening(files)));
     await untilMaster(lb1, VIPS);
   }
 });
@@ -72,16 +72,16 @@ after(() => {
 /** Starts a mock metadata service behind the load balancers' gateway. It exits when its standard input closes. */
 async function serveMetadata(): Promise<ChildProcess> {
   for (const address of ["203.0.113.62/27", "169.254.169.254/32"])
-    must("ip", "-n", `${site.name}-client`, "address", "add", address, "dev", "eth0");
+    runSyncOrThrow("ip", "-n", `${site.name}-client`, "address", "add", address, "dev", "eth0");
   const server = `require("node:http").createServer((_, answer) => answer.end("user data")).listen(80, "169.254.169.254", () => console.log());
     process.stdin.resume().on("end", () => process.exit());`;
-  const child = spawn(...client.inside(process.execPath, "-e", server), { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn(...client.wrapCommand(process.execPath, "-e", server), { stdio: ["pipe", "pipe", "inherit"] });
   await once(child.stdout, "data");
   return child;
 }
 
 /** Builds VRRP adverts for each load balancer that claim that the other one is master. */
-async function adverts(hops: number): Promise<Buffer[]> {
+async function forgeVrrpAdverts(hops: number): Promise<Buffer[]> {
   const macs = await Promise.all([lb1, lb2].map((machine) => machine.output("cat /sys/class/net/eth0/address")));
   const source = (files: string, name: string): string =>
     new RegExp(`vrrp_instance ${name} [^]*?unicast_src_ip (\\S+)`).exec(files)![1]!;
@@ -89,8 +89,8 @@ async function adverts(hops: number): Promise<Buffer[]> {
     const said = parseAdverts(files1)[name]!;
     const [one, two] = [source(files1, name), source(files2, name)];
     return [
-      advert(said, { to: macs[0]!, hops, source: two, destination: one }),
-      advert(said, { to: macs[1]!, hops, source: one, destination: two }),
+      forgeVrrpAdvert(said, { to: macs[0]!, hops, source: two, destination: one }),
+      forgeVrrpAdvert(said, { to: macs[1]!, hops, source: one, destination: two }),
     ];
   });
 }
@@ -98,23 +98,23 @@ async function adverts(hops: number): Promise<Buffer[]> {
 const ROUTER = { to: "33:33:00:00:00:01", hops: 255, source: "fe80::bad", destination: "ff02::1" };
 
 /** Returns the machine's IPv6 default gateways, followed by its own IPv6 addresses. */
-function ways(machine: Machine): Promise<string> {
+function readIpv6Routing(machine: Machine): Promise<string> {
   return machine.output(
     "ip -6 route show default | awk '{ print $3 }'; ip -6 -o address show dev eth0 scope global | awk '!/\\/128/ { print $4 }'",
   );
 }
 
-const mastersIn = (machine: Machine): Promise<string> =>
+const countMasterTransitions = (machine: Machine): Promise<string> =>
   machine.output("journalctl -q -b -o cat -u keepalived | grep -c 'Entering MASTER STATE' || :");
 
 /**
  * Returns the requests that fail while `during` runs, over both IP families with a new connection each. Earlier
  * failures are ignored, because the kernel drops some connections shortly after a test deletes the firewall table.
  */
-async function failed(during: () => Promise<void>): Promise<string[]> {
+async function collectFailedRequests(during: () => Promise<void>): Promise<string[]> {
   const running = Traffic.start(
     [`http://${VIPS[0]!}/`, `http://[${VIPS[1]!}]/`].map((url) => ({ url, contains: "served" })),
-    { perSecond: 50, timeout: 30_000, via: (...command) => client.inside(...command) },
+    { perSecond: 50, timeout: 30_000, via: (...command) => client.wrapCommand(...command) },
   );
   const steady = (): Promise<boolean> =>
     until("steady traffic", () => Promise.resolve(running.isSteady(50)), Boolean, { seconds: 60 });
@@ -131,21 +131,21 @@ async function failed(during: () => Promise<void>): Promise<string[]> {
 }
 
 test("without hardening, forged VRRP adverts remove all VIPs and a forged router becomes a default gateway", async () => {
-  const sent = send(client, await adverts(254), 10);
+  const sent = sendFrames(client, await forgeVrrpAdverts(254), 10);
   await until(
     "no load balancer to have a VIP",
-    () => Promise.all([lb1, lb2].map((machine) => vips(machine, VIPS))),
+    () => Promise.all([lb1, lb2].map((machine) => listHeldVips(machine, VIPS))),
     (held) => held.flat().length === 0,
     { seconds: 9 },
   );
   assert.equal((await sent).code, 0);
   await untilMaster(lb1, VIPS);
-  assert.equal((await send(client, [routerAdvertisement(ROUTER)], 1)).code, 0);
-  for (const machine of [lb1, lb2]) assert.match(await ways(machine), /^fe80::bad$/m);
+  assert.equal((await sendFrames(client, [forgeRouterAdvertisement(ROUTER)], 1)).code, 0);
+  for (const machine of [lb1, lb2]) assert.match(await readIpv6Routing(machine), /^fe80::bad$/m);
 });
 
 test("without hardening, any internal server can read a load balancer's user data, which contains its keys", async () => {
-  assert.deepEqual(await userData(), { root: "user data", daemon: "user data", behind: "user data" });
+  assert.deepEqual(await fetchUserData(), { root: "user data", daemon: "user data", behind: "user data" });
 });
 
 test("a push is rolled back if traffic depends on an advertised router and the configured gateway is unreachable", async () => {
@@ -167,8 +167,8 @@ test("a push is rolled back if traffic depends on an advertised router and the c
 });
 
 test("hardening one load balancer at a time loses no request", async () => {
-  const before = await mastersIn(lb2);
-  const lost = await failed(async () => {
+  const before = await countMasterTransitions(lb2);
+  const lost = await collectFailedRequests(async () => {
     assertDone(await lb2.push("load-balancer", "files", files2));
     const pushed = Date.now();
     // lb2 now accepts only lb1's IPv4 adverts, because its IPv6 adverts still have a hop limit of 64.
@@ -177,32 +177,36 @@ test("hardening one load balancer at a time loses no request", async () => {
       () => Promise.resolve(Date.now() - pushed),
       (since) => since > 4000,
     );
-    assert.deepEqual([await mastersIn(lb2), await vips(lb2, VIPS)], [before, []]);
+    assert.deepEqual([await countMasterTransitions(lb2), await listHeldVips(lb2, VIPS)], [before, []]);
     assertDone(await lb1.push("load-balancer", "files", files1));
     await untilMaster(lb2, VIPS);
-    assert.deepEqual(await vips(lb1, VIPS), []);
+    assert.deepEqual(await listHeldVips(lb1, VIPS), []);
     await untilDrained(lb1);
   });
   assert.deepEqual(lost, []);
 });
 
 test("with hardening, only root can reach the metadata service, and load balancers do not forward to it", async () => {
-  assert.deepEqual(await userData(), { root: "user data", daemon: "", behind: "" });
+  assert.deepEqual(await fetchUserData(), { root: "user data", daemon: "", behind: "" });
 });
 
 test("with hardening, forged VRRP and router adverts have no effect, even after a reboot", async () => {
   // Addresses from the earlier router advertisement would otherwise stay until they expire.
   for (const machine of [lb1, lb2]) await machine.output("ip -6 address flush dev eth0 dynamic");
-  const own = await Promise.all([lb1, lb2].map(ways));
+  const own = await Promise.all([lb1, lb2].map(readIpv6Routing));
   for (const text of own) assert.match(text, new RegExp(`^${GATEWAY}\n2001:db8:40:.::1/48$`));
   const attack = async (): Promise<void> => {
-    const frames = [...(await adverts(254)), ...(await adverts(57)), routerAdvertisement(ROUTER)];
-    assert.equal((await send(client, frames, 8)).code, 0);
+    const frames = [
+      ...(await forgeVrrpAdverts(254)),
+      ...(await forgeVrrpAdverts(57)),
+      forgeRouterAdvertisement(ROUTER),
+    ];
+    assert.equal((await sendFrames(client, frames, 8)).code, 0);
   };
-  const before = await Promise.all([lb1, lb2].map(mastersIn));
-  assert.deepEqual(await failed(attack), []);
-  assert.deepEqual(await Promise.all([lb1, lb2].map(mastersIn)), before);
-  assert.deepEqual(await Promise.all([lb1, lb2].map(ways)), own);
+  const before = await Promise.all([lb1, lb2].map(countMasterTransitions));
+  assert.deepEqual(await collectFailedRequests(attack), []);
+  assert.deepEqual(await Promise.all([lb1, lb2].map(countMasterTransitions)), before);
+  assert.deepEqual(await Promise.all([lb1, lb2].map(readIpv6Routing)), own);
   for (const machine of [lb1, lb2])
     assert.match(await machine.output("nft list chain inet ha_cluster input"), /hoplimit != 255 counter packets [1-9]/);
 
@@ -212,7 +216,7 @@ test("with hardening, forged VRRP and router adverts have no effect, even after 
   await lb1.powerOn();
   await until(
     "lb1 to have its addresses",
-    () => ways(lb1),
+    () => readIpv6Routing(lb1),
     (text) => text === own[0],
     { seconds: 30 },
   );
@@ -224,20 +228,20 @@ test("with hardening, forged VRRP and router adverts have no effect, even after 
   );
   // Existing hosts have no ha-cluster firewall, so the keepalived and kernel settings must be enough.
   for (const machine of [lb1, lb2]) await machine.output("nft delete table inet ha_cluster");
-  assert.deepEqual(await failed(attack), []);
-  assert.equal(await ways(lb1), own[0]);
+  assert.deepEqual(await collectFailedRequests(attack), []);
+  assert.equal(await readIpv6Routing(lb1), own[0]);
 });
 
 test("conntrack entries of spoofed SYNs expire quickly, and VRRP adverts are not tracked", async () => {
-  const master = (await vips(lb1, VIPS)).length > 0 ? lb1 : lb2;
+  const master = (await listHeldVips(lb1, VIPS)).length > 0 ? lb1 : lb2;
   // Restore the firewall, which the previous test deleted.
   await master.output("nft -f /etc/nftables.conf");
   const to = await master.output("cat /sys/class/net/eth0/address");
   const begun = [
     { source: "192.0.2.66", destination: VIPS[0]! },
     { source: "2001:db8:bad::1", destination: VIPS[1]! },
-  ].map((ends) => syn(80, { to, hops: 60, ...ends }));
-  assert.equal((await send(client, begun, 1)).code, 0);
+  ].map((ends) => forgeTcpSyn(80, { to, hops: 60, ...ends }));
+  assert.equal((await sendFrames(client, begun, 1)).code, 0);
   const tracked = (await master.output("cat /proc/net/nf_conntrack")).split("\n");
   const left = tracked
     .filter((line) => /src=(192\.0\.2\.66|2001:0?db8:0?bad:)/.test(line))
@@ -253,7 +257,9 @@ test("conntrack entries of spoofed SYNs expire quickly, and VRRP adverts are not
   for (const line of left) assert.ok(Number(line[4]) <= 10, line.join(" "));
   // Entries of closed connections expire quickly too.
   const port = "40999";
-  must(...client.inside("curl", "-gs", "-o", "/dev/null", "--local-port", port, `http://${VIPS[0]!}/`).flat());
+  runSyncOrThrow(
+    ...client.wrapCommand("curl", "-gs", "-o", "/dev/null", "--local-port", port, `http://${VIPS[0]!}/`).flat(),
+  );
   const over = await master.output(`grep 'TIME_WAIT .*dport=80 .*dport=${port} ' /proc/net/nf_conntrack`);
   assert.ok(Number(over.split(/ +/)[4]) <= 10, over);
   // A tracked advert would reset the timeout of its entry to 600 s.
@@ -266,8 +272,8 @@ test("conntrack entries of spoofed SYNs expire quickly, and VRRP adverts are not
 });
 
 /** Requests the user data as root and as www-data on the master, and from an internal server routed through it. */
-async function userData(): Promise<Record<"root" | "daemon" | "behind", string>> {
-  const master = (await vips(lb1, VIPS)).length > 0 ? lb1 : lb2;
+async function fetchUserData(): Promise<Record<"root" | "daemon" | "behind", string>> {
+  const master = (await listHeldVips(lb1, VIPS)).length > 0 ? lb1 : lb2;
   const ask = "curl -gs --max-time 3 http://169.254.169.254/openstack/latest/user_data";
   const [root, daemon] = await Promise.all(
     [ask, `setpriv --reuid=www-data --clear-groups ${ask}`].map((command) => master.run(command)),

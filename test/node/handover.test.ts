@@ -6,25 +6,34 @@ import { execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { RequestAttempt } from "../../operations/traffic/gap";
 import { Traffic } from "../../operations/traffic/traffic";
-import { App } from "./harness/app";
-import { behind, connected, keptAlive, talk } from "./harness/handovers";
-import { Client, VIPS, assertDone, bootPair, files, untilDrained, untilMaster, vips } from "./harness/load-balancers";
+import { SlowAppServer } from "./harness/app";
+import { withSlowBackend, waitForConnection, startKeepAliveClient, startEchoStream } from "./harness/handovers";
+import {
+  ExternalClient,
+  VIPS,
+  assertDone,
+  bootPair,
+  BALANCER_BUNDLES,
+  untilDrained,
+  untilMaster,
+  listHeldVips,
+} from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
-let app: App;
+let client: ExternalClient;
+let app: SlowAppServer;
 let caFile: string;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
-  app = await App.on(site);
+  client = ExternalClient.create(site);
+  app = await SlowAppServer.start(site);
   let pem: string;
-  ({ lb1, lb2, pem } = await bootPair(site, behind));
-  for (const machine of [lb1, lb2]) await machine.keepUp();
+  ({ lb1, lb2, pem } = await bootPair(site, withSlowBackend));
+  for (const machine of [lb1, lb2]) await machine.raiseCpuPriority();
   caFile = join(site.directory, "ca.pem");
   writeFileSync(caFile, pem.slice(0, pem.indexOf("-----BEGIN PRIVATE KEY-----")));
 });
@@ -39,30 +48,30 @@ const HOSTS = ["203.0.113.48", "[2001:db8:40::80]"];
 const PER_SECOND = 100;
 
 /** HTTP requests per HTTPS request. Each HTTPS request costs 14 ms of CPU, so a busy host cannot keep up with 1:1. */
-const PLAIN = 4;
+const HTTP_PER_HTTPS_REQUEST = 4;
 
 async function withTraffic(during: (running: Traffic) => Promise<void>): Promise<RequestAttempt[]> {
   const https = { caFile, servername: "www" };
   const targets = HOSTS.flatMap((host) => [
-    ...Array.from({ length: PLAIN }, () => ({ url: `http://${host}/`, contains: "served" })),
+    ...Array.from({ length: HTTP_PER_HTTPS_REQUEST }, () => ({ url: `http://${host}/`, contains: "served" })),
     { url: `https://${host}/`, contains: "served", ...https },
   ]);
   const running = Traffic.start(targets, {
     perSecond: PER_SECOND / targets.length,
     timeout: 30_000,
-    via: (...command) => client.inside(...command),
+    via: (...command) => client.wrapCommand(...command),
   });
   try {
-    await steady(running);
+    await waitForSteadyTraffic(running);
     await during(running);
-    await steady(running);
+    await waitForSteadyTraffic(running);
   } finally {
     await running.stop();
   }
   return running.attempts;
 }
 
-async function steady(running: Traffic): Promise<void> {
+async function waitForSteadyTraffic(running: Traffic): Promise<void> {
   await until("steady traffic", () => Promise.resolve(running.isSteady(20)), Boolean, { seconds: 60 });
 }
 
@@ -72,8 +81,8 @@ function failures(attempts: readonly RequestAttempt[]): string[] {
 }
 
 /** Asserts that new connections, downloads and long responses survive a handover, over IPv4, IPv6, HTTP and HTTPS. */
-async function losesNothing(handOver: () => Promise<void>, from: Machine, to: Machine): Promise<void> {
-  assert.deepEqual(await vips(from), VIPS);
+async function assertLosslessHandover(handOver: () => Promise<void>, from: Machine, to: Machine): Promise<void> {
+  assert.deepEqual(await listHeldVips(from), VIPS);
   const downloads = ["http://203.0.113.48/download", "http://[2001:db8:40::80]/download"];
   const attempts = await withTraffic(async () => {
     const bodies = downloads.map((url) => client.get(url, 120));
@@ -101,11 +110,11 @@ async function losesNothing(handOver: () => Promise<void>, from: Machine, to: Ma
 }
 
 test("a planned handover by a push loses no connection", async () => {
-  const changed = behind(files.lb1).replace(
+  const changed = withSlowBackend(BALANCER_BUNDLES.lb1).replace(
     "log global\n    mode http",
     "log global\n    option redispatch\n    mode http",
   );
-  await losesNothing(
+  await assertLosslessHandover(
     async () => {
       const result = await lb1.push("load-balancer", "files", changed);
       assertDone(result);
@@ -117,7 +126,7 @@ test("a planned handover by a push loses no connection", async () => {
 });
 
 test("a handover by the maintenance marker loses no connection", async () => {
-  await losesNothing(
+  await assertLosslessHandover(
     async () => {
       await lb2.output("touch /run/ha-cluster/maintenance");
     },
@@ -129,13 +138,13 @@ test("a handover by the maintenance marker loses no connection", async () => {
 });
 
 test("a keep-alive connection closes after a response, and the client reconnects to the new master", async () => {
-  const { port, kept } = keptAlive(client);
+  const { port, outcome } = startKeepAliveClient(client);
   const held = client.get("http://203.0.113.48/held", 120);
-  await connected(lb1, port);
+  await waitForConnection(lb1, port);
   await lb1.output("touch /run/ha-cluster/maintenance");
   await untilMaster(lb2);
-  await arriveAtTheOldMaster(lb1, lb2);
-  assert.equal(await kept, "answered over 2");
+  await assertSurvivesStaleNeighborEntry(lb1, lb2);
+  assert.equal(await outcome, "answered over 2");
   assert.equal(await client.get("http://203.0.113.48/release"), "released");
   assert.match(await held, /\nend\n$/);
   await untilDrained(lb1);
@@ -145,19 +154,21 @@ test("a connection survives a handover to a master whose older relay rules do no
   const older =
     "sed -i -e '/set 255$/d' -e '/0x68610003/d' /etc/ha-cluster/relay.nft && nft -f /etc/ha-cluster/relay.nft";
   await lb1.output(`${older} && rm /run/ha-cluster/maintenance`);
-  const { outcome, goesOn, end } = talk("203.0.113.48", (...command) => client.inside(...command));
+  const { outcome, waitForProgress, end } = startEchoStream("203.0.113.48", (...command) =>
+    client.wrapCommand(...command),
+  );
   await until("the client to connect to lb2", () => lb2.output("ss -Htn state established src 203.0.113.48"), Boolean);
   const relayed = async () => Number(await lb1.output("cat /sys/class/net/ha-relay/statistics/tx_packets"));
   const before = await relayed();
   await lb2.output("touch /run/ha-cluster/maintenance");
   await until("three seconds of traffic to be relayed", relayed, (packets) => packets > before + 30);
-  await goesOn();
+  await waitForProgress();
   end();
   assert.ok(Number(await outcome) < 2000, await outcome);
 });
 
 /** Asserts that the new master's connections survive while the client's neighbor table points to the draining one. */
-async function arriveAtTheOldMaster(old: Machine, master: Machine): Promise<void> {
+async function assertSurvivesStaleNeighborEntry(old: Machine, master: Machine): Promise<void> {
   const bodies = ["http://203.0.113.48/download", "http://[2001:db8:40::80]/download"].map((url) =>
     client.get(url, 120),
   );
@@ -169,7 +180,7 @@ async function arriveAtTheOldMaster(old: Machine, master: Machine): Promise<void
   const mac = (await old.output("cat /sys/class/net/eth0/address")).trim();
   const neighbour = async (verb: string, ...how: string[]): Promise<void> => {
     for (const address of VIPS.slice(0, 2))
-      await execOrThrow(...client.inside("ip", "neigh", verb, address, "dev", "eth0", ...how));
+      await execOrThrow(...client.wrapCommand("ip", "neigh", verb, address, "dev", "eth0", ...how));
   };
   await neighbour("replace", "lladdr", mac, "nud", "permanent");
   try {

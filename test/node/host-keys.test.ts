@@ -28,7 +28,7 @@ describe("SSH host key rotation", () => {
   after(() => site.close());
 
   const key = (version: number) => SECRETS.hostKey("app1", version);
-  const show = async (how: "beside" | "alone", version: number): Promise<string> => {
+  const runHostKeyScript = async (how: "beside" | "alone", version: number): Promise<string> => {
     const { kind, privateKey } = key(version);
     const text = how === "beside" ? `key='${privateKey.trim()}'\n${SCRIPT}` : SCRIPT;
     const { code, text: said } = await machine.run(`sh -s -- ${how} ${kind} ${HOST} 50000 ${HOST} 22`, text);
@@ -37,7 +37,7 @@ describe("SSH host key rotation", () => {
   };
 
   /** Connects like a Pulumi Command: trusts a single host key and requests that key's type. */
-  const recognised = async (version: number, command = "true"): Promise<boolean> => {
+  const connectsWithHostKey = async (version: number, command = "true"): Promise<boolean> => {
     const known = `${HOST} ${key(version).publicKey}`;
     const [type] = key(version).publicKey.split(" ");
     const options = `-i /root/me -o BatchMode=yes -o StrictHostKeyChecking=yes -o UserKnownHostsFile=/root/known${version} -o HostKeyAlgorithms=${type!}`;
@@ -46,17 +46,17 @@ describe("SSH host key rotation", () => {
     );
   };
 
-  const allRecognised = async (): Promise<number[]> => {
+  const listOfferedVersions = async (): Promise<number[]> => {
     const found: number[] = [];
-    for (const version of [1, 2, 3]) if (await recognised(version)) found.push(version);
+    for (const version of [1, 2, 3]) if (await connectsWithHostKey(version)) found.push(version);
     return found;
   };
 
   test("replaces the host keys that the server generated itself", async () => {
-    assert.deepEqual(await allRecognised(), []);
-    await show("beside", 1);
-    assert.deepEqual(await allRecognised(), [1]);
-    await show("alone", 1);
+    assert.deepEqual(await listOfferedVersions(), []);
+    await runHostKeyScript("beside", 1);
+    assert.deepEqual(await listOfferedVersions(), [1]);
+    await runHostKeyScript("alone", 1);
     assert.equal(
       await machine.output("ls /etc/ssh/ssh_host_*"),
       "/etc/ssh/ssh_host_ed25519_key\n/etc/ssh/ssh_host_ed25519_key.pub",
@@ -64,19 +64,19 @@ describe("SSH host key rotation", () => {
   });
 
   test("adds the new key, then removes the old one, without closing open sessions", async () => {
-    const session = recognised(1, "touch here; while [ -e here ]; do sleep 0.1; done");
+    const session = connectsWithHostKey(1, "touch here; while [ -e here ]; do sleep 0.1; done");
     await machine.output("until [ -e /root/here ]; do sleep 0.1; done");
-    assert.equal(await show("beside", 2), "installing a new ecdsa host key\n");
-    assert.deepEqual(await allRecognised(), [1, 2]);
-    assert.equal(await show("alone", 2), "removed ssh_host_ed25519_key\n");
-    assert.deepEqual(await allRecognised(), [2]);
+    assert.equal(await runHostKeyScript("beside", 2), "installing a new ecdsa host key\n");
+    assert.deepEqual(await listOfferedVersions(), [1, 2]);
+    assert.equal(await runHostKeyScript("alone", 2), "removed ssh_host_ed25519_key\n");
+    assert.deepEqual(await listOfferedVersions(), [2]);
     await machine.output("rm /root/here");
     assert.equal(await session, true);
   });
 
   test("a repeated run changes nothing and does not reload sshd", async () => {
     const started = await machine.output("systemctl show -p ReloadResult -p StateChangeTimestampMonotonic ssh");
-    assert.deepEqual([await show("beside", 2), await show("alone", 2)], ["", ""]);
+    assert.deepEqual([await runHostKeyScript("beside", 2), await runHostKeyScript("alone", 2)], ["", ""]);
     assert.equal(await machine.output("systemctl show -p ReloadResult -p StateChangeTimestampMonotonic ssh"), started);
     assert.equal(
       await machine.output("stat -c '%a %U' /etc/ssh/ssh_host_ecdsa_key /etc/ssh/ssh_host_ecdsa_key.pub"),
@@ -86,11 +86,11 @@ describe("SSH host key rotation", () => {
 
   test("completes a run that was interrupted before sshd was reloaded", async () => {
     await machine.run("umask 077; cat >/etc/ssh/ssh_host_ed25519_key", key(3).privateKey);
-    await show("beside", 3);
-    assert.deepEqual(await allRecognised(), [2, 3]);
+    await runHostKeyScript("beside", 3);
+    assert.deepEqual(await listOfferedVersions(), [2, 3]);
     await machine.output("rm /etc/ssh/ssh_host_ecdsa_key");
-    await show("alone", 3);
-    assert.deepEqual(await allRecognised(), [3]);
+    await runHostKeyScript("alone", 3);
+    assert.deepEqual(await listOfferedVersions(), [3]);
   });
 
   test("fails and keeps the current key if sshd's configuration excludes the new one", async () => {
@@ -101,7 +101,7 @@ describe("SSH host key rotation", () => {
     const { code, stderr } = await machine.run(asked, `key='${privateKey.trim()}'\n${SCRIPT}`);
     assert.equal(code, 1);
     assert.match(stderr, /sshd does not offer the host key \S+ecdsa_key\. Check HostKey and HostKeyAlgorithms in/);
-    assert.deepEqual(await allRecognised(), [3]);
+    assert.deepEqual(await listOfferedVersions(), [3]);
     await machine.output(`rm ${setting} && systemctl reload ssh`);
   });
 
@@ -111,15 +111,20 @@ describe("SSH host key rotation", () => {
     const ssh = (hostKey: string) => ({ host: HOST, user: "root", privateKey: pkcs8, hostKey });
     const boot = () =>
       machine.run("rm /etc/ssh/ssh_host_*; umask 077; cat >/etc/ssh/ssh_host_ed25519_key", first.privateKey);
-    const shown = () => machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
+    const readOfferedFingerprints = () =>
+      machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
 
     /** Runs replaceFirstHostKey in the server's isolated network namespace. @returns the error message, or "" */
-    async function give(version: number, seconds: number, changes: Partial<HostKeyReplacement> = {}): Promise<string> {
+    async function installPermanentKey(
+      version: number,
+      seconds: number,
+      changes: Partial<HostKeyReplacement> = {},
+    ): Promise<string> {
       const own = key(version);
       const newcomer = {
         ssh: ssh(own.publicKey),
-        own,
-        first: sshFingerprint(first.publicKey),
+        permanentKey: own,
+        firstBootFingerprint: sshFingerprint(first.publicKey),
         script: SCRIPT,
         ...changes,
       };
@@ -141,23 +146,28 @@ describe("SSH host key rotation", () => {
       test(`is replaced by the permanent ${key(version).kind} key, and a second call does nothing`, async () => {
         await boot();
         assert.equal(
-          await give(version, 30, { ssh: { ...ssh(key(version).publicKey), jump: ssh(first.publicKey) } }),
+          await installPermanentKey(version, 30, {
+            ssh: { ...ssh(key(version).publicKey), jump: ssh(first.publicKey) },
+          }),
           "",
         );
-        assert.equal(await shown(), sshFingerprint(key(version).publicKey));
-        assert.equal(await give(version, 30, { script: "exit 1" }), "");
+        assert.equal(await readOfferedFingerprints(), sshFingerprint(key(version).publicKey));
+        assert.equal(await installPermanentKey(version, 30, { script: "exit 1" }), "");
       });
 
     test("stays in place if the server's or the jump host's key does not match, or if the script fails", async () => {
       await boot();
       const own = ssh(key(1).publicKey);
       for (const changes of [
-        { first: sshFingerprint(SECRETS.firstHostKey("app1", 2).publicKey) },
+        { firstBootFingerprint: sshFingerprint(SECRETS.firstHostKey("app1", 2).publicKey) },
         { ssh: { ...own, jump: own } },
       ])
-        assert.match(await give(1, 0, changes), /127\.0\.0\.1: host key mismatch, the server presented SHA256:/);
-      assert.match(await give(1, 0, { script: "echo no room >&2; exit 1" }), /last error: no room/);
-      assert.equal(await shown(), sshFingerprint(first.publicKey));
+        assert.match(
+          await installPermanentKey(1, 0, changes),
+          /127\.0\.0\.1: host key mismatch, the server presented SHA256:/,
+        );
+      assert.match(await installPermanentKey(1, 0, { script: "echo no room >&2; exit 1" }), /last error: no room/);
+      assert.equal(await readOfferedFingerprints(), sshFingerprint(first.publicKey));
     });
   });
 });

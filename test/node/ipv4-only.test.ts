@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { App } from "./harness/app";
-import { edit } from "./harness/bundles";
+import { SlowAppServer } from "./harness/app";
+import { replaceOrThrow } from "./harness/bundles";
 import {
-  Client,
+  ExternalClient,
   assertDone,
-  certificate,
-  secretsWith,
+  generateCertificate,
+  balancerSecretsBundle,
   untilDrained,
   untilMaster,
-  vips,
+  listHeldVips,
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { IPV4_ONLY, RENDERED_APP, rendered, renderedBetween } from "./harness/rendered";
+import { IPV4_ONLY, RENDERED_APP_ADDRESS, renderBalancerBundles, renderTransitionBundles } from "./harness/rendered";
 import { Site } from "./harness/site";
 
 const URL = "http://203.0.113.48";
@@ -21,14 +21,14 @@ const VIPS = ["203.0.113.48", "198.51.100.200"];
 
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
-let app: App;
-const [files1, files2] = rendered(IPV4_ONLY);
+let client: ExternalClient;
+let app: SlowAppServer;
+const [files1, files2] = renderBalancerBundles(IPV4_ONLY);
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
-  app = await App.on(site, RENDERED_APP);
+  client = ExternalClient.create(site);
+  app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS);
   [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),
     site.boot("lb2", ["external", "internal"]),
@@ -49,7 +49,7 @@ async function untilServed(): Promise<void> {
 }
 
 test("an IPv4-only cluster serves after its first push", async () => {
-  const secrets = secretsWith(await certificate(lb1, "www"));
+  const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
   for (const [machine, files] of [
     [lb1, files1],
     [lb2, files2],
@@ -73,10 +73,10 @@ test("a push hands over the VIPs of an IPv4-only cluster without breaking a down
     () => lb1.output("ss -Htn state established src 203.0.113.48"),
     (shown) => shown !== "",
   );
-  const result = await lb1.push("load-balancer", "files", edit(files1, "retries 3", "retries 2"));
+  const result = await lb1.push("load-balancer", "files", replaceOrThrow(files1, "retries 3", "retries 2"));
   assertDone(result);
   assert.match(result.stdout, /another load balancer took the VIPs/);
-  assert.deepEqual(await vips(lb1, VIPS), []);
+  assert.deepEqual(await listHeldVips(lb1, VIPS), []);
   await untilMaster(lb2, VIPS);
   assert.equal(await client.get(`${URL}/release`), "released");
   const lines = (await body).trimEnd().split("\n");
@@ -91,7 +91,7 @@ test("switching VRRP from unicast to multicast never produces two masters", asyn
   const becameMaster = (machine: Machine): Promise<string> =>
     machine.output("journalctl -q -b -o cat -u keepalived | grep -c '(EXTERN) Entering MASTER STATE' || :");
   let [active, backup] = [lb2, lb1];
-  for (const bundles of [renderedBetween(IPV4_ONLY, multicast), rendered(multicast)]) {
+  for (const bundles of [renderTransitionBundles(IPV4_ONLY, multicast), renderBalancerBundles(multicast)]) {
     const own = (machine: Machine): string => bundles[machine === lb1 ? 0 : 1];
     const counted = await becameMaster(backup);
     assertDone(await backup.push("load-balancer", "files", own(backup)));
@@ -111,11 +111,11 @@ test("switching VRRP from unicast to multicast never produces two masters", asyn
 });
 
 test("rotating the VRRP password never produces two masters", async () => {
-  const version2 = rendered({ ...IPV4_ONLY, vrrp: { advertInterval: 1 } });
+  const version2 = renderBalancerBundles({ ...IPV4_ONLY, vrrp: { advertInterval: 1 } });
   const becameMaster = (machine: Machine): Promise<string> =>
     machine.output("journalctl -q -b -o cat -u keepalived | grep -c '(EXTERN) Entering MASTER STATE' || :");
-  const [active, backup] = (await vips(lb1, VIPS)).length > 0 ? [lb1, lb2] : [lb2, lb1];
-  const pem = await certificate(lb1, "other");
+  const [active, backup] = (await listHeldVips(lb1, VIPS)).length > 0 ? [lb1, lb2] : [lb2, lb1];
+  const pem = await generateCertificate(lb1, "other");
   for (const machine of [backup, active])
     assertDone(await machine.push("load-balancer", "files", version2[machine === lb1 ? 0 : 1]));
   await untilMaster(backup, VIPS);
@@ -123,7 +123,7 @@ test("rotating the VRRP password never produces two masters", async () => {
   assert.match(await backup.output("cat /etc/keepalived/keepalived.conf"), /version 2\n[^]*include \S+password.conf/);
 
   const counted = await becameMaster(active);
-  const secrets = edit(secretsWith(pem), "s3cr3tPW", "an0therP");
+  const secrets = replaceOrThrow(balancerSecretsBundle(pem), "s3cr3tPW", "an0therP");
   assertDone(await active.push("load-balancer", "secrets", secrets));
   const pushed = Date.now();
   await until(
@@ -134,6 +134,6 @@ test("rotating the VRRP password never produces two masters", async () => {
   assert.equal(await becameMaster(active), counted, `${active.name} must still accept the adverts of ${backup.name}`);
   assertDone(await backup.push("load-balancer", "secrets", secrets));
   await untilMaster(active, VIPS);
-  assert.deepEqual(await vips(backup, VIPS), []);
+  assert.deepEqual(await listHeldVips(backup, VIPS), []);
   await untilServed();
 });

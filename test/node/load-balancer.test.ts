@@ -1,38 +1,38 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { edit, readScripts } from "./harness/bundles";
+import { replaceOrThrow, readScripts } from "./harness/bundles";
 import {
-  Client,
+  ExternalClient,
   VIPS,
   assertDone,
   assertRefused,
-  certificate,
-  files,
-  footprint,
-  secretsWith,
+  generateCertificate,
+  BALANCER_BUNDLES,
+  snapshotBalancer,
+  balancerSecretsBundle,
   untilMaster,
-  vips,
+  listHeldVips,
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { until } from "../../clients/poll";
 import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../core/render/scripts";
-import type { Result } from "./harness/shell";
+import type { ShellResult } from "./harness/shell";
 import { Site } from "./harness/site";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
+let client: ExternalClient;
 let secrets: string;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   // On lb1, HAProxy already runs with Debian's stock configuration, as after a manual installation.
   [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"], ["haproxy"]),
     site.boot("lb2", ["external", "internal"]),
   ]);
-  secrets = secretsWith(await certificate(lb1, "www"));
+  secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
 });
 after(() => site.close());
 
@@ -58,7 +58,7 @@ test("a failed first push leaves the server unchanged and reachable", async () =
       seconds: 10,
     },
   );
-  const result = await lb2.push("load-balancer", "files", files.lb2);
+  const result = await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2);
   await lb2.output("systemctl stop squatter");
   assertRefused(result, /Address already in use(.*\n)*The previous files were restored/);
   assert.match(await lb2.output("ip -o addr show eth0"), /203\.0\.113\.34\/27/);
@@ -73,10 +73,10 @@ test("a failed first push leaves the server unchanged and reachable", async () =
 
 test("a fresh machine serves after its first push", async () => {
   await lb1.output("echo 'auto eth0' >/etc/network/interfaces.d/50-cloud-init");
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   await untilMaster(lb1);
-  assertDone(await lb2.push("load-balancer", "files", files.lb2));
-  assert.deepEqual(await vips(lb2), []);
+  assertDone(await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
+  assert.deepEqual(await listHeldVips(lb2), []);
   assert.equal(await client.get("http://203.0.113.48/"), "lb1: first");
   assert.equal(await client.get("http://[2001:db8:40::80]/"), "lb1: first");
   assert.equal(await client.get("https://203.0.113.48/"), "lb1: first, encrypted");
@@ -96,26 +96,26 @@ test("a fresh machine serves after its first push", async () => {
 });
 
 test("the same push again changes nothing", async () => {
-  const before = await footprint(lb1);
+  const before = await snapshotBalancer(lb1);
   for (const [bundle, text] of [
-    ["files", files.lb1],
+    ["files", BALANCER_BUNDLES.lb1],
     ["secrets", secrets],
   ] as const) {
     const result = await lb1.push("load-balancer", bundle, text);
     assertDone(result);
     assert.match(result.stdout, /nothing to change/);
   }
-  assert.equal(await footprint(lb1), before);
+  assert.equal(await snapshotBalancer(lb1), before);
 });
 
 test("new scripts are installed without disturbing keepalived, and failing scripts are rejected", async () => {
   const scripts = readScripts("load-balancer");
-  const bring = (what: Scripts): Promise<Result> =>
+  const bring = (what: Scripts): Promise<ShellResult> =>
     lb1.run(
       `sh -s load-balancer ${computeScriptsVersion(what)}`,
       renderScriptInstaller(what, "/opt/ha-cluster", "/var/lib/ha-cluster"),
     );
-  const before = await footprint(lb1);
+  const before = await snapshotBalancer(lb1);
   const next = await bring({ ...scripts, "ask.sh": `${scripts["ask.sh"]!}# new\n` });
   assertDone(next);
   assert.match(
@@ -126,8 +126,8 @@ test("new scripts are installed without disturbing keepalived, and failing scrip
   assert.equal(code, 1);
   assert.match(stderr, /refused, nothing was touched: the new drop-vips\.sh fails on this server/);
   assertDone(await bring(scripts));
-  assert.deepEqual(await vips(lb1), VIPS);
-  assert.equal(await footprint(lb1), before);
+  assert.deepEqual(await listHeldVips(lb1), VIPS);
+  assert.equal(await snapshotBalancer(lb1), before);
 });
 
 test("a new master responds to an unknown IPv6 neighbor before the kernel has a local route for the VIP", async () => {
@@ -150,25 +150,25 @@ test("the relay survives a restart of nftables, and a push restores its deleted 
     ({ code }) => code === 0,
   );
   await lb1.output("nft delete table inet ha_cluster_relay");
-  const result = await lb1.push("load-balancer", "files", files.lb1);
+  const result = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1);
   assertDone(result);
   assert.match(result.stdout, /not in effect.*\n.*\/etc\/ha-cluster\/relay\n(.*\n)*.*configuration reapplied/);
   await lb1.output(loaded);
 });
 
 test("the master hands over before it changes, and every request is answered", async () => {
-  assert.deepEqual(await vips(lb1), VIPS);
+  assert.deepEqual(await listHeldVips(lb1), VIPS);
   let stop = false;
   const answers: string[] = [];
   const requests = (async () => {
     while (!stop) answers.push(await client.get("http://203.0.113.48/"));
   })();
-  const result = await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "second"));
+  const result = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "second"));
   stop = true;
   await requests;
   assertDone(result);
   assert.match(result.stdout, /another load balancer took the VIPs/);
-  assert.deepEqual([await vips(lb1), await vips(lb2)], [[], VIPS]);
+  assert.deepEqual([await listHeldVips(lb1), await listHeldVips(lb2)], [[], VIPS]);
   assert.equal(await lb1.output("ls /run/ha-cluster/maintenance 2>/dev/null || echo gone"), "gone");
   assert.deepEqual(
     answers.filter((answer) => !/^lb[12]: (first|second)$/.test(answer)),
@@ -182,10 +182,10 @@ test("the VIPs do not fail back to the load balancer with the higher priority", 
     await lb2.output("cat /run/ha-cluster/group-VG_1; ls /run/ha-cluster/master"),
     "MASTER\n/run/ha-cluster/master",
   );
-  const result = await lb1.push("load-balancer", "files", files.lb1);
+  const result = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1);
   assertDone(result);
   assert.doesNotMatch(result.stdout, /handover/);
-  assert.deepEqual(await vips(lb2), VIPS);
+  assert.deepEqual(await listHeldVips(lb2), VIPS);
 });
 
 test("a push is rolled back if HAProxy cannot bind a port", async () => {
@@ -198,8 +198,8 @@ test("a push is rolled back if HAProxy cannot bind a port", async () => {
       seconds: 10,
     },
   );
-  const bad = edit(
-    files.lb1,
+  const bad = replaceOrThrow(
+    BALANCER_BUNDLES.lb1,
     "    bind 203.0.113.48:80 transparent\n",
     "    bind 203.0.113.48:80 transparent\n    bind 203.0.113.33:8080\n",
   ).replaceAll("first", "never");
@@ -207,12 +207,12 @@ test("a push is rolled back if HAProxy cannot bind a port", async () => {
   assertRefused(result, /cannot bind socket \(Address already in use\) for \[203\.0\.113\.33:8080\]/);
   assert.match(result.stderr, /previous files were restored and applied/);
   assert.equal(await lb1.output("grep -c never /etc/haproxy/haproxy.cfg || :"), "0");
-  assert.match((await lb1.push("load-balancer", "files", files.lb1)).stdout, /nothing to change/);
+  assert.match((await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1)).stdout, /nothing to change/);
   await lb1.output("systemctl stop squatter");
 });
 
 test("a frozen HAProxy fails its check, and the VIPs move", async () => {
-  assert.deepEqual(await vips(lb2), VIPS);
+  assert.deepEqual(await listHeldVips(lb2), VIPS);
   const haproxy = await lb2.output("pgrep -x haproxy | tr '\\n' ' '");
   await lb2.output(`/opt/ha-cluster/check-haproxy.sh && kill -STOP ${haproxy}`);
   const started = Date.now();
@@ -224,10 +224,12 @@ test("a frozen HAProxy fails its check, and the VIPs move", async () => {
 });
 
 test("a killed keepalived leaves no VIP behind", async () => {
-  assert.deepEqual(await vips(lb1), VIPS);
+  assert.deepEqual(await listHeldVips(lb1), VIPS);
   // Kill all processes at once, because the parent would otherwise clean up after its child.
   await lb1.output("systemctl kill -s KILL keepalived");
-  await until("lb1 has let go of the VIPs", async () => (await vips(lb1)).length === 0, Boolean, { seconds: 1 });
+  await until("lb1 has let go of the VIPs", async () => (await listHeldVips(lb1)).length === 0, Boolean, {
+    seconds: 1,
+  });
   await untilMaster(lb2);
   await until(
     "keepalived is back on lb1",
@@ -235,14 +237,18 @@ test("a killed keepalived leaves no VIP behind", async () => {
     Boolean,
     { seconds: 10 },
   );
-  assert.deepEqual(await vips(lb2), VIPS);
+  assert.deepEqual(await listHeldVips(lb2), VIPS);
 });
 
 test("adding or removing an IP address takes effect immediately", async () => {
-  const more = edit(files.lb1, "eth1 198", "eth0 203.0.113.35/27 -\neth0 2001:db8:40::67/64 -\neth1 198");
+  const more = replaceOrThrow(
+    BALANCER_BUNDLES.lb1,
+    "eth1 198",
+    "eth0 203.0.113.35/27 -\neth0 2001:db8:40::67/64 -\neth1 198",
+  );
   assertDone(await lb1.push("load-balancer", "files", more));
   assert.match(await lb1.output("ip -o addr show dev eth0"), /203\.0\.113\.35\/27(.*\n)*.*2001:db8:40::67\/64/);
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   assert.doesNotMatch(await lb1.output("ip -o addr show dev eth0"), /67\//);
   assert.match(
     await lb1.output("ip route; ip -6 route"),
@@ -252,7 +258,7 @@ test("adding or removing an IP address takes effect immediately", async () => {
 
 test("two concurrent pushes run one after the other", async () => {
   const [one, other] = await Promise.all(
-    ["one", "other"].map((text) => lb1.push("load-balancer", "files", files.lb1.replaceAll("first", text))),
+    ["one", "other"].map((text) => lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", text))),
   );
   assertDone(one!);
   assertDone(other!);
@@ -263,7 +269,7 @@ test("two concurrent pushes run one after the other", async () => {
 });
 
 test("a push completes even if its SSH connection drops", async () => {
-  const text = files.lb1.replaceAll("first", "alone");
+  const text = BALANCER_BUNDLES.lb1.replaceAll("first", "alone");
   // The pipe has no reader, so every write of the push fails.
   await lb1.run("/opt/ha-cluster/push.sh load-balancer files 2>&1 | :", text);
   await until(
@@ -276,7 +282,7 @@ test("a push completes even if its SSH connection drops", async () => {
 });
 
 /** Pushes `text` to lb1, and sends `signal` to the push as soon as haproxy.cfg has changed. */
-async function interruptedPush(text: string, signal: string): Promise<Result> {
+async function interruptedPush(text: string, signal: string): Promise<ShellResult> {
   const mark = /"lb1: (\w+)"/.exec(text)![1]!;
   const killer = `while ! grep -qs ${mark} /etc/haproxy/haproxy.cfg; do :; done; kill -${signal} $(pgrep -o -f 'bin/[s]h /opt/ha-cluster/push.sh')`;
   const [result] = await Promise.all([lb1.push("load-balancer", "files", text), lb1.output(killer)]);
@@ -286,7 +292,7 @@ async function interruptedPush(text: string, signal: string): Promise<Result> {
 
 test("a push rolls back on SIGTERM", async () => {
   const before = await lb1.output("cat /etc/haproxy/haproxy.cfg");
-  const result = await interruptedPush(files.lb1.replaceAll("first", "stopped"), "TERM");
+  const result = await interruptedPush(BALANCER_BUNDLES.lb1.replaceAll("first", "stopped"), "TERM");
   assert.match(
     result.stderr,
     /interrupted by its time limit or a signal(.*\n)*The previous files were restored and applied/,
@@ -296,7 +302,7 @@ test("a push rolls back on SIGTERM", async () => {
 
 test("a killed push is rolled back by the next push, which then succeeds", async () => {
   await interruptedPush(
-    edit(files.lb1.replaceAll("first", "killed"), "eth1 198", "eth0 203.0.113.35/27 -\neth1 198"),
+    replaceOrThrow(BALANCER_BUNDLES.lb1.replaceAll("first", "killed"), "eth1 198", "eth0 203.0.113.35/27 -\neth1 198"),
     "KILL",
   );
   await lb1.output("test -s /var/lib/ha-cluster/journal");
@@ -304,7 +310,7 @@ test("a killed push is rolled back by the next push, which then succeeds", async
   assertDone(await lb1.push("load-balancer", "secrets", secrets));
   assert.equal(await lb1.output("ls -d /var/lib/ha-cluster/journal 2>/dev/null || :"), "");
   // The next push has different content. Neither the text nor the address of the killed push may remain.
-  const result = await lb1.push("load-balancer", "files", files.lb1.replaceAll("first", "fourth"));
+  const result = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "fourth"));
   assertDone(result);
   assert.match(result.stdout, /earlier push was interrupted/);
   assert.doesNotMatch(await lb1.output("ip -o addr show; cat /etc/haproxy/haproxy.cfg"), /203\.0\.113\.35|killed/);

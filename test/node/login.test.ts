@@ -9,9 +9,9 @@ import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
 const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "login.sh"), "utf8");
-const FORGET = join(ROOT, "core", "scripts", "login", "forget.sh");
+const REVOKE_SCRIPT_PATH = join(ROOT, "core", "scripts", "login", "forget.sh");
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f cluster";
-const OTHER = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8eHRwbGhkYFxYVFBMSERAPDg0MCwoJCAcGBQQDAgEA somebody";
+const OTHER_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8eHRwbGhkYFxYVFBMSERAPDg0MCwoJCAcGBQQDAgEA somebody";
 
 describe("authorizing SSH users and revoking their keys", () => {
   let site: Site;
@@ -23,11 +23,11 @@ describe("authorizing SSH users and revoking their keys", () => {
   });
   after(() => site.close());
 
-  const letIn = (user: string) => machine.run(`sh -s -- ${user} '${KEY}'`, SCRIPT);
+  const authorizeUser = (user: string) => machine.run(`sh -s -- ${user} '${KEY}'`, SCRIPT);
   const keysOf = (user: string) => machine.output(`cat $(getent passwd ${user} | cut -d : -f 6)/.ssh/authorized_keys`);
 
   /** Checks the authorized key, sudo access and file modes. The lab tests cover the SSH login itself. */
-  async function mayLogIn(user: string): Promise<void> {
+  async function assertCanLogIn(user: string): Promise<void> {
     assert.ok((await keysOf(user)).split("\n").includes(KEY));
     assert.equal(await machine.output(`runuser -u ${user} -- sudo -n id -u`), "0");
     const home = await machine.output(`getent passwd ${user} | cut -d : -f 6`);
@@ -37,37 +37,37 @@ describe("authorizing SSH users and revoking their keys", () => {
 
   test("creates a missing user, even if a group of that name exists", async () => {
     await machine.output("groupadd ops");
-    const first = await letIn("ops");
+    const first = await authorizeUser("ops");
     assert.equal(first.code, 0, first.text);
     assert.equal(
       first.stdout,
       "ops: created without a password\nops: granted sudo access\nops: authorized the SSH key\n",
     );
-    await mayLogIn("ops");
+    await assertCanLogIn("ops");
     assert.match(await machine.output("getent shadow ops"), /^ops:!/);
     assert.equal(await machine.output("stat -c '%a %U' /etc/sudoers.d/ha-cluster-ops"), "440 root");
     assert.equal(await machine.output("visudo -c >/dev/null && echo sound"), "sound");
   });
 
   test("a repeated run of login.sh changes nothing", async () => {
-    const again = await letIn("ops");
+    const again = await authorizeUser("ops");
     assert.deepEqual([again.code, again.stdout], [0, ""]);
   });
 
   test("an existing user keeps its shell, home directory and other keys", async () => {
     await machine.output(`useradd -m -d /srv/jd -s /bin/sh jd && install -d -m 0700 -o jd -g jd /srv/jd/.ssh &&
-      echo '${OTHER}' >/srv/jd/.ssh/authorized_keys && chown jd: /srv/jd/.ssh/authorized_keys`);
-    const { code, text } = await letIn("jd");
+      echo '${OTHER_KEY}' >/srv/jd/.ssh/authorized_keys && chown jd: /srv/jd/.ssh/authorized_keys`);
+    const { code, text } = await authorizeUser("jd");
     assert.equal(code, 0, text);
-    await mayLogIn("jd");
-    assert.equal(await keysOf("jd"), `${OTHER}\n${KEY}`);
+    await assertCanLogIn("jd");
+    assert.equal(await keysOf("jd"), `${OTHER_KEY}\n${KEY}`);
     assert.match(await machine.output("getent passwd jd"), /:\/srv\/jd:\/bin\/sh$/);
   });
 
   test("replaces the authorized_keys line with which cloud-init blocks root", async () => {
     await machine.output(`install -d -m 0700 /root/.ssh
       echo 'no-port-forwarding,command="echo Please login as debian" ${KEY}' >/root/.ssh/authorized_keys`);
-    const { code, text } = await letIn("root");
+    const { code, text } = await authorizeUser("root");
     assert.equal(code, 0, text);
     assert.equal(await keysOf("root"), KEY);
     assert.equal(await machine.output("ls /etc/sudoers.d | grep -c root || :"), "0");
@@ -75,13 +75,14 @@ describe("authorizing SSH users and revoking their keys", () => {
 
   test("forget.sh removes the old key from every user and keeps all other keys", async () => {
     await machine.output(`echo '${KEY} again' >>/srv/jd/.ssh/authorized_keys; chown jd: /srv/jd/.ssh/authorized_keys`);
-    const forget = () => machine.run(`sh -s -- '${KEY}' 'ssh-ed25519 AAAANobodys key'`, readFileSync(FORGET, "utf8"));
+    const forget = () =>
+      machine.run(`sh -s -- '${KEY}' 'ssh-ed25519 AAAANobodys key'`, readFileSync(REVOKE_SCRIPT_PATH, "utf8"));
     const { code, text } = await forget();
     assert.deepEqual(
       [code, text.split("\n").sort()],
       [0, ["", ...["jd", "ops", "root"].map((user) => `${user}: revoked the old SSH key`)]],
     );
-    assert.equal(await keysOf("jd"), OTHER);
+    assert.equal(await keysOf("jd"), OTHER_KEY);
     assert.equal(await keysOf("ops"), "");
     assert.equal(await keysOf("root"), "");
     assert.equal(await machine.output("stat -c '%a %U' /srv/jd/.ssh/authorized_keys"), "600 jd");
@@ -109,12 +110,12 @@ describe("authorizing SSH users and revoking their keys", () => {
     assert.deepEqual([await logsIn(old), await logsIn(now)], [true, false]);
     await run(`sh -s -- debian '${now.publicKey}'`, SCRIPT);
     assert.deepEqual([await logsIn(old), await logsIn(now)], [true, true]);
-    await run(`sh -s -- '${old.publicKey}'`, readFileSync(FORGET, "utf8"));
+    await run(`sh -s -- '${old.publicKey}'`, readFileSync(REVOKE_SCRIPT_PATH, "utf8"));
     assert.deepEqual([await logsIn(old), await logsIn(now)], [false, true]);
   });
 
   test("refuses a service account and leaves it unchanged", async () => {
-    const { code, stderr } = await letIn("www-data");
+    const { code, stderr } = await authorizeUser("www-data");
     assert.equal(code, 1);
     assert.match(stderr, /www-data already exists and cannot log in \(its shell is \/usr\/sbin\/nologin\)/);
     assert.equal(await machine.output("test -e /etc/sudoers.d/ha-cluster-www-data && echo there || echo none"), "none");
@@ -124,7 +125,7 @@ describe("authorizing SSH users and revoking their keys", () => {
     await machine.output(
       "echo 'held ALL=(ALL) PASSWD:ALL' >/etc/sudoers.d/zz-held && chmod 0440 /etc/sudoers.d/zz-held",
     );
-    const { code, stderr } = await letIn("held");
+    const { code, stderr } = await authorizeUser("held");
     assert.equal(code, 1);
     assert.match(stderr, /held cannot run sudo without a password\. Check \/etc\/sudoers and \/etc\/sudoers\.d/);
   });

@@ -38,7 +38,7 @@ describe("operators' SSH keys", () => {
   };
 
   /** Returns the operators whose keys can log in as the stack's SSH user. */
-  async function letIn(): Promise<string[]> {
+  async function listAuthorizedOperators(): Promise<string[]> {
     const options = "-o BatchMode=yes -o IdentitiesOnly=yes -o StrictHostKeyChecking=no -o LogLevel=ERROR";
     const said = await machine.output(
       `for name in ann bob carl; do ! ssh ${options} -i /root/$name ${USER}@${ADDRESS} true 2>/dev/null || echo $name; done`,
@@ -47,10 +47,10 @@ describe("operators' SSH keys", () => {
   }
 
   test("pushed keys work in addition to manually authorized keys", async () => {
-    assert.deepEqual(await letIn(), ["carl"]);
+    assert.deepEqual(await listAuthorizedOperators(), ["carl"]);
     const { code, text } = await push("ann", "bob");
     assert.equal(code, 0, text);
-    assert.deepEqual(await letIn(), ["ann", "bob", "carl"]);
+    assert.deepEqual(await listAuthorizedOperators(), ["ann", "bob", "carl"]);
   });
 
   test("a removed key is rejected, but its open session continues", async () => {
@@ -60,7 +60,7 @@ describe("operators' SSH keys", () => {
     await machine.output(`until [ -e ~${USER}/here ]; do sleep 0.1; done`);
     const { code, text } = await push("bob");
     assert.equal(code, 0, text);
-    assert.deepEqual(await letIn(), ["bob", "carl"]);
+    assert.deepEqual(await listAuthorizedOperators(), ["bob", "carl"]);
     await machine.output(`rm ~${USER}/here`);
     assert.equal(await session, "whole");
   });
@@ -71,7 +71,7 @@ describe("operators' SSH keys", () => {
   test("removing all keys restores sshd's original configuration", async () => {
     const { code, text } = await push();
     assert.equal(code, 0, text);
-    assert.deepEqual(await letIn(), ["carl"]);
+    assert.deepEqual(await listAuthorizedOperators(), ["carl"]);
     assert.equal(await machine.output("ls /etc/ssh/sshd_config.d /etc/ssh | grep -e ha-cluster -e keys || :"), "");
   });
 
@@ -96,7 +96,7 @@ describe("operators' SSH keys", () => {
     const { code, text } = await push("ann");
     assert.equal(code, 1);
     assert.match(text, /sshd ignores[^]*must begin with "Include[^]*The previous files were restored and applied/);
-    assert.deepEqual(await letIn(), ["carl"]);
+    assert.deepEqual(await listAuthorizedOperators(), ["carl"]);
   });
 });
 
@@ -113,7 +113,7 @@ describe("sshd's connection limits", () => {
   after(() => site.close());
 
   /** Counts how many of 40 connections get an SSH banner while another address holds 140 idle connections. */
-  const greeted = (): Promise<string> =>
+  const countSshBanners = (): Promise<string> =>
     machine.output(`perl -MIO::Socket::INET -e '
       my $from = sub { IO::Socket::INET->new(PeerAddr => "${ADDRESS}:22", LocalAddr => $_[0]) or die "$@" };
       my @idle = map { $from->("${ADDRESS}") } 1 .. 140;
@@ -123,14 +123,14 @@ describe("sshd's connection limits", () => {
       print "$count\\n"'`);
 
   test("140 idle connections from one address block other clients only until the limits are pushed", async () => {
-    assert.ok(Number(await greeted()) < 40);
+    assert.ok(Number(await countSshBanners()) < 40);
     const { code, text } = await machine.push(
       "app-server",
       "files",
       bundleFiles([SSHD_LIMITS, ...updateExclusionFiles()]),
     );
     assert.equal(code, 0, text);
-    assert.equal(await greeted(), "40");
+    assert.equal(await countSshBanners(), "40");
     const settings = await machine.output("/usr/sbin/sshd -T");
     for (const line of ["passwordauthentication no", "kbdinteractiveauthentication no", "x11forwarding no"])
       assert.ok(settings.includes(`${line}\n`), line);

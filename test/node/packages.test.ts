@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { assertDone, certificate, files, footprint, secretsWith } from "./harness/load-balancers";
+import {
+  assertDone,
+  generateCertificate,
+  BALANCER_BUNDLES,
+  snapshotBalancer,
+  balancerSecretsBundle,
+} from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { repacked } from "./harness/repository";
+import { repackAndPurgeScript } from "./harness/repository";
 import { Site } from "./harness/site";
 
 let site: Site;
@@ -12,23 +18,27 @@ let machine: Machine;
 before(async () => {
   site = Site.open();
   machine = await site.boot("lb2", ["external", "internal"]);
-  await machine.output(`${repacked("haproxy")}rm -rf /etc/haproxy\n! command -v haproxy >/dev/null`);
+  await machine.output(`${repackAndPurgeScript("haproxy")}rm -rf /etc/haproxy\n! command -v haproxy >/dev/null`);
 });
 after(() => site.close());
 
 test("a missing package is installed without starting its daemon on the default configuration", async () => {
-  const result = await machine.push("load-balancer", "secrets", secretsWith(await certificate(machine, "www")));
+  const result = await machine.push(
+    "load-balancer",
+    "secrets",
+    balancerSecretsBundle(await generateCertificate(machine, "www")),
+  );
   assertDone(result);
   assert.match(result.stdout, /installed haproxy \(/);
   assert.equal(await machine.output("journalctl -q -o cat -u haproxy | grep -c Started || :"), "0");
   assert.equal(await machine.output("test -e /usr/sbin/policy-rc.d && echo there || echo gone"), "gone");
 
-  assertDone(await machine.push("load-balancer", "files", files.lb2));
-  assert.match(await footprint(machine), /haproxy\.cfg/);
+  assertDone(await machine.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
+  assert.match(await snapshotBalancer(machine), /haproxy\.cfg/);
 });
 
 /** Takes an fcntl lock, as apt and dpkg do (flock(1) would not block them). Returns a function that releases it. */
-async function hold(lock: string): Promise<() => Promise<string>> {
+async function holdLock(lock: string): Promise<() => Promise<string>> {
   const unit = `holder-of-${lock.replaceAll("/", "-")}`;
   const program = `import fcntl, signal
 lock = open("${lock}", "w")
@@ -50,9 +60,9 @@ test("a push waits for the apt and dpkg locks, and reports that it is waiting", 
     { path: "/var/lib/dpkg/lock-frontend", words: /dpkg frontend lock/ },
   ];
   await machine.output("dpkg --remove haproxy >/dev/null 2>&1");
-  const held = await Promise.all(locks.map(async ({ path, words }) => ({ words, release: await hold(path) })));
+  const held = await Promise.all(locks.map(async ({ path, words }) => ({ words, release: await holdLock(path) })));
   let ended = false;
-  const pushing = machine.push("load-balancer", "files", files.lb2).finally(() => (ended = true));
+  const pushing = machine.push("load-balancer", "files", BALANCER_BUNDLES.lb2).finally(() => (ended = true));
   for (const { words, release } of held) {
     await until(
       `the push's apt log to match ${String(words)}`,
@@ -72,7 +82,7 @@ test("an unavailable package fails the push with apt's error, and an existing po
   await machine.output(
     "dpkg --purge --force-depends nftables >/dev/null 2>&1; printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d",
   );
-  const result = await machine.push("load-balancer", "files", files.lb2.replaceAll("lb2", "lb9"));
+  const result = await machine.push("load-balancer", "files", BALANCER_BUNDLES.lb2.replaceAll("lb2", "lb9"));
   assert.notEqual(result.code, 0);
   assert.match(result.stderr, /Unable to locate package nftables|no installation candidate/);
   assert.match(result.stderr, /fix apt on this server/);

@@ -1,44 +1,44 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { App } from "./harness/app";
-import { edit } from "./harness/bundles";
-import { droppedAt } from "./harness/cloud-ports";
-import { connected, keptAlive, type Talk, talk } from "./harness/handovers";
+import { SlowAppServer } from "./harness/app";
+import { replaceOrThrow } from "./harness/bundles";
+import { countDroppedPackets } from "./harness/cloud-ports";
+import { waitForConnection, startKeepAliveClient, type EchoStream, startEchoStream } from "./harness/handovers";
 import {
-  Client,
+  ExternalClient,
   assertDone,
-  beginAt,
-  certificate,
-  secretsWith,
+  ensureInitialMaster,
+  generateCertificate,
+  balancerSecretsBundle,
   untilDrained,
   untilMaster,
-  vips,
+  listHeldVips,
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { RENDERED_APP, RENDERED_VIPS, rendered } from "./harness/rendered";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered";
 import { Site } from "./harness/site";
 
 const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
-const INTERNAL = "198.51.100.200";
+const INTERNAL_VIP = "198.51.100.200";
 
 let site: Site;
 let lb1: Machine, lb2: Machine, lb3: Machine;
-let client: Client;
-let app: App;
+let client: ExternalClient;
+let app: SlowAppServer;
 
 before(async () => {
   site = Site.open({ cloud: true });
-  client = Client.on(site);
-  app = await App.on(site, RENDERED_APP);
+  client = ExternalClient.create(site);
+  app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS);
   const boot = (name: string) => site.boot(name, ["external", "internal"]);
   [lb1, lb2, lb3] = await Promise.all([boot("lb1"), boot("lb2"), boot("lb3")]);
-  const secrets = secretsWith(await certificate(lb1, "www"));
-  const files = rendered().map(alsoInside);
+  const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
+  const files = renderBalancerBundles().map(withInternalListener);
   for (const [index, machine] of [lb1, lb2, lb3].entries()) {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
     assertDone(await machine.push("load-balancer", "files", files[index]!));
   }
-  await beginAt(lb1, [lb2, lb3], RENDERED_VIPS);
+  await ensureInitialMaster(lb1, [lb2, lb3], RENDERED_VIPS);
 });
 after(() => {
   app.stop();
@@ -46,63 +46,63 @@ after(() => {
 });
 
 /** Also serves HTTP on the internal VIP, as a stand-in for a database. */
-function alsoInside(text: string): string {
+function withInternalListener(text: string): string {
   return [
-    ["/etc/ha-cluster/listeners 0644 root:root\n", `$&${INTERNAL} 80\n`],
+    ["/etc/ha-cluster/listeners 0644 root:root\n", `$&${INTERNAL_VIP} 80\n`],
     ['        iifname "lo" accept\n', '$&        iifname "eth1" tcp dport 80 accept\n'],
-    ["    bind 203.0.113.48:80 transparent\n", `$&    bind ${INTERNAL}:80 transparent\n`],
-    ["ip saddr . tcp sport { ", `$&${INTERNAL} . 80, `],
-    ["ip daddr . tcp dport { ", `$&${INTERNAL} . 80, `],
-    ["ip daddr { ", `$&${INTERNAL}, `],
-  ].reduce((edited, [old, now]) => edit(edited, old!, now!.replace("$&", old!)), text);
+    ["    bind 203.0.113.48:80 transparent\n", `$&    bind ${INTERNAL_VIP}:80 transparent\n`],
+    ["ip saddr . tcp sport { ", `$&${INTERNAL_VIP} . 80, `],
+    ["ip daddr . tcp dport { ", `$&${INTERNAL_VIP} . 80, `],
+    ["ip daddr { ", `$&${INTERNAL_VIP}, `],
+  ].reduce((edited, [old, now]) => replaceOrThrow(edited, old!, now!.replace("$&", old!)), text);
 }
 
-const talks = () => [
-  ...HOSTS.map((host) => talk(host, (...command) => client.inside(...command))),
-  talk(INTERNAL, (...command) => ["ip", ["netns", "exec", `${site.name}-app`, ...command]]),
+const openStreamingConnections = () => [
+  ...HOSTS.map((host) => startEchoStream(host, (...command) => client.wrapCommand(...command))),
+  startEchoStream(INTERNAL_VIP, (...command) => ["ip", ["netns", "exec", `${site.name}-app`, ...command]]),
 ];
 
-const mark = (machine: Machine) => machine.output("touch /run/ha-cluster/maintenance");
-const unmark = (machine: Machine) => machine.output("rm /run/ha-cluster/maintenance");
-const goOn = (held: Talk[]) => Promise.all(held.map(({ goesOn }) => goesOn()));
+const startMaintenance = (machine: Machine) => machine.output("touch /run/ha-cluster/maintenance");
+const endMaintenance = (machine: Machine) => machine.output("rm /run/ha-cluster/maintenance");
+const waitForMoreTraffic = (held: EchoStream[]) => Promise.all(held.map(({ waitForProgress }) => waitForProgress()));
 
 test("connections survive handovers although port security drops packets of unknown connections", async () => {
-  const held = talks();
-  const { port, kept } = keptAlive(client);
-  await connected(lb1, port);
+  const held = openStreamingConnections();
+  const { port, outcome } = startKeepAliveClient(client);
+  await waitForConnection(lb1, port);
   const downloads = HOSTS.map((host) => client.get(`http://${host}/download`, 60));
-  await goOn(held);
-  await mark(lb1);
+  await waitForMoreTraffic(held);
+  await startMaintenance(lb1);
   await untilMaster(lb2, RENDERED_VIPS);
   for (const body of await Promise.all(downloads)) assert.equal(body.length, 80_000);
-  assert.equal(await kept, "answered over 2");
+  assert.equal(await outcome, "answered over 2");
 
-  await unmark(lb1);
-  await goOn(held);
-  await mark(lb2);
+  await endMaintenance(lb1);
+  await waitForMoreTraffic(held);
+  await startMaintenance(lb2);
   // The VIPs must not return to lb1, which is still draining.
   await untilMaster(lb3, RENDERED_VIPS);
-  await goOn(held);
+  await waitForMoreTraffic(held);
   for (const { end } of held) end();
   const silences = await Promise.all(held.map(({ outcome }) => outcome));
   assert.ok(
     silences.every((silence) => Number(silence) < 2000),
     silences.join(", "),
   );
-  assert.deepEqual(await vips(lb1, RENDERED_VIPS), []);
-  await unmark(lb2);
+  assert.deepEqual(await listHeldVips(lb1, RENDERED_VIPS), []);
+  await endMaintenance(lb2);
   for (const machine of [lb1, lb2]) await untilDrained(machine);
 });
 
 test("relayed connections are reset instead of hanging when the VIPs return to their load balancer", async () => {
-  const held = talks();
-  await goOn(held);
-  await mark(lb3);
+  const held = openStreamingConnections();
+  await waitForMoreTraffic(held);
+  await startMaintenance(lb3);
   await untilMaster(lb1, RENDERED_VIPS);
-  await goOn(held);
-  await unmark(lb3);
-  await mark(lb2);
-  await mark(lb1);
+  await waitForMoreTraffic(held);
+  await endMaintenance(lb3);
+  await startMaintenance(lb2);
+  await startMaintenance(lb1);
   await untilMaster(lb3, RENDERED_VIPS);
   const back = Date.now();
   // End any connection that hangs, so that it reports how long it was stalled.
@@ -110,5 +110,5 @@ test("relayed connections are reset instead of hanging when the VIPs return to t
   const outcomes = await Promise.all(held.map(({ outcome }) => outcome));
   assert.deepEqual(outcomes, ["ECONNRESET", "ECONNRESET", "ECONNRESET"]);
   assert.ok(Date.now() - back < 10_000);
-  assert.notEqual(droppedAt(site, "lb3-0"), 0);
+  assert.notEqual(countDroppedPackets(site, "lb3-0"), 0);
 });

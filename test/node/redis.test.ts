@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { lostWrites } from "../monitors/writes";
+import { countLostWrites } from "../monitors/writes";
 import { assertDone } from "./harness/databases";
-import { Redis } from "./harness/redis";
+import { RedisCluster } from "./harness/redis";
 import { Site } from "./harness/site";
-import { ALL, DERIVED } from "./harness/stores";
+import { ALL_SERVERS, TEST_SECRETS } from "./harness/stores";
 
 let site: Site;
-let redis: Redis;
+let redis: RedisCluster;
 let writer: number;
 
 /** Other test files run in parallel, and can stall a server for longer than the default `downAfter`. */
@@ -15,54 +15,58 @@ const downAfter = 4000;
 
 before(async () => {
   site = Site.open();
-  redis = await Redis.build(site, { downAfter });
-  writer = await redis.writer();
-  assert.equal(await redis.ask("SET first kept"), "OK");
+  redis = await RedisCluster.build(site, { downAfter });
+  writer = await redis.waitForWriter();
+  assert.equal(await redis.runCommand("SET first kept"), "OK");
 });
 afterEach(async () => {
-  writer = await redis.writer();
-  assert.equal(await redis.ask("GET first"), "kept");
+  writer = await redis.waitForWriter();
+  assert.equal(await redis.runCommand("GET first"), "kept");
 });
 after(() => site.close());
 
 test("applications cannot change the writer, the health check user cannot read data, and no password is exposed", async () => {
-  assert.match(await redis.ask("REPLICAOF NO ONE"), /^NOPERM/);
-  assert.match(await redis.ask("PUBLISH __sentinel__:hello me"), /^NOPERM/);
-  assert.match(await redis.ask(`EVAL "return redis.call('publish', '__sentinel__:hello', 'me')" 0`), /^(NOPERM|ERR)/);
-  assert.equal(await redis.ask("PUBLISH news me"), "0");
-  assert.match(await redis.ask("--user check GET first"), /^NOPERM/);
-  assert.match(await redis.ask("--user peer GET first"), /WRONGPASS/);
+  assert.match(await redis.runCommand("REPLICAOF NO ONE"), /^NOPERM/);
+  assert.match(await redis.runCommand("PUBLISH __sentinel__:hello me"), /^NOPERM/);
+  assert.match(
+    await redis.runCommand(`EVAL "return redis.call('publish', '__sentinel__:hello', 'me')" 0`),
+    /^(NOPERM|ERR)/,
+  );
+  assert.equal(await redis.runCommand("PUBLISH news me"), "0");
+  assert.match(await redis.runCommand("--user check GET first"), /^NOPERM/);
+  assert.match(await redis.runCommand("--user peer GET first"), /WRONGPASS/);
   const open = await redis.servers[1]!.output(
     "journalctl -q; ps axww; runuser -u nobody -- grep -rs . /var/lib/redis /etc/*ha-cluster /var/lib/ha-cluster || :",
   );
   assert.match(open, /min-replicas-to-write/);
-  for (const whose of ["clients", "peers"] as const) assert.ok(!open.includes(DERIVED.storePassword("redis", whose)));
+  for (const whose of ["clients", "peers"] as const)
+    assert.ok(!open.includes(TEST_SECRETS.storePassword("redis", whose)));
   assert.match(assertDone(await redis.push(1)).stdout, /nothing to change/);
 });
 
 test("rotating the passwords under load loses no write", async (t) => {
-  await redis.accept(1, 2);
+  await redis.acceptPasswordVersions(1, 2);
   redis.version = 2;
-  const lost = await lostWrites(t, "redis", redis.client, async () => {
-    for (const at of ALL) await redis.pushSecrets(at);
-    assert.equal(await redis.ask("PING", 1), "PONG");
-    await redis.accept();
+  const lost = await countLostWrites(t, "redis", redis.runAsClient, async () => {
+    for (const at of ALL_SERVERS) await redis.pushSecrets(at);
+    assert.equal(await redis.runCommand("PING", 1), "PONG");
+    await redis.acceptPasswordVersions();
   });
   assert.equal(lost, 0);
-  assert.match(await redis.ask("PING", 1), /WRONGPASS/);
-  assert.match(await redis.ask("PUBLISH __sentinel__:hello me"), /^NOPERM/);
-  assert.equal(await redis.ask("PUBLISH news me"), "0");
+  assert.match(await redis.runCommand("PING", 1), /WRONGPASS/);
+  assert.match(await redis.runCommand("PUBLISH __sentinel__:hello me"), /^NOPERM/);
+  assert.equal(await redis.runCommand("PUBLISH news me"), "0");
 });
 
 test("a server whose memory is nearly full causes a warning", async () => {
   const replica = redis.servers[(writer + 1) % 3]!;
   assert.equal(await replica.output("/opt/ha-cluster/store-warnings.sh"), "");
-  await redis.tell(replica, "CONFIG SET maxmemory 1mb");
+  await redis.runAdminCommand(replica, "CONFIG SET maxmemory 1mb");
   assert.match(
     await replica.output("/opt/ha-cluster/store-warnings.sh"),
     /^Redis memory usage is .* of 1.00M, .* => set a larger/,
   );
-  await redis.tell(replica, "CONFIG SET maxmemory 100mb");
+  await redis.runAdminCommand(replica, "CONFIG SET maxmemory 100mb");
 });
 
 test("a server refuses to stop while a peer is down, and a push restarts that peer", async () => {
@@ -76,17 +80,17 @@ test("a server refuses to stop while a peer is down, and a push restarts that pe
 
 test("changing a setting restarts the servers one at a time, and loses no write", async (t) => {
   redis.keys = { downAfter, cache: true };
-  const lost = await lostWrites(t, "redis", redis.client, async () => {
+  const lost = await countLostWrites(t, "redis", redis.runAsClient, async () => {
     assert.match(assertDone(await redis.push(writer)).stdout, /is the writer now/);
-    for (const at of ALL) assertDone(await redis.push(at));
+    for (const at of ALL_SERVERS) assertDone(await redis.push(at));
   });
   assert.equal(lost, 0);
-  assert.match(await redis.ask("INFO memory"), /maxmemory:[1-9][^]*maxmemory_policy:allkeys-lru/);
+  assert.match(await redis.runCommand("INFO memory"), /maxmemory:[1-9][^]*maxmemory_policy:allkeys-lru/);
 });
 
 test("an empty replacement for the writer copies the existing data, even if it is permitted to bootstrap", async () => {
   redis.servers[writer]!.powerOff();
-  const fresh = await redis.make(writer, "store-new");
+  const fresh = await redis.createServer(writer, "store-new");
   await fresh.output("/opt/ha-cluster/store-founding.sh");
   assertDone(await redis.push(writer));
   assert.match(await fresh.output("cat /var/lib/redis/redis.conf"), /^replicaof .*\nreplica-priority 100$/m);

@@ -4,52 +4,60 @@ import { after, before, test } from "node:test";
 import { join } from "node:path";
 import { ROOT } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
-import { type App, bootApp, filesBefore, GROUP, letServeSample, pushApp, STRANGER } from "./harness/apps";
+import {
+  type App,
+  bootApp,
+  legacyAppBundle,
+  APP_GROUP,
+  allowSampleApp,
+  pushApp,
+  NON_PEER_ADDRESS,
+} from "./harness/apps";
 import { assertDone, assertRefused } from "./harness/databases";
 import type { Machine } from "./harness/machine";
-import { type Result, must, run } from "./harness/shell";
+import { type ShellResult, runSyncOrThrow, run } from "./harness/shell";
 import { Site } from "./harness/site";
 
-const [FOUNDER, SECOND, THIRD] = GROUP;
+const [FIRST, SECOND, THIRD] = APP_GROUP;
 const PORT = 9201;
 
 let site: Site;
-let founder: Machine;
+let first: Machine;
 let second: Machine;
 let third: Machine;
-let stranger: string;
-let made = 3;
+let nonPeerNamespace: string;
+let bootCount = 3;
 
 before(async () => {
   site = Site.open();
-  [founder, second, third] = await Promise.all([
-    bootApp(site, "app1", FOUNDER),
+  [first, second, third] = await Promise.all([
+    bootApp(site, "app1", FIRST),
     bootApp(site, "app2", SECOND),
     bootApp(site, "app3", THIRD),
   ]);
-  stranger = site.addNamespace("other", ["internal"]);
-  must("ip", "-n", stranger, "addr", "add", `${STRANGER}/26`, "dev", "eth0");
+  nonPeerNamespace = site.addNamespace("other", ["internal"]);
+  runSyncOrThrow("ip", "-n", nonPeerNamespace, "addr", "add", `${NON_PEER_ADDRESS}/26`, "dev", "eth0");
 });
 after(() => site.close());
 
 /** Simulates a server that Pulumi recreates, with the same address and an empty disk. */
-async function remade(machine: Machine, node: App): Promise<Machine> {
+async function recreateServer(machine: Machine, node: App): Promise<Machine> {
   machine.powerOff();
-  made += 1;
-  return bootApp(site, `app${made}`, node);
+  bootCount += 1;
+  return bootApp(site, `app${bootCount}`, node);
 }
 
-const MARK = "ls /var/lib/ha-cluster/may-serve-sample 2>/dev/null || :";
-const LEFT = "ls -A /srv/app 2>/dev/null || :";
-const RUNNING = "readlink /srv/app/current";
-const SECTION = /, see\ndocs\/recover\.md of ha-cluster, "A new server cannot get a release"\./;
+const SHOW_SAMPLE_MARKER = "ls /var/lib/ha-cluster/may-serve-sample 2>/dev/null || :";
+const LIST_APP_FOLDER = "ls -A /srv/app 2>/dev/null || :";
+const SHOW_CURRENT_RELEASE = "readlink /srv/app/current";
+const DOCS_REFERENCE = /, see\ndocs\/recover\.md of ha-cluster, "A new server cannot get a release"\./;
 
 const mainPid = (machine: Machine): Promise<string> => machine.output("systemctl show -p MainPID --value app");
 const health = (machine: Machine, { internal, port }: App): Promise<string> =>
   machine.output(`/opt/ha-cluster/ask.sh http ${internal} ${port} /healthz`);
 
 /** Asserts that HAProxy could not connect to the application. */
-async function assertServesNobody(machine: Machine, { port }: App): Promise<void> {
+async function assertNotServing(machine: Machine, { port }: App): Promise<void> {
   assert.equal(await machine.output(`ss -Hltn 'sport = :${port}'`), "");
   assert.equal(await machine.output("systemctl is-active app || :"), "inactive");
 }
@@ -60,11 +68,11 @@ async function deploy(machine: Machine, name: string, make: string): Promise<voi
 ln -sfn releases/${name} /srv/app/next && mv -T /srv/app/next /srv/app/current && systemctl reload app`);
 }
 
-const says = (release: string): string =>
+const writeAppScript = (release: string): string =>
   `printf '%s\\n' 'def application(environ, start):' '    start("200 OK", [])' '    return [b"${release}"]' >wsgi.py`;
 
 /** Creates files with every attribute that a copy could lose. */
-const ODD = `mkdir -m 2775 shared && chgrp www-data shared && mkdir -m 0700 empty
+const CREATE_UNUSUAL_FILES = `mkdir -m 2775 shared && chgrp www-data shared && mkdir -m 0700 empty
 head -c 3000000 /dev/urandom >'shared/with blanks, ä and "quotes"' && chown www-data:www-data shared/*
 echo secret >key && chmod 0640 key && chgrp www-data key && echo root >roots && chmod 0600 roots
 ln -s shared/none dangling && ln -s /etc/shadow outside && ln -s shared inside && ln wsgi.py hard
@@ -77,17 +85,17 @@ find . -printf '%P %y %m %u:%g %T@ %l\\n' | sed 's/\\.[0-9]* / /' | sort
 find . -type f -exec sha256sum {} + | sort -k 2`);
 
 /** Keeps interrupting the release transfers that this machine sends. */
-const cut = (machine: Machine): Promise<string> =>
+const interruptTransfers = (machine: Machine): Promise<string> =>
   machine.output("systemd-run -q --unit=cutter sh -c 'while :; do pkill -KILL -x gzip; sleep 0.05; done'");
-const heal = (machine: Machine): Promise<string> => machine.output("systemctl stop cutter");
+const restoreTransfers = (machine: Machine): Promise<string> => machine.output("systemctl stop cutter");
 
 /** Requests the release as a server of another group. */
-const asked = ({ internal }: App): Promise<Result> =>
+const requestAsNonPeer = ({ internal }: App): Promise<ShellResult> =>
   run([
     "ip",
     "netns",
     "exec",
-    stranger,
+    nonPeerNamespace,
     "sh",
     join(ROOT, "core/scripts/push/ask.sh"),
     "http",
@@ -99,65 +107,65 @@ const asked = ({ internal }: App): Promise<Result> =>
 
 test("a push fails with each peer's reason if no peer provides a release and the sample is not allowed", async () => {
   const refused = await pushApp(second, SECOND);
-  assertRefused(refused, /this server has no release, and cannot copy one from a peer in its group/, SECTION);
-  for (const { internal } of [FOUNDER, THIRD]) {
+  assertRefused(refused, /this server has no release, and cannot copy one from a peer in its group/, DOCS_REFERENCE);
+  for (const { internal } of [FIRST, THIRD]) {
     assert.ok(refused.stderr.includes(`${internal}: cannot connect to port ${PORT}: Connection refused`), refused.text);
   }
-  await assertServesNobody(second, SECOND);
-  assert.equal(await second.output(LEFT), "");
+  await assertNotServing(second, SECOND);
+  assert.equal(await second.output(LIST_APP_FOLDER), "");
 });
 
 test("the permission to serve the sample survives a failed push, and is used only once", async () => {
-  assert.match(await letServeSample(founder), /may serve the sample application for its first deployment/);
-  await founder.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${FOUNDER.internal} ${PORT}`);
+  assert.match(await allowSampleApp(first), /may serve the sample application for its first deployment/);
+  await first.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${FIRST.internal} ${PORT}`);
   await until(
     "the conflicting process to listen",
-    () => founder.output(`ss -Hltn 'sport = :${PORT}'`),
+    () => first.output(`ss -Hltn 'sport = :${PORT}'`),
     (said) => said !== "",
   );
-  const failed = await pushApp(founder, FOUNDER);
+  const failed = await pushApp(first, FIRST);
   assert.match(failed.stderr, /app-release\.socket failed to start(.*\n)*.*previous files were restored/);
-  await founder.output("systemctl stop squatter");
-  assert.doesNotMatch(await founder.output(LEFT), /current/);
-  assert.notEqual(await founder.output(MARK), "");
+  await first.output("systemctl stop squatter");
+  assert.doesNotMatch(await first.output(LIST_APP_FOLDER), /current/);
+  assert.notEqual(await first.output(SHOW_SAMPLE_MARKER), "");
 
-  assert.match(assertDone(await pushApp(founder, FOUNDER)).stdout, /current to releases\/sample/);
-  assert.match(await health(founder, FOUNDER), /"server":"dev-app-dc3-1"/);
-  assert.equal(await founder.output(MARK), "");
-  assert.match(await letServeSample(founder), /has a release, and does not need the sample/);
-  assert.equal(await founder.output(MARK), "");
+  assert.match(assertDone(await pushApp(first, FIRST)).stdout, /current to releases\/sample/);
+  assert.match(await health(first, FIRST), /"server":"dev-app-dc3-1"/);
+  assert.equal(await first.output(SHOW_SAMPLE_MARKER), "");
+  assert.match(await allowSampleApp(first), /has a release, and does not need the sample/);
+  assert.equal(await first.output(SHOW_SAMPLE_MARKER), "");
 });
 
 test("the other servers of a new group also serve the sample", async () => {
   assert.match(
     assertDone(await pushApp(second, SECOND)).stdout,
-    new RegExp(`the sample application, which ${FOUNDER.internal}`),
+    new RegExp(`the sample application, which ${FIRST.internal}`),
   );
-  assert.equal(await second.output(RUNNING), "releases/sample");
+  assert.equal(await second.output(SHOW_CURRENT_RELEASE), "releases/sample");
   assert.match(assertDone(await pushApp(second, SECOND)).stdout, /nothing to change/);
 });
 
 test("a new server copies a peer's release exactly, and prefers it to another peer's sample", async () => {
-  await deploy(second, "42", `${says("42")}\n${ODD}`);
+  await deploy(second, "42", `${writeAppScript("42")}\n${CREATE_UNUSUAL_FILES}`);
   assert.match(
     assertDone(await pushApp(third, THIRD)).stdout,
     new RegExp(`release: copied releases/42 from ${SECOND.internal}`),
   );
   assert.equal(await health(third, THIRD), "42");
-  assert.equal(await third.output(RUNNING), "releases/42");
+  assert.equal(await third.output(SHOW_CURRENT_RELEASE), "releases/42");
   // The setuid bit is cleared, because it would let the application become root.
   const given = (await listing(second, "42")).replace("tool f 4755", "tool f 755");
   assert.equal(await listing(third, "42"), given);
   assert.match(given, /outside l 777 root:root \d+ \/etc\/shadow/);
   assert.match(given, /shared d 2775 root:www-data/);
-  assert.deepEqual((await third.output(LEFT)).split("\n"), ["current", "releases"]);
+  assert.deepEqual((await third.output(LIST_APP_FOLDER)).split("\n"), ["current", "releases"]);
 });
 
 test("the release service rejects non-peers, and closes stalled connections", async () => {
-  await second.output(`nft insert rule inet ha_cluster input ip saddr ${STRANGER} tcp dport ${PORT} accept`);
-  const refused = await asked(SECOND);
+  await second.output(`nft insert rule inet ha_cluster input ip saddr ${NON_PEER_ADDRESS} tcp dport ${PORT} accept`);
+  const refused = await requestAsNonPeer(SECOND);
   assert.deepEqual([refused.code, refused.stdout], [1, ""]);
-  assert.match(refused.stderr, new RegExp(`403 .*${STRANGER} is no neighbour of this server`, "s"));
+  assert.match(refused.stderr, new RegExp(`403 .*${NON_PEER_ADDRESS} is no neighbour of this server`, "s"));
 
   const held = third.run(
     `bash -c 'for i in 3 4 5 6; do eval "exec $i<>/dev/tcp/${SECOND.internal}/${PORT}"; done; touch /run/held; sleep 20'`,
@@ -176,42 +184,42 @@ test("the release service rejects non-peers, and closes stalled connections", as
 
 test("a recreated bootstrap server copies the release, and an interrupted transfer leaves no partial copy", async () => {
   for (const machine of [second, third]) {
-    await deploy(machine, "43", `${says("43")}\nhead -c 30000000 /dev/urandom >large`);
-    await cut(machine);
+    await deploy(machine, "43", `${writeAppScript("43")}\nhead -c 30000000 /dev/urandom >large`);
+    await interruptTransfers(machine);
   }
-  founder = await remade(founder, FOUNDER);
-  const refused = await pushApp(founder, FOUNDER);
-  assertRefused(refused, SECTION);
+  first = await recreateServer(first, FIRST);
+  const refused = await pushApp(first, FIRST);
+  assertRefused(refused, DOCS_REFERENCE);
   for (const { internal } of [SECOND, THIRD]) {
     const words = `${internal}: its release releases/43 did not come whole, only \\d+ bytes`;
     assert.match(refused.stderr, new RegExp(words));
   }
-  await assertServesNobody(founder, FOUNDER);
-  assert.equal(await founder.output(LEFT), "");
+  await assertNotServing(first, FIRST);
+  assert.equal(await first.output(LIST_APP_FOLDER), "");
 
-  for (const machine of [second, third]) await heal(machine);
-  const push = pushApp(founder, FOUNDER);
+  for (const machine of [second, third]) await restoreTransfers(machine);
+  const push = pushApp(first, FIRST);
   await until(
     "the download to start",
-    () => founder.run("test -s /srv/app/.ha-cluster-taken.tar.gz"),
+    () => first.run("test -s /srv/app/.ha-cluster-taken.tar.gz"),
     ({ code }) => code === 0,
   );
-  await founder.output("systemctl kill -s KILL 'run-*.service'");
+  await first.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await push).code, 0);
-  assert.doesNotMatch(await founder.output(LEFT), /current/);
-  assert.match(assertDone(await pushApp(founder, FOUNDER)).stdout, /current to releases\/43/);
-  assert.equal(await health(founder, FOUNDER), "43");
-  assert.equal(await listing(founder, "43"), await listing(second, "43"));
-  assert.deepEqual((await founder.output(LEFT)).split("\n"), ["current", "releases"]);
+  assert.doesNotMatch(await first.output(LIST_APP_FOLDER), /current/);
+  assert.match(assertDone(await pushApp(first, FIRST)).stdout, /current to releases\/43/);
+  assert.equal(await health(first, FIRST), "43");
+  assert.equal(await listing(first, "43"), await listing(second, "43"));
+  assert.deepEqual((await first.output(LIST_APP_FOLDER)).split("\n"), ["current", "releases"]);
 });
 
 test("a copied release is discarded if it does not load or its push was killed, and the next push copies again", async () => {
-  for (const machine of [founder, second]) {
+  for (const machine of [first, second]) {
     await machine.output(`mkdir /srv/app/releases/44 && cd /srv/app/releases/44
 printf '%s\\n' 'import time' 'time.sleep(5)' 'import no_such_module' >wsgi.py
 ln -sfn releases/44 /srv/app/current`);
   }
-  third = await remade(third, THIRD);
+  third = await recreateServer(third, THIRD);
   const killed = pushApp(third, THIRD);
   await until(
     "the release to be linked",
@@ -222,32 +230,32 @@ ln -sfn releases/44 /srv/app/current`);
   assert.notEqual((await killed).code, 0);
   const failed = await pushApp(third, THIRD);
   assert.match(failed.stderr, /the release does not load:(.*\n)*.*no_such_module(.*\n)*.*previous files were restored/);
-  await assertServesNobody(third, THIRD);
-  assert.doesNotMatch(await third.output(`${LEFT}; ls /srv/app/releases`), /44|current/);
-  for (const machine of [founder, second]) await machine.output("ln -sfn releases/43 /srv/app/current");
+  await assertNotServing(third, THIRD);
+  assert.doesNotMatch(await third.output(`${LIST_APP_FOLDER}; ls /srv/app/releases`), /44|current/);
+  for (const machine of [first, second]) await machine.output("ln -sfn releases/43 /srv/app/current");
   assertDone(await pushApp(third, THIRD));
   assert.equal(await health(third, THIRD), "43");
 });
 
 test("a release outside /srv/app is not served to peers, and a manually linked release is kept", async () => {
-  for (const machine of [founder, second]) {
+  for (const machine of [first, second]) {
     await machine.output("cp -a /srv/app/releases/43 /opt/43 && ln -sfn /opt/43 /srv/app/current");
   }
-  third = await remade(third, THIRD);
+  third = await recreateServer(third, THIRD);
   assertRefused(
     await pushApp(third, THIRD),
     /409 |its release is \/opt\/43, and only a folder below \/srv\/app\/releases/,
   );
-  await third.output(`mkdir -p /srv/app/releases/mine && cd /srv/app/releases/mine && ${says("mine")}
+  await third.output(`mkdir -p /srv/app/releases/mine && cd /srv/app/releases/mine && ${writeAppScript("mine")}
 ln -s releases/mine /srv/app/current`);
   assertDone(await pushApp(third, THIRD));
   assert.equal(await health(third, THIRD), "mine");
 });
 
 test("a server deployed by an older version gets the release service without an application restart", async () => {
-  third = await remade(third, THIRD);
+  third = await recreateServer(third, THIRD);
   await third.output("mkdir -p /srv/app && ln -s releases/sample /srv/app/current");
-  assertDone(await pushApp(third, THIRD, filesBefore(THIRD)));
+  assertDone(await pushApp(third, THIRD, legacyAppBundle(THIRD)));
   const [pid, workers] = [await mainPid(third), `ps --no-headers -o pid --ppid ${await mainPid(third)}`];
   const before = await third.output(workers);
   assert.equal(await third.output(`ss -Hltn 'sport = :${PORT}'`), "");

@@ -11,45 +11,52 @@ import {
   returnToRotation,
 } from "../../operations/rotation/drain";
 import { listReachableBalancers, countOpenConnections, formatRotationTable } from "../../operations/rotation/messages";
-import { App } from "./harness/app";
-import { edit } from "./harness/bundles";
-import { Client, assertDone, beginAt, certificate, secretsWith, vips } from "./harness/load-balancers";
+import { SlowAppServer } from "./harness/app";
+import { replaceOrThrow } from "./harness/bundles";
+import {
+  ExternalClient,
+  assertDone,
+  ensureInitialMaster,
+  generateCertificate,
+  balancerSecretsBundle,
+  listHeldVips,
+} from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { RENDERED_APP, RENDERED_VIPS, rendered } from "./harness/rendered";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered";
 import { Site } from "./harness/site";
 
 const URL = "http://203.0.113.48";
-const [ONE, OTHER, THIRD] = ["dev-app-dc1-1", "dev-app-dc2-1", "dev-app-dc3-1"] as const;
-const [FIRST, NEXT] = ["dev-db-dc1", "dev-db-dc2"] as const;
+const [FIRST_APP, SECOND_APP, THIRD_APP] = ["dev-app-dc1-1", "dev-app-dc2-1", "dev-app-dc3-1"] as const;
+const [FIRST_DATABASE, SECOND_DATABASE] = ["dev-db-dc1", "dev-db-dc2"] as const;
 const DATABASES = ["198.51.100.213", "198.51.100.214"];
-const ONCE = { seconds: 0, force: false };
+const NO_WAIT = { seconds: 0, force: false };
 
 let site: Site;
 let lb1: Machine, lb2: Machine;
-let client: Client;
-let app: App;
-let hands: RotationActions;
-const said: string[] = [];
+let client: ExternalClient;
+let app: SlowAppServer;
+let actions: RotationActions;
+const messages: string[] = [];
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
-  app = await App.on(site, RENDERED_APP, "198.51.100.224", "198.51.100.225", ...DATABASES);
+  client = ExternalClient.create(site);
+  app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS, "198.51.100.224", "198.51.100.225", ...DATABASES);
   [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),
     site.boot("lb2", ["external", "internal"]),
   ]);
-  const secrets = secretsWith(await certificate(lb1, "www"));
-  const bundles = rendered();
+  const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
+  const bundles = renderBalancerBundles();
   for (const [index, machine] of [lb1, lb2].entries()) {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
     assertDone(await machine.push("load-balancer", "files", bundles[index]!));
   }
-  await beginAt(lb1, [lb2], RENDERED_VIPS);
-  hands = {
+  await ensureInitialMaster(lb1, [lb2], RENDERED_VIPS);
+  actions = {
     balancers: ["lb1", "lb2"],
-    ask: (name, words) => (name === "lb1" ? lb1 : lb2).run(`/opt/ha-cluster/rotation.sh ${words}`),
-    say: (text) => said.push(text),
+    runRotationScript: (name, words) => (name === "lb1" ? lb1 : lb2).run(`/opt/ha-cluster/rotation.sh ${words}`),
+    log: (text) => messages.push(text),
     signal: new AbortController().signal,
   };
   await until("all servers are up", statuses, (seen) => seen.join() === "UP,UP,UP,UP,UP,UP", { seconds: 30 });
@@ -59,22 +66,22 @@ after(() => {
   site.close();
 });
 
-function wish(server: string): DrainRecord {
+function createDrainRecord(server: string): DrainRecord {
   return { server, since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "-" };
 }
 
 /** Returns the status of the three application servers on each load balancer. */
 async function statuses(): Promise<string[]> {
-  const seen = await queryRotationStates(hands);
+  const seen = await queryRotationStates(actions);
   return [...seen.values()].flatMap((rotation) =>
-    [ONE, OTHER, THIRD].map((server) =>
-      typeof rotation === "string" ? rotation : rotation.places.find((each) => each.server === server)!.status,
+    [FIRST_APP, SECOND_APP, THIRD_APP].map((server) =>
+      typeof rotation === "string" ? rotation : rotation.backendServers.find((each) => each.server === server)!.status,
     ),
   );
 }
 
 /** Returns how many requests HAProxy has sent to a server since it started. */
-async function sent(machine: Machine, server: string): Promise<number> {
+async function countRequestsSent(machine: Machine, server: string): Promise<number> {
   const ask = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat'";
   return Number(await machine.output(`${ask} | awk -F, '$2 == "${server}" { print $8 }'`));
 }
@@ -83,34 +90,40 @@ async function sent(machine: Machine, server: string): Promise<number> {
  * Starts long-running requests until one reaches the first application server. Round robin guarantees no order, and
  * on a busy host the VIPs may have moved.
  */
-async function holdAtOne(context: TestContext): Promise<{ by: string; bodies: Promise<string>[] }> {
+async function holdRequestOnFirstApp(context: TestContext): Promise<{ by: string; bodies: Promise<string>[] }> {
   context.after(() => client.get(`${URL}/release`));
   const bodies: Promise<string>[] = [];
   while (bodies.length < 6) {
     bodies.push(client.get(`${URL}/held`, 300));
     const seen = await until(
       `${bodies.length} requests to be open`,
-      async () => listReachableBalancers(await queryRotationStates(hands)),
-      (all) => all.flatMap(([, { places }]) => places).reduce((sum, { open }) => sum + open, 0) === bodies.length,
+      async () => listReachableBalancers(await queryRotationStates(actions)),
+      (all) =>
+        all.flatMap(([, { backendServers }]) => backendServers).reduce((sum, { open }) => sum + open, 0) ===
+        bodies.length,
     );
-    const by = seen.find(([, rotation]) => countOpenConnections(rotation, ONE) > 0)?.[0];
+    const by = seen.find(([, rotation]) => countOpenConnections(rotation, FIRST_APP) > 0)?.[0];
     if (by) return { by, bodies };
   }
   assert.fail(
-    `none of six went to ${ONE}:\n${formatRotationTable(await queryRotationStates(hands), [ONE, OTHER, THIRD])}`,
+    `none of six went to ${FIRST_APP}:\n${formatRotationTable(await queryRotationStates(actions), [FIRST_APP, SECOND_APP, THIRD_APP])}`,
   );
 }
 
 test("a drain waits for open requests, and reports them if it times out", async (context) => {
-  const { by, bodies } = await holdAtOne(context);
-  assert.match(formatRotationTable(await queryRotationStates(hands), [ONE]), /^dev-app-dc1-1 .*up, 1 open/m);
-  assert.equal(await drainServers([wish(ONE)], ONCE, hands), false);
-  assert.match(said.join("\n"), new RegExp(`^dev-app-dc1-1: open connections: 1 through ${by}$`, "m"));
+  const { by, bodies } = await holdRequestOnFirstApp(context);
+  assert.match(formatRotationTable(await queryRotationStates(actions), [FIRST_APP]), /^dev-app-dc1-1 .*up, 1 open/m);
+  assert.equal(await drainServers([createDrainRecord(FIRST_APP)], NO_WAIT, actions), false);
+  assert.match(messages.join("\n"), new RegExp(`^dev-app-dc1-1: open connections: 1 through ${by}$`, "m"));
   await (by === "lb1" ? lb1 : lb2).output("systemctl reload haproxy");
-  assert.equal(await drainServers([wish(ONE)], ONCE, hands), false, "the old worker's open request must be counted");
-  const waits = drainServers([wish(ONE)], { ...ONCE, seconds: 30 }, hands);
+  assert.equal(
+    await drainServers([createDrainRecord(FIRST_APP)], NO_WAIT, actions),
+    false,
+    "the old worker's open request must be counted",
+  );
+  const waits = drainServers([createDrainRecord(FIRST_APP)], { ...NO_WAIT, seconds: 30 }, actions);
   assert.equal(await client.get(`${URL}/release`), "released");
-  assert.equal(await waits, true, said.join("\n"));
+  assert.equal(await waits, true, messages.join("\n"));
   for (const body of await Promise.all(bodies)) assert.match(body, /\nend\n$/);
 });
 
@@ -121,7 +134,11 @@ for (const [what, change] of [
   [
     "a push that changes haproxy.cfg",
     async () => {
-      const result = await lb1.push("load-balancer", "files", edit(rendered()[0], "retries ", "retries 1"));
+      const result = await lb1.push(
+        "load-balancer",
+        "files",
+        replaceOrThrow(renderBalancerBundles()[0], "retries ", "retries 1"),
+      );
       assertDone(result);
       assert.match(result.stdout, /haproxy: reloaded/);
     },
@@ -129,7 +146,11 @@ for (const [what, change] of [
   [
     "a push that is rolled back",
     async () => {
-      const bad = edit(rendered()[0], "frontend http-in\n", "frontend http-in\n    tcp-request connection reject\n");
+      const bad = replaceOrThrow(
+        renderBalancerBundles()[0],
+        "frontend http-in\n",
+        "frontend http-in\n    tcp-request connection reject\n",
+      );
       const result = await lb1.push("load-balancer", "files", bad);
       assert.match(result.stderr, /previous files were restored and applied/);
     },
@@ -144,7 +165,7 @@ for (const [what, change] of [
 ] as [string, () => Promise<unknown>][])
   test(`a drained server gets no requests after ${what}`, async () => {
     const before = await lb1.output("/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid");
-    const elsewhere = await sent(lb2, ONE);
+    const elsewhere = await countRequestsSent(lb2, FIRST_APP);
     await change();
     await until(
       "a new HAProxy worker to respond",
@@ -157,17 +178,20 @@ for (const [what, change] of [
       statuses,
       (seen) => seen.join() === "DRAIN,UP,UP,DRAIN,UP,UP",
     );
-    assert.equal(await sent(lb1, ONE), 0);
-    assert.equal(await sent(lb2, ONE), elsewhere);
+    assert.equal(await countRequestsSent(lb1, FIRST_APP), 0);
+    assert.equal(await countRequestsSent(lb2, FIRST_APP), elsewhere);
   });
 
 test("the last healthy server cannot be drained, and `ready` survives a restart", async () => {
-  assert.equal(await drainServers([wish(OTHER), wish(THIRD)], ONCE, hands), false);
-  assert.match(said.at(-2)!, /^lb1: no other server is up for web$/m);
-  assert.equal(await drainServers([wish(THIRD)], ONCE, hands), true, said.join("\n"));
-  const { code, stderr } = await lb1.run(`/opt/ha-cluster/rotation.sh drain ${OTHER} now ann -`);
+  assert.equal(
+    await drainServers([createDrainRecord(SECOND_APP), createDrainRecord(THIRD_APP)], NO_WAIT, actions),
+    false,
+  );
+  assert.match(messages.at(-2)!, /^lb1: no other server is up for web$/m);
+  assert.equal(await drainServers([createDrainRecord(THIRD_APP)], NO_WAIT, actions), true, messages.join("\n"));
+  const { code, stderr } = await lb1.run(`/opt/ha-cluster/rotation.sh drain ${SECOND_APP} now ann -`);
   assert.deepEqual([code, stderr], [3, "no other server is up for web\n"]);
-  assert.equal(await returnToRotation([ONE, THIRD], 30, hands), true, said.join("\n"));
+  assert.equal(await returnToRotation([FIRST_APP, THIRD_APP], 30, actions), true, messages.join("\n"));
   const up = "UP,UP,UP,UP,UP,UP";
   assert.equal((await statuses()).join(), up);
   await lb1.output("systemctl restart haproxy");
@@ -175,9 +199,9 @@ test("the last healthy server cannot be drained, and `ready` survives a restart"
 });
 
 test("a push that removes a server waits for that server's open requests", async (context) => {
-  const { by, bodies } = await holdAtOne(context);
-  const [machine, text] = by === "lb1" ? [lb1, rendered()[0]] : [lb2, rendered()[1]];
-  const without = text.replaceAll(new RegExp(`^ +server ${ONE} .*\n`, "gm"), "");
+  const { by, bodies } = await holdRequestOnFirstApp(context);
+  const [machine, text] = by === "lb1" ? [lb1, renderBalancerBundles()[0]] : [lb2, renderBalancerBundles()[1]];
+  const without = text.replaceAll(new RegExp(`^ +server ${FIRST_APP} .*\n`, "gm"), "");
   let over = false;
   const push = machine.push("load-balancer", "files", without).finally(() => (over = true));
   await until(
@@ -209,29 +233,38 @@ test("draining a database node closes its sessions, so that two nodes never rece
   try {
     const connect =
       "timeout 20 perl -MIO::Socket::INET -e '$| = 1; $s = IO::Socket::INET->new(\"198.51.100.200:3306\"); print while sysread($s, $_, 99)'";
-    const master = (await vips(lb1, RENDERED_VIPS)).length > 0 ? lb1 : lb2;
+    const master = (await listHeldVips(lb1, RENDERED_VIPS)).length > 0 ? lb1 : lb2;
     const places = (server: string) => async () =>
-      [...(await queryRotationStates(hands)).values()].every(
+      [...(await queryRotationStates(actions)).values()].every(
         (seen) =>
-          typeof seen !== "string" && seen.places.some((each) => each.server === server && /^UP/.test(each.status)),
+          typeof seen !== "string" &&
+          seen.backendServers.some((each) => each.server === server && /^UP/.test(each.status)),
       );
-    for (const server of [FIRST, NEXT]) await until(`${server} is up`, places(server), Boolean);
+    for (const server of [FIRST_DATABASE, SECOND_DATABASE]) await until(`${server} is up`, places(server), Boolean);
     const session = master.run(connect);
     await until(
       "a session on the first database node",
-      () => queryRotationStates(hands),
-      (seen) => /up, 1 open/.test(formatRotationTable(seen, [FIRST])),
+      () => queryRotationStates(actions),
+      (seen) => /up, 1 open/.test(formatRotationTable(seen, [FIRST_DATABASE])),
     );
-    assert.equal(await drainServers([wish(FIRST)], { ...ONCE, seconds: 10 }, hands), true, said.join("\n"));
+    assert.equal(
+      await drainServers([createDrainRecord(FIRST_DATABASE)], { ...NO_WAIT, seconds: 10 }, actions),
+      true,
+      messages.join("\n"),
+    );
     assert.deepEqual((await session).stdout, DATABASES[0]);
     const next = master.run(connect);
     await until(
       "a session on the second database node",
-      () => queryRotationStates(hands),
-      (seen) => /up, 1 open/.test(formatRotationTable(seen, [NEXT])),
+      () => queryRotationStates(actions),
+      (seen) => /up, 1 open/.test(formatRotationTable(seen, [SECOND_DATABASE])),
     );
-    assert.equal(await returnToRotation([FIRST], 10, hands), true);
-    assert.equal(await drainServers([wish(NEXT)], { ...ONCE, seconds: 10 }, hands), true, said.join("\n"));
+    assert.equal(await returnToRotation([FIRST_DATABASE], 10, actions), true);
+    assert.equal(
+      await drainServers([createDrainRecord(SECOND_DATABASE)], { ...NO_WAIT, seconds: 10 }, actions),
+      true,
+      messages.join("\n"),
+    );
     assert.equal((await next).stdout, DATABASES[1]);
   } finally {
     database.stdin.end();

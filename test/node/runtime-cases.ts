@@ -12,12 +12,12 @@ import { DATABASE_PASSWORD_FILE } from "../../core/render/app/environment";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { RELEASES } from "../support/releases";
 import { dualStack, specOf } from "../support/specs";
-import { bootApp, letServeSample } from "./harness/apps";
+import { bootApp, allowSampleApp } from "./harness/apps";
 import { assertDone } from "./harness/databases";
 import type { Machine } from "./harness/machine";
-import type { Result } from "./harness/shell";
+import type { ShellResult } from "./harness/shell";
 import { Site } from "./harness/site";
-import { followsItsMachine } from "./harness/sizes";
+import { assertScalesWithServer } from "./harness/runtime-scaling";
 
 /** Contains every character that is special in a quoted value of an environment file. */
 const GREETING = `it's "so" \\ $HOME \`x\` #1`;
@@ -35,16 +35,16 @@ let database: Machine;
  * Declares the same tests for every runtime, each on its own machine.
  * @param fullSuite the runtimes that also get the slow tests, which need several restarts
  */
-export function tryRuntimes(deep: readonly string[]): void {
-  before(begin);
+export function testRuntimes(fullSuite: readonly string[]): void {
+  before(startDatabase);
   after(() => site.close());
   test("every runtime has test releases", () => {
     assert.deepEqual(Object.keys(RELEASES).sort(), Object.keys(RUNTIMES).sort());
   });
-  Object.keys(RUNTIMES).forEach((runtime, index) => tryRuntime(runtime, index, deep.includes(runtime)));
+  Object.keys(RUNTIMES).forEach((runtime, index) => testRuntime(runtime, index, fullSuite.includes(runtime)));
 }
 
-async function begin(): Promise<void> {
+async function startDatabase(): Promise<void> {
   site = Site.open();
   database = await site.boot("db1", ["internal"]);
   await database.output(`ip addr add ${DATABASE}/26 dev eth0 && ip addr add ${BALANCER}/26 dev eth0
@@ -53,9 +53,9 @@ systemctl start mariadb
 mariadb -e "CREATE DATABASE app; GRANT ALL ON app.* TO app@'%' IDENTIFIED BY '${PASSWORD}'"`);
 }
 
-function tryRuntime(runtime: string, index: number, deep: boolean): void {
+function testRuntime(runtime: string, index: number, fullSuite: boolean): void {
   describe(`an application in ${runtime}`, () => {
-    const { says, broken } = RELEASES[runtime]!;
+    const { responding, broken } = RELEASES[runtime]!;
     const spec = specOf(
       dualStack({
         internal: { cidr: "198.51.100.0/24", vip: DATABASE },
@@ -72,17 +72,17 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
     const url = `http://${node.internal}:${node.port}`;
     let app: Machine;
 
-    const push = (capacity = node.capacity): Promise<Result> =>
+    const push = (capacity = node.capacity): Promise<ShellResult> =>
       app.push(
         "app-server",
         "files",
         bundleFiles(appServerFiles(planned, { ...node, capacity }, readNodeFiles().samples)),
       );
-    const ask = (path: string, options = ""): Promise<string> =>
+    const request = (path: string, options = ""): Promise<string> =>
       database.output(
         `curl -s --interface ${BALANCER} --max-time 20 -w ' %{http_code}' -H 'X-Real-IP: ${CLIENT}' ${options} ${url}${path}`,
       );
-    const release = (name: string, files: Record<string, string>): Promise<string> =>
+    const installRelease = (name: string, files: Record<string, string>): Promise<string> =>
       app.output(
         Object.entries(files)
           .map(([path, text]) => {
@@ -92,32 +92,32 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
           .join(""),
       );
 
-    const run = (name: string): Promise<Result> => app.run(`/opt/ha-cluster/switch-release.sh ${name}`);
+    const switchRelease = (name: string): Promise<ShellResult> => app.run(`/opt/ha-cluster/switch-release.sh ${name}`);
 
     before(async () => {
       app = await bootApp(site, `app-${runtime}`, node);
       assertDone(
         await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password: PASSWORD }, { TOKEN }))),
       );
-      await letServeSample(app);
+      await allowSampleApp(app);
       assertDone(await push());
     });
 
     test("the sample reports the client's address and stores rows in the database", async () => {
-      assert.match(await ask("/healthz"), /"server":"dev-app-dc3-1".* 200$/s);
-      const [, answer] = /^(.*) 200$/s.exec(await ask("/"))!;
+      assert.match(await request("/healthz"), /"server":"dev-app-dc3-1".* 200$/s);
+      const [, answer] = /^(.*) 200$/s.exec(await request("/"))!;
       const visit = JSON.parse(answer!) as { client: { realIp: string }; database: { written: string; read: string } };
       assert.equal(visit.client.realIp, CLIENT);
       assert.match(visit.database.written, /^visit-/);
       assert.equal(visit.database.read, visit.database.written);
-      assert.match(await ask(`/rows/${runtime}`), /no such row.* 404$/s);
-      assert.match(await ask(`/rows/${runtime}`, "-X POST"), /"writtenBy":\{[^}]*"server":"dev-app-dc3-1".* 201$/s);
-      assert.match(await ask(`/rows/${runtime}`), /"token":"\w+".* 200$/s);
-      assert.match(await ask("/rows/a%20row"), / 400$/);
+      assert.match(await request(`/rows/${runtime}`), /no such row.* 404$/s);
+      assert.match(await request(`/rows/${runtime}`, "-X POST"), /"writtenBy":\{[^}]*"server":"dev-app-dc3-1".* 201$/s);
+      assert.match(await request(`/rows/${runtime}`), /"token":"\w+".* 200$/s);
+      assert.match(await request("/rows/a%20row"), / 400$/);
       await database.output("systemctl stop mariadb");
-      assert.match(await ask(`/rows/${runtime}`), /the database does not answer.* 503$/s);
+      assert.match(await request(`/rows/${runtime}`), /the database does not answer.* 503$/s);
       await database.output("systemctl start mariadb");
-      assert.match(await ask(`/rows/${runtime}`), / 200$/);
+      assert.match(await request(`/rows/${runtime}`), / 200$/);
     });
 
     test("the sample keeps only the newest 100,000 rows", async () => {
@@ -126,21 +126,21 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         "INSERT INTO ha_cluster_rows (token, server, datacenter, written) SELECT seq, '', '', NOW() - INTERVAL 1 DAY - INTERVAL seq SECOND FROM seq_1_to_100500",
       );
       const writes = async (): Promise<string> => {
-        assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
+        assert.equal((await request("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
         return sql("SELECT COUNT(*), SUM(token = '1'), SUM(token = '100500') FROM ha_cluster_rows");
       };
       await until("the oldest rows to be deleted", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
       await sql("TRUNCATE ha_cluster_rows");
     });
 
-    if (deep)
+    if (fullSuite)
       test("scales to the cores and memory that the server has at startup", () =>
-        followsItsMachine(app, runtime, () => ask("/")));
+        assertScalesWithServer(app, runtime, () => request("/")));
 
-    if (deep)
+    if (fullSuite)
       test("reads a rotated password from a file without a restart, and can switch back to the variable", async () => {
         const reading = { ...node, readsPasswordFile: true as const };
-        const told = async (password: string, as: PlannedAppServer): Promise<string> => {
+        const pushPassword = async (password: string, as: PlannedAppServer): Promise<string> => {
           await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
           return assertDone(
             await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password }, { TOKEN }, as))),
@@ -148,21 +148,21 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         };
         const files = bundleFiles(appServerFiles(planned, reading, readNodeFiles().samples));
         const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
-        await told(PASSWORD, reading);
+        await pushPassword(PASSWORD, reading);
         assertDone(await app.push("app-server", "files", files));
         const before = await main();
         assert.doesNotMatch(await app.output(`cat /proc/${before}/environ`), /DATABASE_PASSWORD=/);
         assert.match((await app.run(`runuser -u nobody cat ${DATABASE_PASSWORD_FILE}`)).stderr, /Permission denied/);
-        await told("the next one", reading);
-        assert.match(await ask("/"), / 200$/);
+        await pushPassword("the next one", reading);
+        assert.match(await request("/"), / 200$/);
         assertDone(await app.push("app-server", "files", files));
         assert.equal(await main(), before);
 
-        await told(PASSWORD, node);
+        await pushPassword(PASSWORD, node);
         await app.output(`test -e ${DATABASE_PASSWORD_FILE}`);
         assertDone(await push());
         await app.output(`test ! -e ${DATABASE_PASSWORD_FILE}`);
-        assert.match(await ask("/"), / 200$/);
+        assert.match(await request("/"), / 200$/);
       });
 
     test("receives custom environment variables and secrets verbatim", async () => {
@@ -176,7 +176,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
       // php-fpm is a separate service, and its process title overwrites /proc/PID/environ.
       const script = "/srv/app/releases/sample/variables.php";
       await app.output(`cat >${script} <<'END'\n<?php echo getenv("GREETING"), "\\n", getenv("TOKEN");\nEND\n`);
-      assert.equal(await ask("/variables.php"), `${GREETING}\n${TOKEN} 200`);
+      assert.equal(await request("/variables.php"), `${GREETING}\n${TOKEN} 200`);
       await app.output(`rm ${script}`);
     });
 
@@ -191,87 +191,87 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
         t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
         if (unit === AGENT_DAEMON.unit) continue; // the agent runs no application code
-        const [most, pid] = await Promise.all(
+        const [memoryMax, pid] = await Promise.all(
           ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
         );
-        assert.ok(Number(most) < totalmem(), `${unit} has MemoryMax=${most!}`);
+        assert.ok(Number(memoryMax) < totalmem(), `${unit} has MemoryMax=${memoryMax!}`);
         assert.match(await app.output(`cat /proc/${pid!}/limits`), /^Max open files +\d{5}/m);
       }
     });
 
     test("finishes open requests before switching releases, and serves the new release after a reboot", async () => {
-      await release("one", says({ word: "one", slow: 4 }));
-      await release("two", says({ word: "two" }));
-      assertDone(await run("one"));
-      assert.equal(await ask("/"), "one 200");
-      const slow = ask("/slow");
+      await installRelease("one", responding({ word: "one", slow: 4 }));
+      await installRelease("two", responding({ word: "two" }));
+      assertDone(await switchRelease("one"));
+      assert.equal(await request("/"), "one 200");
+      const slow = request("/slow");
       await until(
         "the slow request to connect",
         () => app.output(`ss -Htn state established 'sport = :${node.port}'`),
-        (said) => said !== "",
+        (output) => output !== "",
       );
-      assert.match(assertDone(await run("two")).stdout, /switched from releases\/one to releases\/two/);
+      assert.match(assertDone(await switchRelease("two")).stdout, /switched from releases\/one to releases\/two/);
       assert.equal(await slow, "one 200");
-      assert.equal(await ask("/"), "two 200");
+      assert.equal(await request("/"), "two 200");
 
       app.powerOff();
       await app.powerOn();
       await until(
         "the application to respond after the reboot",
-        () => ask("/").catch(String),
-        (said) => said === "two 200",
+        () => request("/").catch(String),
+        (output) => output === "two 200",
         { seconds: 30 },
       );
     });
 
-    if (deep)
+    if (fullSuite)
       test("never exposes clients to a release that fails its health check", async () => {
-        await release("bad", says({ word: "bad", status: 500 }));
-        const asking = database.output(
+        await installRelease("bad", responding({ word: "bad", status: 500 }));
+        const requestLoop = database.output(
           `rm -f /run/enough; until [ -e /run/enough ]; do
 curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; done | sort | uniq -c`,
         );
-        const refused = await run("bad");
+        const refused = await switchRelease("bad");
         await database.output("touch /run/enough");
         assert.match(
           refused.stderr,
           /fails its health check: 500 (.*\n)*.*rolled back to releases\/two, which is serving again/,
         );
-        const answers = (await asking).split("\n").map((line) => line.trim().replace(/^\d+ ?/, ""));
+        const answers = (await requestLoop).split("\n").map((line) => line.trim().replace(/^\d+ ?/, ""));
         assert.deepEqual(answers.sort(), ["", "two"]);
       });
 
     // This test is slow for Java, because only starting Tomcat reveals the error.
-    if (deep || runtime !== "java") {
+    if (fullSuite || runtime !== "java") {
       test("reports why a release does not load, and keeps serving the previous one", async () => {
-        await release("broken", broken);
-        const refused = await run("broken");
+        await installRelease("broken", broken);
+        const refused = await switchRelease("broken");
         assert.equal(refused.code, 1, refused.text);
         assert.match(
           refused.stderr,
           /(the release does not load:\n|fails its health check: 404 ).*(no_such|parse error).*rolled back to releases\/two, which is serving again/is,
         );
-        assert.equal(await ask("/"), "two 200");
+        assert.equal(await request("/"), "two 200");
         assert.match(assertDone(await push()).stdout, /nothing to change/);
       });
     }
 
-    if (deep)
+    if (fullSuite)
       test("handles the configured number of concurrent requests", async () => {
         const { fixed } = RUNTIMES[runtime]!;
         const [processes, threads] = fixed === "threads" ? [30, 1] : fixed === "processes" ? [1, 30] : [5, 6];
         assertDone(await push({ processes, threads }));
-        await release("wide", says({ word: "wide", slow: 60 }));
-        assertDone(await run("wide"));
+        await installRelease("wide", responding({ word: "wide", slow: 60 }));
+        assertDone(await switchRelease("wide"));
         await database.output(
           `for each in $(seq 29); do curl -s --interface ${BALANCER} ${url}/slow >/dev/null 2>&1 & done`,
         );
         await until(
           "all workers but one to be busy",
           () => app.output(`ss -Htn state established 'sport = :${node.port}' | wc -l`),
-          (said) => said === "29",
+          (output) => output === "29",
         );
-        assert.equal(await ask("/"), "wide 200");
+        assert.equal(await request("/"), "wide 200");
       });
   });
 }

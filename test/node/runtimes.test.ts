@@ -1,3 +1,3 @@
-import { tryRuntimes } from "./runtime-cases";
+import { testRuntimes } from "./runtime-cases";
 
-tryRuntimes(["python"]);
+testRuntimes(["python"]);

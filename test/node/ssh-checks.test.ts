@@ -18,12 +18,12 @@ import { Site } from "./harness/site";
 import { parseDeployedState } from "../../core/diff/parseState";
 
 const ADDRESS = "198.51.100.222";
-const ROOT = "of-the-tests-9xQ7-32-long-Lm4P-fGh2";
+const ROOT_SECRET = "of-the-tests-9xQ7-32-long-Lm4P-fGh2";
 
 describe("read-only checks over SSH before a change", () => {
   const folder = temporaryFolder();
   const { PATH = "" } = process.env;
-  const secrets = new DerivedSecrets(ROOT);
+  const secrets = new DerivedSecrets(ROOT_SECRET);
   let site: Site;
   let machine: Machine;
   let hostKey: string;
@@ -49,7 +49,7 @@ describe("read-only checks over SSH before a change", () => {
   });
 
   test("detects the server's SSH key version when the state has a revoked one", async () => {
-    const raw = dualStack({ rootSecret: ROOT, secretVersions: { sshKey: 2 } });
+    const raw = dualStack({ rootSecret: ROOT_SECRET, secretVersions: { sshKey: 2 } });
     const connection = { host: ADDRESS, user: "debian", hostKey, privateKey: secrets.clientKey(1).privateKey };
     const cluster = { urn: "urn:pulumi:dev::ha-cluster::x::cluster", type: "ha-cluster:index:Cluster" };
     const deployment: ExportedDeployment = {

@@ -8,11 +8,11 @@ import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/h
 import { renderTakeoverSettings } from "../../core/render/existing";
 import { renderHaproxy } from "../../core/render/haproxy";
 import { renderKeepalived } from "../../core/render/keepalived";
-import { Hosts, hostsPlan } from "./harness/hosts";
+import { ExistingHosts, planExistingHosts } from "./harness/hosts";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
-const PLAN = hostsPlan(false);
+const PLAN = planExistingHosts(false);
 const NODE = PLAN.loadBalancers.find(({ hostname }) => hostname === "lb1")!;
 const HAPROXY = "/etc/haproxy/haproxy.cfg";
 const KEEPALIVED = "/etc/keepalived/keepalived.conf";
@@ -27,7 +27,7 @@ async function readConfig(): Promise<HostConfig> {
   return parseHostConfig(stdout)!;
 }
 
-async function lost(): Promise<string[]> {
+async function listLostRules(): Promise<string[]> {
   const rules = findLostRules(PLAN, { name: "lb1", config: await readConfig() });
   return rules.map(({ file, line, text }) => `${file}:${line}: ${text}`);
 }
@@ -39,7 +39,7 @@ async function write(path: string, text: string): Promise<void> {
 
 before(async () => {
   site = Site.open();
-  machine = (await Hosts.boot(site, [1])).get(NODE);
+  machine = (await ExistingHosts.boot(site, [1])).get(NODE);
 });
 after(() => site.close());
 
@@ -47,14 +47,14 @@ test("a host with Debian's stock files loses nothing", async () => {
   const { haproxy, stockFiles } = await readConfig();
   assert.ok(haproxy.some(({ text }) => text === "defaults"));
   assert.ok(stockFiles.includes("/etc/haproxy/errors/503.http"));
-  assert.deepEqual(await lost(), []);
+  assert.deepEqual(await listLostRules(), []);
 });
 
 test("of the stock lines, only an edited error page is listed", async () => {
   await machine.output(`printf 'frontend site\\n bind :80\\n' >>${HAPROXY}`);
-  assert.deepEqual(await lost(), []);
+  assert.deepEqual(await listLostRules(), []);
   await machine.output("echo sorry >>/etc/haproxy/errors/503.http");
-  assert.match((await lost()).join("\n"), /^\S+ errorfile 503 \S+$/);
+  assert.match((await listLostRules()).join("\n"), /^\S+ errorfile 503 \S+$/);
 });
 
 test("keepalived's includes and the -f options of haproxy.service are followed", async () => {
@@ -65,7 +65,7 @@ test("keepalived's includes and the -f options of haproxy.service are followed",
   await write(KEEPALIVED, "global_defs {\n include conf.d/*.conf\n include none/*\n}\ninclude {a,b}.conf\n");
   await write("/etc/keepalived/conf.d/a.conf", 'router_id a\ninclude "../mail"\n');
   await write("/etc/keepalived/mail", "smtp_server 192.0.2.25\n");
-  assert.deepEqual(await lost(), [
+  assert.deepEqual(await listLostRules(), [
     `${HAPROXY}:2: bind :9000`,
     "/etc/haproxy/conf.d/a.cfg:2: bind :9001",
     "/etc/keepalived/conf.d/../mail:1: smtp_server 192.0.2.25",
@@ -76,12 +76,12 @@ test("keepalived's includes and the -f options of haproxy.service are followed",
 test("after an interrupted run, the operator's files are checked and the generated ones are not", async () => {
   const adopted = await machine.run("/opt/ha-cluster/adopt.sh", renderTakeoverSettings(PLAN, NODE));
   assert.equal(adopted.code, 0, adopted.text);
-  const expected = await lost();
+  const expected = await listLostRules();
   await machine.output(`printf '\\n bind :9003\\n' >>${HAPROXY}`);
-  assert.ok((await lost()).includes(`${HAPROXY}:3: bind :9003`), "a rule added after the files were saved");
+  assert.ok((await listLostRules()).includes(`${HAPROXY}:3: bind :9003`), "a rule added after the files were saved");
   await write(HAPROXY, renderHaproxy(NODE.haproxy));
   await write(KEEPALIVED, renderKeepalived("lb1", NODE.syncGroup));
-  assert.deepEqual(await lost(), expected);
+  assert.deepEqual(await listLostRules(), expected);
 });
 
 test("a host that was taken over is not read", async () => {

@@ -3,34 +3,43 @@ import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import { formatUtc } from "../../operations/backup/list";
 import { requestFromClient } from "../../harness/http";
-import { applicationIn, loseWritersDatacenter } from "../lab/application";
+import { appShellIn, testWriterDatacenterOutage } from "../lab/application";
 import { localRepositoryScript } from "../../harness/packages";
 import { Fleet } from "../../clients/ssh/fleet";
 import { checkClusterHealth } from "../../operations/measure/health";
 import { until } from "../../clients/poll";
-import { upInSecret } from "../lab/storeAccess";
+import { upWithoutLeaks } from "../lab/storeAccess";
 import { drillWriter } from "../lab/runDrill";
-import { removeKeeper, startKeeper } from "../lab/backupHost";
+import { deleteBackupHost, createBackupHost } from "../lab/backupHost";
 import { removeLeftovers } from "../lab/leftovers";
-import { servers } from "../lab/deployedResources";
-import { cluster, done, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { snapshotServers } from "../lab/deployedResources";
+import {
+  cluster,
+  runCliOrFail,
+  INTERNAL_VIP,
+  lab,
+  openTestStack,
+  relaxedTimers,
+  stackFile,
+  runCli,
+} from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { moment } from "../support/nextSecond";
-import { lostWrites } from "../monitors/writes";
+import { waitForNextSecond } from "../support/nextSecond";
+import { countLostWrites } from "../monitors/writes";
 
 describe("a cluster with PostgreSQL", () => {
   const folder = temporaryFolder();
-  const file = stackFile().set("database", { engine: "postgresql", ...patient({ leaderTtl: 20 }) });
-  const opened = () => open(file, folder.path);
+  const file = stackFile().set("database", { engine: "postgresql", ...relaxedTimers({ leaderTtl: 20 }) });
+  const opened = () => openTestStack(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);
-  const clean = async () => new Verifier(await opened()).clean();
-  const asApplication = applicationIn("dc1");
-  const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
+  const clean = async () => new Verifier(await opened()).waitUntilClean();
+  const asApplication = appShellIn("dc1");
+  const runOnStack = async (name: string, ...words: string[]) => runCliOrFail(name, await opened(), ...words);
   const row = async (token: string, method = "GET") =>
     (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
-  const kept = async () => assert.equal(await row("first"), 200);
+  const assertFirstRowExists = async () => assert.equal(await row("first"), 200);
 
   before(() => removeLeftovers());
   after(async () => {
@@ -39,7 +48,7 @@ describe("a cluster with PostgreSQL", () => {
   });
 
   test("one run builds the cluster, and it passes verify and the drill's health check", async (t) => {
-    await upInSecret(await opened(), async () => [await asApplication("echo $DATABASE_PASSWORD")]);
+    await upWithoutLeaks(await opened(), async () => [await asApplication("echo $DATABASE_PASSWORD")]);
     await cluster.writeAndReadAcrossDatacenters("first");
     await clean();
     const fleet = await Fleet.open(await opened());
@@ -51,20 +60,23 @@ describe("a cluster with PostgreSQL", () => {
   test("a writer failover drill loses no write", async (t) => drillWriter(t, await opened(), "database"));
 
   test("the cluster survives a power failure in the writer's datacenter", async (t) =>
-    loseWritersDatacenter(t, await opened(), "postgresql"));
+    testWriterDatacenterOutage(t, await opened(), "postgresql"));
 
   test("rotating the password and enabling strict mode fails no write request", async (t) => {
     const [user, password] = (await asApplication("echo $DATABASE_USER $DATABASE_PASSWORD")).trim().split(" ");
     file.set("secretVersions", { databasePassword: 2 }).set("database.strict", true);
-    await unnoticed(t, () => up(), { path: "/" });
+    await withoutFailedRequests(t, () => up(), { path: "/" });
     const psql = `PGPASSWORD=${password!} psql -Xw -h $DATABASE_HOST -U ${user!} app -c '' 2>&1 || :`;
     assert.match(await asApplication(psql), /authentication failed/);
     assert.ok(!(await (await opened()).runOrThrow(["stack", "export", "--stack", "test"])).includes(password!));
   });
 
   test("replacing the node that bootstrapped the cluster loses no write", async (t) => {
-    assert.equal(await lostWrites(t, "postgresql", asApplication, () => does("replace", "--yes", "db-dc3")), 0);
-    await kept();
+    assert.equal(
+      await countLostWrites(t, "postgresql", asApplication, () => runOnStack("replace", "--yes", "db-dc3")),
+      0,
+    );
+    await assertFirstRowExists();
   });
 
   test("verify --repair detects and starts a stopped Patroni", async () => {
@@ -74,21 +86,21 @@ describe("a cluster with PostgreSQL", () => {
       fleet.close(),
     );
     assert.match(problems.join(), /test-db-dc3 is not a healthy cluster member/);
-    const drain = await verb("server", await opened(), "drain", "db-dc3");
+    const drain = await runCli("server", await opened(), "drain", "db-dc3");
     assert.match(drain.stderr, /elect their writer/);
-    assert.match(await does("verify", "--repair"), /PostgreSQL.*does not answer/s);
+    assert.match(await runOnStack("verify", "--repair"), /PostgreSQL.*does not answer/s);
   });
 
   test("all databases reboot in turn, and no write is lost", async (t) => {
     for (const name of cluster.databases) await lab.sshOrThrow(name, localRepositoryScript([]));
-    const patch = () => does("patch", "--reboot", "always", "--yes", "--only", "db-dc1", "db-dc2", "db-dc3");
-    assert.equal(await lostWrites(t, "postgresql", asApplication, patch), 0);
+    const patch = () => runOnStack("patch", "--reboot", "always", "--yes", "--only", "db-dc1", "db-dc2", "db-dc3");
+    assert.equal(await countLostWrites(t, "postgresql", asApplication, patch), 0);
     await clean();
   });
 
   test("a backup can be taken, tested and restored, and point-in-time recovery works", async (t) => {
-    const { keys, privateKey } = await startKeeper();
-    t.after(removeKeeper);
+    const { keys, privateKey } = await createBackupHost();
+    t.after(deleteBackupHost);
     file.set("backup", { ...keys, logDays: 1 });
     const stack = await opened();
     file.delete("backup");
@@ -96,7 +108,9 @@ describe("a cluster with PostgreSQL", () => {
     const where = ["--stack", "test", "--config-file", stack.options.configFile!];
     for (const [key, input] of Object.entries({ privateKey, password }))
       await stack.runOrThrow(["config", "set", "--secret", "--path", `ha-cluster:backup.${key}`, ...where], { input });
-    await unnoticed(t, () => upInSecret(stack, () => Promise.resolve([password, privateKey.split("\n")[3]!])));
+    await withoutFailedRequests(t, () =>
+      upWithoutLeaks(stack, () => Promise.resolve([password, privateKey.split("\n")[3]!])),
+    );
 
     const found = (token: string) =>
       until(
@@ -104,18 +118,18 @@ describe("a cluster with PostgreSQL", () => {
         () => row(token),
         (status) => status === 200,
       );
-    const [, id] = /^backup (\w{8}): taken/m.exec(await done("backup", stack, "now"))!;
+    const [, id] = /^backup (\w{8}): taken/m.exec(await runCliOrFail("backup", stack, "now"))!;
     assert.equal(await row("after-the-backup", "PUT"), 201);
-    const at = formatUtc(new Date((await moment()) * 1000));
+    const at = formatUtc(new Date((await waitForNextSecond()) * 1000));
     assert.equal(await row("a-mistake", "PUT"), 201);
-    assert.match(await done("backup", stack, "check"), /restored into a scratch instance/);
-    t.diagnostic(await done("restore", stack, "--at", at, "--yes"));
+    assert.match(await runCliOrFail("backup", stack, "check"), /restored into a scratch instance/);
+    t.diagnostic(await runCliOrFail("restore", stack, "--at", at, "--yes"));
     await found("after-the-backup");
     assert.equal(await row("a-mistake"), 404);
-    t.diagnostic(await done("restore", stack, "--from", id!, "--yes"));
+    t.diagnostic(await runCliOrFail("restore", stack, "--from", id!, "--yes"));
     await found("first");
     assert.equal(await row("after-the-backup"), 404);
-    await new Verifier(stack).clean();
+    await new Verifier(stack).waitUntilClean();
     await up();
   });
 
@@ -124,8 +138,8 @@ describe("a cluster with PostgreSQL", () => {
     file.delete("database.strict");
     file.set("datacenters", { dc1: {}, dc2: {} }).set("quorumRisk", risk).set("mayDelete", ["db-dc3"]);
     await up();
-    assert.equal((await servers()).size, 6);
-    await kept();
+    assert.equal((await snapshotServers()).size, 6);
+    await assertFirstRowExists();
     file.set("datacenters", { dc1: {}, dc2: {}, dc3: {} }).delete("quorumRisk").delete("mayDelete");
     await up();
     await clean();

@@ -8,7 +8,7 @@ import { withSecretVersions } from "../../core/diff/rootSecret";
 import { validate } from "../../core/config/validate";
 import { formatProblems, type Problem } from "../../core/config/problems";
 import { createPlan } from "../../core/plan/plan";
-import { dualStack, type Raw, specOf } from "./specs";
+import { dualStack, type RawStack, specOf } from "./specs";
 import { stateOf } from "./state";
 import { parseDeployedState } from "../../core/diff/parseState";
 
@@ -20,13 +20,13 @@ export const ALL_SECRETS = {
   sshPrivateKey: "an SSH key",
   vrrpPassword: "hunter2",
 };
-export const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
+export const ACCEPTED_QUORUM_RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
-export interface Case {
+export interface ChangeCase {
   /** The new stack file. The deployed state is built from `before`, which defaults to `dualStack()`. */
-  now: Raw;
+  now: RawStack;
   stack?: string;
-  before?: Raw;
+  before?: RawStack;
   state?: (resources: StateResource[]) => StateResource[];
   /** The pending operations that an interrupted run left in the state. */
   pending?: (resources: StateResource[]) => PendingOperation[];
@@ -38,32 +38,32 @@ export const withoutPort =
   (all: StateResource[]): StateResource[] =>
     all.filter(({ urn }) => !urn.endsWith(`Port::${name}`));
 
-export function found({
+export function findChangeProblems({
   now,
   stack = "dev",
   before = dualStack(),
   state = (all) => all,
   pending = () => [],
-}: Case): Problem[] {
+}: ChangeCase): Problem[] {
   const built = stateOf(createPlan(specOf(before)));
-  const standing = parseDeployedState(state(built), pending(built));
-  const { spec, problems } = validate(now, stack, deployedLayout(standing));
+  const deployed = parseDeployedState(state(built), pending(built));
+  const { spec, problems } = validate(now, stack, deployedLayout(deployed));
   if (!spec) throw new Error(formatProblems(problems, "test"));
-  const planned = withSecretVersions(createPlan(spec), SECRETS, standing);
+  const planned = withSecretVersions(createPlan(spec), SECRETS, deployed);
   const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
-  return checkDiff(planned, intent, SECRETS, standing, computeChange(planned, standing, intent));
+  return checkDiff(planned, intent, SECRETS, deployed, computeChange(planned, deployed, intent));
 }
 
 /** Declares a test that expects the change to be refused with exactly one problem, at `path`. */
-export function refuses(title: string, changed: Case, path: string, cause: RegExp, mend: RegExp): void {
+export function testRefusedChange(title: string, changed: ChangeCase, path: string, cause: RegExp, hint: RegExp): void {
   test(title, () => {
-    const problems = found(changed);
+    const problems = findChangeProblems(changed);
     assert.deepEqual(
       problems.map((problem) => problem.path),
       [path],
       formatProblems(problems, "change"),
     );
     assert.match(problems[0]!.cause, cause);
-    assert.match(problems[0]!.mend, mend);
+    assert.match(problems[0]!.hint, hint);
   });
 }

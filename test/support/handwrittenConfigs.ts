@@ -1,5 +1,5 @@
 /** Settings for three manually configured load balancers, like those in the article that the project is based on. */
-export interface HandMade {
+export interface HandwrittenSettings {
   vip: string;
   internalVip: string;
   /** The VRRP password, stored in plain text in keepalived.conf, as is common. */
@@ -18,14 +18,14 @@ export const STATS_PASSWORD = "stats-pw-of-the-tests";
 export const ACCESS_RULES = ["http-request deny if { path_beg /private }", `stats auth ops:${STATS_PASSWORD}`];
 
 /** The digests in the `acceptLostRules` line that a refusal prints. */
-export function digestsIn(output: string): string[] {
+export function parseLostRuleDigests(output: string): string[] {
   const list = /acceptLostRules: \[(.+?)\]/.exec(output)?.[1];
   if (list === undefined) throw new Error(`No acceptLostRules line in:\n${output}`);
   return list.split(", ");
 }
 
 /** Renders a keepalived.conf with a shared password, one router ID per network, `state EQUAL` and multicast. */
-export function theirKeepalived({ vip, internalVip, password }: HandMade): string {
+export function renderHandwrittenKeepalived({ vip, internalVip, password }: HandwrittenSettings): string {
   const instance = (name: string, device: string, id: number, address: string): string => `
 vrrp_instance ${name} {
      interface ${device}
@@ -51,7 +51,7 @@ vrrp_instance ${name} {
 ${instance("EXTERN", "eth0", 12, vip)}${instance("INTERN", "eth1", 13, internalVip)}`;
 }
 
-export function theirHaproxy({ vip, backends, certificate, hasAccessRules }: HandMade): string {
+export function renderHandwrittenHaproxy({ vip, backends, certificate, hasAccessRules }: HandwrittenSettings): string {
   const rules = hasAccessRules ? ACCESS_RULES.map((rule) => `    ${rule}\n`).join("") : "";
   const https = certificate === undefined ? "" : `    bind ${vip}:443 transparent ssl crt ${certificate}\n`;
   const servers = backends.map((backend, index) => `    server app${index + 1} ${backend} check\n`).join("");
@@ -78,12 +78,12 @@ ${servers}`;
  * Returns a script that prints the host state that ha-cluster must restore when it releases the host: files with their
  * modes, owners and checksums, unit states, kernel settings, and all addresses except the VIPs.
  */
-export function footprint(vips: readonly string[]): string {
-  const places = "etc opt var/lib/ha-cluster";
+export function hostSnapshotScript(vips: readonly string[]): string {
+  const directories = "etc opt var/lib/ha-cluster";
   const notVips = vips.map((vip) => `-e ' ${vip}/'`).join(" ");
   return [
     "cd /",
-    `find ${places} -xdev ! -type d -print0 2>/dev/null | sort -z | xargs -0 stat -c '%n %a %U:%G %s'`,
+    `find ${directories} -xdev ! -type d -print0 2>/dev/null | sort -z | xargs -0 stat -c '%n %a %U:%G %s'`,
     "find etc -xdev -type f -print0 | sort -z | xargs -0 sha256sum",
     "find etc/keepalived etc/haproxy etc/network -type d -printf '%p %m %u:%g\\n' | sort",
     "systemctl is-enabled haproxy keepalived nftables",

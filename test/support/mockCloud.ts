@@ -21,7 +21,7 @@ interface Image {
 
 export const BOOKWORM = { os_distro: "debian", os_version: "12" };
 export const TRIXIE = { os_distro: "debian", os_version: "13" };
-const FLAVORS: Record<string, number> = { "m1.small": 10, "m1.tiny": 1, "m1.medium": 20 };
+const FLAVOR_DISK_SIZES: Record<string, number> = { "m1.small": 10, "m1.tiny": 1, "m1.medium": 20 };
 
 export const SUBNETS = ["203.0.113.0/24", "2001:db8:45::/48"];
 
@@ -65,38 +65,38 @@ export const session = {
 } as unknown as CloudSession;
 
 /** Wraps a message in the verbose format in which the Pulumi engine reports provider errors. */
-export function asProvider(why: string): Error {
-  const details = `invocation of openstack:x/y:z returned an error: invoking openstack:x/y:z: 1 error occurred:\n\t* ${why}\n\n`;
+export function createProviderError(message: string): Error {
+  const details = `invocation of openstack:x/y:z returned an error: invoking openstack:x/y:z: 1 error occurred:\n\t* ${message}\n\n`;
   return Object.assign(new Error(details), { details });
 }
 
 export function answerInvoke(token: string, inputs: Record<string, unknown>): object {
   const name = String(inputs["name"]);
-  if (cloud.shut !== undefined) throw asProvider(cloud.shut);
-  const known = <T>(found: T | undefined): T => {
-    if (found === undefined) throw asProvider(`no ${name}`);
+  if (cloud.shut !== undefined) throw createProviderError(cloud.shut);
+  const requireFound = <T>(found: T | undefined): T => {
+    if (found === undefined) throw createProviderError(`no ${name}`);
     return found;
   };
   switch (token.split(":").at(-1)) {
     case "getImage":
-      return known(cloud.images[name]);
+      return requireFound(cloud.images[name]);
     case "getImageIds": {
       const wanted = Object.entries((inputs["properties"] ?? {}) as Record<string, string>);
-      const alike = Object.values(cloud.images).filter(({ properties = {} }) =>
+      const matching = Object.values(cloud.images).filter(({ properties = {} }) =>
         wanted.every(([key, value]) => properties[key] === value),
       );
-      return { ids: alike.map(({ id }) => id) };
+      return { ids: matching.map(({ id }) => id) };
     }
     case "getAvailabilityZones":
-      return { names: known(cloud.zones) };
+      return { names: requireFound(cloud.zones) };
     case "getInstanceV2":
-      return known(cloud.servers[String(inputs["id"])]);
+      return requireFound(cloud.servers[String(inputs["id"])]);
     case "getFlavor":
-      return { disk: known(FLAVORS[name]), vcpus: 2, ram: 1000 };
+      return { disk: requireFound(FLAVOR_DISK_SIZES[name]), vcpus: 2, ram: 1000 };
     case "getSubnet":
       assert.equal(inputs["networkId"], "id-of-external");
       return {
-        id: known(cloud.subnets.find((each) => each === inputs["cidr"])),
+        id: requireFound(cloud.subnets.find((each) => each === inputs["cidr"])),
         allocationPools: cloud.pools[String(inputs["cidr"])] ?? [],
       };
     case "getPortIds": {
@@ -107,7 +107,7 @@ export function answerInvoke(token: string, inputs: Record<string, unknown>): ob
     case "getPort":
       return Object.values(cloud.ports).find(({ id }) => id === inputs["portId"])!;
     case "getNetwork":
-      if (name === "nowhere") throw asProvider("Your query returned no results.");
+      if (name === "nowhere") throw createProviderError("Your query returned no results.");
       return { id: `id-of-${name}` };
     default:
       throw new Error(`The mock cloud does not implement ${token}`);
@@ -115,7 +115,7 @@ export function answerInvoke(token: string, inputs: Record<string, unknown>): ob
 }
 
 /** Makes the Pulumi runtime answer provider calls from {@link cloud}. */
-export const mocked = (): Promise<void> =>
+export const installCloudMocks = (): Promise<void> =>
   pulumi.runtime.setMocks({
     newResource: () => {
       throw new Error("The cloud checks must not create resources");
@@ -124,9 +124,9 @@ export const mocked = (): Promise<void> =>
   });
 
 /** Runs the cloud checks for a change to the stack file, and returns all problems. */
-export async function said(
+export async function findCloudProblems(
   changes: Parameters<typeof dualStack>[0],
-  state: StateResource[] = standing(),
+  state: StateResource[] = defaultClusterState(),
   open = (): Promise<CloudSession> => Promise.resolve(session),
   mayRepair: string[] = [],
 ): Promise<Problem[]> {
@@ -142,22 +142,22 @@ export async function said(
   ];
 }
 
-export function standing(): StateResource[] {
+export function defaultClusterState(): StateResource[] {
   return stateOf(createPlan(specOf(dualStack())));
 }
 
 /** Defines the images "debian-12" and "next" with the given properties. */
-export function images(debian12: Image["properties"], next: Image["properties"]): void {
+export function setMockImages(debian12: Image["properties"], next: Image["properties"]): void {
   cloud.images = {
     "debian-12": { id: "id-of-debian-12", ...(debian12 && { properties: debian12 }) },
     next: { id: "id-of-next", ...(next && { properties: next }) },
   };
 }
 
-export const paths = (problems: Problem[]): string[] => problems.map(({ path }) => path);
+export const problemPaths = (problems: Problem[]): string[] => problems.map(({ path }) => path);
 
 /** The port that holds a VIP. */
-export function reservation(address: string): StateResource {
+export function vipPortResource(address: string): StateResource {
   const type = "openstack:networking/port:Port";
   return {
     urn: `urn:pulumi:dev::ha-cluster::x$${type}::${vipPortName(address)}`,

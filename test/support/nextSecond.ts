@@ -1,13 +1,13 @@
 import { until } from "../../clients/poll";
 
 /** Waits for the next whole second and returns it, as a timestamp that separates earlier events from later ones. */
-export async function moment(): Promise<number> {
+export async function waitForNextSecond(): Promise<number> {
   const second = Math.floor(Date.now() / 1000) + 1;
   await until(
     "the next second to begin",
     () => Promise.resolve(Date.now()),
     (now) => now > second * 1000,
-    { every: 50 },
+    { intervalMs: 50 },
   );
   return second;
 }

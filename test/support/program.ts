@@ -10,10 +10,10 @@ import * as pulumi from "@pulumi/pulumi";
 import type { PendingOperation, StateResource } from "../../core/diff/deployed";
 import { answerInvoke, session } from "./mockCloud";
 import { temporaryFolder } from "./folder";
-import type { Raw } from "./specs";
+import type { RawStack } from "./specs";
 
 export interface Scenario {
-  config: Raw;
+  config: RawStack;
   isPreview?: boolean;
   state?: StateResource[];
   pending?: PendingOperation[];

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** How a test application responds to requests. */
-export interface Manner {
+export interface ResponseBehavior {
   word: string;
   /** The HTTP status of every response. Defaults to 200. */
   status?: number;
@@ -15,9 +15,9 @@ export interface Manner {
 type Files = Record<string, string>;
 
 /** For each runtime, a release that returns a fixed word for every request, and a release that fails to load. */
-export const RELEASES: Record<string, { says: (manner: Manner) => Files; broken: Files }> = {
+export const RELEASES: Record<string, { responding: (manner: ResponseBehavior) => Files; broken: Files }> = {
   python: {
-    says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
+    responding: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
       "wsgi.py": `import time
 def application(environ, start):
     time.sleep(${slow} if environ["PATH_INFO"] == "/slow" else ${seconds})
@@ -28,7 +28,7 @@ def application(environ, start):
     broken: { "wsgi.py": "import no_such_module\n" },
   },
   php: {
-    says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
+    responding: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
       "public/index.php": `<?php
 sleep($_SERVER["REQUEST_URI"] === "/slow" ? ${slow} : ${seconds});
 http_response_code(${status});
@@ -38,14 +38,14 @@ echo "${word}";
     broken: { "index.php": "<?php function (\n" },
   },
   rails: {
-    says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
+    responding: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
       "config.ru": `run ->(env) { sleep(env["PATH_INFO"] == "/slow" ? ${slow} : ${seconds}); [${status}, {}, ["${word}"]] }
 `,
     }),
     broken: { "config.ru": 'require "no_such_gem"\n' },
   },
   java: {
-    says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
+    responding: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
       "index.jsp": `<%@ page session="false" trimDirectiveWhitespaces="true" %><%
 Thread.sleep(request.getRequestURI().equals("/slow") ? ${slow}000 : ${seconds}000);
 response.setStatus(${status});

@@ -3,16 +3,16 @@ import type { StateResource } from "../../core/diff/deployed";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { createPlan } from "../../core/plan/plan";
 import { SECRETS } from "./changes";
-import { dualStack, type Raw, specOf } from "./specs";
+import { dualStack, type RawStack, specOf } from "./specs";
 import { stateOf } from "./state";
 import { parseDeployedState } from "../../core/diff/parseState";
 
 /** The IDs of all servers in the default dual-stack cluster. */
-export const ALL = managedServers(createPlan(specOf(dualStack()))).map(({ id }) => id);
+export const ALL_SERVER_IDS = managedServers(createPlan(specOf(dualStack()))).map(({ id }) => id);
 
 /** Compares a stack file with the deployed default cluster, and returns the change and its problems. */
-export function look(
-  now: Raw,
+export function diffAgainstDefault(
+  now: RawStack,
   cloud: CloudFacts = NO_CLOUD_FACTS,
   state: (all: StateResource[]) => StateResource[] = (all) => all,
 ) {
@@ -24,12 +24,12 @@ export function look(
   return { planned, standing, change, problems: checkDiff(planned, intent, SECRETS, standing, change, cloud) };
 }
 
-export function ids(change: Pick<Change, "replaced">): string[] {
+export function replacedServerIds(change: Pick<Change, "replaced">): string[] {
   return change.replaced.map(({ planned }) => planned.id);
 }
 
 /** A stack file that moves datacenters to the given availability zones. */
-export const moved = (zones: Record<string, string>, mayReplace: string[]): Raw =>
+export const stackWithZones = (zones: Record<string, string>, mayReplace: string[]): RawStack =>
   dualStack({
     datacenters: Object.fromEntries(
       ["dc1", "dc2", "dc3"].map((name) => [name, zones[name] === undefined ? {} : { availabilityZone: zones[name] }]),

@@ -5,7 +5,7 @@ import type { Spec } from "../../core/config/spec";
 import { Encrypted } from "../../core/base/encrypted";
 
 /** The unvalidated content of a stack file. */
-export type Raw = Record<string, unknown>;
+export type RawStack = Record<string, unknown>;
 
 export const CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBpTCCAUugAwIBAgIUbpXz21QomL6XraJZ6bqqTsEL0LMwCgYIKoZIzj0EAwIw
@@ -21,7 +21,7 @@ mRySvnEX3QIgRHBXt7KVzV/8fe/3P+uZjnMxH2j3M33yYRO67vCByik=
 `;
 
 /** The default test cluster: three datacenters, and one VIP with an IPv4 and an IPv6 address. */
-export function dualStack(changes: Raw = {}): Raw {
+export function dualStack(changes: RawStack = {}): RawStack {
   return {
     datacenters: { dc1: {}, dc2: {}, dc3: {} },
     external: {
@@ -41,7 +41,7 @@ export function dualStack(changes: Raw = {}): Raw {
 }
 
 /** The default test cluster without IPv6. */
-export function ipv4Only(changes: Raw = {}): Raw {
+export function ipv4Only(changes: RawStack = {}): RawStack {
   return dualStack({
     external: { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: ["203.0.113.96/28"] },
     vips: { www: { ipv4: "203.0.113.100" } },
@@ -62,7 +62,7 @@ export const BACKUP = {
 };
 
 /** The dual-stack cluster on existing hosts, with the VRRP settings of handwrittenConfigs.ts. */
-export function existing(release = "debian-12", changes: Raw = {}): Raw {
+export function stackOnExistingHosts(release = "debian-12", changes: RawStack = {}): RawStack {
   const host = (number: number): object => ({
     hostname: `lb${number}`,
     release,
@@ -87,23 +87,23 @@ export function existing(release = "debian-12", changes: Raw = {}): Raw {
 }
 
 /** A host that runs an application, as stack files describe it. */
-export function appHost(number: number, changes: Raw = {}): Raw {
+export function appHost(number: number, changes: RawStack = {}): RawStack {
   return { datacenter: "dc1", internal: `198.51.100.${number}`, user: "ops", hostKey: HOST_KEY, ...changes };
 }
 
 /** A cluster on existing hosts in which ha-cluster also manages the application hosts. */
-export function existingHosts(changes: Raw = {}): Raw {
+export function stackWithExistingAppHosts(changes: RawStack = {}): RawStack {
   const hosts = {
     web1: appHost(31),
     web2: appHost(32, { datacenter: "dc2" }),
     web3: appHost(33, { datacenter: "dc3" }),
   };
-  return existing("debian-12", { appServers: { app: { hosts, ...changes } } });
+  return stackOnExistingHosts("debian-12", { appServers: { app: { hosts, ...changes } } });
 }
 
 /** An IPv4-only cluster on existing hosts, in which every VRRP instance has a password. */
-export function existingIpv4(): Raw {
-  const raw = existing();
+export function ipv4StackOnExistingHosts(): RawStack {
+  const raw = stackOnExistingHosts();
   const { external, vips, machines } = raw as Record<string, Record<string, unknown>>;
   const hosts = machines!["loadBalancers"] as Record<string, { external: { ipv4: string } }>;
   const loadBalancers = Object.fromEntries(
@@ -120,7 +120,7 @@ export function existingIpv4(): Raw {
 }
 
 /** A stack file that combines as many options as possible. */
-export function elaborate(): Raw {
+export function fullFeaturedStack(): RawStack {
   return dualStack({
     customer: "acme",
     datacenters: { ams: { availabilityZone: "ams-1" }, rtm: { availabilityZone: "rtm-1" } },
@@ -149,16 +149,16 @@ export function elaborate(): Raw {
 }
 
 /** A stack file that combines as many options as existing hosts support. */
-export function existingElaborate(release: string): Raw {
-  const { vips, services, monitoring } = elaborate();
+export function fullFeaturedExistingStack(release: string): RawStack {
+  const { vips, services, monitoring } = fullFeaturedStack();
   const appServers = { app: { addresses: ["198.51.100.31"] }, backend: { port: 9000, addresses: ["198.51.100.32"] } };
-  return existing(release, { vips, services, appServers, monitoring, vrrp: { advertInterval: 0.3 } });
+  return stackOnExistingHosts(release, { vips, services, appServers, monitoring, vrrp: { advertInterval: 0.3 } });
 }
 
 /** Services that share an address and port, routed by host and path. Uses existing hosts to cover more OS releases. */
-export function routed(release = "debian-12"): Raw {
+export function stackWithRouting(release = "debian-12"): RawStack {
   const web = { https: 443, http: 80, certificate: "www", servers: "app" };
-  return existing(release, {
+  return stackOnExistingHosts(release, {
     certificates: {
       www: { certificate: CERTIFICATE, privateKey: new Encrypted() },
       shop: { certificate: CERTIFICATE, privateKey: new Encrypted() },
@@ -171,7 +171,7 @@ export function routed(release = "debian-12"): Raw {
   });
 }
 
-export function specOf(raw: Raw, stack = "dev"): Spec {
+export function specOf(raw: RawStack, stack = "dev"): Spec {
   const { spec, problems } = validate(raw, stack);
   if (!spec) throw new Error(formatProblems(problems, "test"));
   return spec;
@@ -179,4 +179,7 @@ export function specOf(raw: Raw, stack = "dev"): Spec {
 
 /** Overrides for {@link dualStack}: two datacenters, with a witness or with an accepted quorum risk. */
 export const WITH_WITNESS = { datacenters: { dc1: {}, dc2: {}, dc3: { witness: true } } };
-export const AT_RISK = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "the tests", on: "2026-11-22" } };
+export const WITH_QUORUM_RISK = {
+  datacenters: { dc1: {}, dc2: {} },
+  quorumRisk: { acceptedBy: "the tests", on: "2026-11-22" },
+};

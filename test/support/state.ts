@@ -24,7 +24,7 @@ export function stateOf(plan: Plan): StateResource[] {
     inputs: outputs,
     outputs,
   });
-  const brought = (component: string, id: string, release: string): StateResource =>
+  const releaseCommand = (component: string, id: string, release: string): StateResource =>
     resource(component, "command:remote:Command", `${id}-release`, {
       create: `/opt/ha-cluster/bring-release.sh ${release.replace("releases/", "")} tar 5ha 12 FILE`,
     });
@@ -64,7 +64,7 @@ export function stateOf(plan: Plan): StateResource[] {
           triggers: [`id-of-${node.id}`],
         }),
         resource(component, "command:remote:Command", `${node.id}-secrets`, { create: "push" }),
-        ...("release" in node && node.release !== undefined ? [brought(component, node.id, node.release)] : []),
+        ...("release" in node && node.release !== undefined ? [releaseCommand(component, node.id, node.release)] : []),
         resource(component, "command:remote:Command", `${node.id}-config`, { stdin: bundles[node.id] }),
       ];
     }),

@@ -13,7 +13,7 @@ EqCSYmoOCVx5BS6A990C
 `;
 
 /** The minimal valid stack file section for a store. */
-export function leastOf(name: string): Record<string, string> {
+export function minimalStoreConfig(name: string): Record<string, string> {
   const { vendor } = STORES[name]!;
   return vendor ? { version: vendor.versions.example, repositoryKey: PUBLIC_KEY } : {};
 }

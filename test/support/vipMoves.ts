@@ -8,34 +8,37 @@ import { groupFailures } from "../../operations/traffic/summary";
  */
 
 /** A command that prints the journal entries in which the host became VRRP master. */
-export const MASTERS =
+export const MASTER_TRANSITIONS_COMMAND =
   "journalctl --unit=keepalived --output=short-unix --no-pager | grep '(EXTERN) Entering MASTER STATE' || :";
 
 /** Parses the output of {@link MASTER_TRANSITIONS_COMMAND} into milliseconds since the epoch. */
-export function movesIn(journals: readonly string[]): number[] {
+export function parseVipMoveTimes(journals: readonly string[]): number[] {
   return journals.flatMap((text) => [...text.matchAll(/^[\d.]+/gm)].map(([seconds]) => Number(seconds) * 1000));
 }
 
 /** How long clients may still send packets to the old master after the new one has logged its transition. */
-const SETTLES = 200;
+const VIP_SETTLE_MS = 200;
 
 /** The most resets expected from about five VIP moves at 20 short requests per second. Most runs have none. */
-const MOST = 2;
+const MAX_RESETS = 2;
 
 /** Asserts that requests failed only because a VIP moved. @returns the number of such failures */
-export function assertOnlyCut(attempts: readonly RequestAttempt[], moves: Iterable<number>): number {
+export function assertOnlyVipMoveResets(attempts: readonly RequestAttempt[], moves: Iterable<number>): number {
   const during = [...moves].filter((moment) => moment > attempts[0]!.at);
   assert.notEqual(during.length, 0, "the VIP must have moved during the measurement");
-  const cut = attempts.filter((attempt) => wasCut(attempt, during));
+  const cut = attempts.filter((attempt) => wasResetByVipMove(attempt, during));
   assert.deepEqual(groupFailures(attempts.filter((attempt) => !cut.includes(attempt))), []);
-  assert.ok(cut.length <= MOST, JSON.stringify(groupFailures(cut)));
+  assert.ok(cut.length <= MAX_RESETS, JSON.stringify(groupFailures(cut)));
   return cut.length;
 }
 
-function wasCut({ at, late, milliseconds, error = "" }: RequestAttempt, moves: readonly number[]): boolean {
-  const began = at + late;
+function wasResetByVipMove(
+  { at, sendDelayMs, milliseconds, error = "" }: RequestAttempt,
+  moves: readonly number[],
+): boolean {
+  const began = at + sendDelayMs;
   return (
     /(^| )(ECONNRESET|EPIPE)$/.test(error) &&
-    moves.some((moment) => moment > began - SETTLES && moment < began + milliseconds + SETTLES)
+    moves.some((moment) => moment > began - VIP_SETTLE_MS && moment < began + milliseconds + VIP_SETTLE_MS)
   );
 }

@@ -14,7 +14,7 @@ import { bundleFiles } from "../../core/render/bundle";
 import { loadBalancerFiles } from "../../core/render/files";
 import { temporaryFolder } from "../support/folder";
 
-function planOf(servers: number): Plan {
+function planWithServerCount(servers: number): Plan {
   const folder = temporaryFolder();
   try {
     const file = scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
@@ -31,7 +31,7 @@ function planOf(servers: number): Plan {
 describe("stack files of the benchmarks", () => {
   for (const servers of [MIN_CLUSTER_SIZE, 30, 300]) {
     test(`a stack file scaled to ${servers} servers plans that many servers`, () => {
-      const { loadBalancers, databases, appServers } = planOf(servers);
+      const { loadBalancers, databases, appServers } = planWithServerCount(servers);
       assert.equal(loadBalancers.length + databases.length + appServers.length, servers);
     });
   }
@@ -45,7 +45,7 @@ describe("stack files of the benchmarks", () => {
 });
 
 describe("benchmark variants of the configuration files", () => {
-  const plan = planOf(MIN_CLUSTER_SIZE);
+  const plan = planWithServerCount(MIN_CLUSTER_SIZE);
   const files = loadBalancerFiles(plan, plan.loadBalancers[0]!);
   const text = (each: ConfigFile[], path: string): string => each.find((file) => file.path === path)!.text;
 

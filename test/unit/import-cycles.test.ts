@@ -10,7 +10,7 @@ const ROOT = join(__dirname, "../..");
 /** Maps each file to the files that it imports. */
 type Imports = ReadonlyMap<string, readonly string[]>;
 
-function circleIn(imports: Imports): string[] {
+function findImportCycle(imports: Imports): string[] {
   const done = new Set<string>();
   const from = (file: string, way: readonly string[]): string[] => {
     if (way.includes(file)) return [...way.slice(way.indexOf(file)), file];
@@ -35,9 +35,9 @@ test("the program has no import cycles, including type-only imports", () => {
     .split("\n")
     .filter((file) => file && existsSync(join(ROOT, file)));
   const imports = new Map(files.map((file) => [file, importsOf(file)]));
-  assert.deepEqual(circleIn(imports), []);
+  assert.deepEqual(findImportCycle(imports), []);
   assert.ok(
-    circleIn(imports.set("core/config/ip.ts", ["index.ts"])).includes("core/config/ip.ts"),
+    findImportCycle(imports.set("core/config/ip.ts", ["index.ts"])).includes("core/config/ip.ts"),
     "a deliberately added cycle must be detected",
   );
 });

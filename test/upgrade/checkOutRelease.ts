@@ -6,7 +6,7 @@ import { removeLeftovers } from "../lab/leftovers";
 import { temporaryFolder } from "../support/folder";
 
 /** Adds hooks to the calling suite that check out and install a release, and empty the test project. */
-export function earlier(release: string): { checkout: string; folder: string } {
+export function checkOutRelease(release: string): { checkout: string; folder: string } {
   const folder = temporaryFolder();
   const checkout = join(folder.path, release);
   before(async () => {

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import { removeLeftovers } from "../lab/leftovers";
-import { cluster, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/withoutFailedRequests";
+import { cluster, lab, openTestStack, stackFile } from "../lab/support";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { buildImage } from "../node/harness/image";
 import { temporaryFolder } from "../support/folder";
@@ -12,20 +12,26 @@ import { temporaryFolder } from "../support/folder";
 test("`pulumi up` upgrades Galera to Debian 13 without a failed write request", async (t) => {
   const folder = temporaryFolder();
   t.after(() => removeLeftovers().finally(() => folder.remove()));
-  const madeOf = (image: string) =>
-    open(stackFile().set("database.image", image).set("mayReplace", ["db-dc1", "db-dc2", "db-dc3"]), folder.path);
+  const openWithImage = (image: string) =>
+    openTestStack(
+      stackFile().set("database.image", image).set("mayReplace", ["db-dc1", "db-dc2", "db-dc3"]),
+      folder.path,
+    );
   await buildImage("debian-13");
   await removeLeftovers();
-  await (await open(stackFile(), folder.path)).up();
+  await (await openTestStack(stackFile(), folder.path)).up();
   await cluster.writeAndReadAcrossDatacenters("from-before");
 
-  const stack = await madeOf("debian-13");
-  const { output } = await unnoticed(t, () => stack.up(), { path: "/" });
+  const stack = await openWithImage("debian-13");
+  const { output } = await withoutFailedRequests(t, () => stack.up(), { path: "/" });
   assert.match(output, /has a newer MariaDB\. Once two databases are upgraded/);
   for (const name of cluster.databases)
     assert.match(await lab.sshOrThrow(name, "mariadb -Ne 'SELECT VERSION()'"), /^11\.8\./);
   assert.equal((await requestFromClient(lab, cluster.url("ipv4", "/rows/from-before"))).status, 200);
   await stack.up(["--expect-no-changes"]);
-  await new Verifier(stack).clean();
-  await assert.rejects((await madeOf("debian-12")).up(), /is debian 12, but test-db-dc\d runs a different release/);
+  await new Verifier(stack).waitUntilClean();
+  await assert.rejects(
+    (await openWithImage("debian-12")).up(),
+    /is debian 12, but test-db-dc\d runs a different release/,
+  );
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { servers } from "../lab/deployedResources";
-import { lab, NAME } from "../lab/support";
+import { snapshotServers } from "../lab/deployedResources";
+import { lab, STACK_NAME } from "../lab/support";
 
 const SECRET_FILES = "/etc/ha-cluster/secrets/* /etc/keepalived/password.conf /etc/haproxy/certs/*";
 
@@ -13,8 +13,8 @@ ssh-keygen -lf /home/debian/.ssh/authorized_keys | awk '{ print $2, "login key" 
 /** Returns a line `SERVER CHECKSUM NAME` for each secret file and SSH key on the test cluster's servers. */
 export async function readSecretChecksums(): Promise<string[]> {
   const lines: string[] = [];
-  for (const name of (await servers()).keys()) {
-    if (!name.startsWith(`${NAME}-`)) continue;
+  for (const name of (await snapshotServers()).keys()) {
+    if (!name.startsWith(`${STACK_NAME}-`)) continue;
     const output = (await lab.sshOrThrow(name, PRINT_CHECKSUMS)).trim();
     assert.match(output, / \/etc\/.*host key.*login key/s, `${name} lacks a secret file or an SSH key:\n${output}`);
     lines.push(...output.split("\n").map((line) => `${name} ${line}`));

@@ -8,28 +8,29 @@ import { execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../operations/verify/status";
-import { removeKeeper, startKeeper } from "../lab/backupHost";
-import { servers } from "../lab/deployedResources";
-import { cluster, done, lab, NAME, open, stackFile } from "../lab/support";
+import { deleteBackupHost, createBackupHost } from "../lab/backupHost";
+import { snapshotServers } from "../lab/deployedResources";
+import { cluster, runCliOrFail, lab, STACK_NAME, openTestStack, stackFile } from "../lab/support";
 import { LOAD } from "../lab/underLoad";
-import { unnoticed } from "../lab/withoutFailedRequests";
-import { earlier } from "./checkOutRelease";
+import { withoutFailedRequests } from "../lab/withoutFailedRequests";
+import { checkOutRelease } from "./checkOutRelease";
 import { readSecretChecksums } from "./readSecretChecksums";
 
-const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/;
+const APP_RESTART_SUMMARY =
+  /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/;
 
 /** The released commits, and what the preview must report for an upgrade from each. */
 const RELEASES: Record<string, RegExp> = {
-  "41a27bf": RESTART,
+  "41a27bf": APP_RESTART_SUMMARY,
   "1ccc81ab": /database scripts: 3 of 3 servers .* nothing restarts/,
 };
 
 /** The upgrade from 41a27bf deletes the unused key pair, and the security group rules that name a remote group. */
-const GOES = /^ +- .*openstack:(?:compute:Keypair|networking:SecGroupRule) .*\n|^ +- [56] to delete\n/gm;
+const EXPECTED_DELETIONS = /^ +- .*openstack:(?:compute:Keypair|networking:SecGroupRule) .*\n|^ +- [56] to delete\n/gm;
 
 /** Creates a backup host, and returns the stack file's `backup` value with secrets encrypted for this stack. */
 async function prepareBackups(stack: Stack): Promise<object> {
-  const { keys, privateKey } = await startKeeper();
+  const { keys, privateKey } = await createBackupHost();
   return {
     ...keys,
     privateKey: await encryptStackSecret(stack, privateKey),
@@ -39,7 +40,7 @@ async function prepareBackups(stack: Stack): Promise<object> {
 
 /** Takes a backup with the command of the stack's own checkout, and returns the backup's ID. */
 async function backUpWithRelease({ options, env }: Stack): Promise<string> {
-  const args = ["run", "backup", "--", "now", "--stack", NAME, "--config-file", options.configFile!];
+  const args = ["run", "backup", "--", "now", "--stack", STACK_NAME, "--config-file", options.configFile!];
   const output = await execOrThrow("npm", args, { cwd: options.checkout!, env, timeout: 900_000 });
   return /^backup (\w{8}): taken on /m.exec(output)?.[1] ?? assert.fail(output);
 }
@@ -51,7 +52,7 @@ async function requestRow(token: string, method = "GET"): Promise<number> {
 
 for (const [release, summary] of Object.entries(RELEASES)) {
   describe(`a cluster that ${release} built, with its own stack file`, () => {
-    const { checkout, folder } = earlier(release);
+    const { checkout, folder } = checkOutRelease(release);
     // The first release has no backups.
     const isFirstRelease = release === "41a27bf";
     const token = `written-under-${release}`;
@@ -63,20 +64,20 @@ for (const [release, summary] of Object.entries(RELEASES)) {
 
     before(async () => {
       file = stackFile(checkout);
-      if (!isFirstRelease) file.set("backup", await prepareBackups(await open(file, folder, checkout)));
-      const oldStack = await open(file, folder, checkout);
+      if (!isFirstRelease) file.set("backup", await prepareBackups(await openTestStack(file, folder, checkout)));
+      const oldStack = await openTestStack(file, folder, checkout);
       await oldStack.up();
-      built = await servers();
+      built = await snapshotServers();
       checksums = await readSecretChecksums();
       await cluster.writeAndReadAcrossDatacenters(token);
       if (!isFirstRelease) backupId = await backUpWithRelease(oldStack);
-      stack = await open(file, folder);
+      stack = await openTestStack(file, folder);
     });
 
     if (!isFirstRelease)
       test("`ha-cluster status` works before the upgrade", async () => {
         const master = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
-        const output = await done("status", stack, "--json");
+        const output = await runCliOrFail("status", stack, "--json");
         const status = JSON.parse(output) as ClusterStatus;
         assert.deepEqual(status.unreachable, []);
         assert.deepEqual(new Set(status.vips.map(({ holders }) => holders.join())), new Set([master]));
@@ -87,14 +88,14 @@ for (const [release, summary] of Object.entries(RELEASES)) {
     test("the preview replaces, deletes and stops no server", async () => {
       const { code, stdout, stderr } = await stack.preview();
       assert.equal(code, 0, stdout + stderr);
-      assert.doesNotMatch(stdout.replaceAll(GOES, ""), /replace|STOPPED|DELETED|^ +- /m);
+      assert.doesNotMatch(stdout.replaceAll(EXPECTED_DELETIONS, ""), /replace|STOPPED|DELETED|^ +- /m);
       assert.match(stdout, summary);
     });
 
     test("the upgrade replaces no server and fails no request", async (t) => {
       // Each request to `/` writes a row.
-      await unnoticed(t, () => stack.up(), { ...LOAD, ...(!isFirstRelease && { path: "/" }) });
-      assert.deepEqual(await servers(), built);
+      await withoutFailedRequests(t, () => stack.up(), { ...LOAD, ...(!isFirstRelease && { path: "/" }) });
+      assert.deepEqual(await snapshotServers(), built);
       assert.equal(await requestRow(token), 200);
       await stack.up(["--expect-no-changes"]);
     });
@@ -107,7 +108,7 @@ for (const [release, summary] of Object.entries(RELEASES)) {
       test(`a backup made by ${release} restores after the upgrade`, async () => {
         assert.equal(await requestRow("after-the-backup", "PUT"), 201);
         await lab.sshOrThrow("test-db-dc1", `mariadb app -e "DELETE FROM ha_cluster_rows WHERE token = '${token}'"`);
-        await done("restore", stack, "--from", backupId, "--yes");
+        await runCliOrFail("restore", stack, "--from", backupId, "--yes");
         await until(
           "the restored row to be readable",
           () => requestRow(token),
@@ -118,11 +119,11 @@ for (const [release, summary] of Object.entries(RELEASES)) {
 
     test("destroying the upgraded cluster requires `mayDestroy`, and leaves no resources", async () => {
       await assert.rejects(stack.destroy(), /protect/);
-      assert.deepEqual(await servers(), built);
-      const unprotected = await open(file.set("mayDestroy", NAME), folder);
+      assert.deepEqual(await snapshotServers(), built);
+      const unprotected = await openTestStack(file.set("mayDestroy", STACK_NAME), folder);
       await unprotected.up();
       await unprotected.destroy();
-      if (!isFirstRelease) await removeKeeper();
+      if (!isFirstRelease) await deleteBackupHost();
       for (const kind of ["server", "port", "keypair"]) assert.deepEqual(await lab.openstack(kind, "list"), []);
     });
   });

@@ -1,8 +1,8 @@
 /** Runs a shell script with the application's environment variables. `version` selects the password version. */
-type Client = (script: string, version?: number) => Promise<string>;
+type ApplicationShell = (script: string, version?: number) => Promise<string>;
 
 /** Evaluates a Python expression as the application, with `db` as its database. Returns the value or the error name. */
-export function askMongodb(client: Client, expression: string, version?: number): Promise<string> {
+export function queryMongodb(client: ApplicationShell, expression: string, version?: number): Promise<string> {
   return client(
     `python3 - <<'END'
 import os, pymongo
@@ -18,7 +18,12 @@ END`,
 }
 
 /** Sends a request as the application. Returns the response body, followed by a line with the HTTP status. */
-export function askElasticsearch(client: Client, request: string, body?: object, version?: number): Promise<string> {
+export function queryElasticsearch(
+  client: ApplicationShell,
+  request: string,
+  body?: object,
+  version?: number,
+): Promise<string> {
   const [method, path] = request.split(" ") as [string, string];
   const login = "-u $ELASTICSEARCH_USER:$ELASTICSEARCH_PASSWORD";
   const json = body ? `--json '${JSON.stringify(body)}'` : "";

@@ -9,7 +9,7 @@ export const VERSIONS = {
   mongodb: ["8.0.22", "8.0.23", "8.0.24", "8.0.25"],
   elasticsearch: ["8.19.20", "8.19.21", "8.19.22", "8.19.23"],
 } as const;
-export type Vendored = keyof typeof VERSIONS;
+export type VendorStoreName = keyof typeof VERSIONS;
 
 export interface Repository {
   /** The stack file settings that install the oldest version from this repository. */
@@ -22,17 +22,17 @@ export interface Repository {
  * @param inNamespace wraps a command so that it runs in the network namespace that has `address`
  */
 export async function serveRepository(
-  store: Vendored,
+  store: VendorStoreName,
   address: string,
-  within: (...command: string[]) => [file: string, args: string[]],
+  inNamespace: (...command: string[]) => [file: string, args: string[]],
 ): Promise<Repository> {
   const folder = (await execOrThrow(join(__dirname, "build.sh"), [store], { timeout: 900_000 })).trim();
   const port = 8000 + Object.keys(VERSIONS).indexOf(store);
   const serve = ["python3", "-m", "http.server", "--bind", address, "--directory", folder, `${port}`];
-  const server = spawn(...within("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });
+  const server = spawn(...inNamespace("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });
   const repository = `http://${address}:${port}`;
-  const asked = () => exec(...within("curl", "-fs", "--noproxy", "*", `${repository}/key.asc`));
-  await until("the repository to answer", asked, ({ code }) => code === 0);
+  const fetchKey = () => exec(...inNamespace("curl", "-fs", "--noproxy", "*", `${repository}/key.asc`));
+  await until("the repository to answer", fetchKey, ({ code }) => code === 0);
   const repositoryKey = readFileSync(join(folder, "key.asc"), "utf8");
   return { keys: { version: VERSIONS[store][0], repository, repositoryKey }, close: () => server.kill() };
 }

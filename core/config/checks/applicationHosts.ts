@@ -30,7 +30,7 @@ export function* checkApplicationHosts(
           path,
           cause:
             "cannot be combined with `hosts`: `addresses` lists unmanaged servers, and `hosts` lists servers that ha-cluster deploys to",
-          mend: "remove one of the two keys, or split the servers into two groups",
+          hint: "remove one of the two keys, or split the servers into two groups",
         };
       }
       yield* checkManagedHosts(name, group, sortedKeys(datacenters), internal?.vip, taken);
@@ -38,7 +38,7 @@ export function* checkApplicationHosts(
       yield {
         path,
         cause: "is missing; with `machines.source: existing`, each group needs `addresses` or `hosts`",
-        mend: MISSING_SERVERS_HINT,
+        hint: MISSING_SERVERS_HINT,
       };
     } else {
       yield* checkUnmanagedAddresses(path, group);
@@ -58,7 +58,7 @@ function* checkManagedHosts(
     yield {
       path,
       cause: "is empty, so the group has no servers",
-      mend: "add an entry for each host, keyed by its host name",
+      hint: "add an entry for each host, keyed by its host name",
     };
   }
   for (const [hostname, host] of sortedEntries(hosts)) {
@@ -72,7 +72,7 @@ function* checkManagedHosts(
       yield {
         path: `${path}.internal`,
         cause: `${vip} is the load balancers' internal VIP`,
-        mend: "use the host's own address, as shown by `ip address` on the host",
+        hint: "use the host's own address, as shown by `ip address` on the host",
       };
     }
     const { datacenter } = host;
@@ -81,14 +81,14 @@ function* checkManagedHosts(
     yield {
       path: `${path}.datacenter`,
       cause: `${quote(datacenter)} is not listed in \`datacenters\``,
-      mend: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
   }
 }
 
 function* checkUnmanagedAddresses(path: string, { addresses }: DraftGroup): Generator<Problem> {
   if (addresses?.length === 0) {
-    yield { path, cause: "is empty, so the group has no servers", mend: "list the IPv4 addresses of the servers" };
+    yield { path, cause: "is empty, so the group has no servers", hint: "list the IPv4 addresses of the servers" };
   }
   const seen = new Set<string>();
   for (const [index, text] of (addresses ?? []).entries()) {
@@ -96,7 +96,7 @@ function* checkUnmanagedAddresses(path: string, { addresses }: DraftGroup): Gene
     if (!ip) continue;
     const address = formatIp(ip);
     if (seen.has(address)) {
-      yield { path: `${path}[${index}]`, cause: `${address} is listed twice`, mend: "remove the duplicate" };
+      yield { path: `${path}[${index}]`, cause: `${address} is listed twice`, hint: "remove the duplicate" };
     }
     seen.add(address);
   }

@@ -23,7 +23,7 @@ export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
       yield {
         path,
         cause: `${quote(name)} is not a valid key name`,
-        mend: "use at most 32 letters, digits, dots, hyphens and underscores, for example ann-laptop",
+        hint: "use at most 32 letters, digits, dots, hyphens and underscores, for example ann-laptop",
       };
     }
     if (line === undefined) continue;
@@ -37,7 +37,7 @@ export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
       yield {
         path,
         cause: `is the same key as \`${owner}\``,
-        mend: "remove one of the two entries; otherwise revoking one of them would not revoke access",
+        hint: "remove one of the two entries; otherwise revoking one of them would not revoke access",
       };
     }
     owners.set(stripKeyComment(line), name);
@@ -50,15 +50,15 @@ export function stripKeyComment(line: string): string {
 }
 
 function findPublicKeyError(text: string): Omit<Problem, "path"> | undefined {
-  const mend = "use the line from `~/.ssh/id_ed25519.pub`, or one line of the output of `ssh-add -L`";
+  const hint = "use the line from `~/.ssh/id_ed25519.pub`, or one line of the output of `ssh-add -L`";
   if (text.includes("PRIVATE KEY")) {
     return {
       cause: "is a private key; expected a public key",
-      mend: `${mend}. Generate a new key pair first, because anyone who has read this file has the private key`,
+      hint: `${hint}. Generate a new key pair first, because anyone who has read this file has the private key`,
     };
   }
   if (text.trim().includes("\n"))
-    return { cause: "has more than one line", mend: "add each key as a separate entry with its own name" };
+    return { cause: "has more than one line", hint: "add each key as a separate entry with its own name" };
   const words = text.trim().split(/\s+/);
   const typeIndex = words.findIndex(
     (word, index) => AUTHORIZED_KEY_TYPES.includes(word) && isPublicKeyOfType(word, words[index + 1]),
@@ -67,7 +67,7 @@ function findPublicKeyError(text: string): Omit<Problem, "path"> | undefined {
   if (typeIndex > 0)
     return {
       cause: "has options or other text before the key type",
-      mend: `remove that text, so that the value starts with ${words[typeIndex]!}`,
+      hint: `remove that text, so that the value starts with ${words[typeIndex]!}`,
     };
-  return { cause: "is not a complete public SSH key", mend };
+  return { cause: "is not a complete public SSH key", hint };
 }

@@ -21,7 +21,7 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
       yield {
         path: `stores.${name}.backup`,
         cause: "enables backups, but no backup destination is configured",
-        mend: "add `ha-cluster:backup` (see docs/backups.md), or remove this key",
+        hint: "add `ha-cluster:backup` (see docs/backups.md), or remove this key",
       };
   if (!backup) return;
   const { host, path, password, everyHours } = backup;
@@ -36,14 +36,14 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
     yield {
       path: "backup.host",
       cause: `${quote(host)} contains a colon, but the database servers only have IPv4`,
-      mend: "use an IPv4 address or a host name, and set the port in `backup.port`",
+      hint: "use an IPv4 address or a host name, and set the port in `backup.port`",
     };
   // The path is interpreted by the shell on the backup host.
   if (path !== undefined && !/^[\w/][\w./-]*$/.test(path))
     yield {
       path: "backup.path",
       cause: `${quote(path)} may contain only letters, digits and \`_ . / -\`, and must not start with a dot or a hyphen`,
-      mend: "use a path such as /srv/backups/acme, or backups/acme for a folder in the home directory of `backup.user`",
+      hint: "use a path such as /srv/backups/acme, or backups/acme for a folder in the home directory of `backup.user`",
     };
   if (
     typeof password === "string" &&
@@ -52,19 +52,19 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
     yield {
       path: "backup.password",
       cause: `must be a single line of at least ${MIN_BACKUP_PASSWORD_LENGTH} characters, because anyone with a copy of the backups can guess passwords offline`,
-      mend: "run `openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and store the file PASSWORD in a safe place",
+      hint: "run `openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and store the file PASSWORD in a safe place",
     };
   if (everyHours !== undefined && !BACKUP_INTERVAL_HOURS.includes(everyHours))
     yield {
       path: "backup.everyHours",
       cause: `${everyHours} is not a divisor of 24 hours`,
-      mend: `use one of ${BACKUP_INTERVAL_HOURS.join(", ")}`,
+      hint: `use one of ${BACKUP_INTERVAL_HOURS.join(", ")}`,
     };
   if (backup.appendOnly === true && backup.keepDays !== undefined)
     yield {
       path: "backup.keepDays",
       cause: "has no effect with `appendOnly`, because the servers cannot delete backups",
-      mend: "remove it, and prune old backups on the backup host (see docs/backups.md)",
+      hint: "remove it, and prune old backups on the backup host (see docs/backups.md)",
     };
 }
 
@@ -77,7 +77,7 @@ function* checkBackupDestination(backup: Draft["backup"] & {}): Generator<Proble
       yield {
         path: `backup.${key}`,
         cause: "is missing; it is required for backups over SSH, which other `backup` keys select",
-        mend: `set it to ${SSH_SETTING_HINTS[key]}`,
+        hint: `set it to ${SSH_SETTING_HINTS[key]}`,
       };
     return;
   }
@@ -86,13 +86,13 @@ function* checkBackupDestination(backup: Draft["backup"] & {}): Generator<Proble
     yield {
       path: "backup.path",
       cause: `${quote(backup.path)} must be an absolute path: without \`host\`, it names a folder that is mounted on the servers`,
-      mend: `use a path such as /mnt/backups/acme, ${sshHint}`,
+      hint: `use a path such as /mnt/backups/acme, ${sshHint}`,
     };
   if (/^\/+(usr|etc|boot|dev|tmp|var\/tmp)(\/|$)/.test(backup.path ?? ""))
     yield {
       path: "backup.path",
       cause: `${quote(backup.path!)} is in a directory that the backup service is not allowed to write to`,
-      mend: "mount the backup folder under /mnt or /srv",
+      hint: "mount the backup folder under /mnt or /srv",
     };
   for (const [key, defaultValue] of [
     ["port", 22],
@@ -102,6 +102,6 @@ function* checkBackupDestination(backup: Draft["backup"] & {}): Generator<Proble
       yield {
         path: `backup.${key}`,
         cause: "has no effect when backups go to a mounted folder",
-        mend: `remove it, ${sshHint}`,
+        hint: `remove it, ${sshHint}`,
       };
 }

@@ -19,7 +19,7 @@ export function* checkCapacity(name: string, { appServers, services }: Draft): G
     yield {
       path: formatKeyPath(["appServers", name, fixed]),
       cause: `has no effect with runtime ${group.runtime!}, which handles each request in ${other === "threads" ? "a thread of a single process" : "a separate process"}`,
-      mend: `remove it, and set \`${other}\` to the number of concurrent requests per server`,
+      hint: `remove it, and set \`${other}\` to the number of concurrent requests per server`,
     };
     return;
   }
@@ -34,6 +34,6 @@ export function* checkCapacity(name: string, { appServers, services }: Draft): G
   yield {
     path: formatKeyPath(["appServers", name, explicitKeys[0]!]),
     cause: `is too low: each server would handle only ${requests} concurrent requests (${processes} × ${threads}), so health checks would queue behind client requests`,
-    mend: `raise processes × threads to at least ${minimum}: two for health checks, plus two for each service that uses this group`,
+    hint: `raise processes × threads to at least ${minimum}: two for health checks, plus two for each service that uses this group`,
   };
 }

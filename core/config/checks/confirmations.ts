@@ -15,7 +15,7 @@ export function* checkConfirmations(draft: Draft, stack: string): Generator<Prob
     yield {
       path: "mayDestroy",
       cause: `is ${quote(mayDestroy)}, but the name of this cluster is ${quote(cluster)}`,
-      mend: `set it to \`${cluster}\` to allow destroying this cluster, or remove it`,
+      hint: `set it to \`${cluster}\` to allow destroying this cluster, or remove it`,
     };
   }
 }
@@ -31,19 +31,19 @@ function* checkMayDelete({ mayDelete, datacenters, stores }: Draft): Generator<P
         yield {
           path,
           cause: `allows deleting ${id}, but it is still listed in \`stores\``,
-          mend: `remove this entry; it is only needed for the update that removes \`${id}\``,
+          hint: `remove this entry; it is only needed for the update that removes \`${id}\``,
         };
     } else if (name === undefined) {
       yield {
         path,
         cause: `${quote(id)} is not a database server or a store; other servers are deleted without confirmation when you remove them from the stack file`,
-        mend: "use the ID of a database server, for example db-dc3, or remove this entry",
+        hint: "use the ID of a database server, for example db-dc3, or remove this entry",
       };
     } else if (servingDatacenterNames(datacenters).includes(name)) {
       yield {
         path,
         cause: `allows deleting ${id}, but ${quote(name)} is still listed in \`datacenters\``,
-        mend: `remove this entry; it is only needed for the update that removes \`${name}\``,
+        hint: `remove this entry; it is only needed for the update that removes \`${name}\``,
       };
     }
   }
@@ -63,7 +63,7 @@ function* checkMayReplace({ mayReplace, datacenters, appServers, stores }: Draft
     yield {
       path: `mayReplace[${index}]`,
       cause: `${quote(id)} is not a server of this stack`,
-      mend: suggestion === undefined ? "use a server ID, for example lb-dc1" : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? "use a server ID, for example lb-dc1" : `did you mean \`${suggestion}\`?`,
     };
   }
 }

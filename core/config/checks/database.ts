@@ -16,23 +16,23 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
     yield {
       path: "database.readPort",
       cause: `${port} is already the read-write port (\`database.port\`)`,
-      mend: `choose a different port, for example ${port === 65535 ? port - 1 : port + 1}`,
+      hint: `choose a different port, for example ${port === 65535 ? port - 1 : port + 1}`,
     };
   for (const key of Object.keys(pickEngineSettings(database)).filter((each) => !(each in engine.keys))) {
     const supportingEngines = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
     yield {
       path: `database.${key}`,
       cause: `applies only to ${listNames(supportingEngines)}, but the engine is ${name!}`,
-      mend: `remove it, or set \`engine: ${supportingEngines[0]!}\` if the cluster has not been deployed yet`,
+      hint: `remove it, or set \`engine: ${supportingEngines[0]!}\` if the cluster has not been deployed yet`,
     };
   }
   for (const [key, value] of Object.entries(pickEngineSettings(database))) {
-    const reason = engine.keys[key]?.needsThree;
+    const reason = engine.keys[key]?.needsThreeDatacenters;
     if (reason !== undefined && value === true && servingDatacenterNames(datacenters).length === 2)
       yield {
         path: `database.${key}`,
         cause: `with two datacenters ${reason}`,
-        mend: "remove it, or use three datacenters that each have a database server",
+        hint: "remove it, or use three datacenters that each have a database server",
       };
   }
   for (const [group, groupSettings] of sortedEntries(appServers)) {
@@ -40,7 +40,7 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
     yield {
       path: formatKeyPath(["appServers", group, "readsPasswordFile"]),
       cause: `${engine.title} gets a new user name with each password rotation, so rereading only the password is not enough`,
-      mend: "remove it; a password rotation then restarts the application, one server at a time",
+      hint: "remove it; a password rotation then restarts the application, one server at a time",
     };
   }
 }

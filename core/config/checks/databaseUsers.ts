@@ -26,13 +26,13 @@ export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
       yield {
         path: `${path}.password`,
         cause: "must be 16 to 128 characters from letters, digits and `_ + / = . , : @ % ^ * ~ ! ? # -`",
-        mend: `run \`openssl rand -hex 16 | pulumi config set --secret --path ha-cluster:${path}.password\``,
+        hint: `run \`openssl rand -hex 16 | pulumi config set --secret --path ha-cluster:${path}.password\``,
       };
     if (user.reads?.length === 0 && user.writes?.length === 0)
       yield {
         path,
         cause: "has no access to any database",
-        mend: `grant access, for example \`reads: [${APP_DATABASE_NAME}]\`, or remove the user`,
+        hint: `grant access, for example \`reads: [${APP_DATABASE_NAME}]\`, or remove the user`,
       };
     for (const key of ["reads", "writes"] as const)
       for (const [index, each] of (user[key] ?? []).entries())
@@ -40,27 +40,27 @@ export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
           yield {
             path: `${path}.${key}[${index}]`,
             cause: `database ${quote(each)} is not defined; the stack has ${listNames(known)}`,
-            mend: "use a defined database, or add this one to `database.databases`",
+            hint: "use a defined database, or add this one to `database.databases`",
           };
   }
 }
 
 function* checkDatabaseOrUserName(path: string, name: string, example: string): Generator<Problem> {
-  const mend = `choose a different name, for example ${example}`;
+  const hint = `choose a different name, for example ${example}`;
   if (name === APP_DATABASE_NAME)
     yield {
       path,
       cause: `${APP_DATABASE_NAME} is reserved for the application and is always created`,
-      mend: "remove it",
+      hint: "remove it",
     };
   else if (!NAME_PATTERN.test(name))
     yield {
       path,
       cause: `${quote(name)} must start with a lowercase letter and have at most 32 lowercase letters, digits and underscores`,
-      mend,
+      hint,
     };
   else if (
     [GENERATED_NAME_PATTERN, ...Object.values(ENGINES).map(({ reserved }) => reserved)].some((each) => each.test(name))
   )
-    yield { path, cause: `${quote(name)} is reserved by the database server or by ha-cluster`, mend };
+    yield { path, cause: `${quote(name)} is reserved by the database server or by ha-cluster`, hint };
 }

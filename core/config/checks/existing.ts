@@ -24,7 +24,7 @@ export function* checkExistingHosts(
     yield {
       path: "machines.loadBalancers",
       cause: "is missing; expected one existing load balancer per datacenter",
-      mend: 'add the hosts, for example `dc1: { hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }`',
+      hint: 'add the hosts, for example `dc1: { hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }`',
     };
   }
   yield* checkLoadBalancerPerDatacenter(draft);
@@ -48,7 +48,7 @@ function* checkLoadBalancerPerDatacenter({ machines, datacenters }: Draft): Gene
     yield {
       path: formatKeyPath(["machines", "loadBalancers", name]),
       cause: `${quote(name)} is not listed in \`datacenters\``,
-      mend: suggestion === undefined ? `use one of ${listNames(known)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${listNames(known)}` : `did you mean \`${suggestion}\`?`,
     };
   }
   const missing = known.filter((name) => !Object.hasOwn(machines.loadBalancers!, name));
@@ -56,7 +56,7 @@ function* checkLoadBalancerPerDatacenter({ machines, datacenters }: Draft): Gene
     yield {
       path: "machines.loadBalancers",
       cause: `has no entry for ${listNames(missing)}`,
-      mend: "add a load balancer for every datacenter",
+      hint: "add a load balancer for every datacenter",
     };
   }
 }
@@ -83,13 +83,13 @@ function* checkLoadBalancerAddresses(
     yield {
       path: `${path}.external.ipv6`,
       cause: "is an IPv6 address, but the external network has no IPv6",
-      mend: "add `external.ipv6` with `prefix` and `gateway`, or remove this address until you enable IPv6",
+      hint: "add `external.ipv6` with `prefix` and `gateway`, or remove this address until you enable IPv6",
     };
   } else if (!hasIpv6Address && host.external && external.networks.ipv6) {
     yield {
       path: `${path}.external.ipv6`,
       cause: "is missing; it is required because the external network has IPv6",
-      mend: `set it to the host's IPv6 address: the first address of a /64 in ${formatNetwork(external.networks.ipv6)} that no other host uses`,
+      hint: `set it to the host's IPv6 address: the first address of a /64 in ${formatNetwork(external.networks.ipv6)} that no other host uses`,
     };
   }
 }
@@ -116,6 +116,6 @@ function* checkAddressInNetwork(path: string, ip: Ip, network: Network | undefin
   yield {
     path,
     cause: `${formatIp(ip)} is outside its network ${formatNetwork(network)}`,
-    mend: `use the host's own address in ${formatNetwork(network)}, as shown by \`ip address\` on the host`,
+    hint: `use the host's own address in ${formatNetwork(network)}, as shown by \`ip address\` on the host`,
   };
 }

@@ -72,7 +72,7 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
     yield {
       path: "external.vipRanges",
       cause: "is empty, so there is no address range for VIPs",
-      mend: "list the ranges that the hypervisor's ACL allows for VIPs, for example [203.0.113.96/28]",
+      hint: "list the ranges that the hypervisor's ACL allows for VIPs, for example [203.0.113.96/28]",
     };
     parsed.rangesComplete = false;
   }
@@ -108,7 +108,7 @@ function* checkNetwork(
     yield {
       path,
       cause: `the prefix length must be /${minLength} to /${maxLength}, not /${network.prefixLength}: ${PREFIX_LENGTH_REASONS[family]}`,
-      mend: `use a network with a prefix length from ${minLength} to ${maxLength}`,
+      hint: `use a network with a prefix length from ${minLength} to ${maxLength}`,
     };
     // The user has to change this network, so skip the checks of addresses against it.
     return undefined;
@@ -133,7 +133,7 @@ function* checkFormerNetwork(
     yield {
       path,
       cause: `${formatNetwork(former)} overlaps the current external network ${formatNetwork(network)}`,
-      mend: "set it to the previous external network, or remove it when no VIP uses that network any more",
+      hint: "set it to the previous external network, or remove it when no VIP uses that network any more",
     };
   }
   return former ?? false;
@@ -158,7 +158,7 @@ function* checkGateway(
     yield {
       path,
       cause: `${formatIp(gateway)} is outside the external network ${formatNetwork(network)}`,
-      mend: `use the provider's gateway address in ${formatNetwork(network)}`,
+      hint: `use the provider's gateway address in ${formatNetwork(network)}`,
     };
   }
   yield* checkReservedAddress(path, gateway, network);
@@ -181,7 +181,7 @@ function* checkAssignedAddresses(
       yield {
         path,
         cause: `${text!} is outside the external network ${formatNetwork(network)}`,
-        mend: `use addresses in ${formatNetwork(network)}`,
+        hint: `use addresses in ${formatNetwork(network)}`,
       };
       continue;
     }
@@ -190,12 +190,12 @@ function* checkAssignedAddresses(
       yield {
         path,
         cause: `${formatIp(gateway)} is the provider's gateway`,
-        mend: "remove the gateway address from the list",
+        hint: "remove the gateway address from the list",
       };
     }
     const overlapping = earlierSpans.find(({ first, last }) => first <= span.last && span.first <= last);
     if (overlapping)
-      yield { path, cause: `${text!} overlaps ${overlapping.text}`, mend: "list each address only once" };
+      yield { path, cause: `${text!} overlaps ${overlapping.text}`, hint: "list each address only once" };
     earlierSpans.push({ ...span, text: text! });
   }
 }
@@ -216,7 +216,7 @@ export function* checkAddressPerSlot(
   yield {
     path: "external.ipv4.loadBalancers",
     cause: `has only ${count} ${count === 1n ? "address" : "addresses"}, which leaves none for ${listNames(unassigned.map(([name]) => name))} (slot ${unassigned.map(([, slot]) => slot).join(" and ")})`,
-    mend: `list ${Math.max(...Object.values(slots))} addresses assigned by the provider, in the order of the datacenters' slots`,
+    hint: `list ${Math.max(...Object.values(slots))} addresses assigned by the provider, in the order of the datacenters' slots`,
   };
 }
 
@@ -228,13 +228,13 @@ function* checkFirstSubnet(text: string | undefined, prefix: Network | undefined
     yield {
       path,
       cause: `${formatNetwork(subnet)} is not a /64`,
-      mend: "use the first /64 that is available for servers",
+      hint: "use the first /64 that is available for servers",
     };
   } else if (prefix && !containsNetwork(prefix, subnet)) {
     yield {
       path,
       cause: `${formatNetwork(subnet)} is outside the external prefix ${formatNetwork(prefix)}`,
-      mend: `use a /64 in ${formatNetwork(prefix)}`,
+      hint: `use a /64 in ${formatNetwork(prefix)}`,
     };
   }
 }
@@ -250,7 +250,7 @@ function* checkVipRange(
     yield {
       path,
       cause: `${rangeText} is outside the external network, which has no IPv6`,
-      mend: "add `external.ipv6`, or remove this range",
+      hint: "add `external.ipv6`, or remove this range",
     };
     return;
   }
@@ -258,7 +258,7 @@ function* checkVipRange(
     yield {
       path,
       cause: `${rangeText} is larger than a /64`,
-      mend: "use a /64 that is reserved for VIPs, or a part of one",
+      hint: "use a /64 that is reserved for VIPs, or a part of one",
     };
   }
   const formerNetwork = former[range.family];
@@ -267,7 +267,7 @@ function* checkVipRange(
     yield {
       path,
       cause: `${rangeText} is outside the external network ${formatNetwork(network)}`,
-      mend: `use a range in ${formatNetwork(network)}`,
+      hint: `use a range in ${formatNetwork(network)}`,
     };
     return;
   }
@@ -276,7 +276,7 @@ function* checkVipRange(
     yield {
       path,
       cause: `${rangeText} contains the provider's gateway ${formatIp(gateway)}`,
-      mend: "use a different /64 of the prefix for the VIPs",
+      hint: "use a different /64 of the prefix for the VIPs",
     };
   }
 }

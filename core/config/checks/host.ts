@@ -34,7 +34,7 @@ export function* checkHostAccess(path: string, host: DraftHostAccess, releases: 
   yield {
     path: `${path}.release`,
     cause: `${quote(release)} is not a supported OS release for this host; supported: ${listNames(releases)}`,
-    mend:
+    hint:
       suggestion === undefined
         ? `use ID-VERSION_ID from the host's /etc/os-release, for example ${releases[0]!}`
         : `did you mean \`${suggestion}\`?`,
@@ -57,7 +57,7 @@ export function* checkHostname(
     yield {
       path,
       cause: `${quote(hostname)} is not a valid host name`,
-      mend: "use the name from the host's /etc/hostname: at most 63 letters, digits, dots and hyphens",
+      hint: "use the name from the host's /etc/hostname: at most 63 letters, digits, dots and hyphens",
     };
   }
   const other = hostnames.get(hostname);
@@ -65,7 +65,7 @@ export function* checkHostname(
     yield {
       path,
       cause: `${quote(hostname)} is already the name of \`${other}\``,
-      mend: "give each host a unique name",
+      hint: "give each host a unique name",
     };
   }
   hostnames.set(hostname, other ?? owner);
@@ -75,7 +75,7 @@ export function* checkAddressUnique(path: string, ip: Ip, { addresses }: UsedHos
   const address = formatIp(ip);
   const owner = addresses.get(address);
   if (owner !== undefined) {
-    yield { path, cause: `${address} is already the address of \`${owner}\``, mend: "give each host a unique address" };
+    yield { path, cause: `${address} is already the address of \`${owner}\``, hint: "give each host a unique address" };
   }
   addresses.set(address, owner ?? path);
 }

@@ -35,7 +35,7 @@ export function* checkInternal(
     yield {
       path,
       cause: `${formatNetwork(network)} overlaps the external network ${formatNetwork(externalNetwork)}`,
-      mend: `use an internal network that does not overlap ${key}`,
+      hint: `use an internal network that does not overlap ${key}`,
     };
   }
   const builtAs =
@@ -51,7 +51,7 @@ function* readInternalNetwork(path: string, text: string | undefined): Generator
     yield {
       path,
       cause: `/${network.prefixLength} is too small for the servers, whose addresses start at the network's 11th address`,
-      mend: `use a prefix length of ${MAX_INTERNAL_PREFIX_LENGTH} or less, for example 198.51.100.0/24`,
+      hint: `use a prefix length of ${MAX_INTERNAL_PREFIX_LENGTH} or less, for example 198.51.100.0/24`,
     };
   }
   return network;
@@ -67,7 +67,7 @@ function* checkBuiltAs(
   yield {
     path,
     cause: `${formatNetwork(original)} is not inside ${formatNetwork(network)}; \`internal.cidr\` must contain the original network`,
-    mend: "set it to the network that the cluster was first deployed with, or remove it: deployed servers keep their addresses without it",
+    hint: "set it to the network that the cluster was first deployed with, or remove it: deployed servers keep their addresses without it",
   };
   return undefined;
 }
@@ -84,7 +84,7 @@ function* checkInternalVip(
     yield {
       path,
       cause: `${formatIp(vip)} is outside the internal network ${formatNetwork(network)}`,
-      mend: `use an address in ${formatNetwork(network)}, for example the first host address`,
+      hint: `use an address in ${formatNetwork(network)}, for example the first host address`,
     };
   }
   yield* checkReservedAddress(path, vip, network);
@@ -101,7 +101,7 @@ export function* checkAccessAndNameservers(draft: Draft): Generator<Problem> {
     yield {
       path: "ssh.allowedFrom",
       cause: "is empty, which would block all SSH access, including that of ha-cluster",
-      mend: "list the networks that operators connect from, for example [203.0.113.0/24]",
+      hint: "list the networks that operators connect from, for example [203.0.113.0/24]",
     };
   }
   for (const [index, text] of (draft.ssh?.allowedFrom ?? []).entries()) {

@@ -30,24 +30,24 @@ export function* checkLogin(
     yield {
       path: `${path}.host`,
       cause: `${quote(host)} is not a valid IP address or host name`,
-      mend: "use only the address, for example 203.0.113.9; set the user in `user` and the port in `port`",
+      hint: "use only the address, for example 203.0.113.9; set the user in `user` and the port in `port`",
     };
   }
   if (user !== undefined && !/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) {
     yield {
       path: `${path}.user`,
       cause: `${quote(user)} is not a valid user name`,
-      mend: userHint,
+      hint: userHint,
     };
   }
   if (hostKey !== undefined) yield* checkHostKey(`${path}.hostKey`, hostKey);
 }
 
 function* checkHostKey(path: string, text: string): Generator<Problem> {
-  const mend =
+  const hint =
     "run `ssh-keyscan -t ed25519 HOST`, verify the key on the host itself, and use the text after the host name";
   if (text.includes("PRIVATE KEY")) {
-    yield { path, cause: "is a private key; expected the host's public key", mend };
+    yield { path, cause: "is a private key; expected the host's public key", hint };
     return;
   }
   const words = text.trim().split(/\s+/);
@@ -56,10 +56,10 @@ function* checkHostKey(path: string, text: string): Generator<Problem> {
     yield {
       path,
       cause: `has ${quote(words.slice(0, at).join(" "))} before the key type, like a line of known_hosts`,
-      mend: `remove that text, so that the value starts with ${words[at]}`,
+      hint: `remove that text, so that the value starts with ${words[at]}`,
     };
   } else if (at !== 0 || !isPublicKeyOfType(words[0]!, words[1])) {
-    yield { path, cause: `${quote(text)} is not a public SSH host key`, mend };
+    yield { path, cause: `${quote(text)} is not a public SSH host key`, hint };
   }
 }
 
@@ -83,14 +83,14 @@ export function* checkMachinesPrivateKey(machines: NonNullable<Draft["machines"]
   const parts = ["machines", "privateKey"];
   const cause = "is missing; expected the private SSH key for logging in to the hosts";
   if (isSet) yield* checkSshPrivateKey(parts, machines.privateKey);
-  else yield { path: formatKeyPath(parts), cause, mend: setSecretHint(parts) };
+  else yield { path: formatKeyPath(parts), cause, hint: setSecretHint(parts) };
 }
 
 /**
  * Validates a private SSH key. Messages must not include the key, or OpenSSL's error text, which can quote its input.
  */
 export function* checkSshPrivateKey(parts: string[], privateKey: string | Encrypted | undefined): Generator<Problem> {
-  const [path, mend] = [formatKeyPath(parts), setSecretHint(parts)];
+  const [path, hint] = [formatKeyPath(parts), setSecretHint(parts)];
   if (privateKey === undefined || privateKey instanceof Encrypted) return;
   switch (classifyPrivateKey(privateKey)) {
     case "usable":
@@ -99,11 +99,11 @@ export function* checkSshPrivateKey(parts: string[], privateKey: string | Encryp
       yield {
         path,
         cause: "is protected by a passphrase, which cannot be entered during an update",
-        mend: "create a dedicated key with `ssh-keygen -t ed25519 -N ''`, and install its public key on the hosts",
+        hint: "create a dedicated key with `ssh-keygen -t ed25519 -N ''`, and install its public key on the hosts",
       };
       return;
     case "none":
-      yield { path, cause: "is not a private key in OpenSSH or PEM format", mend };
+      yield { path, cause: "is not a private key in OpenSSH or PEM format", hint };
       return;
   }
 }

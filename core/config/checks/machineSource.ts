@@ -67,7 +67,7 @@ export function* checkMachineSource(
     yield {
       path: "machines.source",
       cause: `${quote(source)} is not a supported machine source; supported: ${listNames(MACHINE_SOURCES)}`,
-      mend: suggestion === undefined ? `use one of ${listNames(MACHINE_SOURCES)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${listNames(MACHINE_SOURCES)}` : `did you mean \`${suggestion}\`?`,
     };
     return;
   }
@@ -88,7 +88,7 @@ export function* checkMachineSource(
       cause: usesExistingHosts
         ? "applies only to servers that ha-cluster creates, but `machines.source` is `existing`"
         : "applies only to existing hosts, but `machines.source` is `openstack`",
-      mend: usesExistingHosts ? "remove it" : "remove it, or set `source: existing`",
+      hint: usesExistingHosts ? "remove it" : "remove it, or set `source: existing`",
     };
   }
   const unmanagedGroups = usesExistingHosts
@@ -98,7 +98,7 @@ export function* checkMachineSource(
     yield {
       path: formatKeyPath(path),
       cause: "applies only when ha-cluster deploys the application, but `addresses` lists unmanaged servers",
-      mend: "remove it, or list the servers under `hosts` instead of `addresses`",
+      hint: "remove it, or list the servers under `hosts` instead of `addresses`",
     };
   }
 }

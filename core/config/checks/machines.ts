@@ -33,7 +33,7 @@ export function* checkServerSettings(draft: Draft): Generator<Problem> {
     yield {
       path: "appServers",
       cause: "is empty; a cluster needs at least one group of application servers",
-      mend: "add a group, for example `app: { perDatacenter: 1 }`",
+      hint: "add a group, for example `app: { perDatacenter: 1 }`",
     };
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
@@ -48,7 +48,7 @@ export function* checkServerSettings(draft: Draft): Generator<Problem> {
       yield {
         path: formatKeyPath(["appServers", name, "workers", worker]),
         cause: "is not a valid worker name; it becomes part of a systemd unit name",
-        mend: "use at most 32 lowercase letters, digits and hyphens, for example queue",
+        hint: "use at most 32 lowercase letters, digits and hyphens, for example queue",
       };
     }
     for (const key of ["migrate", "workers"] as const) {
@@ -56,7 +56,7 @@ export function* checkServerSettings(draft: Draft): Generator<Problem> {
       yield {
         path: formatKeyPath(["appServers", name, key]),
         cause: "requires `release`, because it runs in the release folder",
-        mend: "set `release` to the path of the application, or remove this key",
+        hint: "set `release` to the path of the application, or remove this key",
       };
     }
     const port = group?.port;
@@ -65,7 +65,7 @@ export function* checkServerSettings(draft: Draft): Generator<Problem> {
       yield {
         path: formatKeyPath(["appServers", name, "port"]),
         cause: `${port} ${conflict}`,
-        mend: "choose a different port, for example 8080",
+        hint: "choose a different port, for example 8080",
       };
     }
   }
@@ -84,7 +84,7 @@ function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>
         yield {
           path,
           cause: "is not a valid environment variable name",
-          mend: "use letters, digits and `_`, and do not start with a digit",
+          hint: "use letters, digits and `_`, and do not start with a digit",
         };
       } else if (
         RESERVED_VARIABLES.test(variable) ||
@@ -93,16 +93,16 @@ function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>
         yield {
           path,
           cause: "is reserved: ha-cluster sets this variable for the application",
-          mend: "choose a different name",
+          hint: "choose a different name",
         };
       } else if (key === "secrets" && Object.hasOwn(group?.environment ?? {}, variable)) {
-        yield { path, cause: "is also set in `environment`", mend: "remove it from either `environment` or `secrets`" };
+        yield { path, cause: "is also set in `environment`", hint: "remove it from either `environment` or `secrets`" };
       }
       if (key === "secrets" && typeof value === "string" && /\p{Cc}/u.test(value.trimEnd())) {
         yield {
           path,
           cause: "contains a line break or another control character, which is not supported in environment variables",
-          mend: "encode the value as base64, and decode it in the application",
+          hint: "encode the value as base64, and decode it in the application",
         };
       }
     }
@@ -123,7 +123,7 @@ function* checkPerDatacenter(
         yield {
           path: formatKeyPath([...path, name]),
           cause: `${quote(name)} is a witness datacenter, which has no servers of this kind`,
-          mend: "remove it",
+          hint: "remove it",
         };
       continue;
     }
@@ -131,7 +131,7 @@ function* checkPerDatacenter(
     yield {
       path: formatKeyPath([...path, name]),
       cause: `${quote(name)} is not listed in \`datacenters\``,
-      mend: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
   }
   const missing = required.filter((name) => !Object.hasOwn(value, name));
@@ -139,7 +139,7 @@ function* checkPerDatacenter(
     yield {
       path: formatKeyPath(path),
       cause: `has no entry for ${listNames(missing)}`,
-      mend: "add an entry for every datacenter, or use a single value for all of them",
+      hint: "add an entry for every datacenter, or use a single value for all of them",
     };
   }
 }
@@ -150,7 +150,7 @@ function* checkPackageVersion(path: string, version: string | undefined): Genera
   yield {
     path,
     cause: `${quote(version)} is not a valid Debian package version`,
-    mend: "use a version that `apt-cache policy` lists on a load balancer, for example 2.6.12-1+deb12u3",
+    hint: "use a version that `apt-cache policy` lists on a load balancer, for example 2.6.12-1+deb12u3",
   };
 }
 
@@ -160,7 +160,7 @@ function* checkSupported(path: string, value: string | undefined, supported: rea
   yield {
     path,
     cause: `${quote(value)} is not supported by this version of ha-cluster; supported: ${listNames(supported)}`,
-    mend:
+    hint:
       suggestion === undefined
         ? `use ${supported.join(" or ")}, or remove the key to use the default`
         : `did you mean \`${suggestion}\`?`,

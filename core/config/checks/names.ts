@@ -27,24 +27,24 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
       yield {
         path: formatKeyPath([map, name]),
         cause: `${quote(name)} is not a valid name`,
-        mend: describeNameRule(maxLength),
+        hint: describeNameRule(maxLength),
       };
     }
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
-    const serversNamed = group?.serversNamed;
-    const path = serversNamed === undefined ? ["appServers", name] : ["appServers", name, "serversNamed"];
-    if (serversNamed !== undefined && !isValidName(serversNamed, 15))
+    const serverNamePrefix = group?.serverNamePrefix;
+    const path = serverNamePrefix === undefined ? ["appServers", name] : ["appServers", name, "serversNamed"];
+    if (serverNamePrefix !== undefined && !isValidName(serverNamePrefix, 15))
       yield {
         path: formatKeyPath(path),
-        cause: `${quote(serversNamed)} is not a valid name`,
-        mend: describeNameRule(15),
+        cause: `${quote(serverNamePrefix)} is not a valid name`,
+        hint: describeNameRule(15),
       };
-    if (!RESERVED_GROUPS.includes(serversNamed ?? name)) continue;
+    if (!RESERVED_GROUPS.includes(serverNamePrefix ?? name)) continue;
     yield {
       path: formatKeyPath(path),
-      cause: `\`${serversNamed ?? name}\` is reserved: ha-cluster names its own servers ${serversNamed ?? name}-…`,
-      mend: "choose a different name for the group",
+      cause: `\`${serverNamePrefix ?? name}\` is reserved: ha-cluster names its own servers ${serverNamePrefix ?? name}-…`,
+      hint: "choose a different name for the group",
     };
   }
   for (const [name, service] of sortedEntries(draft.services)) {
@@ -53,14 +53,14 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
     yield {
       path: `services.${name}`,
       cause: `\`${name}\` is reserved: the generated HAProxy configuration already uses this name`,
-      mend: "choose a different name for the service",
+      hint: "choose a different name for the service",
     };
   }
   if (draft.clusterName !== undefined && !isValidName(draft.clusterName, 31))
     yield {
       path: "clusterName",
       cause: `${quote(draft.clusterName)} is not a valid cluster name`,
-      mend: describeNameRule(31),
+      hint: describeNameRule(31),
     };
   yield* checkServerNames(draft, draft.customer ?? stack);
   yield* checkInterfaces(draft);
@@ -68,7 +68,7 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
     yield {
       path: "ssh.user",
       cause: `${quote(draft.ssh.user)} is not a valid user name`,
-      mend: "use the image's default user, for example debian",
+      hint: "use the image's default user, for example debian",
     };
   }
 }
@@ -85,12 +85,12 @@ function* checkCustomer(draft: Draft, stack: string): Generator<Problem> {
   const { customer } = draft;
   if (customer !== undefined) {
     if (!isValidName(customer, 31))
-      yield { path: "customer", cause: `${quote(customer)} is not a valid customer name`, mend: describeNameRule(31) };
+      yield { path: "customer", cause: `${quote(customer)} is not a valid customer name`, hint: describeNameRule(31) };
   } else if (!hasKey(draft, "customer") && !isValidName(stack, 31)) {
     yield {
       path: "customer",
       cause: `is missing, and its default, the stack name ${quote(stack)}, is not a valid customer name`,
-      mend: `add \`customer\`: ${describeNameRule(31)}`,
+      hint: `add \`customer\`: ${describeNameRule(31)}`,
     };
   }
 }
@@ -110,7 +110,7 @@ function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
       yield {
         path,
         cause: `would create server ${duplicate}, but ${owners.get(duplicate)} already uses that name`,
-        mend: "rename the group or the datacenter",
+        hint: "rename the group or the datacenter",
       };
     }
     for (const id of ids) owners.set(id, path);
@@ -120,7 +120,7 @@ function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
       yield {
         path,
         cause: `would create server ${tooLong}, whose name has ${tooLong.length} characters; the limit for a host name is ${MAX_HOSTNAME_LENGTH}`,
-        mend: "shorten the customer, group or datacenter name",
+        hint: "shorten the customer, group or datacenter name",
       };
     }
   }
@@ -146,13 +146,13 @@ export function appServerIds(
   datacenters: readonly string[],
 ): string[] {
   if (servers?.hosts)
-    return sortedKeys(servers.hosts).map((hostname) => `${servers.serversNamed ?? group}-${hostname}`);
+    return sortedKeys(servers.hosts).map((hostname) => `${servers.serverNamePrefix ?? group}-${hostname}`);
   return datacenters.flatMap((datacenter) => {
     const count = servers?.perDatacenter;
     const countInDatacenter = typeof count === "object" ? count[datacenter] : count;
     return Array.from(
       { length: countInDatacenter ?? 0 },
-      (_, index) => `${servers?.serversNamed ?? group}-${datacenter}-${index + 1}`,
+      (_, index) => `${servers?.serverNamePrefix ?? group}-${datacenter}-${index + 1}`,
     );
   });
 }
@@ -164,14 +164,14 @@ function* checkInterfaces({ interfaces }: Draft): Generator<Problem> {
     yield {
       path: `interfaces.${role}`,
       cause: `${quote(name)} is not a valid network interface name`,
-      mend: "use the name shown by `ip link` (at most 15 characters), for example eth0",
+      hint: "use the name shown by `ip link` (at most 15 characters), for example eth0",
     };
   }
   if (interfaces?.external !== undefined && interfaces.external === interfaces.internal) {
     yield {
       path: "interfaces.internal",
       cause: `${quote(interfaces.internal)} is already the external interface`,
-      mend: `load balancers have one interface per network; give ${listNames(["external", "internal"])} different names`,
+      hint: `load balancers have one interface per network; give ${listNames(["external", "internal"])} different names`,
     };
   }
 }

@@ -23,7 +23,7 @@ function* checkWitnesses({ datacenters }: Draft): Generator<Problem> {
   yield {
     path: `datacenters.${witness}.witness`,
     cause: `leaves ${serving.length === 0 ? "no datacenter" : `only \`${serving[0]!}\``} to serve clients and store the database`,
-    mend: "remove it; a witness can only be added to two full datacenters",
+    hint: "remove it; a witness can only be added to two full datacenters",
   };
 }
 
@@ -37,26 +37,26 @@ function* checkDatacenterCount(draft: Draft): Generator<Problem> {
       cause:
         "has only two entries. If one datacenter or the link between them fails, the database loses quorum and rejects writes " +
         "until an operator decides which side continues",
-      mend: 'add a third datacenter (`{ witness: true }` is enough), or record that the customer accepts the risk: `ha-cluster:quorumRisk: { acceptedBy: "name and company", on: YYYY-MM-DD }`',
+      hint: 'add a third datacenter (`{ witness: true }` is enough), or record that the customer accepts the risk: `ha-cluster:quorumRisk: { acceptedBy: "name and company", on: YYYY-MM-DD }`',
     };
   } else if (count < 2) {
     yield {
       path: "datacenters",
       cause: count === 0 ? "is empty" : "has only one entry, so the cluster would not survive a datacenter failure",
-      mend: "list three datacenters, for example `{ dc1: {}, dc2: {}, dc3: {} }`",
+      hint: "list three datacenters, for example `{ dc1: {}, dc2: {}, dc3: {} }`",
     };
   } else if (count > 3) {
     yield {
       path: "datacenters",
       cause: `has ${count} entries, but a cluster supports at most three datacenters`,
-      mend: "keep three, and move the others to a separate stack",
+      hint: "keep three, and move the others to a separate stack",
     };
   }
   if (count === 3 && isRiskAccepted) {
     yield {
       path: "quorumRisk",
       cause: `is not needed: three datacenters keep quorum when one fails${servingDatacenterNames(draft.datacenters).length < 3 ? ", even if one of them is a witness" : ""}`,
-      mend: "remove it, because the risk no longer applies",
+      hint: "remove it, because the risk no longer applies",
     };
   }
 }
@@ -72,7 +72,7 @@ function* checkDistinctZones(draft: Draft): Generator<Problem> {
       yield {
         path: `datacenters.${name}.availabilityZone`,
         cause: `${quote(zone)} is already the zone of \`${owner}\`, so both datacenters would fail together`,
-        mend: "give each datacenter a different availability zone",
+        hint: "give each datacenter a different availability zone",
       };
     }
     owners.set(zone, owner ?? name);
@@ -84,7 +84,7 @@ function* checkQuorumRiskDate(risk: Draft["quorumRisk"]): Generator<Problem> {
     yield {
       path: "quorumRisk.on",
       cause: `${quote(risk.on)} is not a valid date`,
-      mend: "use the format YYYY-MM-DD, for example 2026-11-22",
+      hint: "use the format YYYY-MM-DD, for example 2026-11-22",
     };
   }
 }

@@ -14,7 +14,7 @@ export function* checkRouting(path: (key: string) => string, service: DraftServi
     yield {
       path: `${path("hosts")}[${index}]`,
       cause: `${quote(host)} is not a valid host name`,
-      mend: "use the host name that clients request, without a port, for example shop.example.com, or *.example.com for all subdomains",
+      hint: "use the host name that clients request, without a port, for example shop.example.com, or *.example.com for all subdomains",
     };
   }
   for (const [index, each] of (service.paths ?? []).entries()) {
@@ -22,7 +22,7 @@ export function* checkRouting(path: (key: string) => string, service: DraftServi
     yield {
       path: `${path("paths")}[${index}]`,
       cause: `${quote(each)} is not a valid URL path prefix`,
-      mend: "use a prefix such as /api, which also matches the paths below it; a service without `paths` gets all requests that no other service matches",
+      hint: "use a prefix such as /api, which also matches the paths below it; a service without `paths` gets all requests that no other service matches",
     };
   }
 }

@@ -28,7 +28,7 @@ export function* checkSecrets(draft: Draft): Generator<Problem> {
       yield {
         path: formatKeyPath([...path, "privateKey"]),
         cause: "does not match the first certificate in `certificate`",
-        mend: "set the private key that the certificate was issued for, and put the server certificate before its chain",
+        hint: "set the private key that the certificate was issued for, and put the server certificate before its chain",
       };
     }
   }
@@ -41,13 +41,13 @@ function* checkRootSecretStrength(root: string | Encrypted | undefined): Generat
     yield {
       path,
       cause: `has ${root.length} characters, but needs at least ${MIN_ROOT_SECRET_LENGTH}, because the stack's other secrets are derived from it`,
-      mend: NEW_ROOT_SECRET_HINT,
+      hint: NEW_ROOT_SECRET_HINT,
     };
   } else if (isRepetition(root) || isSequence(root) || new Set(root).size < MIN_DISTINCT_CHARACTERS) {
     yield {
       path,
       cause: "is easy to guess: it is a repeated pattern, is a sequence, or has too few distinct characters",
-      mend: NEW_ROOT_SECRET_HINT,
+      hint: NEW_ROOT_SECRET_HINT,
     };
   }
 }
@@ -79,7 +79,7 @@ function* readCertificateChain(
     yield {
       path,
       cause: "contains a private key, but certificates are not secret and appear in plans and logs",
-      mend: "keep only certificates here and set the key as the secret `privateKey`; treat this key as compromised",
+      hint: "keep only certificates here and set the key as the secret `privateKey`; treat this key as compromised",
     };
     return undefined;
   }
@@ -87,7 +87,7 @@ function* readCertificateChain(
     yield {
       path,
       cause: "does not begin with -----BEGIN CERTIFICATE-----",
-      mend: "write `certificate: |`, followed by the indented PEM text on the next lines",
+      hint: "write `certificate: |`, followed by the indented PEM text on the next lines",
     };
     return undefined;
   }
@@ -99,7 +99,7 @@ function* readCertificateChain(
     yield {
       path,
       cause: `block ${index + 1} ${describeBlockError(block)}`,
-      mend: "copy the complete PEM text again, from -----BEGIN to -----END, and check it with `openssl x509 -noout -text`",
+      hint: "copy the complete PEM text again, from -----BEGIN to -----END, and check it with `openssl x509 -noout -text`",
     };
   }
   return chain[0];
@@ -131,14 +131,14 @@ function* readCertificateKey(
     yield {
       path: formatKeyPath(path),
       cause: "is protected by a passphrase, which the load balancers don't have",
-      mend: "remove the passphrase with `openssl pkey`, and set the result with `pulumi config set --secret`",
+      hint: "remove the passphrase with `openssl pkey`, and set the result with `pulumi config set --secret`",
     };
     return undefined;
   }
   try {
     return createPrivateKey(normalizePem(text));
   } catch {
-    yield { path: formatKeyPath(path), cause: "is not a private key in PEM format", mend: setSecretHint(path) };
+    yield { path: formatKeyPath(path), cause: "is not a private key in PEM format", hint: setSecretHint(path) };
     return undefined;
   }
 }

@@ -24,7 +24,7 @@ export function* checkServices(draft: Draft): Generator<Problem> {
     yield {
       path: "services",
       cause: "is empty; a cluster needs at least one service",
-      mend: "add a service, for example `web: { http: 80, servers: app }`",
+      hint: "add a service, for example `web: { http: 80, servers: app }`",
     };
   }
   for (const [name, service] of services) {
@@ -42,7 +42,7 @@ export function* checkServices(draft: Draft): Generator<Problem> {
 function* checkProtocol(path: string, service: DraftService): Generator<Problem> {
   const [http, https, tcp] = [hasKey(service, "http"), hasKey(service, "https"), hasKey(service, "tcp")];
   if (!http && !https && !tcp) {
-    yield { path, cause: "has no port to listen on", mend: "set a port in `http`, `https` or both, or in `tcp`" };
+    yield { path, cause: "has no port to listen on", hint: "set a port in `http`, `https` or both, or in `tcp`" };
     return;
   }
   if (tcp) {
@@ -50,14 +50,14 @@ function* checkProtocol(path: string, service: DraftService): Generator<Problem>
       yield {
         path: `${path}.${key}`,
         cause: "applies only to HTTP, but this is a TCP service (`tcp`)",
-        mend: `remove \`${key}\`, or move it to a separate HTTP service`,
+        hint: `remove \`${key}\`, or move it to a separate HTTP service`,
       };
     }
     if (hasKey(service.timeouts, "server")) {
       yield {
         path: `${path}.timeouts.server`,
         cause: "applies only to HTTP responses, but this is a TCP service (`tcp`)",
-        mend: "use `tunnel` to set the idle timeout of a TCP connection",
+        hint: "use `tunnel` to set the idle timeout of a TCP connection",
       };
     }
     return;
@@ -66,14 +66,14 @@ function* checkProtocol(path: string, service: DraftService): Generator<Problem>
     yield {
       path: `${path}.certificate`,
       cause: "is missing; HTTPS requires a certificate",
-      mend: "set it to the name of an entry in `certificates`, for example `certificate: www`",
+      hint: "set it to the name of an entry in `certificates`, for example `certificate: www`",
     };
   }
   if (service.redirect === true && !(http && https)) {
     yield {
       path: `${path}.redirect`,
       cause: `redirects HTTP to HTTPS, but the service has no \`${http ? "https" : "http"}\` port`,
-      mend: `add \`${http ? "https: 443" : "http: 80"}\`, or remove \`redirect\``,
+      hint: `add \`${http ? "https: 443" : "http: 80"}\`, or remove \`redirect\``,
     };
   }
 }
@@ -84,14 +84,14 @@ function* checkHealthCheckSettings(keyPath: string, configured: DraftService["he
     yield {
       path: typeof configured === "string" ? keyPath : `${keyPath}.path`,
       cause: `${quote(path)} is not a valid URL path`,
-      mend: "use a path that starts with / and has no spaces or quotes, for example /healthz",
+      hint: "use a path that starts with / and has no spaces or quotes, for example /healthz",
     };
   }
   if (host !== undefined && !/^([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:.]+\])(:\d{1,5})?$/.test(host)) {
     yield {
       path: `${keyPath}.host`,
       cause: `${quote(host)} is not a valid Host header`,
-      mend: "use the host name that clients request, for example www.example.com",
+      hint: "use the host name that clients request, for example www.example.com",
     };
   }
 }
@@ -103,7 +103,7 @@ function* checkTrustedProxies(path: string, { trustedProxies = [] }: DraftServic
     yield {
       path: `${path}[${index}]`,
       cause: "trusts every address, so any client could spoof its IP address",
-      mend: "list only the networks that your proxies connect from, as published by their operator",
+      hint: "list only the networks that your proxies connect from, as published by their operator",
     };
   }
 }
@@ -121,7 +121,7 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
     yield {
       path: path("vips"),
       cause: "is empty, so the service would be unreachable",
-      mend: "list at least one VIP, or remove the key to use all VIPs",
+      hint: "list at least one VIP, or remove the key to use all VIPs",
     };
   }
   for (const [index, name] of (vips ?? []).entries()) {
@@ -138,7 +138,7 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
     yield {
       path: path("servers"),
       cause: "is missing; it is required when `appServers` has more than one group",
-      mend: `use one of ${listNames(sortedKeys(draft.appServers))}`,
+      hint: `use one of ${listNames(sortedKeys(draft.appServers))}`,
     };
   }
 }
@@ -152,7 +152,7 @@ function* checkReference(path: string, name: string | undefined, map: string, kn
   yield {
     path,
     cause: `${quote(name)} is not defined in \`${map}\``,
-    mend:
+    hint:
       suggestion !== undefined
         ? `did you mean \`${suggestion}\`?`
         : candidates.length > 0
@@ -169,7 +169,7 @@ export function* checkPorts(draft: Draft): Generator<Problem> {
       yield {
         path: `services.${name}.https`,
         cause: `${service.https} is already the service's HTTP port`,
-        mend: "give HTTP and HTTPS different ports, usually 80 and 443",
+        hint: "give HTTP and HTTPS different ports, usually 80 and 443",
       };
     }
     for (const key of PORT_KEYS) {
@@ -189,7 +189,7 @@ export function* checkPorts(draft: Draft): Generator<Problem> {
 function* checkReservedPort(path: string, port: number): Generator<Problem> {
   const user = RESERVED_LOAD_BALANCER_PORTS.get(port);
   if (user !== undefined)
-    yield { path, cause: `${port} is already used by ${user} on every load balancer`, mend: "choose a different port" };
+    yield { path, cause: `${port} is already used by ${user} on every load balancer`, hint: "choose a different port" };
 }
 
 /** A port that a service listens on, with the key that sets it. */
@@ -226,7 +226,7 @@ function* checkPortConflict(
     yield {
       path: listener.path,
       cause: `port ${port} is already used by \`${path}\` on VIP ${shared.map((vip) => `\`${vip}\``).join(", ")}`,
-      mend: `move one of the services to a different port or VIP${routingHint}`,
+      hint: `move one of the services to a different port or VIP${routingHint}`,
     };
   }
 }

@@ -31,7 +31,7 @@ function* checkDuplicateSlots(entries: { path: string; owner: string; slot?: num
       yield {
         path,
         cause: `slot ${slot} is already used by \`${other}\`, so two servers would get the same address`,
-        mend: "keep the slot of the deployed servers; give the other entry an unused slot, or omit its slot",
+        hint: "keep the slot of the deployed servers; give the other entry an unused slot, or omit its slot",
       };
     }
     owners.set(slot, other ?? owner);

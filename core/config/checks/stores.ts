@@ -11,7 +11,7 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
       yield {
         path: `database.${key}`,
         cause: `${port} is already used by ${title} on the internal VIP`,
-        mend: "choose a different port",
+        hint: "choose a different port",
       };
   }
   for (const [group, groupSettings] of sortedEntries(appServers)) {
@@ -21,7 +21,7 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
         yield {
           path: formatKeyPath(["appServers", group, "uses", index]),
           cause: `${quote(name)} is not defined in \`stores\``,
-          mend: Object.hasOwn(STORES, name)
+          hint: Object.hasOwn(STORES, name)
             ? `add \`ha-cluster:stores: { ${name}: {} }\``
             : `use a supported store: ${listNames(Object.keys(STORES))}`,
         };
@@ -36,7 +36,7 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
           yield {
             path: formatKeyPath(["appServers", group, key, variable]),
             cause: `is reserved: ha-cluster sets this variable for applications that use \`${name}\``,
-            mend: "remove it, or choose a different name",
+            hint: "remove it, or choose a different name",
           };
     }
   }

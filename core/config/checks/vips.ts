@@ -14,7 +14,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
     yield {
       path: "vips",
       cause: "is empty; a cluster needs at least one VIP",
-      mend: "add a VIP, for example `www: { ipv4: 203.0.113.100 }`",
+      hint: "add a VIP, for example `www: { ipv4: 203.0.113.100 }`",
     };
     return;
   }
@@ -24,7 +24,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
   for (const [name, vip] of vips) {
     if (!vip) continue;
     if (!hasKey(vip, "ipv4") && !hasKey(vip, "ipv6")) {
-      yield { path: `vips.${name}`, cause: "has no address", mend: "set `ipv4`, `ipv6` or both" };
+      yield { path: `vips.${name}`, cause: "has no address", hint: "set `ipv4`, `ipv6` or both" };
     }
     for (const family of ["ipv4", "ipv6"] as const) {
       const path = `vips.${name}.${family}`;
@@ -37,7 +37,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
         yield {
           path,
           cause: `${address} is already the address of \`${owner}\``,
-          mend: "give each VIP a unique address",
+          hint: "give each VIP a unique address",
         };
       } else {
         owners.set(address, path);
@@ -57,7 +57,7 @@ function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Pro
       yield {
         path: `vips.${name}.primary`,
         cause: "is false, but a cluster's only VIP is always primary",
-        mend: "remove the key",
+        hint: "remove the key",
       };
     }
     yield* checkPrimaryHasIpv4(name, vip);
@@ -69,7 +69,7 @@ function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Pro
     yield {
       path: "vips",
       cause: `none of ${listNames(vips.map(([name]) => name))} is marked as primary`,
-      mend: "set `primary: true` on one VIP; VRRP advertises its address, and the choice does not affect clients",
+      hint: "set `primary: true` on one VIP; VRRP advertises its address, and the choice does not affect clients",
     };
   }
   for (const [name, vip] of primaries) yield* checkPrimaryHasIpv4(name, vip);
@@ -77,7 +77,7 @@ function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Pro
     yield {
       path: `vips.${name}.primary`,
       cause: `\`${primaries[0]![0]}\` is already the primary VIP`,
-      mend: "set `primary: true` on only one VIP",
+      hint: "set `primary: true` on only one VIP",
     };
   }
 }
@@ -92,13 +92,13 @@ function* checkAdvertised(vips: [string, DraftVip | undefined][]): Generator<Pro
       yield {
         path: `vips.${name}.advertised`,
         cause: "is false, but the primary VIP is always included in VRRP advertisements",
-        mend: "remove the key",
+        hint: "remove the key",
       };
     } else if (vip?.advertised === true && !hasKey(vip, "ipv4")) {
       yield {
         path: `vips.${name}.advertised`,
         cause: "applies only to an IPv4 address, but this VIP has none",
-        mend: "remove the key, or add `ipv4`",
+        hint: "remove the key, or add `ipv4`",
       };
     }
   }
@@ -109,7 +109,7 @@ function* checkPrimaryHasIpv4(name: string, vip: DraftVip | undefined): Generato
   yield {
     path: `vips.${name}.ipv4`,
     cause: "is missing; the primary VIP needs an IPv4 address",
-    mend: "add an IPv4 address from external.vipRanges, for example `ipv4: 203.0.113.100`",
+    hint: "add an IPv4 address from external.vipRanges, for example `ipv4: 203.0.113.100`",
   };
 }
 
@@ -119,7 +119,7 @@ function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Gen
     yield {
       path,
       cause: "is an IPv6 address, but the external network has no IPv6",
-      mend: "add `external.ipv6` with `prefix` and `gateway`, and a range for VIPs",
+      hint: "add `external.ipv6` with `prefix` and `gateway`, and a range for VIPs",
     };
     return;
   }
@@ -130,13 +130,13 @@ function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Gen
     yield {
       path,
       cause: `${address} is outside the external network ${formatNetwork(network)}`,
-      mend: `use an address from external.vipRanges in ${formatNetwork(network)}`,
+      hint: `use an address from external.vipRanges in ${formatNetwork(network)}`,
     };
     return;
   }
   const gateway = external.gateways[ip.family];
   if (gateway?.value === ip.value) {
-    yield { path, cause: `${address} is the provider's gateway`, mend: "use an unused address" };
+    yield { path, cause: `${address} is the provider's gateway`, hint: "use an unused address" };
   }
   const link =
     ip.family === "ipv6" ? { family: ip.family, first: (ip.value >> 64n) << 64n, prefixLength: 64 } : network;
@@ -155,7 +155,7 @@ function* checkInVipRanges(path: string, ip: Ip, external: ExternalNetworks): Ge
       ranges.length === 0
         ? `external.vipRanges has no ${familyName[ip.family]} range, so the hypervisor's ACL would drop ${formatIp(ip)}`
         : `${formatIp(ip)} is outside every range that the hypervisor's ACL allows for VIPs (${ranges.map(formatNetwork).join(", ")})`,
-    mend:
+    hint:
       example === undefined
         ? "ask the provider to allow a range, and add it to external.vipRanges"
         : `use an address from external.vipRanges, for example ${example}, or ask the provider to allow this address`,

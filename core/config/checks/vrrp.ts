@@ -17,7 +17,7 @@ export function* checkVrrp(draft: Draft): Generator<Problem> {
     yield {
       path: "vrrp.transport",
       cause: `${quote(vrrp.transport)} is not a supported VRRP transport; supported: ${listNames(TRANSPORTS)}`,
-      mend: suggestion === undefined ? "use unicast, or remove the key" : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? "use unicast, or remove the key" : `did you mean \`${suggestion}\`?`,
     };
   }
 }
@@ -51,7 +51,7 @@ function* checkRouterIds({ vrrp, machines }: Draft): Generator<Problem> {
       yield {
         path: `vrrp.routerIds.${instance}`,
         cause: `${id} is already the router ID of \`${owner}\``,
-        mend: "give each VRRP instance an ID that no other VRRP router on the network uses",
+        hint: "give each VRRP instance an ID that no other VRRP router on the network uses",
       };
     }
     owners.set(id, owner ?? instance);
@@ -66,7 +66,7 @@ function* checkVrrpVersion(vrrp: DraftVrrp): Generator<Problem> {
     yield {
       path: "vrrp.version",
       cause: `VRRP version 2 supports only whole seconds, but \`advertInterval\` is ${interval} s`,
-      mend: "set `version: 3`, or remove the key",
+      hint: "set `version: 3`, or remove the key",
     };
   }
 }
@@ -86,7 +86,7 @@ function* checkVrrpPassword(vrrp: DraftVrrp): Generator<Problem> {
       path,
       cause:
         "is set, but VRRP authentication is off: it requires version 2, a whole-second `advertInterval` and `authentication: true`",
-      mend: "remove it",
+      hint: "remove it",
     };
   }
   const { password } = vrrp;
@@ -96,13 +96,13 @@ function* checkVrrpPassword(vrrp: DraftVrrp): Generator<Problem> {
     yield {
       path,
       cause: `has ${text.length} characters, but VRRP uses only ${MAX_VRRP_PASSWORD_LENGTH}; keepalived ignores the rest`,
-      mend: `set it to the first ${MAX_VRRP_PASSWORD_LENGTH} characters`,
+      hint: `set it to the first ${MAX_VRRP_PASSWORD_LENGTH} characters`,
     };
   } else if (!/^[A-Za-z0-9_.,:;+*/=@%^~-]+$/.test(text)) {
     yield {
       path,
       cause: "is empty, or contains a character that is special in keepalived.conf",
-      mend: setSecretHint(["vrrp", "password"]),
+      hint: setSecretHint(["vrrp", "password"]),
     };
   }
 }
@@ -113,20 +113,20 @@ function* checkAdvertInterval(seconds: number): Generator<Problem> {
     yield {
       path,
       cause: `${seconds} s is outside the allowed range of 0.1 s to 10 s`,
-      mend: "use 1, or a fraction such as 0.2 for faster failover",
+      hint: "use 1, or a fraction such as 0.2 for faster failover",
     };
   } else if (seconds >= 1 && !Number.isInteger(seconds)) {
     yield {
       path,
       cause: `${seconds} s is not allowed: an interval above 1 s must be a whole number of seconds`,
-      mend: `use a whole number, for example ${Math.round(seconds)}, or a value below 1`,
+      hint: `use a whole number, for example ${Math.round(seconds)}, or a value below 1`,
     };
   } else if (Math.abs(seconds * 100 - Math.round(seconds * 100)) > 1e-9) {
     // VRRPv3 sends the interval in hundredths of a second: RFC 5798 section 5.2.7.
     yield {
       path,
       cause: `${seconds} s is not a multiple of 0.01 s`,
-      mend: `use ${Math.round(seconds * 100) / 100}`,
+      hint: `use ${Math.round(seconds * 100) / 100}`,
     };
   }
 }

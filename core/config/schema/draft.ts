@@ -47,7 +47,7 @@ export function validateSchema(raw: unknown): SchemaResult {
 function dropFollowUpErrors(findings: SchemaViolation[]): SchemaViolation[] {
   const suggestedPaths = new Set(
     findings.flatMap((finding) =>
-      finding.meant === undefined ? [] : [formatKeyPath([...finding.path.slice(0, -1), finding.meant])],
+      finding.suggestedKey === undefined ? [] : [formatKeyPath([...finding.path.slice(0, -1), finding.suggestedKey])],
     ),
   );
   return findings.filter((finding) => finding.kind !== "missing" || !suggestedPaths.has(finding.problem.path));

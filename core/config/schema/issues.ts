@@ -12,7 +12,7 @@ export interface SchemaViolation {
   path: PathPart[];
   problem: Problem;
   /** For an unknown key, the key that the user probably intended. */
-  meant?: string;
+  suggestedKey?: string;
 }
 
 type ZodIssue = z.core.$ZodIssue;
@@ -39,7 +39,7 @@ function translateIssue(issue: ZodIssue, prefix: readonly PathPart[], raw: unkno
     case "custom": {
       const fault = issue.params as FieldFault | undefined;
       return fault
-        ? [{ kind: "wrong", path, problem: { path: formatKeyPath(path), cause: fault.cause, mend: fault.mend } }]
+        ? [{ kind: "wrong", path, problem: { path: formatKeyPath(path), cause: fault.cause, hint: fault.hint } }]
         : [reportMissingOrWrongType(path, raw)];
     }
     default:
@@ -51,18 +51,18 @@ function translateIssue(issue: ZodIssue, prefix: readonly PathPart[], raw: unkno
 export function reportUnknownKey(parent: readonly PathPart[], key: string): SchemaViolation {
   const path = [...parent, key];
   const known = knownKeys(stackFileSchema, parent) ?? [];
-  const meant = findClosestMatch(key, known);
+  const suggestedKey = findClosestMatch(key, known);
   return {
     kind: "unknown",
     path,
-    meant,
+    suggestedKey,
     problem: {
       path: formatKeyPath(path),
       cause: "is not a known key",
-      mend:
-        meant === undefined
+      hint:
+        suggestedKey === undefined
           ? `remove it, or use one of the valid keys: ${listNames(known)}`
-          : `did you mean \`${meant}\`?`,
+          : `did you mean \`${suggestedKey}\`?`,
     },
   };
 }
@@ -77,7 +77,7 @@ function reportMissingOrWrongType(path: PathPart[], raw: unknown): SchemaViolati
   const location = { path: formatKeyPath(path) || "(stack file)" };
   if (!present) {
     const hint = field.secret === true ? setSecretHint(path) : `add it, for example \`${line}\``;
-    return { kind: "missing", path, problem: { ...location, cause: `is missing; expected ${expected}`, mend: hint } };
+    return { kind: "missing", path, problem: { ...location, cause: `is missing; expected ${expected}`, hint } };
   }
   if (value === null || value === undefined || value === "") {
     return {
@@ -86,7 +86,7 @@ function reportMissingOrWrongType(path: PathPart[], raw: unknown): SchemaViolati
       problem: {
         ...location,
         cause: `has no value; expected ${expected}`,
-        mend: `set a value, for example \`${line}\``,
+        hint: `set a value, for example \`${line}\``,
       },
     };
   }
@@ -94,7 +94,7 @@ function reportMissingOrWrongType(path: PathPart[], raw: unknown): SchemaViolati
   return {
     kind: "wrong",
     path,
-    problem: { ...location, cause, mend: suggestTypeFix(value, line, key, field.example) },
+    problem: { ...location, cause, hint: suggestTypeFix(value, line, key, field.example) },
   };
 }
 

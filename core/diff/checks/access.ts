@@ -20,7 +20,7 @@ export function checkSshExposure(raw: Record<string, unknown>, { source }: Pick<
     {
       path: "ssh.allowedFrom",
       cause: "is not set, so SSH on the load balancers is open to the whole internet",
-      mend: 'list the networks from which operators and this program connect, such as `allowedFrom: [203.0.113.0/24]`. To allow all, set `allowedFrom: [0.0.0.0/0, "::/0"]`',
+      hint: 'list the networks from which operators and this program connect, such as `allowedFrom: [203.0.113.0/24]`. To allow all, set `allowedFrom: [0.0.0.0/0, "::/0"]`',
     },
   ];
 }

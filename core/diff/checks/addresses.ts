@@ -42,14 +42,14 @@ type AddressOwners = ReadonlyMap<string, PreviousAddress & { owner: string }>;
 export function checkAddressConflicts(
   plan: Plan,
   deployed: Deployed,
-  { kept, leaving, moves }: Pick<Change, "kept" | "leaving" | "moves">,
+  { kept, leaving, transitions }: Pick<Change, "kept" | "leaving" | "transitions">,
 ): Problem[] {
   const balancers = kept.flatMap(({ planned, current }) =>
     planned.role === "load-balancer" ? [{ planned, standing: current }] : [],
   );
   const moved = balancers.flatMap(({ planned: { id } }) =>
-    moves[id]?.due === true
-      ? Object.entries(moves[id].transition!.formerly).flatMap(([owner, all]) =>
+    transitions[id]?.isDue === true
+      ? Object.entries(transitions[id].transition!.previousAddresses).flatMap(([owner, all]) =>
           all.map((each) => ({ ...each, owner })),
         )
       : [],
@@ -60,7 +60,7 @@ export function checkAddressConflicts(
       {
         path: keyOfAddressChange(moved[0]!, plan),
         cause: `cannot be changed while ${listNames(lost.map(({ planned }) => planned.id))} ${lost.length === 1 ? "has" : "have"} no external port`,
-        mend: "restore the previous addresses, run `pulumi up` and `ha-cluster verify --repair`, then make this change",
+        hint: "restore the previous addresses, run `pulumi up` and `ha-cluster verify --repair`, then make this change",
       },
     ];
   const departing = leaving.flatMap(({ id: owner, addresses }) =>
@@ -91,7 +91,7 @@ function checkNewVips({ vips }: Plan, owners: AddressOwners): Problem[] {
         {
           path: formatKeyPath(["vips", name, family]),
           cause: `${vip[family]!} is still the address of ${found.owner} until the end of this run`,
-          mend: "use two runs: change the load balancer addresses first, then add this VIP. Or choose a different address",
+          hint: "use two runs: change the load balancer addresses first, then add this VIP. Or choose a different address",
         },
       ];
     }),
@@ -108,7 +108,7 @@ function checkRemovedVips(plan: Plan, owners: AddressOwners, vips: readonly stri
       return {
         path: keyOfAddressChange(previous ?? { address }, plan),
         cause: `gives ${id} the address ${address}, which is still a VIP until the end of this run`,
-        mend: "use two runs: remove that VIP and run `pulumi up`, then make this change",
+        hint: "use two runs: remove that VIP and run `pulumi up`, then make this change",
       };
     });
 }
@@ -125,7 +125,7 @@ function checkAddressSwaps(
       {
         path: keyOfAddressChange(found, plan),
         cause: `gives ${id} the address ${address}, which belongs to ${found.owner} until the end of this run`,
-        mend: "use two runs: move the load balancers to unused addresses and run `pulumi up`, then set these. Each address goes to the datacenter whose slot matches its position in the list",
+        hint: "use two runs: move the load balancers to unused addresses and run `pulumi up`, then set these. Each address goes to the datacenter whose slot matches its position in the list",
       },
     ];
   });

@@ -33,7 +33,7 @@ export function checkDatacenterRemoval(
     return added.map((name) => ({
       path: formatKeyPath(["datacenters", name]),
       cause: `is new, while ${listNames(removed)} would be deleted in the same run, with all servers in it`,
-      mend: `if this is a rename, keep the old name: it is part of the server names and cannot be changed (\`availabilityZone\` can differ from it). Otherwise, ${hintFor(name)}`,
+      hint: `if this is a rename, keep the old name: it is part of the server names and cannot be changed (\`availabilityZone\` can differ from it). Otherwise, ${hintFor(name)}`,
     }));
   }
   const databases = leaving.filter((each) => each.role === "database" && each.pushed);
@@ -42,7 +42,7 @@ export function checkDatacenterRemoval(
       {
         path: "datacenters",
         cause: `all databases would be deleted, with their data: ${listNames(databases.map(({ id }) => id))}`,
-        mend: "keep at least one deployed database. To remove the whole cluster, see docs/change-a-cluster.md",
+        hint: "keep at least one deployed database. To remove the whole cluster, see docs/change-a-cluster.md",
       },
     ];
   }
@@ -53,7 +53,7 @@ function witnessSwapProblem({ datacenter, role }: Server): Problem {
   return {
     path: formatKeyPath(["datacenters", datacenter, "witness"]),
     cause: `would swap db-${datacenter} and witness-${datacenter}, but they share an address, which is only released at the end of a run`,
-    mend: `use two runs: first remove \`${datacenter}\` (with \`quorumRisk\`${role === "witness" ? ` and \`mayDelete: [db-${datacenter}]\`` : ""}), then add it again with the new setting`,
+    hint: `use two runs: first remove \`${datacenter}\` (with \`quorumRisk\`${role === "witness" ? ` and \`mayDelete: [db-${datacenter}]\`` : ""}), then add it again with the new setting`,
   };
 }
 
@@ -66,6 +66,6 @@ function databaseDeletionProblem({ id, hostname }: DeployedServer): Problem {
   return {
     path: formatKeyPath(["datacenters", datacenterOf(id)]),
     cause: `was removed from the stack file, so ${hostname} would be deleted with its copy of the data`,
-    mend: `restore the datacenter. To remove it, check with \`ha-cluster verify\` that the other databases are synced, and add \`ha-cluster:mayDelete: [${id}]\``,
+    hint: `restore the datacenter. To remove it, check with \`ha-cluster verify\` that the other databases are synced, and add \`ha-cluster:mayDelete: [${id}]\``,
   };
 }

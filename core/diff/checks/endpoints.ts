@@ -29,13 +29,13 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
       continue;
     if (!renamed && !hasDeployedServer(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
-    const removedGroups = deployed.foundedGroups.filter(
-      (each) => !plan.appServers.some((app) => app.serversNamed === each),
+    const removedGroups = deployed.bootstrappedGroups.filter(
+      (each) => !plan.appServers.some((app) => app.serverNamePrefix === each),
     );
     problems.push({
       path: formatKeyPath(["services", name, "servers"]),
       cause: `every server behind \`${name}\` would be new (${listNames(servers.map((each) => each.name))}): clients would get 503 for minutes, until the servers are created${renamed ? `. This includes clients of \`${removedBackend}\`, which is removed in the same run` : ""}`,
-      mend: `${
+      hint: `${
         !group || removedGroups.length !== 1
           ? ""
           : `if you renamed the group \`${removedGroups[0]!}\`, add \`${formatKeyPath(["appServers", group.group, "serversNamed"])}: ${removedGroups[0]!}\` to keep its servers. Otherwise, `

@@ -40,7 +40,7 @@ function checkListenAddress({ group, hostname, internal, port }: PlannedAppServe
           {
             path: formatKeyPath(["appServers", group, "hosts", hostname, "internal"]),
             cause: `is ${internal}, but the load balancers connect to ${hostname} at ${previous.address} and would no longer reach it`,
-            mend: `remove ${hostname} from the group and run \`pulumi up\`, then add it with its new address`,
+            hint: `remove ${hostname} from the group and run \`pulumi up\`, then add it with its new address`,
           },
         ]),
     ...(previous.port === `${port}`
@@ -49,7 +49,7 @@ function checkListenAddress({ group, hostname, internal, port }: PlannedAppServe
           {
             path: formatKeyPath(["appServers", group, "port"]),
             cause: `is ${port}, but the group's hosts listen on ${previous.port}; the load balancers would no longer reach any of them`,
-            mend: `set it back to ${previous.port}. To change the port, remove some hosts from this group and run \`pulumi up\`, add them to a new group and run \`pulumi up\`, then use that group in \`services\``,
+            hint: `set it back to ${previous.port}. To change the port, remove some hosts from this group and run \`pulumi up\`, add them to a new group and run \`pulumi up\`, then use that group in \`services\``,
           },
         ]),
   ];
@@ -70,7 +70,7 @@ function checkHostIdChange(
     {
       path: formatKeyPath(["appServers", group, "hosts", hostname]),
       cause: `is deployed as ${oldId} and would become ${id}, so the same run would take the host over and then release it`,
-      mend: `${
+      hint: `${
         oldPrefix === undefined
           ? ""
           : `if you renamed the group, add \`${formatKeyPath(["appServers", group, "serversNamed"])}: ${oldPrefix}\`. Otherwise, `

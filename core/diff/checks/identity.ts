@@ -18,7 +18,7 @@ export function sourceChangeProblem({ servers }: Deployed): Problem {
   return {
     path: "machines.source",
     cause: `is \`existing\`, but the stack has ${servers.length} OpenStack servers, which would all be deleted`,
-    mend: "set it back to `openstack`, or create a separate stack for the existing hosts",
+    hint: "set it back to `openstack`, or create a separate stack for the existing hosts",
   };
 }
 
@@ -29,7 +29,7 @@ export function checkClusterName(plan: Plan, { clusterName }: Deployed): Problem
     {
       path: plan.clusterName === plan.customer ? "customer" : "clusterName",
       cause: `the cluster was created as ${clusterName}. Renaming it to ${plan.clusterName} would replace all server groups and all servers, including the databases`,
-      mend: `add \`ha-cluster:clusterName: ${clusterName}\` to keep the original cluster name. Only resources that can be renamed are then named ${plan.customer}-…`,
+      hint: `add \`ha-cluster:clusterName: ${clusterName}\` to keep the original cluster name. Only resources that can be renamed are then named ${plan.customer}-…`,
     },
   ];
 }
@@ -43,7 +43,7 @@ export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers
       {
         path: "internal.cidr",
         cause: `is ${internal.cidr}, but the cluster is deployed in ${internalCidr}, so every server would be replaced`,
-        mend: `use ${internalCidr} or a network that contains it. Any other network requires a new stack`,
+        hint: `use ${internalCidr} or a network that contains it. Any other network requires a new stack`,
       },
     ];
   }
@@ -52,7 +52,7 @@ export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers
       {
         path: "internal.builtAs",
         cause: `is ${internal.builtAs}, but the network was created as ${internalCidr}, so the server addresses would change`,
-        mend: `remove the setting, since deployed servers keep their addresses without it. Or set it to ${internalCidr}, as \`ha-cluster plan --pin\` does`,
+        hint: `remove the setting, since deployed servers keep their addresses without it. Or set it to ${internalCidr}, as \`ha-cluster plan --pin\` does`,
       },
     ];
   }
@@ -64,7 +64,7 @@ export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers
   return outside.slice(0, 1).map(({ id, each }) => ({
     path: "internal.cidr",
     cause: `is ${internal.cidr}, but ${id} has ${each}, which is outside that network`,
-    mend: `use a network that contains this address. Or remove ${listNames(outside.map((server) => server.id))} and run \`pulumi up\` before making this change`,
+    hint: `use a network that contains this address. Or remove ${listNames(outside.map((server) => server.id))} and run \`pulumi up\` before making this change`,
   }));
 }
 
@@ -89,7 +89,7 @@ function slotProblems(moved: ServerPair[]): Problem[] {
     found.set(path, {
       path,
       cause: `would move ${planned.id} from ${current.addresses.internal!.join(" ")} to ${planned.internal}`,
-      mend: "remove the setting, since deployed servers keep their slots without it. Or set the current slot, as `ha-cluster plan --pin` does",
+      hint: "remove the setting, since deployed servers keep their slots without it. Or set the current slot, as `ha-cluster plan --pin` does",
     });
   }
   const ofDatacenters = [...found].filter(([path]) => path.startsWith("datacenters"));
@@ -119,7 +119,7 @@ export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundle
     found.set(planned.group, {
       path: formatKeyPath(["appServers", planned.group, "runtime"]),
       cause: `is ${planned.runtime}, but the group's servers run a ${inUse} release`,
-      mend: `set it back to ${inUse}. To switch to ${planned.runtime}, add a new group, run \`pulumi up\` and deploy to it. Then use that group in \`services\` and remove this one`,
+      hint: `set it back to ${inUse}. To switch to ${planned.runtime}, add a new group, run \`pulumi up\` and deploy to it. Then use that group in \`services\` and remove this one`,
     });
   }
   return [...found.values()];
@@ -136,7 +136,7 @@ export function checkEngine({ database }: Plan, deployed: Deployed): Problem[] {
     {
       path: "database.engine",
       cause: `is ${database.engine}, but the deployed databases use ${inUse}`,
-      mend: `set it back to ${inUse}. To switch to ${database.engine}, create a new stack and migrate the data`,
+      hint: `set it back to ${inUse}. To switch to ${database.engine}, create a new stack and migrate the data`,
     },
   ];
 }
@@ -155,7 +155,7 @@ export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change
       {
         path: isRootRotation ? "rootSecret" : `secretVersions.${sshKey === 1 ? "hostKeys" : "sshKey"}`,
         cause: `requires a key rotation, which the scripts on ${listNames(withoutLogin)} do not support yet: the last \`pulumi up\` used an older release of ha-cluster`,
-        mend: `first run \`pulumi up\` ${isRootRotation ? "with only the old root secret" : "without this setting"}, then change it`,
+        hint: `first run \`pulumi up\` ${isRootRotation ? "with only the old root secret" : "without this setting"}, then change it`,
       },
     ];
   }
@@ -163,7 +163,7 @@ export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change
     {
       path: "ssh.user",
       cause: `is ${plan.sshUser}, but only ${sshUser} can log in to ${listNames(withoutLogin)}, and the scripts there cannot add a user yet: the last \`pulumi up\` used an older release of ha-cluster`,
-      mend: `first run \`pulumi up\` with ${sshUser}, then change the user`,
+      hint: `first run \`pulumi up\` with ${sshUser}, then change the user`,
     },
   ];
 }

@@ -11,7 +11,7 @@ export function checkFailedServers({ unfinished: pairs }: Change): Problem[] {
     .map(({ planned, current }) => ({
       path: serverKeyOf(planned),
       cause: `${current.hostname} could not be created: ${current.failed!}`,
-      mend: `fix the cause (such as quota or zone capacity), then run \`pulumi refresh\` and \`pulumi up --replace '**:Instance::${planned.id}'\`. The server has not served traffic yet`,
+      hint: `fix the cause (such as quota or zone capacity), then run \`pulumi refresh\` and \`pulumi up --replace '**:Instance::${planned.id}'\`. The server has not served traffic yet`,
     }));
 }
 
@@ -29,7 +29,7 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
     {
       path: keyThatStopsServers({ resized, replaced }) ?? "datacenters",
       cause: `${listNames(names)} would be stopped, but the installed scripts cannot hand over first: the last \`pulumi up\` used an older release of ha-cluster`,
-      mend: "first run `pulumi up` without this change, then make the change",
+      hint: "first run `pulumi up` without this change, then make the change",
     },
   ];
 }
@@ -38,19 +38,19 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
  * Refuses to stop servers while a datacenter is removed or a transition runs. A database is only decommissioned while
  * all others are synced, and a transition needs all servers running.
  */
-export function checkConcurrentStops({ resized, replaced, leaving, moves }: Change): Problem[] {
+export function checkConcurrentStops({ resized, replaced, leaving, transitions }: Change): Problem[] {
   const path = keyThatStopsServers({ resized, replaced });
-  const mend = "use two runs, one for each change";
+  const hint = "use two runs, one for each change";
   if (path === undefined) return [];
   if (leaving.some((each) => isTiedToDatacenter(each) && each.pushed))
-    return [{ path, cause: "would stop servers in the same run that removes a datacenter", mend }];
-  const moving = Object.entries(moves).find(([, { due }]) => due);
+    return [{ path, cause: "would stop servers in the same run that removes a datacenter", hint }];
+  const moving = Object.entries(transitions).find(([, { isDue }]) => isDue);
   if (moving)
     return [
       {
         path,
-        cause: `would stop servers in the same run as a two-step change that needs all servers running (${moving[0]}: ${moving[1].words})`,
-        mend,
+        cause: `would stop servers in the same run as a two-step change that needs all servers running (${moving[0]}: ${moving[1].label})`,
+        hint,
       },
     ];
   return [];

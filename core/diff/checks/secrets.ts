@@ -23,26 +23,26 @@ const MAX_ACCEPTED_PASSWORDS = 2;
  * Refuses a password rotation if no database is reachable. Only for full runs: a targeted run rotates no password, and
  * may be the one that restores the missing ports.
  */
-export function checkPasswordRotation(change: Pick<Change, "password" | "kept" | "away">): Problem[] {
-  if (change.password?.due !== true || findPasswordRotationTarget(change)) return [];
+export function checkPasswordRotation(change: Pick<Change, "password" | "kept" | "unreachable">): Problem[] {
+  if (change.password?.isDue !== true || findPasswordRotationTarget(change)) return [];
   return [
     {
       path: "secretVersions.databasePassword",
       cause: `is ${change.password.versions.at(-1)!}, but no database is reachable: all load balancers or all databases are stopped, deleted or missing their ports. Applications would get a password that no database accepts`,
-      mend: "first restore at least one load balancer and one database. Run `ha-cluster verify` for a diagnosis, and see docs/recover.md",
+      hint: "first restore at least one load balancer and one database. Run `ha-cluster verify` for a diagnosis, and see docs/recover.md",
     },
   ];
 }
 
 /** Refuses a third password version, which can only occur after an interrupted rotation. */
 export function checkPasswordVersionCount({ password }: Pick<Change, "password">): Problem[] {
-  if (password?.due !== true || password.versions.length <= MAX_ACCEPTED_PASSWORDS) return [];
+  if (password?.isDue !== true || password.versions.length <= MAX_ACCEPTED_PASSWORDS) return [];
   const [wanted, oldVersions] = [password.versions.at(-1)!, password.versions.slice(0, -1)];
   return [
     {
       path: "secretVersions.databasePassword",
       cause: `is ${wanted}, but after an interrupted run applications may still use password versions ${oldVersions.join(" and ")}, and the databases accept only two at a time`,
-      mend: `first run \`pulumi up\` with version ${oldVersions.join(" or ")}, then set it to ${wanted}`,
+      hint: `first run \`pulumi up\` with version ${oldVersions.join(" or ")}, then set it to ${wanted}`,
     },
   ];
 }
@@ -52,10 +52,10 @@ export function checkPasswordVersionCount({ password }: Pick<Change, "password">
  * with the old ones until all servers have it.
  */
 export function checkHostKeyRotation(
-  { hiding }: Pick<Change, "hiding">,
+  { hostKeyRemovals }: Pick<Change, "hostKeyRemovals">,
   { secretVersions: { hostKeys: wanted } }: Pick<Plan, "secretVersions">,
 ): Problem[] {
-  const oldVersions = [...new Set(Object.values(hiding).flatMap((each) => (each.due ? each.versions : [])))];
+  const oldVersions = [...new Set(Object.values(hostKeyRemovals).flatMap((each) => (each.isDue ? each.versions : [])))];
   const conflicting = oldVersions.find((version) => hostKeyKindForVersion(version) === hostKeyKindForVersion(wanted));
   if (conflicting === undefined) return [];
   const other = oldVersions.find((version) => version !== conflicting);
@@ -64,7 +64,7 @@ export function checkHostKeyRotation(
     rootFingerprintOf(wanted) === rootFingerprintOf(conflicting)
       ? `servers may still have host key version ${conflictingNumber}`
       : `servers still have host key version ${conflictingNumber} from the former root secret`;
-  const mend =
+  const hint =
     other === undefined
       ? `set it to ${conflictingNumber + 1}`
       : rootFingerprintOf(other) === rootFingerprintOf(wanted)
@@ -74,7 +74,7 @@ export function checkHostKeyRotation(
     {
       path: "secretVersions.hostKeys",
       cause: `is ${number}, but ${why}. All ${number % 2 === 0 ? "even" : "odd"} versions use the same key type, and sshd offers one key per type, so the old and new keys cannot coexist`,
-      mend,
+      hint,
     },
   ];
 }
@@ -119,7 +119,7 @@ export function checkVrrpPasswordRotation(
       path: isRootRotation ? "rootSecret" : "secretVersions.vrrpPassword",
       cause:
         "cannot be changed in this run, because it changes the VRRP password and no VRRP instance without a password stays unchanged. During the rollout, the load balancers would lose contact and two would hold the VIPs",
-      mend: `${isRootRotation ? "restore the former root secret" : `set it back to ${versions.vrrpPassword[0]!}`}, then change it in a separate run. On IPv4-only existing hosts, every instance uses the password; see docs/turn-over-secrets.md`,
+      hint: `${isRootRotation ? "restore the former root secret" : `set it back to ${versions.vrrpPassword[0]!}`}, then change it in a separate run. On IPv4-only existing hosts, every instance uses the password; see docs/turn-over-secrets.md`,
     },
   ];
 }
@@ -127,7 +127,7 @@ export function checkVrrpPasswordRotation(
 function isSameAdvert(one: AdvertSettings, other: AdvertSettings): boolean {
   return (
     one.protocol === other.protocol &&
-    one.near === other.near &&
+    one.requiresHopLimit === other.requiresHopLimit &&
     JSON.stringify(pickAdvertFields(one)) === JSON.stringify(pickAdvertFields(other))
   );
 }
@@ -153,13 +153,13 @@ export function checkRootSecretStrength({ external, source }: Plan, { root }: Pi
   const path = "rootSecret";
   const isLab = DOCUMENTATION_RANGES.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
   if (!isLab && createHash("sha256").update(root.trim()).digest("hex") === DEV_ROOT_SECRET_HASH)
-    return [{ path, cause: "is the root secret of the dev stack, which is public", mend: NEW_ROOT_SECRET_HINT }];
+    return [{ path, cause: "is the root secret of the dev stack, which is public", hint: NEW_ROOT_SECRET_HINT }];
   if (isPhrase(root))
     return [
       {
         path,
         cause: "consists of words, so a dictionary attack could find it and derive every key of the cluster",
-        mend: NEW_ROOT_SECRET_HINT,
+        hint: NEW_ROOT_SECRET_HINT,
       },
     ];
   if (isLab || root.startsWith(ROOT_SECRET_V2_PREFIX)) return [];
@@ -168,7 +168,7 @@ export function checkRootSecretStrength({ external, source }: Plan, { root }: Pi
     {
       path,
       cause,
-      mend: `${NEW_ROOT_SECRET_HINT}. If the cluster already exists and its state is lost, see docs/recover.md`,
+      hint: `${NEW_ROOT_SECRET_HINT}. If the cluster already exists and its state is lost, see docs/recover.md`,
     },
   ];
 }

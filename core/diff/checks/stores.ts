@@ -33,13 +33,13 @@ export function checkStoreRemoval(
         return {
           path,
           cause: `was removed from the stack file, but applications still use it: ${listNames(users.map(({ id }) => id))}`,
-          mend: `use two runs: first remove it from \`uses\`, then remove it from \`stores\` and add \`ha-cluster:mayDelete: [${name}]\``,
+          hint: `use two runs: first remove it from \`uses\`, then remove it from \`stores\` and add \`ha-cluster:mayDelete: [${name}]\``,
         };
       if (mayDelete.includes(name)) return [];
       return {
         path,
         cause: "was removed from the stack file, so its servers would be deleted with all its data",
-        mend: `restore it. To delete the store, add \`ha-cluster:mayDelete: [${name}]\``,
+        hint: `restore it. To delete the store, add \`ha-cluster:mayDelete: [${name}]\``,
       };
     });
 }
@@ -59,12 +59,12 @@ function bundleUsesStore(name: string, bundle: string): boolean {
  */
 export function checkStoreRecreation({ password, replaced }: Change): Problem[] {
   const recreated = replaced.filter(({ planned }) => planned.role === "store" && storeOf(planned.store).passwords);
-  if (password?.due !== true || recreated.length === 0) return [];
+  if (password?.isDue !== true || recreated.length === 0) return [];
   return [
     {
       path: "mayReplace",
       cause: `would recreate ${listNames(recreated.map(({ planned }) => planned.id))} in the same run as a password rotation`,
-      mend: "use two runs: first rotate the password, then recreate the servers",
+      hint: "use two runs: first rotate the password, then recreate the servers",
     },
   ];
 }
@@ -75,12 +75,12 @@ export function checkStoreRecreation({ password, replaced }: Change): Problem[] 
  */
 export function checkIncompleteStores(
   { stores }: Plan,
-  { password, kept, leaving, away, replaced }: Change,
+  { password, kept, leaving, unreachable, replaced }: Change,
   { rollout }: Deployed,
 ): Problem[] {
-  if (password?.due !== true || (rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
+  if (password?.isDue !== true || (rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
   const deployedStores = new Set(kept.flatMap(({ planned }) => (planned.role === "store" ? planned.store : [])));
-  const available = [...kept, ...replaced].map(({ planned }) => planned.id).filter((id) => !away.includes(id));
+  const available = [...kept, ...replaced].map(({ planned }) => planned.id).filter((id) => !unreachable.includes(id));
   return [...deployedStores].flatMap((name) => {
     const missing = [...stores, ...leaving.filter(({ role }) => role === "store")].filter(
       (each) => storeName(each) === name && !available.includes(each.id),
@@ -89,7 +89,7 @@ export function checkIncompleteStores(
     return {
       path: `stores.${name}`,
       cause: `can only rotate its passwords while all its servers are running and stay in the cluster, which is not true of ${listNames(missing.map(({ id }) => id))}`,
-      mend: "use two runs: first add, repair or remove those servers with `secretVersions` and the root secret unchanged, then rotate the passwords",
+      hint: "use two runs: first add, repair or remove those servers with `secretVersions` and the root secret unchanged, then rotate the passwords",
     };
   });
 }
@@ -110,7 +110,7 @@ export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Dep
     return {
       path: `stores.${store}.version`,
       cause: `is ${version}, but a server has ${newest}, and ${title} cannot open data written by a newer version`,
-      mend: `set it to ${newest} or higher`,
+      hint: `set it to ${newest} or higher`,
     };
   });
 }
@@ -129,7 +129,7 @@ export function checkStoreRestarts({ kept }: Change, { bundles }: Deployed): Pro
     return {
       path: `stores.${planned.store}`,
       cause: "would restart in the same run that adds or removes a datacenter",
-      mend: "use two runs, one for each change",
+      hint: "use two runs, one for each change",
     };
   });
 }

@@ -29,17 +29,17 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
       {
         path: "database.tls",
         cause: `is ${wanted}, but servers may still use ${furthest}, so they could not communicate during the rollout`,
-        mend: `change it by one step per run (${TLS_STEPS.join(", ")}): first run \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${overrideHint}`,
+        hint: `change it by one step per run (${TLS_STEPS.join(", ")}): first run \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${overrideHint}`,
       },
     ];
-  const moves = Object.values(change.moves).filter(({ due }) => due);
-  const rotatesPassword = change.password?.due === true;
+  const moves = Object.values(change.transitions).filter(({ isDue }) => isDue);
+  const rotatesPassword = change.password?.isDue === true;
   if (furthest !== undefined && (rotatesPassword || moves.length > 0))
     return [
       {
         path: "database.tls",
-        cause: `cannot be changed in the same run as ${rotatesPassword ? "a rotation of the database password, which also rotates the certificates" : `the two-step change "${moves[0]!.words}", which is applied before secrets are pushed`}`,
-        mend: `use two runs, one for each change. ${overrideHint}`,
+        cause: `cannot be changed in the same run as ${rotatesPassword ? "a rotation of the database password, which also rotates the certificates" : `the two-step change "${moves[0]!.label}", which is applied before secrets are pushed`}`,
+        hint: `use two runs, one for each change. ${overrideHint}`,
       },
     ];
   if (!hasTls(database, "used")) return [];
@@ -49,7 +49,7 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
         path: "internal.vip",
         cause:
           "is the address in the database certificate, so applications would reject the certificate at the new address",
-        mend: "restore the old address and step down to `database.tls: offered`. Then change the address, and step up again",
+        hint: "restore the old address and step down to `database.tls: offered`. Then change the address, and step up again",
       },
     ];
   // A rotation in progress is allowed, because it cannot finish without all databases.
@@ -58,14 +58,14 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
     .map(({ id }) => id)
     .filter((id) => {
       const isThisServer = ({ planned }: ServerPair): boolean => planned.id === id;
-      return !change.kept.some(isThisServer) || change.replaced.some(isThisServer) || change.away.includes(id);
+      return !change.kept.some(isThisServer) || change.replaced.some(isThisServer) || change.unreachable.includes(id);
     });
   if (unavailable.length === 0) return [];
   return [
     {
       path: "secretVersions.databasePassword",
       cause: `also rotates the certificates, and ${listNames(unavailable)} would start with the new ones before the applications trust them`,
-      mend: "use two runs: first create or repair all databases, then rotate the password",
+      hint: "use two runs: first create or repair all databases, then rotate the password",
     },
   ];
 }

@@ -30,7 +30,7 @@ export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Ch
       path: "vrrp.routerIds",
       cause:
         "(or `vrrp.transport`) changes every VRRP instance, while an interrupted run has left the load balancers with different settings. Some would lose contact, and two would hold the VIPs",
-      mend: "first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it, then change them",
+      hint: "first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it, then change them",
     },
   ];
 }
@@ -38,8 +38,8 @@ export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Ch
 /** Refuses to change all VRRP instances at once on existing hosts, which get no transitional configuration. */
 export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[] {
   const fingerprints = (adverts: AdvertsByInstance): string[] =>
-    Object.entries(adverts).map(([name, { routerId, addresses, transport, near }]) =>
-      [name, routerId, transport, near, ...addresses].join(" "),
+    Object.entries(adverts).map(([name, { routerId, addresses, transport, requiresHopLimit }]) =>
+      [name, routerId, transport, requiresHopLimit, ...addresses].join(" "),
     );
   const wouldLoseContact = plan.loadBalancers.some(({ id, syncGroup }) => {
     const wanted = fingerprints(plannedAdverts(syncGroup));
@@ -53,7 +53,7 @@ export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[
       path: "vrrp.routerIds",
       cause:
         "would change every VRRP instance at once (router ID, VIPs or transport). During the rollout, the load balancers would lose contact and two would hold the VIPs",
-      mend: "change at most two instances in one `pulumi up`, and the last one in the next. Change none in the first run after upgrading ha-cluster",
+      hint: "change at most two instances in one `pulumi up`, and the last one in the next. Change none in the first run after upgrading ha-cluster",
     },
   ];
 }
@@ -66,31 +66,33 @@ export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[
 export function checkTransitionPrerequisites(
   plan: Plan,
   { bundles, rollout }: Deployed,
-  { kept, unfinished, moves }: Change,
+  { kept, unfinished, transitions }: Change,
 ): Problem[] {
-  const due = kept.filter(({ planned: { id, role } }) => role === "load-balancer" && moves[id]?.due === true);
-  const interrupted = unfinished.map(({ planned }) => planned.id).filter((id) => !rollout.ended && rollout.brings[id]);
+  const due = kept.filter(({ planned: { id, role } }) => role === "load-balancer" && transitions[id]?.isDue === true);
+  const interrupted = unfinished
+    .map(({ planned }) => planned.id)
+    .filter((id) => !rollout.isComplete && rollout.possibleBundles[id]);
   if (due.length > 0 && interrupted.length > 0)
     return [
       {
-        path: keyOfTransition(plan, moves[due[0]!.planned.id]!.transition!),
+        path: keyOfTransition(plan, transitions[due[0]!.planned.id]!.transition!),
         cause: `cannot be changed while the setup of ${listNames(interrupted)} is unfinished: ${interrupted.length === 1 ? "it" : "they"} may already be running and would not be updated in time`,
-        mend: "first run `pulumi up` with the previous stack file to finish the setup, then make this change",
+        hint: "first run `pulumi up` with the previous stack file to finish the setup, then make this change",
       },
     ];
   const additions = [
     ...new Set(
       due.flatMap(({ planned: { id } }) =>
-        findMissingPrerequisites(plan, id, bundles[id] ?? "", changesAddresses(moves[id])),
+        findMissingPrerequisites(plan, id, bundles[id] ?? "", changesAddresses(transitions[id])),
       ),
     ),
   ].sort();
   if (additions.length === 0) return [];
   return [
     {
-      path: keyOfTransition(plan, moves[due[0]!.planned.id]!.transition!),
+      path: keyOfTransition(plan, transitions[due[0]!.planned.id]!.transition!),
       cause: `cannot be changed in the same run that adds ${listNames(additions)}: the load balancers would need ${additions.length === 1 ? "it" : "them"} too early`,
-      mend: "use two runs, one for each change",
+      hint: "use two runs, one for each change",
     },
   ];
 }
@@ -99,15 +101,15 @@ export function checkTransitionPrerequisites(
  * Refuses to use the old write port as the read port. Writes would be spread over all nodes, but only one node may take
  * them.
  */
-export function checkReadPortReuse(plan: Plan, { moves }: Change): Problem[] {
+export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem[] {
   const readers = plannedReadEndpoint(plan);
-  const writers = Object.values(moves).flatMap(({ transition }) => transition?.endpoints ?? []);
+  const writers = Object.values(transitions).flatMap(({ transition }) => transition?.endpoints ?? []);
   if (!readers || !writers.map(formatEndpoint).includes(formatEndpoint(readers))) return [];
   return [
     {
       path: "database.readPort",
       cause: `${readers.port} is the port that applications write to until they get the new \`database.port\``,
-      mend: "use two runs: first change `database.port`, then `database.readPort`",
+      hint: "use two runs: first change `database.port`, then `database.readPort`",
     },
   ];
 }
@@ -116,17 +118,17 @@ export function checkReadPortReuse(plan: Plan, { moves }: Change): Problem[] {
  * Refuses to change an application's variables or workers during a transition. The transitional push precedes the
  * secrets and the release that they may need.
  */
-export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, moves }: Change): Problem[] {
+export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, transitions }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {
-    if (planned.role !== "app-server" || moves[planned.id]?.due !== true) return [];
+    if (planned.role !== "app-server" || transitions[planned.id]?.isDue !== true) return [];
     const now = bundleFiles([...environmentFiles(planned), ...workerFiles(planned)]);
     const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) => USER_SETTINGS_FILES.test(path));
     if (changed.length === 0) return [];
     return [
       {
         path: formatKeyPath(["appServers", planned.group]),
-        cause: `changes variables or workers in the same run as the two-step change "${moves[planned.id]!.words}", which reaches the applications before their secrets and releases`,
-        mend: "use two runs, one for each change",
+        cause: `changes variables or workers in the same run as the two-step change "${transitions[planned.id]!.label}", which reaches the applications before their secrets and releases`,
+        hint: "use two runs, one for each change",
       },
     ];
   });
@@ -166,11 +168,11 @@ function findMissingPrerequisites(plan: Plan, id: string, bundle: string, allowe
   ];
 }
 
-function keyOfTransition(plan: Plan, { endpoints, readers, gateways, formerly, adverts }: Transition): string {
+function keyOfTransition(plan: Plan, { endpoints, readers, gateways, previousAddresses, adverts }: Transition): string {
   if (gateways.length > 0) return "internal.vip";
   if (endpoints.length > 0) return "database.port";
   if (readers) return "database.readPort";
-  const [former] = Object.values(formerly).flat();
+  const [former] = Object.values(previousAddresses).flat();
   if (former) return keyOfAddressChange(former, plan);
   const changesTransport = plan.loadBalancers[0]!.syncGroup.instances.some(
     ({ name, transport }) => (adverts[name]?.transport ?? transport) !== transport,

@@ -24,7 +24,7 @@ export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: Cloud
       return {
         path: zoneKeyOf(planned),
         cause: `is ${planned.availabilityZone}, but ${current.hostname} runs in ${zones[planned.id]!}: it would have to be deleted and recreated in the new zone`,
-        mend: `set it to ${zones[planned.id]!}. To move the servers one at a time, add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
+        hint: `set it to ${zones[planned.id]!}. To move the servers one at a time, add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
       };
     });
 }
@@ -33,15 +33,15 @@ export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: Cloud
  * Refuses a move to a zone that is occupied and has no spare capacity. Load balancers never share a hypervisor, nor do
  * databases, and a server is deleted before it is recreated. If Nova then found no host, the server would be lost.
  */
-export function checkZoneCapacity({ route: { stuck } }: Change, { rooms = {} }: CloudFacts): Problem[] {
-  return stuck.map(({ planned, beside }) => ({
+export function checkZoneCapacity({ zoneMoves: { blocked } }: Change, { zoneCapacity = {} }: CloudFacts): Problem[] {
+  return blocked.map(({ planned, peersInZone }) => ({
     path: zoneKeyOf(planned),
-    cause: `would move ${planned.id} to ${planned.availabilityZone} alongside ${listNames(beside)}: servers of the same role cannot share a hypervisor, and ${
-      rooms[zoneCapacityKey(planned)] === false
+    cause: `would move ${planned.id} to ${planned.availabilityZone} alongside ${listNames(peersInZone)}: servers of the same role cannot share a hypervisor, and ${
+      zoneCapacity[zoneCapacityKey(planned)] === false
         ? "Nova has no capacity for another one in that zone"
         : "the zone may have no capacity for another one"
     }`,
-    mend: FREE_ZONE_HINT,
+    hint: FREE_ZONE_HINT,
   }));
 }
 

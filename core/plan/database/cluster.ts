@@ -25,7 +25,7 @@ export function planDatabase(spec: Spec, servers: Server[], witness?: Server): D
     database: APP_DATABASE_NAME,
     user: APP_DATABASE_NAME,
     ...(spec.database.access && { access: spec.database.access }),
-    places: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
+    possiblePeers: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
       internalAddress(spec, "database", { slot: index + 1, row: 0 }),
     ),
     nodes: servers.map(node),

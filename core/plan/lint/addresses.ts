@@ -31,7 +31,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
       [`vips.${vip.name}.ipv6`, vip.ipv6, "a VIP"],
     ]),
   ];
-  const reservingStore = planned.stores.find(({ places }) => places.includes(spec.internal.vip));
+  const reservingStore = planned.stores.find(({ possiblePeers }) => possiblePeers.includes(spec.internal.vip));
   const problems: Problem[] = configured.flatMap(([path, address, what]) => {
     const owner = address === undefined ? undefined : owners.get(address);
     if (owner === undefined) return [];
@@ -39,7 +39,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
       {
         path,
         cause: `${address} is already the address of server ${owner}`,
-        mend: `choose a different address for ${what}; \`ha-cluster plan\` lists the servers' addresses`,
+        hint: `choose a different address for ${what}; \`ha-cluster plan\` lists the servers' addresses`,
       },
     ];
   });
@@ -47,7 +47,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
     problems.push({
       path: "internal.vip",
       cause: `${spec.internal.vip} is reserved for the ${reservingStore.store} server of a third datacenter`,
-      mend: "choose a different internal VIP and run `pulumi up`, then add the store in a second run",
+      hint: "choose a different internal VIP and run `pulumi up`, then add the store in a second run",
     });
   spec.vips.forEach((vip) => {
     const address = vip.ipv6 === undefined ? undefined : parseIp(vip.ipv6);
@@ -62,7 +62,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
       problems.push({
         path: `vips.${vip.name}.ipv6`,
         cause: `${vip.ipv6} is in ${owner.ipv6Subnet}, the /64 reserved for server ${owner.id}`,
-        mend: "choose VIPs from an unused /64 of the prefix, and list that /64 in external.vipRanges",
+        hint: "choose VIPs from an unused /64 of the prefix, and list that /64 in external.vipRanges",
       });
     }
   });
@@ -82,7 +82,7 @@ function checkSubnetsFitPrefix({ external: { ipv6 } }: Spec, planned: Plan): Pro
     {
       path: "external.ipv6.firstSubnet",
       cause: `leaves no /64 in ${ipv6.prefix} for ${outside.length} of the servers: ${first.id} would get ${first.ipv6Subnet!}`,
-      mend: "set a lower /64 of the prefix, or ask the provider for a larger prefix",
+      hint: "set a lower /64 of the prefix, or ask the provider for a larger prefix",
     },
   ];
 }
@@ -99,7 +99,7 @@ function checkInternalNetworkSize(spec: Spec, planned: Plan): Problem[] {
     {
       path: "internal.cidr",
       cause: `${spec.internal.cidr} is too small for the servers: the last address would be ${formatIp(last)}`,
-      mend: "set a larger internal network, or fewer application servers (appServers.*.perDatacenter)",
+      hint: "set a larger internal network, or fewer application servers (appServers.*.perDatacenter)",
     },
   ];
 }

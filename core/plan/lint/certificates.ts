@@ -44,9 +44,9 @@ export function* checkCertificates(
     const keyProblem = checkKeyType(parseCertificates(certificate)[0]!);
     // Refused without the deployed state too: clients cannot connect, so no working service depends on such a key.
     if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestPem(certificate)))
-      yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
+      yield { path, cause: keyProblem.cause, hint: KEY_TYPE_FIX };
     if (mayBeDeployed(certificate, deployed)) continue;
-    for (const { cause, mend } of findChainDefects(parseCertificates(certificate), now)) yield { path, cause, mend };
+    for (const { cause, hint } of findChainDefects(parseCertificates(certificate), now)) yield { path, cause, hint };
   }
 }
 
@@ -63,16 +63,16 @@ export function* warnCertificates(
   for (const { path, certificate } of listCertificatesInUse(spec, planned)) {
     const chain = parseCertificates(certificate);
     const faults = mayBeDeployed(certificate, deployed) ? [...findChainDefects(chain, now)] : [];
-    for (const { cause, mend } of faults) yield { path, cause, mend };
+    for (const { cause, hint } of faults) yield { path, cause, hint };
     const keyProblem = checkKeyType(chain[0]!);
-    if (keyProblem) yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
+    if (keyProblem) yield { path, cause: keyProblem.cause, hint: KEY_TYPE_FIX };
     const expiry = earliestExpiry(chain);
     const days = Math.floor((expiry - now.getTime()) / DAY_MS);
     if (days >= 0 && days < EXPIRY_WARNING_DAYS)
       yield {
         path,
         cause: `expires on ${formatDay(expiry)}, in ${days} days`,
-        mend: `renew it now: ${NEW_CERTIFICATE_HINT}`,
+        hint: `renew it now: ${NEW_CERTIFICATE_HINT}`,
       };
     const missing = faults.length === 0 && checkMissingIssuer(chain);
     if (missing) yield { path, ...missing };
@@ -88,7 +88,7 @@ export function* warnCertificates(
     yield {
       path: `services.${service.name}.hosts`,
       cause: `the certificate \`${name}\` is not valid for ${uncoveredHosts.join(", ")}, so browsers reject it`,
-      mend: "get a certificate that covers these hosts, or move them to a separate service with its own certificate",
+      hint: "get a certificate that covers these hosts, or move them to a separate service with its own certificate",
     };
   }
 }

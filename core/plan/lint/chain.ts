@@ -39,7 +39,7 @@ export function* findChainDefects(chain: readonly X509Certificate[], now: Date):
   if (brokenIndex >= 0) {
     yield {
       cause: `block ${brokenIndex + 2} (${shortSubject(chain[brokenIndex + 1]!)}) did not issue block ${brokenIndex + 1} (${shortSubject(chain[brokenIndex]!)}), so clients cannot verify the chain`,
-      mend: "put the server certificate first, and follow each certificate with its issuer",
+      hint: "put the server certificate first, and follow each certificate with its issuer",
       isFatal: true,
     };
     // The first block may not be the server certificate, so further checks would be misleading.
@@ -53,7 +53,7 @@ export function* findChainDefects(chain: readonly X509Certificate[], now: Date):
     if (weakness === undefined) continue;
     yield {
       cause: `${blockLabel}${weakness}, so browsers and Debian's OpenSSL reject it`,
-      mend: `get a certificate with an ECDSA P-256 or RSA 2048 key, signed with SHA-256: ${NEW_CERTIFICATE_HINT}`,
+      hint: `get a certificate with an ECDSA P-256 or RSA 2048 key, signed with SHA-256: ${NEW_CERTIFICATE_HINT}`,
     };
   }
 }
@@ -73,7 +73,7 @@ export function checkMissingIssuer(
   const url = /CA Issuers - URI:(\S+)/.exec(last.infoAccess ?? "")?.[1];
   return {
     cause: `ends with block ${chain.length} (${shortSubject(last)}), whose issuer (${lastLine(last.issuer)}) is missing: browsers often download a missing issuer, but curl, phones and other servers do not`,
-    mend: `append the issuer's certificate${url === undefined ? "" : ` from ${url} (\`openssl x509 -inform der\` converts it to PEM)`}; for a private CA, append its root certificate`,
+    hint: `append the issuer's certificate${url === undefined ? "" : ` from ${url} (\`openssl x509 -inform der\` converts it to PEM)`}; for a private CA, append its root certificate`,
   };
 }
 
@@ -90,7 +90,7 @@ function* checkNamesAndKeyUsage(certificate: X509Certificate): Generator<Certifi
   if (!/\b(DNS|IP Address):/.test(certificate.subjectAltName ?? "")) {
     yield {
       cause: "has no DNS name or IP address in subjectAltName, and browsers ignore the common name (RFC 9525)",
-      mend: `get a certificate for the service's host names: ${NEW_CERTIFICATE_HINT}`,
+      hint: `get a certificate for the service's host names: ${NEW_CERTIFICATE_HINT}`,
     };
   }
   // A certificate without the extension is valid for any purpose. Node's types omit that it can be undefined.
@@ -98,7 +98,7 @@ function* checkNamesAndKeyUsage(certificate: X509Certificate): Generator<Certifi
   if (purposes && !purposes.includes(SERVER_AUTH) && !purposes.includes(ANY_PURPOSE)) {
     yield {
       cause: "is not a server certificate: its extended key usage lacks serverAuth, so clients reject it",
-      mend: `get a server certificate: ${NEW_CERTIFICATE_HINT}`,
+      hint: `get a server certificate: ${NEW_CERTIFICATE_HINT}`,
     };
   }
 }
@@ -112,13 +112,13 @@ function* checkValidityPeriod(
   if (to < now.getTime()) {
     yield {
       cause: `${blockLabel}expired on ${formatDay(to)}`,
-      mend: `renew it: ${NEW_CERTIFICATE_HINT}`,
+      hint: `renew it: ${NEW_CERTIFICATE_HINT}`,
       isFatal: true,
     };
   } else if (from > now.getTime()) {
     yield {
       cause: `${blockLabel}is not valid before ${new Date(from).toISOString()}, and the current time is ${now.toISOString()}`,
-      mend: "correct this machine's clock, or keep the previous certificate until this one is valid",
+      hint: "correct this machine's clock, or keep the previous certificate until this one is valid",
       isFatal: true,
     };
   }

@@ -29,7 +29,7 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHI
     ...checkFirewall(spec, planned),
     ...checkCertificates(spec, planned, now, deployed),
     ...checkTimers(planned),
-    ...(deployed.built === false ? checkNewCluster(spec, planned, now) : []),
+    ...(deployed.isDeployed === false ? checkNewCluster(spec, planned, now) : []),
   ];
 }
 
@@ -39,6 +39,6 @@ export function listPlanWarnings(spec: Spec, planned: Plan, now: Date, deployed:
     ...warnCertificates(spec, planned, now, deployed),
     ...warnSlowFailover(planned),
     ...warnDatabaseConnections(planned),
-    ...(deployed.built === false ? [] : checkNewCluster(spec, planned, now)),
+    ...(deployed.isDeployed === false ? [] : checkNewCluster(spec, planned, now)),
   ];
 }

@@ -18,6 +18,6 @@ export function* warnDatabaseConnections({ appServers, database }: Plan): Iterab
   yield {
     path: formatKeyPath(["appServers", customized.group]),
     cause: `the application servers together handle ${requests} concurrent requests, each of which may hold a database connection, but ${title} accepts only ${connections}`,
-    mend: "lower `processes` or `threads`, use a connection pool, or raise the database's `max_connections`",
+    hint: "lower `processes` or `threads`, use a connection pool, or raise the database's `max_connections`",
   };
 }

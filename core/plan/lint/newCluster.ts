@@ -21,7 +21,7 @@ function* checkAcceptanceDate({ quorumRisk }: Spec, now: Date): Iterable<Problem
   yield {
     path: "quorumRisk.on",
     cause: `${quorumRisk.on} is in the future: today is ${now.toISOString().slice(0, 10)}`,
-    mend: "set the date on which the risk was accepted; if that date is right, correct this machine's clock",
+    hint: "set the date on which the risk was accepted; if that date is right, correct this machine's clock",
   };
 }
 
@@ -40,6 +40,6 @@ function* checkIpv6Gateway({ external: { ipv6 } }: Spec, planned: Plan): Iterabl
   yield {
     path: "external.ipv6.gateway",
     cause: `${ipv6.gateway} is in ${owner.ipv6Subnet!}, the /64 reserved for server ${owner.id}`,
-    mend: "ask the provider which /64s are yours, and set external.ipv6.firstSubnet to the first of them",
+    hint: "ask the provider which /64s are yours, and set external.ipv6.firstSubnet to the first of them",
   };
 }

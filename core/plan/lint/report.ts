@@ -9,7 +9,7 @@ export function internalPlanError(path: string, cause: string, file: string): Pr
   return {
     path,
     cause,
-    mend: `this is a bug in ha-cluster, not in the stack file: fix ${file}, and do not deploy this plan`,
+    hint: `this is a bug in ha-cluster, not in the stack file: fix ${file}, and do not deploy this plan`,
   };
 }
 

@@ -26,12 +26,12 @@ const OTHER_PROVIDER_HINT =
 /** What a deployed stack already uses on the provider's network. */
 export interface NetworkUsage {
   /** Whether any of its load balancers has been configured. */
-  built: boolean;
+  isDeployed: boolean;
   /** Its VIPs and its load balancers' own addresses. */
   addresses: ReadonlySet<string>;
 }
 
-export const NO_NETWORK_USAGE: NetworkUsage = { built: false, addresses: new Set() };
+export const NO_NETWORK_USAGE: NetworkUsage = { isDeployed: false, addresses: new Set() };
 
 interface TenantConflict extends Problem {
   /**
@@ -65,7 +65,7 @@ export function checkTenants(
   const select = (isInUse: boolean): Problem[] =>
     conflicts
       .filter(({ isAlreadyInUse }) => isAlreadyInUse === isInUse)
-      .map(({ path, cause, mend }) => ({ path, cause, mend }));
+      .map(({ path, cause, hint }) => ({ path, cause, hint }));
   return { problems: select(false), warnings: select(true) };
 }
 
@@ -84,7 +84,7 @@ function usesOpenStack({ spec }: Tenant): boolean {
 }
 
 /** Neutron and Nova allow duplicate names, except for the key pairs of one user. */
-function findNameConflicts(own: Tenant, other: Tenant, { built }: NetworkUsage): TenantConflict[] {
+function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   if (!usesOpenStack(own) || !usesOpenStack(other) || own.cloud !== other.cloud) return [];
   const { customer, clusterName } = own.spec;
   if (clusterName === other.spec.clusterName)
@@ -92,8 +92,8 @@ function findNameConflicts(own: Tenant, other: Tenant, { built }: NetworkUsage):
       {
         path: clusterName === customer ? "customer" : "clusterName",
         cause: `is also ${clusterName} in ${other.file}, which uses the same project (openstack:cloud): the servers, groups and key pairs of both clusters would have the same names`,
-        mend: "give each cluster its own name or its own project",
-        isAlreadyInUse: built,
+        hint: "give each cluster its own name or its own project",
+        isAlreadyInUse: isDeployed,
       },
     ];
   if (customer !== other.spec.customer) return [];
@@ -101,7 +101,7 @@ function findNameConflicts(own: Tenant, other: Tenant, { built }: NetworkUsage):
     {
       path: "customer",
       cause: `is also ${customer} in ${other.file}, which uses the same project (openstack:cloud): the servers of both clusters have the same names`,
-      mend: "this is harmless; to avoid confusion, set a different `customer` in a stack that is not deployed yet",
+      hint: "this is harmless; to avoid confusion, set a different `customer` in a stack that is not deployed yet",
       isAlreadyInUse: true,
     },
   ];
@@ -116,7 +116,7 @@ function findAddressConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): 
       {
         path,
         cause: `${formatOwnerPrefix(of)}${address} is also ${describeClaim(owner, other)}`,
-        mend: `change the address in one of the two files; ${OTHER_PROVIDER_HINT}`,
+        hint: `change the address in one of the two files; ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: inUse.addresses.has(address),
       },
     ];
@@ -139,7 +139,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
       {
         path: one.path,
         cause: `${formatOwnerPrefix(one.serverId)}${formatNetwork(one.subnet)} is also ${describeClaim(each, other)}${overlapping.length > 1 ? `, and ${overlapping.length - 1} more /64s overlap` : ""}`,
-        mend: `assign different /64s to one of the customers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
+        hint: `assign different /64s to one of the customers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: subnetsInUse,
       },
     ];
@@ -153,20 +153,20 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
     ...findContained(own, theirs).map(({ each: { address, path, serverId: of }, found }) => ({
       path,
       cause: `${formatOwnerPrefix(of)}${address} is in ${formatNetwork(found.subnet)}, which is ${describeClaim(found, other)}`,
-      mend: `choose addresses from an unused /64; ${OTHER_PROVIDER_HINT}`,
+      hint: `choose addresses from an unused /64; ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: inUse.addresses.has(address),
     })),
     ...findContained(other, ours).map(({ each, found }) => ({
       path: found.path,
       cause: `${formatOwnerPrefix(found.serverId)}${formatNetwork(found.subnet)} contains ${each.address}, which is ${describeClaim(each, other)}`,
-      mend: `assign different /64s to the servers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
+      hint: `assign different /64s to the servers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: subnetsInUse,
     })),
   ];
 }
 
 /** Overlapping VIP ranges let both customers choose the same VIP. Nothing fails until they do. */
-function findVipRangeConflicts(own: Tenant, other: Tenant, { built }: NetworkUsage): TenantConflict[] {
+function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   return own.spec.external.vipRanges.flatMap((range, index) => {
     const theirs = other.spec.external.vipRanges.findIndex((each) =>
       overlaps(parseNetworkOrThrow(range), parseNetworkOrThrow(each)),
@@ -176,8 +176,8 @@ function findVipRangeConflicts(own: Tenant, other: Tenant, { built }: NetworkUsa
       {
         path: `external.vipRanges[${index}]`,
         cause: `${range} overlaps ${other.spec.external.vipRanges[theirs]!}, \`external.vipRanges[${theirs}]\` of ${other.file}`,
-        mend: `list in each file only the ranges that the provider reserved for that customer; ${OTHER_PROVIDER_HINT}`,
-        isAlreadyInUse: built,
+        hint: `list in each file only the ranges that the provider reserved for that customer; ${OTHER_PROVIDER_HINT}`,
+        isAlreadyInUse: isDeployed,
       },
     ];
   });
@@ -187,7 +187,7 @@ function findVipRangeConflicts(own: Tenant, other: Tenant, { built }: NetworkUsa
  * Unicast adverts reach only the peers. Multicast adverts reach every VRRP router on the network that has the same
  * router id.
  */
-function findRouterIdConflicts(own: Tenant, other: Tenant, { built }: NetworkUsage): TenantConflict[] {
+function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   const external = ({ spec }: Tenant): Network => parseNetworkOrThrow(spec.external.ipv4.cidr);
   const usesMulticast = [own, other].some(({ spec }) => spec.vrrp.transport === "multicast");
   const { ipv4 } = own.spec.vrrp.routerIds;
@@ -196,8 +196,8 @@ function findRouterIdConflicts(own: Tenant, other: Tenant, { built }: NetworkUsa
     {
       path: "vrrp.routerIds.ipv4",
       cause: `${ipv4} is also \`vrrp.routerIds.ipv4\` of ${other.file}, and at least one of the clusters uses multicast: their VRRP adverts would interfere`,
-      mend: `change the id in one of the two files, or use unicast in both (vrrp.transport); ${OTHER_PROVIDER_HINT}`,
-      isAlreadyInUse: built,
+      hint: `change the id in one of the two files, or use unicast in both (vrrp.transport); ${OTHER_PROVIDER_HINT}`,
+      isAlreadyInUse: isDeployed,
     },
   ];
 }

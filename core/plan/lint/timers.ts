@@ -212,13 +212,13 @@ function listRouteTimeouts({ frontends, backends, timers }: HaproxyPlan): [where
  * Warns about settings that work, but make a load balancer failover slower than the recovery from any other failure.
  */
 export function* warnSlowFailover({ loadBalancers }: Plan): Iterable<Problem> {
-  const slowNode = loadBalancers.find(({ syncGroup }) => !syncGroup.release.takesOverAtOnce);
+  const slowNode = loadBalancers.find(({ syncGroup }) => !syncGroup.release.preemptsImmediately);
   if (slowNode) {
     const { release, instances } = slowNode.syncGroup;
     yield {
       path: formatKeyPath(["machines", "loadBalancers", slowNode.datacenter, "release"]),
       cause: `${slowNode.release} has keepalived ${release.version}, which takes over the VIPs in two steps: \`pulumi up\` bridges the gap, but a manual handover leaves the VIPs unreachable for up to ${(3 * instances[0]!.advertInterval).toFixed(1)} s`,
-      mend: "put the load balancer into maintenance only when traffic is low, or upgrade to Ubuntu 20.04 or later, which has no such gap",
+      hint: "put the load balancer into maintenance only when traffic is low, or upgrade to Ubuntu 20.04 or later, which has no such gap",
     };
   }
   const slowest = Math.max(...loadBalancers.map(masterDownInterval));
@@ -226,7 +226,7 @@ export function* warnSlowFailover({ loadBalancers }: Plan): Iterable<Problem> {
   yield {
     path: "vrrp.advertInterval",
     cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${MAX_DETECTION_SECONDS} s`,
-    mend: "set it to 1 or 2, or to a fraction such as 0.2 for a faster failover",
+    hint: "set it to 1 or 2, or to a fraction such as 0.2 for a faster failover",
   };
 }
 

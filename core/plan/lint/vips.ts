@@ -19,12 +19,12 @@ const HOST_PREFIX_LENGTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
 
 /** Checks that the load balancers' ports stay within Neutron's limit on allowed address pairs. */
 function* checkAddressPairQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
-  const [maxPairs, pairs] = [external.mostPairs ?? DEFAULT_MAX_ADDRESS_PAIRS, node?.externalPairs.length ?? 0];
+  const [maxPairs, pairs] = [external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS, node?.externalPairs.length ?? 0];
   if (source === "existing" || pairs <= maxPairs) return;
   yield {
     path: "vips",
     cause: `${vips.length} VIPs need ${pairs} allowed address pairs on a port, but Neutron allows ${maxPairs} (its setting \`max_allowed_address_pair\`)`,
-    mend: "ask the provider for an address range instead of single addresses, and list it in external.vipRanges: a range counts as one pair",
+    hint: "ask the provider for an address range instead of single addresses, and list it in external.vipRanges: a range counts as one pair",
   };
 }
 
@@ -94,11 +94,11 @@ function* checkInstanceAddresses(node: PlannedLoadBalancer, required: ExpectedVi
   const file = "core/plan/vrrp.ts";
   const missing = new Map(required.map((vip) => [vip.address, vip]));
   const seen = new Set<string>();
-  for (const { name, virtualAddress, furtherAddresses, excludedAddresses } of node.syncGroup.instances) {
+  for (const { name, virtualAddress, additionalAddresses, excludedAddresses } of node.syncGroup.instances) {
     const device = name === "INTERN" ? node.internalInterface : node.externalInterface;
     for (const { address, prefixLength, interface: actualDevice } of [
       virtualAddress,
-      ...furtherAddresses,
+      ...additionalAddresses,
       ...excludedAddresses,
     ]) {
       // keepalived 2.0 requires a link-local address before the global ones. That address is not a VIP.

@@ -57,8 +57,8 @@ const ADVERT_FIELDS: [what: string, value: (instance: VrrpInstance) => string | 
   ["advert interval", (each) => each.advertInterval],
   [
     "virtual_ipaddress",
-    ({ virtualAddress, furtherAddresses }) =>
-      [virtualAddress, ...furtherAddresses].map(({ address }) => address).join(" "),
+    ({ virtualAddress, additionalAddresses }) =>
+      [virtualAddress, ...additionalAddresses].map(({ address }) => address).join(" "),
   ],
 ];
 

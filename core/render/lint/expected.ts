@@ -48,7 +48,7 @@ export function expectedKeepalivedFacts(node: PlannedServer): string[] {
       ...(each.transport === "unicast"
         ? [`unicast_src_ip ${each.sourceIp}`, ...prefixFacts("unicast_peer", each.peers)]
         : [`mcast_src_ip ${each.sourceIp}`]),
-      ...prefixFacts("virtual_ipaddress", [each.virtualAddress, ...each.furtherAddresses].map(formatVip)),
+      ...prefixFacts("virtual_ipaddress", [each.virtualAddress, ...each.additionalAddresses].map(formatVip)),
       ...prefixFacts("virtual_ipaddress_excluded", each.excludedAddresses.map(formatVip)),
     ]),
   ]);

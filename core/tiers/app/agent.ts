@@ -35,7 +35,7 @@ WantedBy=multi-user.target
 export const AGENT_DAEMON: Daemon = {
   unit: UNIT,
   runs: "always",
-  reads: READS_NO_FILES,
+  configPaths: READS_NO_FILES,
   since: "main",
   requiresFile: AGENT_UNIT.path,
 };

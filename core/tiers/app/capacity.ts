@@ -5,7 +5,7 @@ export interface Capacity {
   processes: number;
   threads: number;
   /** Set if the stack file specifies neither. Each server then divides the same total among as many processes as its cores and memory allow. */
-  fitted?: true;
+  isAutoSized?: true;
 }
 
 /** How many load balancers can send requests at the same time: during a handover, the old one drains while the new one serves. */
@@ -20,18 +20,18 @@ export function concurrentRequestsOf({ processes, threads }: Capacity): number {
 
 /** The limits for a process count that is derived from the server's size. */
 export interface ProcessLimits {
-  least: number;
+  min: number;
   perCore: number;
   /** The memory that each process requires, in MiB. */
   memory: number;
 }
 
 /** For interpreters that run one thread at a time. At least two processes, so that one can crash. */
-export const ONE_PER_CORE: ProcessLimits = { least: 2, perCore: 1, memory: 1536 };
+export const ONE_PER_CORE: ProcessLimits = { min: 2, perCore: 1, memory: 1536 };
 
 /** Returns a shell command that prints the process count. It falls back to the minimum after a rollback to a version without the script. */
-export function processCountCommand(capacity: Capacity, { least, perCore, memory }: ProcessLimits): string {
-  return `${SCRIPTS}/app-processes.sh ${least} ${perCore} ${memory} ${concurrentRequestsOf(capacity)} || echo ${least}`;
+export function processCountCommand(capacity: Capacity, { min, perCore, memory }: ProcessLimits): string {
+  return `${SCRIPTS}/app-processes.sh ${min} ${perCore} ${memory} ${concurrentRequestsOf(capacity)} || echo ${min}`;
 }
 
 /** Whether the capacity equals the runtime's default. */

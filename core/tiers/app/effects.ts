@@ -4,61 +4,61 @@ import { keyEffect, IMAGE_EFFECT, type KeyEffect, sshKeyEffects } from "../../ba
 export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.runtime": {
     effect: "refused",
-    words: "A release is built for one runtime. Add a group with the new runtime, then point the services to it",
+    details: "A release is built for one runtime. Add a group with the new runtime, then point the services to it",
   },
   "appServers.<name>.release": {
     effect: "restart",
-    words:
+    details:
       "Servers drain and switch to the new release one at a time. If it fails to load or answer, that server keeps the old release and `up` stops. If the key is removed, servers keep their current release",
   },
   "appServers.<name>.keepReleases": {
     effect: "reload",
-    words:
+    details:
       "Nothing restarts. With a lower number, each server immediately deletes its oldest releases, except the current and the previous one",
   },
   "appServers.<name>.workers.<name>": {
     effect: "reload",
-    words: "Each server restarts a changed worker and stops a removed one. Workers also restart with every release",
+    details: "Each server restarts a changed worker and stops a removed one. Workers also restart with every release",
   },
-  "appServers.<name>.migrate": { effect: "nothing", words: "The command runs with the next release" },
+  "appServers.<name>.migrate": { effect: "nothing", details: "The command runs with the next release" },
   "appServers.<name>.environment.<name>": {
     effect: "restart",
-    words: "Applications drain and restart one at a time",
+    details: "Applications drain and restart one at a time",
   },
-  "appServers.<name>.secrets.<name>": { effect: "restart", words: "Applications drain and restart one at a time" },
+  "appServers.<name>.secrets.<name>": { effect: "restart", details: "Applications drain and restart one at a time" },
   "appServers.<name>.uses": {
     effect: "restart",
-    words: "Once the stores are healthy, applications restart one at a time with the stores' variables",
+    details: "Once the stores are healthy, applications restart one at a time with the stores' variables",
   },
   "appServers.<name>.readsPasswordFile": {
     effect: "restart",
-    words:
+    details:
       "Applications restart one at a time with `DATABASE_PASSWORD_FILE` instead of `DATABASE_PASSWORD`, or the reverse. The release must read that variable, and can be deployed in the same run",
   },
   "appServers.<name>.processes": {
     effect: "restart",
-    words:
+    details:
       "Applications restart one at a time. The load balancers' limit is raised after an increase and lowered before a decrease, [in a single run](change-a-cluster.md#change-a-port-or-another-shared-setting)",
   },
-  "appServers.<name>.threads": { effect: "restart", words: "Same as `processes`" },
+  "appServers.<name>.threads": { effect: "restart", details: "Same as `processes`" },
   "appServers.<name>.port": {
     effect: "restart",
-    words:
+    details:
       "Each server listens on the new port and redirects the old one to it. Then the load balancers hand over and switch, and the redirects are removed. Refused for `hosts`, whose firewall is not managed: add a group with the new port instead",
   },
   "appServers.<name>.perDatacenter": {
     effect: "come and go",
-    words: "New servers copy the current release from another server of the group before they receive requests",
+    details: "New servers copy the current release from another server of the group before they receive requests",
   },
   "appServers.<name>.flavor": {
     effect: "stop",
-    words: "Servers are drained and resized one at a time",
+    details: "Servers are drained and resized one at a time",
   },
   "appServers.<name>.image": IMAGE_EFFECT,
-  "appServers.<name>.slots": { effect: "refused", words: "A server's slot cannot be changed after creation" },
+  "appServers.<name>.slots": { effect: "refused", details: "A server's slot cannot be changed after creation" },
   "appServers.<name>.serversNamed": {
     effect: "refused",
-    words:
+    details:
       "Server names cannot be changed after creation. When you rename a group, set this key to the old name to keep its servers",
   },
   "appServers.<name>.addresses": keyEffect(

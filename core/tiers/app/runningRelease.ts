@@ -3,34 +3,34 @@ export interface ServerReleases {
   /** The server's host name. */
   name: string;
   /** The current release. */
-  runs: string;
+  running: string;
   /** The release that ran before the current one. */
   previous?: string;
   /** The release that the stack file specified at the last push. */
-  file?: string;
+  inStackFile?: string;
   /** All releases on the server, newest first. */
-  has: string[];
+  installed: string[];
 }
 
 export function parseServerReleases(name: string, text: string): ServerReleases {
   const valuesOf = (word: string): string[] =>
     [...text.matchAll(new RegExp(`^${word} (?:releases/)?(.+)$`, "gm"))].map(([, release]) => release!);
-  const [runs = "", previous, file] = ["runs", "previous", "file"].map((word) => valuesOf(word)[0]);
+  const [running = "", previous, inStackFile] = ["runs", "previous", "file"].map((word) => valuesOf(word)[0]);
   return {
-    ...{ name, runs, has: valuesOf("has") },
+    ...{ name, running, installed: valuesOf("has") },
     ...(previous !== undefined && { previous }),
-    ...(file !== undefined && { file }),
+    ...(inStackFile !== undefined && { inStackFile }),
   };
 }
 
 /** Resolves a release name, or `previous`, on one server. Returns undefined if the server does not have that release. */
-export function resolveRelease({ previous, has }: ServerReleases, wanted: string): string | undefined {
+export function resolveRelease({ previous, installed }: ServerReleases, wanted: string): string | undefined {
   const release = wanted === "previous" ? previous : wanted;
-  return release !== undefined && has.includes(release) ? release : undefined;
+  return release !== undefined && installed.includes(release) ? release : undefined;
 }
 
 /** The release to switch to, with the servers that have it and those that do not; or an error message. */
-export type ReleaseSwitch = { release: string; servers: ServerReleases[]; without: ServerReleases[] } | string;
+export type ReleaseSwitch = { release: string; servers: ServerReleases[]; missingOn: ServerReleases[] } | string;
 
 /** @param wanted a release name, or `previous`, which must be the same release on all servers. It is not if some have already rolled back. */
 export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]): ReleaseSwitch {
@@ -39,7 +39,7 @@ export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]
   const names = all.map(({ name }) => name).join(", ");
   if (release === undefined) return `there is no release ${wanted} on ${names}`;
   if (others.length > 0) return `${wanted} is not the same release on all servers; specify the release by name`;
-  return { release, servers, without: all.filter((each) => !servers.includes(each)) };
+  return { release, servers, missingOn: all.filter((each) => !servers.includes(each)) };
 }
 
 /** Returns the group prefix of a server id: the part before the datacenter and number. Both names may contain hyphens. */

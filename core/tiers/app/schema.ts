@@ -29,7 +29,7 @@ export const appServersSchema = z
           .array(wholeNumber("a slot", 1, MAX_SLOTS, 1))
           .register(fields, { what: "a list of slots", example: "[1]" })
           .optional(),
-        serversNamed: text("the name prefix of the group's servers", "app").optional(),
+        serverNamePrefix: text("the name prefix of the group's servers", "app").optional(),
         release: text("the path of a folder or an archive with the application", "./shop").optional(),
         keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional(),
         workers: z

@@ -28,35 +28,35 @@ export const backupSchema = z
 
 const DESTINATION_EFFECT: KeyEffect = {
   effect: "reload",
-  words: "The first database server tests the new setting, and the push fails if it cannot back up",
+  details: "The first database server tests the new setting, and the push fails if it cannot back up",
 };
 
 /** What changing each backup key does to a running cluster. */
 export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
-  "backup.host": { effect: "reload", words: `${DESTINATION_EFFECT.words}. Existing backups are not moved` },
+  "backup.host": { effect: "reload", details: `${DESTINATION_EFFECT.details}. Existing backups are not moved` },
   "backup.port": DESTINATION_EFFECT,
   "backup.user": DESTINATION_EFFECT,
   "backup.hostKey": DESTINATION_EFFECT,
   "backup.privateKey": DESTINATION_EFFECT,
   "backup.path": {
     effect: "reload",
-    words: "Creates a repository if the new path has none. Existing backups are not moved",
+    details: "Creates a repository if the new path has none. Existing backups are not moved",
   },
   "backup.password": {
     effect: "reload",
-    words:
+    details:
       "The new password is added to the repository, and [the previous one keeps working](backups.md#rotate-the-backup-credentials)",
   },
   "backup.appendOnly": DESTINATION_EFFECT,
-  "backup.hour": { effect: "reload", words: "" },
-  "backup.everyHours": { effect: "reload", words: "" },
+  "backup.hour": { effect: "reload", details: "" },
+  "backup.everyHours": { effect: "reload", details: "" },
   "backup.keepDays": {
     effect: "reload",
-    words: "With fewer days, the next backup permanently deletes the older backups",
+    details: "With fewer days, the next backup permanently deletes the older backups",
   },
   "backup.logDays": {
     effect: "restart",
-    words:
+    details:
       "A change from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. With fewer days, the next backup permanently deletes the older logs",
   },
 };

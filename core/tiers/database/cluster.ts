@@ -23,10 +23,10 @@ export interface DatabaseCluster {
    * The addresses at which a starting node looks for its peers. They cover all possible datacenter slots, so adding or
    * removing a datacenter restarts no node.
    */
-  places: string[];
+  possiblePeers: string[];
   /** Ordered by datacenter slot. The first is the initial writer, unless the engine elects one. */
   nodes: DatabaseNode[];
-  /** The quorum member of a two-node cluster. It uses the remaining address of {@link places}. */
+  /** The quorum member of a two-node cluster. It uses the remaining address of {@link possiblePeers}. */
   witness?: DatabaseNode;
   /** Absent unless the stack file configures backups. */
   backup?: Backup;

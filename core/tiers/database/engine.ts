@@ -64,7 +64,7 @@ export interface Engine {
     /** The state that the lost servers must be in, to rule out a split brain. */
     lost: "off" | "deleted";
     /** A sentence that describes the possible data loss. */
-    costs: string;
+    dataLossWarning: string;
   };
   witness: WitnessDefinition;
   dump: DumpFormat;
@@ -87,9 +87,9 @@ export interface WitnessDefinition {
 }
 
 export interface EngineKey extends KeyEffect {
-  shape: z.ZodType;
+  schema: z.ZodType;
   /** The reason why the key cannot be `true` with two datacenters. */
-  needsThree?: string;
+  needsThreeDatacenters?: string;
 }
 
 interface FirewallPort {
@@ -117,11 +117,11 @@ export interface UnreplicatedTable {
 /** The status that a database node reports. */
 export interface DatabaseNodeStatus {
   /** The reasons why the node is not healthy. Empty if it is synced. */
-  lacks: Difference[];
+  problems: Difference[];
   /** Configuration drift that a push repairs. */
-  astray: Difference[];
+  drift: Difference[];
   /** A warning about something that a push does not repair. */
-  outlook?: Difference & { mend: string };
+  warning?: Difference & { hint: string };
   unreplicated?: UnreplicatedTable[];
   /** The id of the cluster whose data it holds. Absent if it has no data. */
   cluster?: string;

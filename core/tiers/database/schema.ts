@@ -14,14 +14,14 @@ export const databaseSchema = z
     ...ACCESS_KEYS,
     flavor: flavor().default("m1.small"),
     image: image().optional(),
-    ...(Object.fromEntries(ENGINE_KEYS.map(([key, { shape }]) => [key, shape.optional()])) as object),
+    ...(Object.fromEntries(ENGINE_KEYS.map(([key, { schema }]) => [key, schema.optional()])) as object),
   })
   .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })
   .prefault({});
 
 /** What changing each engine-specific key does to a running cluster. */
 export const ENGINE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
-  ENGINE_KEYS.map(([key, { effect, words }]) => [`database.${key}`, { effect, words }]),
+  ENGINE_KEYS.map(([key, { effect, details }]) => [`database.${key}`, { effect, details }]),
 );
 
 /** Picks the engine-specific keys from the `database` section of a stack file. */

@@ -18,9 +18,9 @@ export type TlsStep = (typeof TLS_STEPS)[number];
  * rotation.
  */
 export const TLS_KEY: EngineKey = {
-  shape: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered"),
+  schema: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered"),
   effect: "restart",
-  words:
+  details:
     "Moves [one step per run](database-tls.md). Servers restart one at a time, except between `used` and `required`",
 };
 

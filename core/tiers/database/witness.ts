@@ -20,5 +20,10 @@ export function witnessFiles(cluster: DatabaseCluster): ConfigFile[] {
 export function deployedWitness(files: readonly { path: string; text: string }[]): Daemon | undefined {
   const service = /^SERVICE=(.+)$/m.exec(files.find(({ path }) => path === WITNESS_SETTINGS_FILE)?.text ?? "")?.[1];
   if (service === undefined) return undefined;
-  return { unit: `${service}.service`, runs: "always", reads: new RegExp(`/${service}\\.service$`), since: "main" };
+  return {
+    unit: `${service}.service`,
+    runs: "always",
+    configPaths: new RegExp(`/${service}\\.service$`),
+    since: "main",
+  };
 }

@@ -17,7 +17,7 @@ const MONITOR_UNIT_PATH = `/etc/systemd/system/${MONITOR_UNIT}`;
 export const CONNECTIVITY_MONITOR: Daemon = {
   unit: MONITOR_UNIT,
   runs: "always",
-  reads: READS_NO_FILES,
+  configPaths: READS_NO_FILES,
   since: "main",
   requiresFile: MONITOR_UNIT_PATH,
 };
@@ -28,12 +28,14 @@ export type MonitorSettings = {
   peers: readonly string[];
   /** How long pings must go unanswered before the monitor acts. */
   seconds: number;
-} & ({ does: "yield"; role: string; vip: string; balancers: readonly string[] } | { does: "hang up"; port: number });
+} & (
+  { action: "yield"; role: string; vip: string; balancers: readonly string[] } | { action: "hang up"; port: number }
+);
 
 /** Renders the monitor's unit. Changing it restarts only the monitor. */
 export function connectivityMonitorFile(monitor: MonitorSettings): ConfigFile {
   const { description, command, variables, capability } =
-    monitor.does === "yield"
+    monitor.action === "yield"
       ? {
           description: "Has a writer hand over that clients can't reach",
           command: [`${SCRIPTS}/elected-watch.pl`, `${SCRIPTS}/elected-yield.sh`, monitor.role],

@@ -7,7 +7,7 @@ export const BACKUP_KEYS = { backup: yesNo().default(false) };
 export const BACKUP_KEY_EFFECTS: Record<keyof typeof BACKUP_KEYS, KeyEffect> = {
   backup: {
     effect: "reload",
-    words:
+    details:
       "The first server tests the backup destination, and the push fails if it cannot back up. Turning it off keeps existing backups",
   },
 };

@@ -17,7 +17,7 @@ export const storesSchema = z
 
 const FLAVOR_EFFECT: KeyEffect = {
   effect: "stop",
-  words: "Servers are resized one at a time, and only while the others are healthy",
+  details: "Servers are resized one at a time, and only while the others are healthy",
 };
 
 /** What changing each key of a store does to a running cluster. */

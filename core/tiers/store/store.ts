@@ -29,7 +29,7 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** The seconds after which load balancers mark a hung server down (default 4). Until then its clients cannot move to a new writer. */
   checkTimeoutSeconds?(settings: z.output<z.ZodObject<Keys>>): number;
   /** Which servers pass the check in a healthy store. With `all`, the first one receives the clients and the others are backups. */
-  passes: "writer" | "all";
+  serversPassingCheck: "writer" | "all";
   /** Whether it needs a majority, and therefore stops when one of two servers is down. */
   needsMajority: boolean;
   /** Whether applications and peers log in with passwords. These are rotated together with the database password. */

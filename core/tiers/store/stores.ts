@@ -24,7 +24,7 @@ export function deployedStore(machine: { id: string; role: string }): Store | un
 
 /** The name of a store's HAProxy backend. The dot distinguishes it from services, and the suffix shows how many servers should be up. */
 export function storeBackendOf(name: string): string {
-  return `${name}.${storeOf(name).passes}`;
+  return `${name}.${storeOf(name).serversPassingCheck}`;
 }
 
 export function isStoreSection(section: string): boolean {

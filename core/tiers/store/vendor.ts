@@ -11,7 +11,7 @@ export interface VendorRepository {
   url: string;
   suite: string;
   /** The supported versions, which can run together in one cluster. */
-  versions: { pattern: RegExp; words: string; example: string };
+  versions: { pattern: RegExp; description: string; example: string };
   /** The URL of the repository's signing key. */
   keyUrl: string;
   /** Whether a downgrade is impossible, because older versions cannot read data that a newer one has opened. */
@@ -24,7 +24,7 @@ const PUBLIC_KEY =
 /** Keys of the stack file, for {@link Store.keys}. */
 export function vendorKeys({ url, versions, keyUrl: keyAt }: VendorRepository) {
   return {
-    version: textMatching(versions.pattern, versions.words, versions.example),
+    version: textMatching(versions.pattern, versions.description, versions.example),
     // No credentials, because the URL is shown in every preview.
     repository: textMatching(
       /^https?:\/\/[\w.~:/[\]%+-]+$/,
@@ -46,10 +46,10 @@ export function vendorEffects({ forbidsDowngrade: oneWay }: VendorRepository): R
   return {
     version: {
       effect: "restart",
-      words: `Servers restart one at a time, each after downloading the package and while the others are healthy${oneWay ? ". A downgrade is refused" : ""}`,
+      details: `Servers restart one at a time, each after downloading the package and while the others are healthy${oneWay ? ". A downgrade is refused" : ""}`,
     },
-    repository: { effect: "reload", words: "The push fails if a server cannot read the repository" },
-    repositoryKey: { effect: "reload", words: "The push fails if the key does not verify the repository" },
+    repository: { effect: "reload", details: "The push fails if a server cannot read the repository" },
+    repositoryKey: { effect: "reload", details: "The push fails if the key does not verify the repository" },
   };
 }
 

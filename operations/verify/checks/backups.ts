@@ -56,11 +56,11 @@ function checkNodeBackups({ machine: { name: where }, facts: { backup } }: Inspe
       severity: "drift",
       expected: "accessible",
       found: trouble,
-      mend: hint,
+      hint,
     });
   } else if (failed !== undefined) {
     const hint = `the backup is retried within an hour; to retry now, run ${BACKUP_NOW_COMMAND}`;
-    findings.push({ ...base, what: "last try", severity: "warning", expected: "succeeded", found: failed, mend: hint });
+    findings.push({ ...base, what: "last try", severity: "warning", expected: "succeeded", found: failed, hint });
   }
   return findings;
 }
@@ -71,9 +71,7 @@ function checkOmittedData({ machine, facts: { backup } }: InspectedServer): Find
   const base = { check: "backups", where: machine.name, severity: "warning" } as const;
   if (deployedStore(machine)) {
     const hint = "keep the source data needed to rebuild them; see docs/backups.md";
-    return [
-      { ...base, what: "contents", expected: "everything is backed up", found: `backups omit ${tables}`, mend: hint },
-    ];
+    return [{ ...base, what: "contents", expected: "everything is backed up", found: `backups omit ${tables}`, hint }];
   }
   const { replicates } = deployedEngine(machine.files)!.engine;
   if (replicates === undefined) return [];
@@ -83,7 +81,7 @@ function checkOmittedData({ machine, facts: { backup } }: InspectedServer): Find
       what: "tables",
       expected: "all are replicated",
       found: `the rows of ${tables} exist only on the writer`,
-      mend: `${replicates}; otherwise these tables are empty in backups and after a failover`,
+      hint: `${replicates}; otherwise these tables are empty in backups and after a failover`,
     },
   ];
 }
@@ -96,7 +94,7 @@ function createLockoutFinding({ machine, facts }: InspectedServer): Finding {
     severity: "drift",
     expected: "applications can connect",
     found: `applications are locked out by a running or unfinished restore (${facts.backup.get("shut")!})`,
-    mend: "run ha-cluster restore --from ID again, or keep the current data with ha-cluster restore --reopen",
+    hint: "run ha-cluster restore --from ID again, or keep the current data with ha-cluster restore --reopen",
   };
 }
 
@@ -111,7 +109,7 @@ function checkBackupAge({ machine, facts: { backup, clock } }: InspectedServer, 
     check: "backups",
     where: machine.name,
     what: key.replace("newest", "newest backup").replace("-", " of "),
-    mend: BACKUP_NOW_COMMAND,
+    hint: BACKUP_NOW_COMMAND,
   } as const;
   const expected = `at most ${intervalHours} h old`;
   if (newest === 0) return [{ ...base, severity: "warning", expected, found: "this cluster has no backup yet" }];
@@ -134,7 +132,7 @@ function checkLogUploadAge({ machine, facts: { backup, clock } }: InspectedServe
       severity,
       expected: "uploaded every 10 minutes",
       found,
-      mend: BACKUP_NOW_COMMAND,
+      hint: BACKUP_NOW_COMMAND,
     },
   ];
 }

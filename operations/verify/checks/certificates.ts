@@ -48,7 +48,7 @@ function checkCertificate(file: PushedFile, now: Date): Finding[] {
     severity,
     expected,
     found,
-    mend: hint ?? "put a new certificate into the stack file, then run pulumi up (see docs/recover.md)",
+    hint: hint ?? "put a new certificate into the stack file, then run pulumi up (see docs/recover.md)",
   });
   const chain = tryParseChain(file);
   if (!chain) return [finding("drift", "a certificate and its private key", "unreadable")];
@@ -66,7 +66,7 @@ function checkCertificate(file: PushedFile, now: Date): Finding[] {
     );
   }
   const missing = faults.length === 0 && checkMissingIssuer(chain);
-  if (missing) findings.push(finding("warning", "a complete chain", missing.cause, missing.mend));
+  if (missing) findings.push(finding("warning", "a complete chain", missing.cause, missing.hint));
   return findings;
 }
 

@@ -28,7 +28,7 @@ export function checkCloudDrift(steps: readonly PreviewStep[], reportedUrns: Rea
         check: "cloud",
         where: "cloud",
         severity: "drift",
-        mend: REPAIR_COMMAND,
+        hint: REPAIR_COMMAND,
         repair: { kind: "refresh" },
       } as const;
       const what = `${getUrnType(step.urn).split(":").at(-1)!} ${getUrnName(step.urn)}`;
@@ -57,7 +57,7 @@ export function checkUnmanagedRules(
       severity: "drift",
       expected: "only rules that were deployed",
       found: describeRule(rule, groups),
-      mend: `${REPAIR_COMMAND} deletes the rule; to keep this access, configure it in the stack file`,
+      hint: `${REPAIR_COMMAND} deletes the rule; to keep this access, configure it in the stack file`,
       repair: { kind: "delete-rule", id: rule.id },
     }));
 }
@@ -78,7 +78,7 @@ export function checkLeftoverProbes(servers: readonly NovaServer[], hostnames: R
       severity: "drift",
       expected: "deleted",
       found: "a zone capacity probe left behind by a killed `pulumi up`",
-      mend: `openstack server delete ${id}`,
+      hint: `openstack server delete ${id}`,
     }));
 }
 
@@ -110,7 +110,7 @@ export function createCloudMismatchFinding(reason: string): Finding {
   return {
     ...{ check: "stack", where: "stack", what: STATE_SUBJECT, severity: "drift", expected: "matches the cloud" },
     found: reason,
-    mend: "pulumi up --refresh (after checking that this is the right cloud)",
+    hint: "pulumi up --refresh (after checking that this is the right cloud)",
   };
 }
 
@@ -119,7 +119,7 @@ export function checkOutdatedState(lines: readonly string[]): Finding[] {
   if (lines.length === 0) return [];
   const found = `a run was interrupted or is still in progress, or the state is outdated: ${lines.slice(0, 3).join("; ")}${lines.length > 3 ? ` and ${lines.length - 3} more` : ""}`;
   const base = { check: "stack", where: "stack", what: STATE_SUBJECT, severity: "drift" } as const;
-  return [{ ...base, expected: "matches the cloud", found, mend: "ha-cluster recover run" }];
+  return [{ ...base, expected: "matches the cloud", found, hint: "ha-cluster recover run" }];
 }
 
 /** Reports the changes that the next `pulumi up` would make. A repair would roll them out too. */
@@ -130,7 +130,7 @@ export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
   const pushes = steps.filter(({ urn }) => getUrnType(urn) !== COPY_TYPE);
   if (pushes.length > 0 && pushes.every(isUnchangedRedeploy)) {
     const found = `interrupted, and it is unknown which servers it reached; the next run redeploys the same files (${pushes.length} steps)`;
-    return [{ ...base, what: LAST_RUN_SUBJECT, expected: "finished", found, mend: "pulumi up" }];
+    return [{ ...base, what: LAST_RUN_SUBJECT, expected: "finished", found, hint: "pulumi up" }];
   }
   const names = steps.map(({ urn }) => getUrnName(urn)).sort();
   const more = names.length > 5 ? ` and ${names.length - 5} more` : "";
@@ -140,7 +140,7 @@ export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
       what: "stack file and program",
       expected: "as deployed",
       found: `${steps.every(({ op }) => op === "create") ? "not created yet:" : "pending changes to"} ${names.slice(0, 5).join(", ")}${more}`,
-      mend: "run pulumi preview --diff, then pulumi up; all other findings compare against the last deployment",
+      hint: "run pulumi preview --diff, then pulumi up; all other findings compare against the last deployment",
     },
   ];
 }

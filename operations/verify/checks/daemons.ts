@@ -14,7 +14,7 @@ import { AGENT_DAEMON } from "../../../core/tiers/app/agent";
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
   runs: "boot",
-  reads: READS_NO_FILES,
+  configPaths: READS_NO_FILES,
   since: "unit",
   requiresFile: FIREWALL_FILE,
 };
@@ -23,10 +23,10 @@ const FIREWALL_DAEMON: Daemon = {
  * An application that reads the database password from a file needs no restart when only the password variable changes.
  */
 function getApplicationDaemon(files: DeployedMachine["files"]): Daemon {
-  const reads = files.some(({ path }) => path === DATABASE_PASSWORD_FILE)
+  const configPaths = files.some(({ path }) => path === DATABASE_PASSWORD_FILE)
     ? /\/(app\.service|ha-cluster\/app\.env|environment)$/
     : /\/(app\.service|app\.env|environment)$/;
-  return { unit: "app.service", runs: "always", reads, since: "main" };
+  return { unit: "app.service", runs: "always", configPaths, since: "main" };
 }
 
 const SYSTEMD_UNIT_FOLDER = "/etc/systemd/system";
@@ -35,12 +35,12 @@ const RELEASE_SOCKET = "app-release.socket";
 
 const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
   "load-balancer": [
-    { unit: "haproxy.service", runs: "always", reads: /^\/etc\/haproxy\//, since: "worker" },
-    { unit: "keepalived.service", runs: "always", reads: /^\/etc\/keepalived\//, since: "unit" },
+    { unit: "haproxy.service", runs: "always", configPaths: /^\/etc\/haproxy\//, since: "worker" },
+    { unit: "keepalived.service", runs: "always", configPaths: /^\/etc\/keepalived\//, since: "unit" },
     {
       unit: RELAY_UNIT,
       runs: "boot",
-      reads: READS_NO_FILES,
+      configPaths: READS_NO_FILES,
       since: "unit",
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${RELAY_UNIT}`,
     },
@@ -53,7 +53,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
     {
       unit: RELEASE_SOCKET,
       runs: "always",
-      reads: /\/app-release\.socket$/,
+      configPaths: /\/app-release\.socket$/,
       since: "unit",
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${RELEASE_SOCKET}`,
     },
@@ -74,7 +74,7 @@ const TIME_TOLERANCE_SECONDS = 0.1;
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const workers = files.flatMap(({ path }): Daemon[] => {
     const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];
-    return unit === undefined ? [] : [{ unit, runs: "always", reads: READS_NO_FILES, since: "main" }];
+    return unit === undefined ? [] : [{ unit, runs: "always", configPaths: READS_NO_FILES, since: "main" }];
   });
   const tier = deployedStore({ id, role }) ?? deployedEngine(files)?.engine;
   const roleDaemons =
@@ -112,7 +112,7 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
   const loadedAt = getConfigLoadTime(daemon, unit, facts);
   if (loadedAt === undefined)
     return [...findings, createFinding({ expected: "responding", found: "active but not responding" })];
-  for (const { path } of machine.files.filter((file) => daemon.reads.test(file.path))) {
+  for (const { path } of machine.files.filter((file) => daemon.configPaths.test(file.path))) {
     const file = facts.files.get(path);
     if (file?.state !== "present" || file.changed <= loadedAt + TIME_TOLERANCE_SECONDS) continue;
     findings.push(

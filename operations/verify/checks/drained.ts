@@ -19,10 +19,10 @@ export function checkDrained(balancers: readonly InspectedServer[], machines: re
     const readyHint = `${formatServerCommand("ready", server)} puts it back into rotation`;
     const found = describeDrainRecord(drained);
     if (currentId !== machine)
-      return { ...base, severity: "drift", found: `${found}, and recreated since`, mend: readyHint };
-    if (notDrainedOn.length === 0) return { ...base, severity: "warning", found, mend: readyHint };
+      return { ...base, severity: "drift", found: `${found}, and recreated since`, hint: readyHint };
+    if (notDrainedOn.length === 0) return { ...base, severity: "warning", found, hint: readyHint };
     const hint = `${formatServerCommand("drain", server)} drains it on ${notDrainedOn.join(", ")} too; ${readyHint}`;
-    return { ...base, severity: "drift", found: `${found}, but not on ${notDrainedOn.join(", ")}`, mend: hint };
+    return { ...base, severity: "drift", found: `${found}, but not on ${notDrainedOn.join(", ")}`, hint };
   });
 }
 

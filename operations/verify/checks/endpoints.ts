@@ -22,7 +22,7 @@ function checkUrlResponse(answer: UrlProbeResult, machines: readonly DeployedMac
         severity: isLocalProblem ? "unknown" : "drift",
         expected: "a response",
         found: isLocalProblem ? `this machine can't reach the address (${error})` : `${error}${origin}`,
-        mend: isLocalProblem
+        hint: isLocalProblem
           ? "run ha-cluster verify on a machine that can reach this address"
           : "fix the load balancer and cloud findings first",
       },
@@ -35,7 +35,7 @@ function checkUrlResponse(answer: UrlProbeResult, machines: readonly DeployedMac
         severity: "drift",
         expected: "an HTTP status below 500",
         found: `${status ?? "nothing"}${origin}`,
-        mend: "check the backend servers",
+        hint: "check the backend servers",
       },
     ];
   }
@@ -48,7 +48,7 @@ function checkUrlResponse(answer: UrlProbeResult, machines: readonly DeployedMac
       severity: "drift",
       expected: `SHA-256 ${certificate.fingerprint256.slice(0, 23)}…`,
       found: fingerprint === undefined ? "none" : `SHA-256 ${fingerprint.slice(0, 23)}…`,
-      mend: "fix the load balancer findings first",
+      hint: "fix the load balancer findings first",
     },
   ];
 }

@@ -27,7 +27,7 @@ export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Findi
           found: "an unknown file",
         }),
       ),
-    ...facts.ownedMissing
+    ...facts.missingManagedFiles
       .filter((path) => !deployedPaths.has(path) && dirname(path) !== SCRIPTS)
       .map((path) => createMissingFileFinding(machine.name, path, "config")),
     ...(facts.interrupted === undefined ? [] : [createInterruptedPushFinding(machine.name, facts.interrupted)]),
@@ -58,7 +58,7 @@ export function checkUnfinishedParts(machine: DeployedMachine): Finding[] {
       severity: "drift",
       expected: "installed by the last deployment",
       found: "never finished",
-      mend: "pulumi up",
+      hint: "pulumi up",
     },
   ];
 }
@@ -72,7 +72,7 @@ function checkFile(where: string, file: PushedFile, facts: FileFacts): Finding[]
     ];
   }
   const findings: Finding[] = [];
-  if (!facts.same)
+  if (!facts.isUnchanged)
     findings.push(createRedeployFinding(file.part, { ...base, ...describeFirstDifference(file, facts.text) }));
   if (facts.mode !== file.mode || facts.owner !== file.owner) {
     findings.push(

@@ -9,7 +9,7 @@ import type { NovaServer } from "../../../clients/openstack/nova";
 export interface BrokenServer {
   finding: Finding;
   /** Whether this fault explains everything else that is wrong with the server, so that other findings are omitted. */
-  whole: boolean;
+  explainsAllFindings: boolean;
 }
 
 /**
@@ -26,7 +26,7 @@ export function checkMachine(
   facts?: MachineFacts,
   sshError = "",
 ): BrokenServer | undefined {
-  const { name, role, commands, ports, ours } = machine;
+  const { name, role, commands, ports, isCloudServer } = machine;
   const wasProvisioned = Object.keys(commands).length > 0;
   const drift = (what: string, expected: string, found: string, hint: string): Finding => ({
     ...{
@@ -36,32 +36,35 @@ export function checkMachine(
       severity: "drift",
       expected,
       found,
-      mend: hint,
+      hint,
     },
   });
-  if (ours && machine.server === undefined) {
+  if (isCloudServer && machine.server === undefined) {
     if (wasProvisioned)
       return {
         finding: drift(SERVER_SUBJECT, "in Pulumi's state", "missing", getUntrackedServerHint(machine)),
-        whole: !facts,
+        explainsAllFindings: !facts,
       };
     const found = ports.length === 0 ? "not created" : "not created; only its ports exist";
-    return { finding: drift(SERVER_SUBJECT, "created by the last deployment", found, "pulumi up"), whole: true };
+    return {
+      finding: drift(SERVER_SUBJECT, "created by the last deployment", found, "pulumi up"),
+      explainsAllFindings: true,
+    };
   }
   if (server?.status === "ERROR") {
     const found = `in ERROR: ${server.fault?.message ?? "the cloud reports no cause"}`;
     return {
       finding: drift(SERVER_SUBJECT, "ACTIVE", found, getServerErrorHint(machine, wasProvisioned)),
-      whole: !facts,
+      explainsAllFindings: !facts,
     };
   }
   if (!wasProvisioned) {
-    const found = ours ? "created but never configured" : "never configured";
+    const found = isCloudServer ? "created but never configured" : "never configured";
     const finding: Finding = {
       ...{ check: "files", where: name, what: "push", severity: "drift" },
-      ...{ expected: "configured by the last deployment", found, mend: "pulumi up" },
+      ...{ expected: "configured by the last deployment", found, hint: "pulumi up" },
     };
-    return { finding, whole: true };
+    return { finding, explainsAllFindings: true };
   }
   if (!(facts ? hasEmptyDisk(machine, facts) : wasRebuilt(machine, server, sshError))) return undefined;
   const evidence = facts
@@ -71,7 +74,7 @@ export function checkMachine(
   const hint =
     role === "database" ? `${REPAIR_COMMAND}: the node rejoins and copies the data from another node` : REPAIR_COMMAND;
   const finding = drift(DISK_SUBJECT, "the deployed files", found, hint);
-  return { finding: { ...finding, repair: { kind: "push-all" } }, whole: true };
+  return { finding: { ...finding, repair: { kind: "push-all" } }, explainsAllFindings: true };
 }
 
 /**
@@ -96,7 +99,7 @@ function hasEmptyDisk({ files }: DeployedMachine, facts: MachineFacts): boolean 
   const seen = files.map(({ path }) => ({ path, file: facts.files.get(path) ?? { state: "absent" as const } }));
   const own = seen.filter(({ path }) => MANAGED_FOLDERS.test(path));
   if (own.length === 0 || own.some(({ file }) => file.state !== "absent")) return false;
-  return !seen.some(({ file }) => file.state === "present" && file.same);
+  return !seen.some(({ file }) => file.state === "present" && file.isUnchanged);
 }
 
 function getUntrackedServerHint({ name, role }: DeployedMachine): string {
@@ -125,13 +128,13 @@ export function createUnreachableFinding({ name, reason, jump }: UnreachableServ
   } as const;
   if (jump !== undefined) {
     const found = `not checked: its jump host ${jump} and all other load balancers are unreachable`;
-    return { ...base, severity: "unknown", found, mend: `repair ${jump} first` };
+    return { ...base, severity: "unknown", found, hint: `repair ${jump} first` };
   }
   return {
     ...base,
     severity: "drift",
     found: reason,
-    mend: reason.includes("Permission denied")
+    hint: reason.includes("Permission denied")
       ? "ha-cluster recover run, which detects which of the stack's SSH keys the server accepts"
       : "check that the server is running (openstack server list); for a lost server or a host key mismatch, see docs/recover.md",
   };

@@ -83,7 +83,7 @@ function checkNonlocalBind(
 
 /** Replaces the automatic repair with a manual hint, because deployments never change files that they do not manage. */
 function withManualFix({ check, where, what, severity, expected, found }: Finding, hint: string): Finding {
-  return { check, where, what, severity, expected, found, mend: hint };
+  return { check, where, what, severity, expected, found, hint };
 }
 
 /** Checks that the loaded nftables rules match /etc/nftables.conf. */
@@ -148,7 +148,7 @@ export function checkConntrackUsage({ name }: DeployedMachine, { sysctls }: Mach
       ...{ check: "network", where: name, what: "table of connections", severity: "warning" },
       expected: `less than ${CONNTRACK_WARNING_RATIO * 100} % full`,
       found: `${count!} of ${limit}`,
-      mend: `see /proc/net/nf_conntrack on ${name} for the sources; raise the limit until the next boot with sysctl net.netfilter.nf_conntrack_max=${2 * limit}, or permanently by adding memory`,
+      hint: `see /proc/net/nf_conntrack on ${name} for the sources; raise the limit until the next boot with sysctl net.netfilter.nf_conntrack_max=${2 * limit}, or permanently by adding memory`,
     },
   ];
 }

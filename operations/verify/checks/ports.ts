@@ -85,15 +85,15 @@ function createMissingPortFinding(
     const disconnectNote = detachCommand === "" ? "" : " (the server is disconnected until then)";
     return {
       ...finding,
-      mend: `${detachCommand}openstack port delete ${substitute.id}; then ${REPAIR_COMMAND} recreates the original port${disconnectNote}`,
+      hint: `${detachCommand}openstack port delete ${substitute.id}; then ${REPAIR_COMMAND} recreates the original port${disconnectNote}`,
     };
   }
   // An unconfigured server has nothing to preserve, and a missing server gets its ports when it is created.
   if (server === undefined || commands.config === undefined)
-    return { ...finding, mend: "pulumi up --refresh", repair: { kind: "refresh" } };
+    return { ...finding, hint: "pulumi up --refresh", repair: { kind: "refresh" } };
   return {
     ...finding,
-    mend: `${REPAIR_COMMAND}: ${describeReattachment(name)}`,
+    hint: `${REPAIR_COMMAND}: ${describeReattachment(name)}`,
     repair: { kind: "attach", needsNewPort: true },
   };
 }
@@ -122,7 +122,7 @@ function createPortFinding(
   port: string,
   expected: string,
   found: string,
-): Omit<Finding, "mend" | "repair"> {
+): Omit<Finding, "hint" | "repair"> {
   return { check: "cloud", where, what: `port ${port}`, severity: "drift", expected, found };
 }
 
@@ -133,7 +133,7 @@ function describeReattachment(name: string): string {
 function createUntrackedPortFinding({ name }: DeployedMachine, { id, name: port }: NeutronPort): Finding {
   return {
     ...createPortFinding(name, port, `in Pulumi's state (${id})`, "only in the cloud"),
-    mend: `import an older state that contains the port (pulumi stack import); otherwise pulumi up would try to create a second port with the same address for ${name}`,
+    hint: `import an older state that contains the port (pulumi stack import); otherwise pulumi up would try to create a second port with the same address for ${name}`,
   };
 }
 
@@ -151,12 +151,12 @@ function checkPortAttachment(
   );
   if (device_id !== "" || commands.config === undefined)
     return [
-      { ...finding, mend: `openstack server add port ${name} ${id}${device_id === "" ? "" : ", once it is free"}` },
+      { ...finding, hint: `openstack server add port ${name} ${id}${device_id === "" ? "" : ", once it is free"}` },
     ];
   return [
     {
       ...finding,
-      mend: `${REPAIR_COMMAND}: ${describeReattachment(name)}`,
+      hint: `${REPAIR_COMMAND}: ${describeReattachment(name)}`,
       repair: { kind: "attach", needsNewPort: false },
     },
   ];

@@ -25,7 +25,7 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
       severity: "drift",
       expected: "UP",
       found: status,
-      mend: /^(DRAIN(?! 0%)|MAINT)/.test(status)
+      hint: /^(DRAIN(?! 0%)|MAINT)/.test(status)
         ? `the state was set manually in haproxy; to undo that, run ${formatServerCommand("ready", server)}`
         : `fix any findings for ${server} first, then check systemctl --failed on it`,
     }));
@@ -44,13 +44,13 @@ export function checkStores(
     if (up.length === 1) return [];
     const found = up.join(" and ") || "none";
     const hint = "fix any findings for the servers of this backend first, then check that they can reach each other";
-    return [{ ...base, check: "backends", what, severity: "drift", expected: "one server UP", found, mend: hint }];
+    return [{ ...base, check: "backends", what, severity: "drift", expected: "one server UP", found, hint }];
   });
   return [
     ...store.map((found) => createRedeployFinding("config", { ...base, what: "its part", expected: "healthy", found })),
     ...storeWarnings.map((line): Finding => {
       const [found = "", hint = ""] = line.split(" => ");
-      return { ...base, what: "its outlook", severity: "warning", expected: "keeps serving", found, mend: hint };
+      return { ...base, what: "its outlook", severity: "warning", expected: "keeps serving", found, hint };
     }),
     ...writers,
   ];
@@ -77,7 +77,7 @@ export function checkWriters(balancers: readonly InspectedServer[]): Finding[] {
     const expected = `${first.writer} UP, as on ${first.by}`;
     const hint =
       "verify again, because a failover may have been in progress. If this persists, two servers accept writes: check that they can reach each other";
-    return [{ check: "backends", where: by, what, severity: "drift", expected, found: writer, mend: hint }];
+    return [{ check: "backends", where: by, what, severity: "drift", expected, found: writer, hint }];
   });
 }
 
@@ -105,12 +105,12 @@ function checkDatabaseNode(
 ): Finding[] {
   const base = { check: "databases", where } as const;
   const state = read(status);
-  const problems = state?.lacks ?? [{ what: title, expected: "responding", found: `${title} ${NOT_RESPONDING}` }];
+  const problems = state?.problems ?? [{ what: title, expected: "responding", found: `${title} ${NOT_RESPONDING}` }];
   if (!state || problems.length > 0)
     return problems.map((each) => createRedeployFinding("config", { ...base, ...each }));
   const expectedSize = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
-  const findings = state.astray.map((each) => createRedeployFinding("config", { ...base, ...each }));
-  if (state.outlook) findings.push({ ...base, severity: "warning", ...state.outlook });
+  const findings = state.drift.map((each) => createRedeployFinding("config", { ...base, ...each }));
+  if (state.warning) findings.push({ ...base, severity: "warning", ...state.warning });
   if (state.size === expectedSize || (state.size < expectedSize && state.size >= expectedSize - absent))
     return findings;
   const clusterPorts = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
@@ -123,7 +123,7 @@ function checkDatabaseNode(
       severity: "drift",
       expected: String(expectedSize),
       found: String(state.size),
-      mend: `repair the databases that are missing from the cluster, and check that the nodes can reach each other (ports ${clusterPorts.join(", ")})`,
+      hint: `repair the databases that are missing from the cluster, and check that the nodes can reach each other (ports ${clusterPorts.join(", ")})`,
     },
   ];
 }

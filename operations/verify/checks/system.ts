@@ -27,7 +27,7 @@ export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Findin
         severity: freeRatio < MIN_FREE_RATIO ? "drift" : "warning",
         expected: `at least ${MIN_FREE_RATIO * 100} % free`,
         found: `${(freeRatio * 100).toFixed(1)} % free`,
-        mend: `free up space on ${machine.name}: du -xh --max-depth=2 ${mount} | sort -h | tail; journalctl --vacuum-size=200M`,
+        hint: `free up space on ${machine.name}: du -xh --max-depth=2 ${mount} | sort -h | tail; journalctl --vacuum-size=200M`,
       },
     ];
   };
@@ -42,7 +42,7 @@ export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Findin
  * interval counts.
  */
 export function checkClock(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const { clock, asked: localTimes, sync } = facts;
+  const { clock, inspectionTimes: localTimes, sync } = facts;
   const findings: Finding[] = [];
   const ahead = clock.now - localTimes.after;
   const behind = localTimes.before - clock.now;
@@ -54,7 +54,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
       severity: "drift",
       expected: `within ${MAX_CLOCK_OFFSET_SECONDS} s of the local clock`,
       found: `at least ${offset}`,
-      mend: "check timedatectl on both machines, then run systemctl restart systemd-timesyncd (or chrony) on the one that is wrong",
+      hint: "check timedatectl on both machines, then run systemctl restart systemd-timesyncd (or chrony) on the one that is wrong",
     });
   }
   // A container uses its host's clock.
@@ -64,7 +64,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
       severity: "warning",
       expected: "synchronized by NTP",
       found: "not synchronized",
-      mend: `apt-get install systemd-timesyncd on ${machine.name}, and let it reach a time server`,
+      hint: `apt-get install systemd-timesyncd on ${machine.name}, and let it reach a time server`,
     });
   }
   return findings;
@@ -81,7 +81,7 @@ export function checkFailedUnits(machine: DeployedMachine, facts: MachineFacts):
       severity: "warning",
       expected: "not failed",
       found: "failed",
-      mend: `check journalctl -u ${unit} on ${machine.name}; fix the cause, or run systemctl reset-failed ${unit}`,
+      hint: `check journalctl -u ${unit} on ${machine.name}; fix the cause, or run systemctl reset-failed ${unit}`,
     }));
 }
 
@@ -89,9 +89,9 @@ export function checkFailedUnits(machine: DeployedMachine, facts: MachineFacts):
  * Reports pending updates and reboots for `ha-cluster patch`. Existing hosts are skipped, because their owners update
  * them.
  */
-export function checkUpdates({ name, ours }: DeployedMachine, { updates, reboot }: MachineFacts): Finding[] {
-  if (!ours) return [];
-  const base = { check: "updates", where: name, severity: "warning", mend: "ha-cluster patch" } as const;
+export function checkUpdates({ name, isCloudServer }: DeployedMachine, { updates, reboot }: MachineFacts): Finding[] {
+  if (!isCloudServer) return [];
+  const base = { check: "updates", where: name, severity: "warning", hint: "ha-cluster patch" } as const;
   const newer = [...updates].map((each) => each.join(" ")).join(", ");
   return [
     ...(newer === ""
@@ -126,7 +126,7 @@ export function checkVersions(looks: readonly InspectedServer[]): Finding[] {
         severity: "drift",
         expected: `${commonVersion}, as on the other servers`,
         found: version,
-        mend: `apt-get update; apt-get install ${name}=${commonVersion} on ${where}, one machine at a time`,
+        hint: `apt-get update; apt-get install ${name}=${commonVersion} on ${where}, one machine at a time`,
       }));
   });
 }
@@ -141,7 +141,7 @@ export function checkScripts(looks: readonly InspectedServer[], newest: Record<R
             ...{ check: "versions", where: name, what: "scripts", severity: "warning" },
             expected: "the most recently deployed version",
             found: scripts ?? "a version from an earlier release",
-            mend: "pulumi up",
+            hint: "pulumi up",
           },
         ],
   );

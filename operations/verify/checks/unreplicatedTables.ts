@@ -18,7 +18,7 @@ export function checkUnreplicatedTables(looks: readonly InspectedServer[]): Find
       severity: "warning",
       expected: "replicated",
       found: `${storage}, which is not replicated; rows: ${ofTable.map((copy) => `${copy.rows} on ${copy.node}`).join(", ")}`,
-      mend: fix,
+      hint: fix,
     };
   });
 }

@@ -19,7 +19,7 @@ export interface InspectedServer {
 export function checkVrrp(looks: readonly InspectedServer[], allInspected: boolean): Finding[] {
   const balancers = looks.filter(({ machine }) => machine.role === "load-balancer");
   const groups = unique(
-    balancers.flatMap(({ facts }) => [...facts.marks.keys()].filter((name) => isSyncGroupMarker(name))),
+    balancers.flatMap(({ facts }) => [...facts.markerFiles.keys()].filter((name) => isSyncGroupMarker(name))),
   );
   return [
     ...groups.flatMap((group) => checkMasters(balancers, group, allInspected)),
@@ -34,12 +34,12 @@ export function checkVrrp(looks: readonly InspectedServer[], allInspected: boole
 const isSyncGroupMarker = (mark: string): boolean => mark.startsWith("group-") && !mark.endsWith(".new");
 
 export function isMaster({ facts }: InspectedServer): boolean {
-  return [...facts.marks].some(([mark, state]) => isSyncGroupMarker(mark) && state === "MASTER");
+  return [...facts.markerFiles].some(([mark, state]) => isSyncGroupMarker(mark) && state === "MASTER");
 }
 
 function checkMasters(balancers: readonly InspectedServer[], group: string, allInspected: boolean): Finding[] {
   const masters = balancers
-    .filter(({ facts }) => facts.marks.get(group) === "MASTER")
+    .filter(({ facts }) => facts.markerFiles.get(group) === "MASTER")
     .map(({ machine }) => machine.name);
   if (masters.length === 1 || (masters.length === 0 && !allInspected)) return [];
   return [
@@ -50,7 +50,7 @@ function checkMasters(balancers: readonly InspectedServer[], group: string, allI
       severity: "drift",
       expected: "one master",
       found: masters.length === 0 ? "none" : `${masters.length} masters`,
-      mend: "check that the load balancers can reach each other over VRRP (IP protocol 112), and see journalctl -u keepalived on each",
+      hint: "check that the load balancers can reach each other over VRRP (IP protocol 112), and see journalctl -u keepalived on each",
     },
   ];
 }
@@ -90,7 +90,7 @@ function checkVips(balancers: readonly InspectedServer[], allInspected: boolean)
         severity: "drift",
         expected: "on one load balancer",
         found: "on none",
-        mend: "systemctl status keepalived on each load balancer",
+        hint: "systemctl status keepalived on each load balancer",
       });
     }
     return findings;
@@ -98,7 +98,7 @@ function checkVips(balancers: readonly InspectedServer[], allInspected: boolean)
 }
 
 function checkMaintenanceMarker(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  if (!facts.marks.has("maintenance")) return [];
+  if (!facts.markerFiles.has("maintenance")) return [];
   return [
     {
       check: "vrrp",
@@ -107,7 +107,7 @@ function checkMaintenanceMarker(machine: DeployedMachine, facts: MachineFacts): 
       severity: "drift",
       expected: "no maintenance marker, unless maintenance is in progress",
       found: "marked for maintenance, so it gives up its VIPs",
-      mend: `rm /run/ha-cluster/maintenance on ${machine.name}, or ${REPAIR_COMMAND}`,
+      hint: `rm /run/ha-cluster/maintenance on ${machine.name}, or ${REPAIR_COMMAND}`,
       repair: { kind: "unmark" },
     },
   ];
@@ -124,7 +124,7 @@ function checkForeignAdverts({ name }: DeployedMachine, { droppedAdverts }: Mach
       severity: "warning",
       expected: "none",
       found: `${droppedAdverts} VRRP advertisements from unknown senders were dropped during the check`,
-      mend: `the sender is a load balancer that the last \`pulumi up\` did not reach, or a host trying to take over the VIPs; identify it with tcpdump -eni any 'ip proto 112 or ip6 proto 112' on ${name}, and report a foreign host to your provider`,
+      hint: `the sender is a load balancer that the last \`pulumi up\` did not reach, or a host trying to take over the VIPs; identify it with tcpdump -eni any 'ip proto 112 or ip6 proto 112' on ${name}, and report a foreign host to your provider`,
     },
   ];
 }

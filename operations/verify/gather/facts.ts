@@ -5,7 +5,7 @@ import { type ServerStatus, parseStatusLine } from "../../../clients/haproxyStat
 export interface MachineFacts {
   name: string;
   /** The local time just before and after the inspection, in Unix seconds. */
-  asked: { before: number; after: number };
+  inspectionTimes: { before: number; after: number };
   /** The server's time and uptime at the start of the inspection. */
   clock: { now: number; uptime: number };
   /** Whether the server is a container, which uses its host's clock, and whether its clock is synchronized. */
@@ -16,11 +16,11 @@ export interface MachineFacts {
   /** The version hash of the installed scripts, as computed in core/render/scripts.ts. */
   version: string;
   /** Previously deployed files that are now missing. */
-  ownedMissing: string[];
+  missingManagedFiles: string[];
   /** The bundle of a deployment step that was killed and has not been rolled back yet. */
   interrupted?: string;
   /** The first line of each marker file in /run/ha-cluster, by file name. */
-  marks: Map<string, string>;
+  markerFiles: Map<string, string>;
   units: Map<string, UnitFacts>;
   /** Process start times by PID, in Unix seconds. */
   started: Map<number, number>;
@@ -65,7 +65,7 @@ export type FileFacts =
   | { state: "absent" }
   | { state: "other" }
   /** `text` is set if the content differs and is not secret. `changed` is in Unix seconds. */
-  | { state: "present"; mode: string; owner: string; changed: number; same: boolean; text?: string };
+  | { state: "present"; mode: string; owner: string; changed: number; isUnchanged: boolean; text?: string };
 
 export interface UnitFacts {
   loaded: boolean;
@@ -84,7 +84,11 @@ export interface SpaceFacts {
 }
 
 /** Parses the output of inspect.sh. Throws if the output is truncated. */
-export function parseMachineFacts(name: string, output: string, localTimes: MachineFacts["asked"]): MachineFacts {
+export function parseMachineFacts(
+  name: string,
+  output: string,
+  localTimes: MachineFacts["inspectionTimes"],
+): MachineFacts {
   const sections = splitSections(output);
   if (!sections.has("end")) throw new Error("the inspection output was truncated");
   const lines = (section: string): string[] => (sections.get(section) ?? []).filter((line) => line !== "");
@@ -97,15 +101,15 @@ export function parseMachineFacts(name: string, output: string, localTimes: Mach
   const worker = lines("worker")[0];
   return {
     name,
-    asked: localTimes,
+    inspectionTimes: localTimes,
     clock: { now, uptime },
     sync: { container: lines("sync")[0] !== "none", synchronized: lines("sync").includes("yes") },
     files: parseFileFacts(sections.get("files") ?? []),
     scripts: lines("scripts"),
     version: lines("version")[0] ?? "",
-    ownedMissing: lines("owned"),
+    missingManagedFiles: lines("owned"),
     ...(interrupted === undefined ? {} : { interrupted }),
-    marks: pairs("marks"),
+    markerFiles: pairs("marks"),
     units: parseUnitFacts(sections.get("units") ?? [], booted),
     started: new Map(fields("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
     failedUnits: lines("failed"),
@@ -157,7 +161,7 @@ function parseFileFacts(lines: readonly string[]): Map<string, FileFacts> {
     const facts: FileFacts =
       mode === "absent" || mode === "other"
         ? { state: mode }
-        : { state: "present", mode, owner: owner!, changed: Number(changed), same: verdict === "same" };
+        : { state: "present", mode, owner: owner!, changed: Number(changed), isUnchanged: verdict === "same" };
     files.set(path, facts);
     last = facts;
   }

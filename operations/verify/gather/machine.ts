@@ -32,18 +32,18 @@ export interface UnreachableServer {
 export async function inspectServers(
   fleet: Fleet,
   machines: readonly DeployedMachine[],
-): Promise<{ looks: InspectedServer[]; unreached: UnreachableServer[] }> {
+): Promise<{ inspections: InspectedServer[]; unreachable: UnreachableServer[] }> {
   const first = await Promise.all(
     machines.map(async (machine) => ({ machine, facts: await inspectServer(fleet, machine) })),
   );
-  const looks: InspectedServer[] = first.flatMap(({ machine, facts }) =>
+  const inspections: InspectedServer[] = first.flatMap(({ machine, facts }) =>
     typeof facts === "string" ? [] : [{ machine, facts }],
   );
-  const unreached: UnreachableServer[] = [];
+  const unreachable: UnreachableServer[] = [];
   const failures = new Map(
     first.flatMap(({ machine, facts }) => (typeof facts === "string" ? [[machine.name, facts] as const] : [])),
   );
-  const other = looks.find(({ machine }) => machine.role === "load-balancer")?.machine.name;
+  const other = inspections.find(({ machine }) => machine.role === "load-balancer")?.machine.name;
   await Promise.all(
     machines
       .filter(({ name }) => failures.has(name))
@@ -51,29 +51,29 @@ export async function inspectServers(
         const { name } = machine;
         const reason = failures.get(name)!;
         const jump = fleet.getJumpHost(name);
-        if (jump === undefined || !failures.has(jump)) return unreached.push({ name, reason });
-        if (other === undefined) return unreached.push({ name, reason, jump });
+        if (jump === undefined || !failures.has(jump)) return unreachable.push({ name, reason });
+        if (other === undefined) return unreachable.push({ name, reason, jump });
         const facts = await inspectServer(fleet, machine, other);
-        if (typeof facts !== "string") return looks.push({ machine, facts });
-        return unreached.push({ name, reason: `${facts} (tried through ${other}, because ${jump} is unreachable)` });
+        if (typeof facts !== "string") return inspections.push({ machine, facts });
+        return unreachable.push({ name, reason: `${facts} (tried through ${other}, because ${jump} is unreachable)` });
       }),
   );
-  return { looks, unreached };
+  return { inspections, unreachable };
 }
 
 /**
  * Inspects a server in one SSH round trip. Returns its facts, or an error message.
  *
- * @param by the load balancer to use as the jump host instead of the usual one
+ * @param jumpHost the load balancer to use as the jump host instead of the usual one
  */
 export async function inspectServer(
   fleet: Fleet,
   machine: DeployedMachine,
-  by?: string,
+  jumpHost?: string,
 ): Promise<MachineFacts | string> {
   const inspect = async (): Promise<ExecResult & { before: number; after: number }> => {
     const before = Date.now() / 1000;
-    const route = by === undefined ? {} : { by };
+    const route = jumpHost === undefined ? {} : { jumpHost };
     const result = await fleet.run(machine.name, "sh", {
       input: buildInspectionScript(machine),
       seconds: INSPECTION_TIMEOUT_SECONDS,

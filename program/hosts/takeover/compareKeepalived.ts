@@ -81,8 +81,8 @@ function findInstance({ children }: KeepalivedStatement, planned: SyncGroup): Vr
   return planned.instances.find((instance) => vipsOf(instance).some(({ address }) => addresses.includes(address)));
 }
 
-function vipsOf(instance: VrrpInstance): VrrpInstance["furtherAddresses"] {
-  return [instance.virtualAddress, ...instance.furtherAddresses, ...instance.excludedAddresses];
+function vipsOf(instance: VrrpInstance): VrrpInstance["additionalAddresses"] {
+  return [instance.virtualAddress, ...instance.additionalAddresses, ...instance.excludedAddresses];
 }
 
 /** In canonical form, without a prefix length. */

@@ -4,7 +4,7 @@ import { once } from "node:events";
 /** A program that runs in its own network and mount namespaces. */
 export class Daemon {
   /** The combined stdout and stderr so far. */
-  said = "";
+  output = "";
   private readonly child: ChildProcess;
 
   /** @param script shell lines; the last must `exec` the program, so that it keeps the child's PID */
@@ -13,7 +13,7 @@ export class Daemon {
       stdio: ["ignore", "pipe", "pipe"],
     });
     for (const stream of [this.child.stdout!, this.child.stderr!])
-      stream.setEncoding("utf8").on("data", (text: string) => (this.said += text));
+      stream.setEncoding("utf8").on("data", (text: string) => (this.output += text));
   }
 
   get pid(): number {
@@ -25,7 +25,7 @@ export class Daemon {
   }
 
   /** Runs a command in the daemon's network namespace and returns its stdout. */
-  ask(command: string): string {
+  runInNetwork(command: string): string {
     const { stdout } = spawnSync("nsenter", [`--net=/proc/${this.pid}/ns/net`, "sh", "-ec", command], {
       encoding: "utf8",
     });
@@ -33,7 +33,7 @@ export class Daemon {
   }
 
   /** Sends SIGTERM and waits for the exit. The daemon is responsible for stopping its own children. */
-  async end(): Promise<void> {
+  async stop(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
     const ended = once(this.child, "exit");
     this.child.kill("SIGTERM");

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Plan } from "../../../core/plan/plan";
 import { appServerFiles } from "../../../core/render/files";
-import type { Serve } from "./passage";
+import type { StartBackends } from "./haproxySandbox";
 import { SAMPLES } from "../../support/samples";
 
 /**
@@ -9,7 +9,7 @@ import { SAMPLES } from "../../support/samples";
  *
  * @param release the contents of the application's files, by file name
  */
-export function gunicorn(planned: Plan, release: Record<string, string>): Serve {
+export function gunicornBackends(planned: Plan, release: Record<string, string>): StartBackends {
   return (tree, enter) =>
     planned.appServers.map((node): ChildProcess => {
       const files = appServerFiles(planned, node, SAMPLES);
@@ -19,7 +19,7 @@ export function gunicorn(planned: Plan, release: Record<string, string>): Serve 
       const command = /^ExecStart=(.*)$/m.exec(text("/etc/systemd/system/app.service"))![1]!;
       const environment = text("/etc/ha-cluster/app.env").trim().split("\n");
       const [file, ...args] = enter(
-        `exec chroot ${tree.locate("")} env ${environment.join(" ")} GUNICORN_CMD_ARGS=--log-level=warning sh -c 'exec ${command}'`,
+        `exec chroot ${tree.hostPath("")} env ${environment.join(" ")} GUNICORN_CMD_ARGS=--log-level=warning sh -c 'exec ${command}'`,
       );
       return spawn(file!, args, { stdio: ["ignore", "inherit", "inherit"] });
     });

@@ -1,14 +1,14 @@
 import { createHash } from "node:crypto";
 import { createServer } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Asked } from "./passage";
+import type { ReceivedRequest } from "./haproxySandbox";
 
-let checked: Asked | undefined;
+let lastHealthCheck: ReceivedRequest | undefined;
 let healthQuery = "";
-const held = { arrived: 0, open: 0 };
+const heldRequests = { arrived: 0, open: 0 };
 
 /** Renders the accept header of RFC 6455, section 4.2.2. HAProxy verifies it for HTTP/2 clients. */
-function accepted(key: string | undefined): string {
+function renderAcceptHeader(key: string | undefined): string {
   if (key === undefined) return "";
   const hash = createHash("sha1").update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest("base64");
   return `Sec-WebSocket-Accept: ${hash}\r\n`;
@@ -28,8 +28,8 @@ function accepted(key: string | undefined): string {
  *
  * The `X-Served-By` header contains the server's address. An upgraded connection echoes all data that it receives.
  */
-for (const place of process.argv.slice(2)) {
-  const [address, port] = place.split("=");
+for (const endpoint of process.argv.slice(2)) {
+  const [address, port] = endpoint.split("=");
   const server = createServer((request, response) => {
     const { method, url, httpVersion, rawHeaders } = request;
     if (url === "/upload") {
@@ -37,16 +37,16 @@ for (const place of process.argv.slice(2)) {
       return;
     }
     if (url === "/hold") {
-      held.arrived++;
-      held.open++;
-      response.on("close", () => held.open--);
+      heldRequests.arrived++;
+      heldRequests.open++;
+      response.on("close", () => heldRequests.open--);
       return;
     }
-    const headers = rawHeaders.flatMap((name, index): Asked["headers"] =>
+    const headers = rawHeaders.flatMap((name, index): ReceivedRequest["headers"] =>
       index % 2 === 0 ? [[name.toLowerCase(), rawHeaders[index + 1]!]] : [],
     );
-    const asked: Asked = { line: `${method!} ${url!} HTTP/${httpVersion}`, headers };
-    if (url !== "/checked" && !headers.some(([name]) => name === "x-forwarded-for")) checked = asked;
+    const received: ReceivedRequest = { line: `${method!} ${url!} HTTP/${httpVersion}`, headers };
+    if (url !== "/checked" && !headers.some(([name]) => name === "x-forwarded-for")) lastHealthCheck = received;
     if (url === "/close") server.close();
     response.setHeader("X-Served-By", address!);
     if (url!.startsWith("/set-health?")) {
@@ -56,12 +56,12 @@ for (const place of process.argv.slice(2)) {
     }
     const query = url === "/healthz" ? healthQuery : url!;
     response.statusCode = Number(/status=(\d+)/.exec(query)?.[1] ?? 200);
-    const answer = JSON.stringify(url === "/checked" ? checked : url === "/held" ? held : asked);
+    const answer = JSON.stringify(url === "/checked" ? lastHealthCheck : url === "/held" ? heldRequests : received);
     setTimeout(() => response.end(answer), Number(/after=([\d.]+)/.exec(query)?.[1] ?? 0) * 1000);
   })
     .on("upgrade", ({ headers }, socket: Duplex) => {
       socket.write(
-        `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${headers.upgrade!}\r\n${accepted(headers["sec-websocket-key"])}\r\n`,
+        `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${headers.upgrade!}\r\n${renderAcceptHeader(headers["sec-websocket-key"])}\r\n`,
       );
       socket.on("error", () => undefined).pipe(socket);
     })

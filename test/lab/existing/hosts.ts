@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
 import { until } from "../../../clients/poll";
-import { footprint, type HandMade, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
-import { MASTERS, movesIn } from "../../support/vipMoves";
+import {
+  hostSnapshotScript,
+  type HandwrittenSettings,
+  renderHandwrittenHaproxy,
+  renderHandwrittenKeepalived,
+} from "../../support/handwrittenConfigs";
+import { MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves";
 import { CERTIFICATE, PRIVATE_KEY } from "../../unit/core/config/fixtures/pem";
 import { INTERNAL_VIP, lab, VIPS } from "../support";
 
@@ -25,10 +30,10 @@ export const HOSTS: Host[] = [1, 2, 3].map((number) => ({
 }));
 
 /** An unconfigured application host. SSH uses the first load balancer as a jump host. */
-export const WEB = { name: `${OWNER}-web1`, datacenter: "dc1", internal: "198.51.100.151" };
+export const APP_HOST = { name: `${OWNER}-web1`, datacenter: "dc1", internal: "198.51.100.151" };
 
 /** The load balancer whose external SSH port is closed. SSH uses the first load balancer as a jump host. */
-export const HIDDEN = HOSTS[2]!;
+export const JUMP_ONLY_HOST = HOSTS[2]!;
 export const USER = "debian";
 export const VIP = VIPS.www;
 export const VRRP_PASSWORD = "hunter2";
@@ -36,13 +41,13 @@ export const VRRP_PASSWORD = "hunter2";
 export const SERVER_NAME = "www.acme.example";
 export { CERTIFICATE, PRIVATE_KEY };
 
-const THEIR_CERTIFICATE = "/etc/haproxy/certs/www.pem";
-const HAND_MADE: HandMade = {
+const CERTIFICATE_PATH = "/etc/haproxy/certs/www.pem";
+const MANUAL_CONFIG: HandwrittenSettings = {
   vip: VIP.ipv4,
   internalVip: INTERNAL_VIP,
   password: VRRP_PASSWORD,
   backends: HOSTS.map(({ internal }) => `${internal}:8080`),
-  certificate: THEIR_CERTIFICATE,
+  certificate: CERTIFICATE_PATH,
   hasAccessRules: true,
 };
 
@@ -51,8 +56,8 @@ const KEYPAIR = `${OWNER}-ops`;
 const GROUPS = ["open", "hidden", "internal"].map((name) => `${OWNER}-${name}`);
 
 /** Lists the openstack commands that create the network, security groups, ports and servers. */
-function making(publicKeyFile: string): string[] {
-  const rule = (group: string, words: string): string => `security group rule create --ingress ${words} ${group}`;
+function listCreateCommands(publicKeyFile: string): string[] {
+  const rule = (group: string, flags: string): string => `security group rule create --ingress ${flags} ${group}`;
   const services = (group: string): string[] => [
     `security group create ${group}`,
     ...["IPv4", "IPv6"].flatMap((family) => [
@@ -71,14 +76,14 @@ function making(publicKeyFile: string): string[] {
     ...services(hidden),
     `security group create ${internal}`,
     rule(internal, "--ethertype IPv4 --remote-ip 198.51.100.128/25"),
-    `port create --network ${NETWORK} --fixed-ip subnet=${NETWORK},ip-address=${WEB.internal} --security-group ${internal} ${WEB.name}`,
-    `server create --image debian-12 --flavor m1.tiny --availability-zone ${WEB.datacenter} --key-name ${KEYPAIR} --port ${WEB.name} ${WEB.name}`,
+    `port create --network ${NETWORK} --fixed-ip subnet=${NETWORK},ip-address=${APP_HOST.internal} --security-group ${internal} ${APP_HOST.name}`,
+    `server create --image debian-12 --flavor m1.tiny --availability-zone ${APP_HOST.datacenter} --key-name ${KEYPAIR} --port ${APP_HOST.name} ${APP_HOST.name}`,
     ...HOSTS.flatMap((host) => {
       const pairs = (addresses: string[]): string =>
         addresses.map((address) => `--allowed-address ip-address=${address}`).join(" ");
       return [
         `port create --network external --fixed-ip subnet=external-ipv4,ip-address=${host.external.ipv4} ` +
-          `${pairs([VIP.ipv4, VIP.ipv6, host.external.ipv6])} --security-group ${host === HIDDEN ? hidden : open} ${host.name}-external`,
+          `${pairs([VIP.ipv4, VIP.ipv6, host.external.ipv6])} --security-group ${host === JUMP_ONLY_HOST ? hidden : open} ${host.name}-external`,
         `port create --network ${NETWORK} --fixed-ip subnet=${NETWORK},ip-address=${host.internal} ` +
           `${pairs([INTERNAL_VIP])} --security-group ${internal} ${host.name}-internal`,
         `server create --image debian-12 --flavor m1.tiny --availability-zone ${host.datacenter} --key-name ${KEYPAIR} ` +
@@ -89,18 +94,18 @@ function making(publicKeyFile: string): string[] {
 }
 
 /** Creates and configures the hosts, with a static web server as each backend. Returns when the VIP responds. */
-export async function makeHosts(publicKeyFile: string): Promise<void> {
-  await lab.openstackAll(making(publicKeyFile));
-  await Promise.all([...HOSTS.map(furnish), booted(WEB.name)]);
+export async function createHosts(publicKeyFile: string): Promise<void> {
+  await lab.openstackAll(listCreateCommands(publicKeyFile));
+  await Promise.all([...HOSTS.map(configureHost), waitForBoot(APP_HOST.name)]);
   await until(
     `the manually configured cluster to respond at ${VIP.ipv4}`,
     () => lab.client("curl", "--silent", "--fail", "--max-time", "2", `http://${VIP.ipv4}/`),
     ({ code }) => code === 0,
   );
-  await oneHolder(VIP.ipv4, INTERNAL_VIP);
+  await waitForVipHolder(VIP.ipv4, INTERNAL_VIP);
 }
 
-async function booted(name: string): Promise<void> {
+async function waitForBoot(name: string): Promise<void> {
   await until(
     `${name} to have booted`,
     () => lab.ssh(name, "cloud-init status"),
@@ -109,15 +114,15 @@ async function booted(name: string): Promise<void> {
   );
 }
 
-async function furnish({ name, internal }: Host): Promise<void> {
-  await booted(name);
+async function configureHost({ name, internal }: Host): Promise<void> {
+  await waitForBoot(name);
   const write = (path: string, owner: string, mode: string, text: string): string =>
     `mkdir -p ${path.replace(/\/[^/]*$/, "")}; cat >${path} <<'END OF FILE'\n${text}END OF FILE\nchown ${owner} ${path}; chmod ${mode} ${path}\n`;
   const script = [
     "set -e\n",
-    write("/etc/keepalived/keepalived.conf", "root:root", "0640", theirKeepalived(HAND_MADE)),
-    write("/etc/haproxy/haproxy.cfg", "haproxy:root", "0644", theirHaproxy(HAND_MADE)),
-    write(THEIR_CERTIFICATE, "haproxy:haproxy", "0440", CERTIFICATE + PRIVATE_KEY),
+    write("/etc/keepalived/keepalived.conf", "root:root", "0640", renderHandwrittenKeepalived(MANUAL_CONFIG)),
+    write("/etc/haproxy/haproxy.cfg", "haproxy:root", "0644", renderHandwrittenHaproxy(MANUAL_CONFIG)),
+    write(CERTIFICATE_PATH, "haproxy:haproxy", "0440", CERTIFICATE + PRIVATE_KEY),
     `mkdir -p /srv/www; echo ${name} >/srv/www/index.html\n`,
     `systemd-run --quiet --unit=app python3 -m http.server --bind ${internal} --directory /srv/www 8080\n`,
     "systemctl --quiet enable --now haproxy keepalived\n",
@@ -126,17 +131,19 @@ async function furnish({ name, internal }: Host): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-export function footprints(): Promise<string[]> {
-  return Promise.all([...HOSTS, WEB].map(({ name }) => lab.sshOrThrow(name, footprint([VIP.ipv4, INTERNAL_VIP]))));
+export function snapshotHosts(): Promise<string[]> {
+  return Promise.all(
+    [...HOSTS, APP_HOST].map(({ name }) => lab.sshOrThrow(name, hostSnapshotScript([VIP.ipv4, INTERNAL_VIP]))),
+  );
 }
 
 /** Lists the project's cloud resources as text, for a later comparison. */
-export function cloudPrint(): Promise<string> {
+export function snapshotCloud(): Promise<string> {
   return lab.openstackAll(["server", "port", "network", "security group", "keypair"].map((kind) => `${kind} list`));
 }
 
 /** Waits until exactly one host holds all these addresses, and returns its name. */
-export async function oneHolder(...addresses: string[]): Promise<string> {
+export async function waitForVipHolder(...addresses: string[]): Promise<string> {
   const holders = async (): Promise<string[][]> => {
     const shown = await Promise.all(
       HOSTS.map(async ({ name }) => ({ name, text: await lab.sshOrThrow(name, SHOW_ADDRESSES) })),
@@ -155,6 +162,8 @@ export async function oneHolder(...addresses: string[]): Promise<string> {
 }
 
 /** Reads the times at which the VIP moved from the hosts' journals. */
-export async function moves(): Promise<number[]> {
-  return movesIn(await Promise.all(HOSTS.map(({ name }) => lab.sshOrThrow(name, MASTERS))));
+export async function readVipMoveTimes(): Promise<number[]> {
+  return parseVipMoveTimes(
+    await Promise.all(HOSTS.map(({ name }) => lab.sshOrThrow(name, MASTER_TRANSITIONS_COMMAND))),
+  );
 }

@@ -8,7 +8,7 @@ import { exec, type ExecResult } from "../../../clients/exec";
 import { Stack } from "../../../clients/pulumi/stack";
 import { STATS_PASSWORD } from "../../support/handwrittenConfigs";
 import { INTERNAL_VIP, lab } from "../support";
-import { CERTIFICATE, HIDDEN, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, WEB } from "./hosts";
+import { CERTIFICATE, JUMP_ONLY_HOST, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, APP_HOST } from "./hosts";
 
 export const NAME = "existing";
 
@@ -27,9 +27,9 @@ export interface ExistingStack {
  * @param folder where to store the stack file and the state
  * @param keyFile private key that logs in to the hosts
  */
-export async function openExisting(folder: string, keyFile: string): Promise<ExistingStack> {
+export async function openExistingHostsStack(folder: string, keyFile: string): Promise<ExistingStack> {
   const path = join(folder, `Pulumi.${NAME}.yaml`);
-  writeFileSync(path, stringify({ config: namespaced(await inTheClear()) }), { mode: 0o600 });
+  writeFileSync(path, stringify({ config: addNamespace(await buildPlainConfig()) }), { mode: 0o600 });
   // OS_CLOUD is not set, because a stack of existing hosts uses no cloud API.
   const options = { name: NAME, state: folder, passphrase: LAB_PASSPHRASE };
   const ipv4 = await Stack.open({ ...options, configFile: path });
@@ -40,8 +40,8 @@ export async function openExisting(folder: string, keyFile: string): Promise<Exi
     "certificates.www.privateKey": PRIVATE_KEY,
   };
   for (const [key, value] of Object.entries(secrets)) {
-    const where = ["--path", `ha-cluster:${key}`, "--stack", NAME, "--config-file", path];
-    await ipv4.runOrThrow(["config", "set", "--secret", ...where], { input: value });
+    const keyArgs = ["--path", `ha-cluster:${key}`, "--stack", NAME, "--config-file", path];
+    await ipv4.runOrThrow(["config", "set", "--secret", ...keyArgs], { input: value });
   }
   const middle = (key: string): string => key.trim().split("\n")[2] ?? key;
   return {
@@ -69,14 +69,14 @@ function withIpv6(path: string): StackFile {
   return file;
 }
 
-async function inTheClear(): Promise<Record<string, unknown>> {
+async function buildPlainConfig(): Promise<Record<string, unknown>> {
   const [first] = HOSTS as [(typeof HOSTS)[number]];
   const keys = await Promise.all(
-    [...HOSTS, WEB].map(({ name }) => lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")),
+    [...HOSTS, APP_HOST].map(({ name }) => lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")),
   );
   const hostKeys = keys.map((line) => line.split(" ").slice(0, 2).join(" ").trim());
   const jump = { host: first.external.ipv4, user: USER, hostKey: hostKeys[0] };
-  const { name, datacenter: zone, internal: address } = WEB;
+  const { name, datacenter: zone, internal: address } = APP_HOST;
   const web = { datacenter: zone, internal: address, user: USER, hostKey: hostKeys.at(-1), jump };
   const hosts = HOSTS.map((host, index) => {
     const { name: hostname, datacenter, external, internal } = host;
@@ -85,7 +85,7 @@ async function inTheClear(): Promise<Record<string, unknown>> {
       {
         ...{ hostname, release: "debian-12", external: { ipv4: external.ipv4 }, internal },
         ...{ user: USER, hostKey: hostKeys[index] },
-        ...(host === HIDDEN && { address: internal, jump }),
+        ...(host === JUMP_ONLY_HOST && { address: internal, jump }),
       },
     ];
   });
@@ -106,18 +106,18 @@ async function inTheClear(): Promise<Record<string, unknown>> {
   };
 }
 
-function namespaced(config: Record<string, unknown>): Record<string, unknown> {
+function addNamespace(config: Record<string, unknown>): Record<string, unknown> {
   return Object.fromEntries(Object.entries(config).map(([key, value]) => [`ha-cluster:${key}`, value]));
 }
 
 /** Runs a `ha-cluster` subcommand on the stack. */
-export function cli(
+export function runCli(
   command: "preflight" | "verify" | "recover",
   { options }: Stack,
-  ...more: string[]
+  ...args: string[]
 ): Promise<ExecResult> {
   const stack = ["--stack", NAME, "--config-file", options.configFile!];
-  return exec(process.execPath, ["--import", "tsx", "cli/main.ts", command, ...stack, ...more], {
+  return exec(process.execPath, ["--import", "tsx", "cli/main.ts", command, ...stack, ...args], {
     cwd: ROOT,
     env: {
       ...process.env,

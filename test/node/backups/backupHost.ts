@@ -1,64 +1,72 @@
 import assert from "node:assert/strict";
 import type { Machine } from "../harness/machine";
-import type { Result } from "../harness/shell";
+import type { ShellResult } from "../harness/shell";
 import type { Site } from "../harness/site";
 
-export const KEEPER = "198.51.100.240";
+export const BACKUP_HOST_ADDRESS = "198.51.100.240";
 export const REPOSITORY = "/home/acme/backups";
 export const PASSWORD = "the password of the tests' backups";
 /** Twelve hours from now, so that no scheduled backup becomes due during the tests. */
-const HOUR = (new Date().getUTCHours() + 12) % 24;
+const SCHEDULE_HOUR = (new Date().getUTCHours() + 12) % 24;
 
 /** A test fixture with an SSH host that stores the backup repository. */
-export class Kept {
-  keeper!: Machine;
+export class BackupHostFixture {
+  backupHost!: Machine;
 
-  async bootKeeper(site: Site): Promise<void> {
-    this.keeper = await site.boot("keeper", ["internal"]);
-    await this.keeper
-      .output(`ip addr add ${KEEPER}/26 dev eth0 && useradd -m -p '*' acme && ssh-keygen -A && systemctl stop ssh && systemctl reset-failed && systemctl start ssh &&
+  async bootBackupHost(site: Site): Promise<void> {
+    this.backupHost = await site.boot("keeper", ["internal"]);
+    await this.backupHost
+      .output(`ip addr add ${BACKUP_HOST_ADDRESS}/26 dev eth0 && useradd -m -p '*' acme && ssh-keygen -A && systemctl stop ssh && systemctl reset-failed && systemctl start ssh &&
 ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ssh`);
-    await this.allow('restrict,command="internal-sftp"');
+    await this.authorizeKey('restrict,command="internal-sftp"');
   }
 
   /** Writes the backup key to authorized_keys, with these key options. */
-  async allow(options: string): Promise<void> {
-    await this.keeper.run('echo "$(cat) $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys', options);
+  async authorizeKey(options: string): Promise<void> {
+    await this.backupHost.run('echo "$(cat) $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys', options);
   }
 
   /** The stack file's `backup` settings for this host. */
-  async keys() {
-    const hostKey = await this.keeper.output("cat /etc/ssh/ssh_host_ed25519_key.pub");
-    const privateKey = await this.keeper.output("cat /root/key");
-    return { host: KEEPER, user: "acme", hostKey, path: REPOSITORY, hour: HOUR, password: PASSWORD, privateKey };
+  async backupSettings() {
+    const hostKey = await this.backupHost.output("cat /etc/ssh/ssh_host_ed25519_key.pub");
+    const privateKey = await this.backupHost.output("cat /root/key");
+    return {
+      host: BACKUP_HOST_ADDRESS,
+      user: "acme",
+      hostKey,
+      path: REPOSITORY,
+      hour: SCHEDULE_HOUR,
+      password: PASSWORD,
+      privateKey,
+    };
   }
 
   /** Runs restic directly on the backup host. */
-  restic(words: string, input = ""): Promise<Result> {
-    return this.keeper.run(
-      `RESTIC_PASSWORD="${PASSWORD}" runuser -u acme -- restic --no-cache -r ${REPOSITORY} ${words}`,
+  restic(args: string, input = ""): Promise<ShellResult> {
+    return this.backupHost.run(
+      `RESTIC_PASSWORD="${PASSWORD}" runuser -u acme -- restic --no-cache -r ${REPOSITORY} ${args}`,
       input,
     );
   }
 
   /** Runs `action` while one bit of the repository's largest pack file is flipped. */
-  async damaged(meanwhile: () => Promise<void>): Promise<void> {
-    const pack = await this.keeper.output(`ls -S ${REPOSITORY}/data/*/* | head -n 1`);
+  async withCorruptedPack(action: () => Promise<void>): Promise<void> {
+    const pack = await this.backupHost.output(`ls -S ${REPOSITORY}/data/*/* | head -n 1`);
     const flip = `perl -e 'open F, "+<", shift or die; seek F, 100, 0; read F, $b, 1; seek F, 100, 0; print F $b ^ "\\1"' ${pack}`;
-    await this.keeper.output(flip);
-    await meanwhile().finally(() => this.keeper.output(flip));
+    await this.backupHost.output(flip);
+    await action().finally(() => this.backupHost.output(flip));
   }
 }
 
 /** Takes a backup, and asserts that no secret appears in any command line, in the output or in the journal. */
-export async function assertTakenInSecret(taker: Machine): Promise<void> {
-  const secrets = await taker.output(
+export async function assertBackupLeaksNoSecret(backupNode: Machine): Promise<void> {
+  const secrets = await backupNode.output(
     "cd /etc/ha-cluster/secrets; sed -n 's/^[A-Z_]*PASSWORD=//p' *; sed -n 4p $(grep -l 'PRIVATE KEY' backup*)",
   );
   assert.ok(secrets.split("\n").includes(PASSWORD));
-  const seen = await taker.output(
+  const trace = await backupNode.output(
     "strace -qq -f --seccomp-bpf -s 9999 -e trace=execve /opt/ha-cluster/backup.sh now 2>&1 && journalctl -q -o cat",
   );
-  assert.match(seen, /execve\(.*restic.*"backup"/);
-  for (const each of secrets.split("\n")) assert.ok(!seen.includes(each), each);
+  assert.match(trace, /execve\(.*restic.*"backup"/);
+  for (const each of secrets.split("\n")) assert.ok(!trace.includes(each), each);
 }

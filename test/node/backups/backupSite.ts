@@ -4,17 +4,17 @@ import { restoreFromBackup } from "../../../operations/backup/restore";
 import { until } from "../../../clients/poll";
 import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
 import type { Machine } from "../harness/machine";
-import { RenderedDatabases } from "../harness/rendered-databases";
-import type { Result } from "../harness/shell";
+import { TestDatabaseCluster } from "../harness/rendered-databases";
+import type { ShellResult } from "../harness/shell";
 import type { Site } from "../harness/site";
 import { type Dialect, DIALECTS } from "./dialects";
-import { Kept, PASSWORD } from "./backupHost";
+import { BackupHostFixture, PASSWORD } from "./backupHost";
 
-const ALL = [0, 1, 2];
+const ALL_SERVERS = [0, 1, 2];
 
 /** A database cluster together with its backup host. */
-export class World extends Kept {
-  readonly cluster: RenderedDatabases;
+export class BackupSite extends BackupHostFixture {
+  readonly cluster: TestDatabaseCluster;
   readonly dialect: Dialect;
 
   constructor(
@@ -22,28 +22,28 @@ export class World extends Kept {
     engine: string,
   ) {
     super();
-    this.cluster = new RenderedDatabases(site, engine, engine === "postgresql" ? { leaderTtl: 20 } : {});
+    this.cluster = new TestDatabaseCluster(site, engine, engine === "postgresql" ? { leaderTtl: 20 } : {});
     this.dialect = DIALECTS[engine]!;
   }
 
   /** Boots the backup host and bootstraps the cluster. Backups are not enabled yet. */
   async build(): Promise<void> {
-    await Promise.all([this.bootKeeper(this.site), this.cluster.found()]);
-    await this.serves();
+    await Promise.all([this.bootBackupHost(this.site), this.cluster.bootstrap()]);
+    await this.waitUntilServing();
   }
 
   /** Writes `backup` into the stack file; nothing is pushed. */
-  async wants(keys: object = {}, password = PASSWORD): Promise<void> {
-    const backup = { ...(await this.keys()), password, ...keys };
+  async configureBackup(keys: object = {}, password = PASSWORD): Promise<void> {
+    const backup = { ...(await this.backupSettings()), password, ...keys };
     this.cluster.backup = { password, privateKey: backup.privateKey };
-    this.cluster.rest = { backup };
+    this.cluster.otherKeys = { backup };
   }
 
   /** Pushes secrets and then files, as `pulumi up` does. @returns the first failed result, or the combined output */
-  async push(servers = ALL): Promise<Result> {
+  async push(servers = ALL_SERVERS): Promise<ShellResult> {
     let stdout = "";
-    for (const at of servers)
-      for (const push of [() => this.cluster.pushSecrets(at), () => this.cluster.push(at)]) {
+    for (const index of servers)
+      for (const push of [() => this.cluster.pushSecrets(index), () => this.cluster.push(index)]) {
         const result = await push();
         if (result.code !== 0) return result;
         stdout += result.stdout;
@@ -66,9 +66,9 @@ export class World extends Kept {
         { run: (name, script) => this.machine({ name }).run(script) },
         servers.map(({ name }) => ({ name, role: "database", files })),
       );
-    const hasBoth = ({ answered }: BackupNodes) =>
-      ["writer", "taker"].every((part) => answered.some(({ is }) => is.includes(part)));
-    return until("a writer and a backup node", find, hasBoth, { seconds: 90 });
+    const hasWriterAndBackupNode = ({ reachable }: BackupNodes) =>
+      ["writer", "taker"].every((part) => reachable.some(({ flags }) => flags.includes(part)));
+    return until("a writer and a backup node", find, hasWriterAndBackupNode, { seconds: 90 });
   }
 
   machine({ name }: Pick<BackupNode, "name">): Machine {
@@ -80,36 +80,41 @@ export class World extends Kept {
   }
 
   /** Restores a backup. @returns the restore's output */
-  async restore(id: string, { untried = true, discard = false, database = "app" } = {}): Promise<string> {
-    const said: string[] = [];
+  async restore(id: string, { skipTestRestore = true, discard = false, database = "app" } = {}): Promise<string> {
+    const output: string[] = [];
     await restoreFromBackup(scopeToDatabase(database, await this.nodes()), id, {
-      untried,
+      skipTestRestore,
       discard,
-      say: (text) => said.push(text),
+      log: (text) => output.push(text),
       signal: new AbortController().signal,
     });
-    return said.join("\n");
+    return output.join("\n");
   }
 
   /** Runs the backup service on all servers at once, as their timers would. @returns the errors, or "" */
-  async tick(servers = this.cluster.servers): Promise<string> {
+  async runScheduledBackups(servers = this.cluster.servers): Promise<string> {
     const start = "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed";
     return (await Promise.all(servers.map((server) => server.output(start)))).join("");
   }
 
   /** Runs SQL as the application's user. @returns the client's output, including errors */
-  ask(statements: string, database = "app"): Promise<string> {
-    return this.cluster.client(`${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
+  query(statements: string, database = "app"): Promise<string> {
+    return this.cluster.runAsClient(`${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
   }
 
   /** Like `query`, but as one of the stack file's `database.users`. */
-  askAs(user: string, database: string, statements: string, password = passwordOf(user)): Promise<string> {
-    const who = `DATABASE_USER=${user} DATABASE_PASSWORD='${password}'`;
-    return this.cluster.client(`${who}\n${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
+  queryAs(user: string, database: string, statements: string, password = passwordOf(user)): Promise<string> {
+    const credentials = `DATABASE_USER=${user} DATABASE_PASSWORD='${password}'`;
+    return this.cluster.runAsClient(
+      `${credentials}\n${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`,
+    );
   }
 
   /** Writes additional databases and users into the stack file; nothing is pushed. */
-  has(databases: string[], rights: Record<string, { reads?: string[]; writes?: string[]; password?: string }>): void {
+  configureUsers(
+    databases: string[],
+    rights: Record<string, { reads?: string[]; writes?: string[]; password?: string }>,
+  ): void {
     const users = Object.entries(rights).map(
       ([name, keys]) => [name, { password: passwordOf(name), ...keys }] as const,
     );
@@ -117,19 +122,19 @@ export class World extends Kept {
     this.cluster.userPasswords = Object.fromEntries(users.map(([name, { password }]) => [name, password]));
   }
 
-  async serves(): Promise<void> {
-    await this.cluster.writer();
+  async waitUntilServing(): Promise<void> {
+    await this.cluster.waitForWriter();
     await until(
       "the database to answer a query",
-      () => this.ask("SELECT 1"),
-      (said) => said === "1",
+      () => this.query("SELECT 1"),
+      (output) => output === "1",
       { seconds: 60 },
     );
   }
 
   /** Stores the given text in the repository as if it were a scheduled backup. @returns the snapshot ID */
-  async forge(dump: string, data: string, time = ""): Promise<string> {
-    const tags = `ha-cluster,engine=${this.cluster.engine},data=${data},why=schedule`;
+  async createFakeBackup(dump: string, datasetId: string, time = ""): Promise<string> {
+    const tags = `ha-cluster,engine=${this.cluster.engine},data=${datasetId},why=schedule`;
     const { text } = await this.restic(
       `backup --stdin --stdin-filename dump.sql --tag ${tags} ${time && `--time '${time}'`}`,
       dump,
@@ -141,7 +146,7 @@ export class World extends Kept {
 /** A password for the user that contains every allowed special character. */
 export const passwordOf = (user: string): string => `-${user}+/=.,:@%^*~!?#Hidden9`;
 
-export const idIn = (said: string): string => /backup (\w{8}): taken/.exec(said)![1]!;
+export const parseBackupId = (output: string): string => /backup (\w{8}): taken/.exec(output)![1]!;
 
 /** Formats a past time for restic's `--time` option. */
 export function daysAgo(days: number): string {

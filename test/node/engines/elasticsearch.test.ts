@@ -1,6 +1,6 @@
 import { storeFaults } from "../harness/store-faults";
-import { vendored } from "../harness/vendored";
+import { setUpVendorStore } from "../harness/vendor-stores";
 
-const { store } = vendored("elasticsearch", { downAfter: 15_000 });
+const { store } = setUpVendorStore("elasticsearch", { downAfter: 15_000 });
 
-storeFaults(store, "the active Elasticsearch node", () => store().writer()).survivesOnce("loses its power");
+storeFaults(store, "the active Elasticsearch node", () => store().waitForWriter()).testSingleFault("loses its power");

@@ -1,5 +1,5 @@
 import { storeFaults } from "../harness/store-faults";
-import { vendored } from "../harness/vendored";
+import { setUpVendorStore } from "../harness/vendor-stores";
 
-const { store } = vendored("mongodb", { downAfter: 8000 });
-storeFaults(store, "MongoDB's writer", () => store().writer()).survivesOnce("loses its power");
+const { store } = setUpVendorStore("mongodb", { downAfter: 8000 });
+storeFaults(store, "MongoDB's writer", () => store().waitForWriter()).testSingleFault("loses its power");

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { faultsOf } from "../harness/database-faults";
-import { Postgres } from "../harness/postgresql";
+import { databaseFaults } from "../harness/database-faults";
+import { PostgresCluster } from "../harness/postgresql";
 import { Site } from "../harness/site";
 
 test("when the PostgreSQL primary loses power, writes continue, none is lost, and the server rejoins", async (t) => {
   const site = Site.open();
   t.after(() => site.close());
-  const cluster = await Postgres.build(site, { leaderTtl: 20 });
-  const { common, lostBy } = faultsOf(() => cluster, "patroni etcd");
+  const cluster = await PostgresCluster.build(site, { leaderTtl: 20 });
+  const { common, lostBy } = databaseFaults(() => cluster, "patroni etcd");
   assert.equal(await lostBy(t, common["the writer loses its power"]!), 0);
 });

@@ -5,7 +5,7 @@ import { appServerFiles, appServerSecretFiles } from "../../../core/render/files
 import { dualStack, specOf } from "../../support/specs";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Machine } from "./machine";
-import type { Result } from "./shell";
+import type { ShellResult } from "./shell";
 import type { Site } from "./site";
 
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
@@ -16,13 +16,13 @@ const planned = createPlan(spec);
 export type App = PlannedAppServer;
 
 /** The planned servers in rollout order. The first one may serve the sample in the first deployment. */
-export const GROUP = planned.appServers as [App, App, App];
+export const APP_GROUP = planned.appServers as [App, App, App];
 
 /** The address of a server in another group, which the firewall also admits. */
-export const STRANGER = "198.51.100.240";
+export const NON_PEER_ADDRESS = "198.51.100.240";
 
 /** The bundle of an older ha-cluster version, without the peer list, the release service and the agent. */
-export function filesBefore(node: App): string {
+export function legacyAppBundle(node: App): string {
   return bundleFiles(appFiles(node).filter(({ path }) => !/neighbours$|app-(release|agent)/.test(path)));
 }
 
@@ -33,12 +33,12 @@ export function appFiles(node: App): ConfigFile[] {
 /** Boots a server in the state in which the cloud creates it: it has an address, but has had no push. */
 export async function bootApp(site: Site, name: string, { internal, runtime }: App): Promise<Machine> {
   const machine = await site.boot(name, ["internal"]);
-  machine.hasScripts(runtime);
+  machine.installScripts(runtime);
   await machine.output(`ip addr add ${internal}/26 dev eth0`);
   return machine;
 }
 
-export async function pushApp(machine: Machine, node: App, files = bundleFiles(appFiles(node))): Promise<Result> {
+export async function pushApp(machine: Machine, node: App, files = bundleFiles(appFiles(node))): Promise<ShellResult> {
   const secrets = await machine.push(
     "app-server",
     "secrets",
@@ -48,4 +48,4 @@ export async function pushApp(machine: Machine, node: App, files = bundleFiles(a
 }
 
 /** Runs the bootstrap step that a group's first deployment runs on one server; see components/appServer.ts. */
-export const letServeSample = (machine: Machine): Promise<string> => machine.output("/opt/ha-cluster/app-founding.sh");
+export const allowSampleApp = (machine: Machine): Promise<string> => machine.output("/opt/ha-cluster/app-founding.sh");

@@ -12,24 +12,24 @@ export function readScripts(role: Role, tier?: string): Scripts {
 }
 
 /** Reads a bundle template and fills in placeholders like @ADDRESS@. Throws if a value is missing or unused. */
-export function fixture(name: string, values: Record<string, string> = {}): string {
+export function renderFixture(name: string, values: Record<string, string> = {}): string {
   let text = readFileSync(join(FIXTURES, name), "utf8");
   for (const [key, value] of Object.entries(values)) {
     if (!text.includes(`@${key}@`)) throw new Error(`fixture ${name} has no @${key}@`);
     text = text.replaceAll(`@${key}@`, () => value);
   }
-  const left = /@[A-Z_]+@/.exec(text);
-  if (left) throw new Error(`fixture ${name} needs a value for ${left[0]}`);
+  const unfilled = /@[A-Z_]+@/.exec(text);
+  if (unfilled) throw new Error(`fixture ${name} needs a value for ${unfilled[0]}`);
   return text;
 }
 
 /** Replaces the first occurrence of `from`, and throws if there is none. */
-export function edit(text: string, from: string, to: string): string {
+export function replaceOrThrow(text: string, from: string, to: string): string {
   if (!text.includes(from)) throw new Error(`nothing to replace: ${from}`);
   return text.replace(from, () => to);
 }
 
 /** Returns the source of the Python sample application. */
-export function sampleApp(): string {
+export function readSampleApp(): string {
   return readNodeFiles().samples["python/sample/wsgi.py"]!;
 }

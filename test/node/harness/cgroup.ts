@@ -7,40 +7,40 @@ const ROOT = "/sys/fs/cgroup";
  * Creates a machine's cgroup in every hierarchy of the host (v1), or in the unified one (v2). Otherwise all machines
  * would share the host's cgroups, and stopping a service on one machine would kill it on the others too.
  */
-export function makeCgroup(directory: string): string[] {
-  return folders(directory).map((folder) => {
+export function createCgroup(directory: string): string[] {
+  return listCgroupFolders(directory).map((folder) => {
     mkdirSync(folder, { recursive: true });
     return join(folder, "cgroup.procs");
   });
 }
 
 /** The default CPU weights in cgroups v1 and v2. */
-const WEIGHTS = { "cpu.shares": 1024, "cpu.weight": 100 };
+const DEFAULT_CPU_WEIGHTS = { "cpu.shares": 1024, "cpu.weight": 100 };
 
 /** Gives the machine `times` the default CPU share when the host is busy. */
-export function weighCgroup(directory: string, times: number): void {
-  for (const folder of folders(directory))
-    for (const [name, usual] of Object.entries(WEIGHTS))
-      if (existsSync(join(folder, name))) writeFileSync(join(folder, name), `${usual * times}`);
+export function scaleCgroupCpuWeight(directory: string, times: number): void {
+  for (const folder of listCgroupFolders(directory))
+    for (const [name, defaultWeight] of Object.entries(DEFAULT_CPU_WEIGHTS))
+      if (existsSync(join(folder, name))) writeFileSync(join(folder, name), `${defaultWeight * times}`);
 }
 
 /**
  * Limits memory under cgroups v1, where systemd in a container cannot set limits itself.
  * @param limit such as `4G`, or `-1` for no limit
  */
-export function limitCgroup(directory: string, most: string): void {
-  for (const path of folders(directory).map((folder) => join(folder, "memory.limit_in_bytes")))
-    if (existsSync(path)) writeFileSync(path, most);
+export function setCgroupMemoryLimit(directory: string, limit: string): void {
+  for (const path of listCgroupFolders(directory).map((folder) => join(folder, "memory.limit_in_bytes")))
+    if (existsSync(path)) writeFileSync(path, limit);
 }
 
 /** Call this after all of the machine's processes have exited. */
 export function removeCgroup(directory: string): void {
-  for (const folder of folders(directory)) {
+  for (const folder of listCgroupFolders(directory)) {
     if (!existsSync(folder)) continue;
-    const below = readdirSync(folder, { recursive: true, withFileTypes: true })
+    const descendants = readdirSync(folder, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isDirectory())
       .map((entry) => join(entry.parentPath, entry.name));
-    for (const path of [...below.sort().reverse(), folder]) {
+    for (const path of [...descendants.sort().reverse(), folder]) {
       try {
         rmdirSync(path);
       } catch (error) {
@@ -52,7 +52,7 @@ export function removeCgroup(directory: string): void {
 }
 
 /** @param directory the machine's directory, whose last two components identify the site and the machine */
-function folders(directory: string): string[] {
+function listCgroupFolders(directory: string): string[] {
   const name = `${basename(dirname(directory))}-${basename(directory)}`;
   const unified = existsSync(join(ROOT, "cgroup.controllers"));
   const hierarchies = unified ? [ROOT] : readdirSync(ROOT).map((entry) => join(ROOT, entry));

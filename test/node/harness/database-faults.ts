@@ -1,81 +1,97 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { lostWrites } from "../../monitors/writes";
+import { countLostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
-import type { RenderedDatabases } from "./rendered-databases";
+import type { TestDatabaseCluster } from "./rendered-databases";
 
 /** A fault to inject. Both callbacks receive the index of the target server. */
-export interface Fault {
-  begin: (at: number) => unknown;
-  heal?: (at: number) => Promise<unknown>;
+export interface DatabaseFault {
+  inject: (index: number) => unknown;
+  heal?: (index: number) => Promise<unknown>;
   /** Selects the target server. The default is the writer. */
-  whom?: () => Promise<number>;
+  selectTarget?: () => Promise<number>;
 }
 
-export const ALL = [0, 1, 2];
+export const ALL_NODES = [0, 1, 2];
 
-export const others = (at: number): number[] => ALL.filter((each) => each !== at);
+export const otherNodes = (index: number): number[] => ALL_NODES.filter((each) => each !== index);
 
 /**
  * Returns the faults that apply to every database engine, and helpers to test them.
  * @param units the engine's systemd units
  */
-export function faultsOf(cluster: () => RenderedDatabases, units: string) {
-  const on = (at: number, script: string): Promise<string> => cluster().servers[at]!.output(script);
-  const powerOff = (...places: number[]): void => places.forEach((at) => cluster().servers[at]!.powerOff());
-  const powerOn = (...places: number[]): Promise<unknown> =>
-    Promise.all(places.map((at) => cluster().servers[at]!.powerOn()));
-  const cut = (at: number, ...from: string[]): Promise<string> =>
-    on(at, from.map((each) => `ip route add blackhole ${each}`).join("\n"));
-  const uncut = (at: number): Promise<string> => on(at, "ip route flush type blackhole");
-  const peersOf = (at: number): string[] => others(at).map((each) => cluster().address(each));
-  const signal = (name: string) => (at: number) => on(at, `systemctl kill -s ${name} ${units}`);
+export function databaseFaults(cluster: () => TestDatabaseCluster, units: string) {
+  const runOn = (index: number, script: string): Promise<string> => cluster().servers[index]!.output(script);
+  const powerOff = (...indexes: number[]): void => indexes.forEach((index) => cluster().servers[index]!.powerOff());
+  const powerOn = (...indexes: number[]): Promise<unknown> =>
+    Promise.all(indexes.map((index) => cluster().servers[index]!.powerOn()));
+  const partition = (index: number, ...from: string[]): Promise<string> =>
+    runOn(index, from.map((each) => `ip route add blackhole ${each}`).join("\n"));
+  const healPartition = (index: number): Promise<string> => runOn(index, "ip route flush type blackhole");
+  const peersOf = (index: number): string[] => otherNodes(index).map((each) => cluster().address(each));
+  const signal = (name: string) => (index: number) => runOn(index, `systemctl kill -s ${name} ${units}`);
 
-  const common: Record<string, Fault> = {
+  const commonFaults: Record<string, DatabaseFault> = {
     "the writer hands over": {
-      begin: (at) => on(at, "/opt/ha-cluster/farewell.sh database"),
-      heal: async (at) => assertDone(await cluster().push(at)),
+      inject: (index) => runOn(index, "/opt/ha-cluster/farewell.sh database"),
+      heal: async (index) => assertDone(await cluster().push(index)),
     },
-    "the writer loses its power": { begin: powerOff, heal: powerOn },
-    "the writer freezes": { begin: signal("STOP"), heal: signal("CONT") },
+    "the writer loses its power": { inject: powerOff, heal: powerOn },
+    "the writer freezes": { inject: signal("STOP"), heal: signal("CONT") },
     "the writer's whole server freezes": {
-      begin: (at) => cluster().servers[at]!.freeze(),
-      heal: (at) => cluster().servers[at]!.thaw(),
+      inject: (index) => cluster().servers[index]!.freeze(),
+      heal: (index) => cluster().servers[index]!.thaw(),
     },
     "the writer is partitioned from peers and clients": {
-      begin: (at) => cut(at, ...peersOf(at), cluster().planned.internal),
-      heal: uncut,
+      inject: (index) => partition(index, ...peersOf(index), cluster().planned.internal),
+      heal: healPartition,
     },
-    "the writer is partitioned from its peers only": { begin: (at) => cut(at, ...peersOf(at)), heal: uncut },
-    "the writer is partitioned from clients only": { begin: (at) => cut(at, cluster().planned.internal), heal: uncut },
+    "the writer is partitioned from its peers only": {
+      inject: (index) => partition(index, ...peersOf(index)),
+      heal: healPartition,
+    },
+    "the writer is partitioned from clients only": {
+      inject: (index) => partition(index, cluster().planned.internal),
+      heal: healPartition,
+    },
     "all lose their power": {
-      begin: (at) => {
-        powerOff(at, ...others(at));
-        return powerOn(...ALL);
+      inject: (index) => {
+        powerOff(index, ...otherNodes(index));
+        return powerOn(...ALL_NODES);
       },
     },
   };
 
-  async function lostBy(t: TestContext, { begin, heal, whom }: Fault): Promise<number> {
-    const writer = await cluster().writer();
-    const at = (await whom?.()) ?? writer;
-    return lostWrites(t, cluster().engine, cluster().client, async (writes) => {
-      await begin(at);
+  async function countWritesLostTo(t: TestContext, { inject, heal, selectTarget }: DatabaseFault): Promise<number> {
+    const writer = await cluster().waitForWriter();
+    const index = (await selectTarget?.()) ?? writer;
+    return countLostWrites(t, cluster().engine, cluster().runAsClient, async (writes) => {
+      await inject(index);
       try {
         await writes();
       } finally {
-        await heal?.(at);
+        await heal?.(index);
       }
-      await cluster().writer();
+      await cluster().waitForWriter();
     });
   }
 
-  function losesNothing(faults: Record<string, Fault>): void {
+  function testNoWriteLoss(faults: Record<string, DatabaseFault>): void {
     for (const [name, fault] of Object.entries(faults))
       test(`no acknowledged write is lost when ${name} (3 rounds)`, async (t) => {
-        for (let round = 0; round < 3; round++) assert.equal(await lostBy(t, fault), 0);
+        for (let round = 0; round < 3; round++) assert.equal(await countWritesLostTo(t, fault), 0);
       });
   }
 
-  return { on, powerOff, powerOn, cut, uncut, peersOf, common, lostBy, losesNothing };
+  return {
+    on: runOn,
+    powerOff,
+    powerOn,
+    cut: partition,
+    uncut: healPartition,
+    peersOf,
+    common: commonFaults,
+    lostBy: countWritesLostTo,
+    losesNothing: testNoWriteLoss,
+  };
 }

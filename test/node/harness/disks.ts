@@ -11,12 +11,12 @@ export const COMMITS = 200;
  * @param user the owner of the processes to trace
  * @param log part of the path of the file that they must flush
  */
-async function flushesOf(machines: Machine[], user: string, log: string, commit: () => Promise<unknown>) {
+async function countFlushes(machines: Machine[], user: string, log: string, commit: () => Promise<unknown>) {
   const onAll = (script: string) => Promise.all(machines.map((each) => each.output(script)));
   await onAll(`pgrep -u ${user} >/run/traced
 strace -qq -f -y -e trace=fsync,fdatasync -o /run/flushes -p "$(cat /run/traced)" >/dev/null 2>&1 & echo $! >/run/tracer`);
   const untraced = () => onAll("grep -ls 'TracerPid:.0' $(sed 's|.*|/proc/&/task/*/status|' /run/traced) || :");
-  await until("strace to attach", untraced, (said) => said.join("") === "");
+  await until("strace to attach", untraced, (outputs) => outputs.join("") === "");
   await commit().finally(() => onAll("read -r pid </run/tracer; kill $pid; tail -s 0.1 --pid $pid -f /dev/null"));
   return (await onAll(`grep -c 'sync(.*${log}' /run/flushes || :`)).map(Number);
 }
@@ -29,17 +29,19 @@ strace -qq -f -y -e trace=fsync,fdatasync -o /run/flushes -p "$(cat /run/traced)
 export async function assertFlushed(
   t: TestContext,
   { machines, user, log }: { machines: Machine[]; user: string; log: string },
-  commit: (careless: boolean) => Promise<unknown>,
+  commit: (useUnsafeSetting: boolean) => Promise<unknown>,
 ): Promise<void> {
-  const good = await flushesOf(machines, user, log, () => commit(false));
-  const bad = await flushesOf(machines, user, log, () => commit(true));
-  t.diagnostic(`${COMMITS} commits: ${good.join(" and ")} flushes; with the bad setting ${bad.join(" and ")}`);
-  assert.ok(Math.min(...good) >= COMMITS);
-  assert.ok(Math.max(...bad) < COMMITS / 2);
+  const safeFlushes = await countFlushes(machines, user, log, () => commit(false));
+  const unsafeFlushes = await countFlushes(machines, user, log, () => commit(true));
+  t.diagnostic(
+    `${COMMITS} commits: ${safeFlushes.join(" and ")} flushes; with the bad setting ${unsafeFlushes.join(" and ")}`,
+  );
+  assert.ok(Math.min(...safeFlushes) >= COMMITS);
+  assert.ok(Math.max(...unsafeFlushes) < COMMITS / 2);
 }
 
 /** A script that stops a server's daemons and moves `folder` to a small tmpfs. A power-off loses its contents. */
-export function ontoSmallDisk(role: string, folder: string): string {
+export function moveToSmallDiskScript(role: string, folder: string): string {
   return `/opt/ha-cluster/farewell.sh ${role} && cp -a ${folder} /var/tmp/moved &&
 mount -t tmpfs -o size=1g none ${folder} && cp -a /var/tmp/moved/. ${folder}`;
 }

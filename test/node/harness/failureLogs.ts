@@ -2,7 +2,7 @@ import { afterEach } from "node:test";
 import type { Machine } from "./machine";
 
 /** Prints the VRRP state changes and systemd unit failures of the last two minutes. */
-const ASK = `journalctl -q -o short-precise --no-hostname --since -2min |
+const RECENT_EVENTS_SCRIPT = `journalctl -q -o short-precise --no-hostname --since -2min |
 grep -E 'Entering|VRRP_Script.*(failed|succeeded|timed)|Failed (to start|with result)|Dependency failed' |
 grep -vE '\\((EXTERN6|INTERN)\\)|run-u' | cut -c 8-19,23-130 | tail -n 12`;
 
@@ -10,13 +10,13 @@ grep -vE '\\((EXTERN6|INTERN)\\)|run-u' | cut -c 8-19,23-130 | tail -n 12`;
  * Appends the machines' recent logs to the error of a failed test. The machines are deleted before anyone reads the
  * error, and remote runs often keep only the errors. Call this before the first test is declared.
  */
-export function tellLastWords(machines: () => readonly Machine[]): void {
+export function attachLogsOnFailure(machines: () => readonly Machine[]): void {
   afterEach(async (context) => {
     // `context.error` exists since Node.js 20.12, but is missing from the type definitions.
     const cause = (context as { error?: Error }).error?.cause;
     if (!(cause instanceof Error)) return;
     for (const machine of machines()) {
-      const { stdout } = await machine.run(ASK);
+      const { stdout } = await machine.run(RECENT_EVENTS_SCRIPT);
       if (stdout !== "")
         cause.stack = `${cause.stack ?? cause.message}\n${machine.name} has logged:\n${stdout.trimEnd()}`;
     }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Machine } from "./machine";
 
 /** Paths that change on any running host or with any use of apt, and the scripts that the harness installs. */
-const PASSING = [
+const IGNORED_PATHS = [
   ...["/var/log", "/var/tmp", "/tmp", "/var/cache/apt", "/var/lib/apt/lists", "/var/backups"],
   // Caches and backup copies of the package tools.
   ...["/var/cache/debconf", "/var/cache/ldconfig", "/var/lib/dpkg/*-old", "/var/lib/ucf/*.[0-9]", "/etc/*-"],
@@ -11,9 +11,9 @@ const PASSING = [
   ...["/archive", "/opt/ha-cluster"],
 ];
 
-const FIND = `find / -xdev ${PASSING.map((path) => `-path '${path}' -prune -o`).join(" ")}`;
+const FIND = `find / -xdev ${IGNORED_PATHS.map((path) => `-path '${path}' -prune -o`).join(" ")}`;
 
-const LOOK = `${FIND} -printf '%p %y %m %U:%G %l\\n'
+const SNAPSHOT_SCRIPT = `${FIND} -printf '%p %y %m %U:%G %l\\n'
 ${FIND} -type f -print0 | xargs -0 cksum
 cat /etc/passwd /etc/group
 dpkg-query -W -f='\${db:Status-Abbrev} \${Package} \${Version}\\n'
@@ -25,16 +25,16 @@ nft list ruleset`;
  * Records the machines' files, packages and running units. Returns a function that asserts that nothing has changed
  * since, and otherwise lists the removed (-) and added (+) lines.
  */
-export async function noteFootprint(machines: Machine[]): Promise<() => Promise<void>> {
+export async function snapshotHosts(machines: Machine[]): Promise<() => Promise<void>> {
   const lines = async (machine: Machine): Promise<string[]> =>
-    (await machine.output(LOOK)).split("\n").map((line) => `${machine.name} ${line}`);
-  const look = async (): Promise<Set<string>> => new Set((await Promise.all(machines.map(lines))).flat());
-  const lacks = (sign: string, one: Set<string>, other: Set<string>): string[] =>
+    (await machine.output(SNAPSHOT_SCRIPT)).split("\n").map((line) => `${machine.name} ${line}`);
+  const takeSnapshot = async (): Promise<Set<string>> => new Set((await Promise.all(machines.map(lines))).flat());
+  const diffLines = (sign: string, one: Set<string>, other: Set<string>): string[] =>
     [...other].filter((line) => !one.has(line)).map((line) => `${sign} ${line}`);
-  const before = await look();
+  const before = await takeSnapshot();
   return async () => {
-    const now = await look();
-    const changes = [...lacks("-", now, before), ...lacks("+", before, now)];
+    const now = await takeSnapshot();
+    const changes = [...diffLines("-", now, before), ...diffLines("+", before, now)];
     assert.ok(changes.length === 0, `the hosts differ from their original state:\n${changes.join("\n")}`);
   };
 }

@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { exec } from "../../../clients/exec";
 import { until } from "../../../clients/poll";
 import { APP_ADDRESS } from "./app";
-import { edit } from "./bundles";
-import type { Client } from "./load-balancers";
+import { replaceOrThrow } from "./bundles";
+import type { ExternalClient } from "./load-balancers";
 import type { Machine } from "./machine";
 
 /** Makes the fixture's HAProxy forward requests to the slow application, instead of responding itself. */
-export function behind(text: string): string {
-  return edit(
+export function withSlowBackend(text: string): string {
+  return replaceOrThrow(
     text
       .replaceAll(/timeout (\w+) \d+s/g, "timeout $1 60s")
       .replace("hard-stop-after 10s", "hard-stop-after 10m")
@@ -27,7 +27,7 @@ let clientPort = 20_000;
  * Sends one request per second over a keep-alive connection from a unique port. Stops after three responses on a
  * replacement connection, or after a minute. The outcome is the number of connections used, or the error code.
  */
-export function keptAlive(client: Client): { port: number; kept: Promise<string> } {
+export function startKeepAliveClient(client: ExternalClient): { port: number; outcome: Promise<string> } {
   const [port, requests] = [clientPort++, 60];
   const script = `
     const { Agent, get } = require("node:http");
@@ -39,30 +39,30 @@ export function keptAlive(client: Client): { port: number; kept: Promise<string>
       answer.resume().on("end", () => left > 1 ? setTimeout(ask, 1000, left - 1) : console.log("answered over " + sockets.size));
     }).on("error", ({ code }) => console.log(code));
     ask(${requests});`;
-  const [file, args] = client.inside(process.execPath, "-e", script);
+  const [file, args] = client.wrapCommand(process.execPath, "-e", script);
   const ended = exec(file, args, { timeout: 120_000 });
-  return { port, kept: ended.then(({ code, stdout }) => (code === 0 ? stdout.trim() : "silence")) };
+  return { port, outcome: ended.then(({ code, stdout }) => (code === 0 ? stdout.trim() : "silence")) };
 }
 
 /** Waits for the connection from this client port, because connections of earlier clients may linger. */
-export async function connected(machine: Machine, port: number): Promise<void> {
+export async function waitForConnection(machine: Machine, port: number): Promise<void> {
   await until(
     "the connection",
     () => machine.output(`ss -Htn state established src 203.0.113.48 dport = :${port}`),
-    (shown) => shown !== "",
+    (sockets) => sockets !== "",
   );
 }
 
 /** A connection that sends over ten full-size packets every 100 ms, which slow-app.ts echoes. */
-export interface Talk {
+export interface EchoStream {
   /** Resolves when the stream ends, with the longest stall in milliseconds or the error code. */
   outcome: Promise<string>;
   /** Waits until another full second of data has been echoed. */
-  goesOn: () => Promise<unknown>;
+  waitForProgress: () => Promise<unknown>;
   end: () => void;
 }
 
-export function talk(host: string, inside: Client["inside"]): Talk {
+export function startEchoStream(host: string, inside: ExternalClient["wrapCommand"]): EchoStream {
   const script = `
     let last = Date.now(), longest = 0, bytes = 0;
     const heard = () => {
@@ -79,15 +79,15 @@ export function talk(host: string, inside: Client["inside"]): Talk {
     process.stdin.resume().on("end", () => tell((heard(), longest)));`;
   const [file, args] = inside(process.execPath, "-e", script);
   const child = spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] });
-  let said = "";
-  child.stdout.on("data", (piece: Buffer) => (said += piece.toString()));
+  let output = "";
+  child.stdout.on("data", (piece: Buffer) => (output += piece.toString()));
   return {
-    outcome: once(child, "close").then(() => said.replaceAll(".", "").trim()),
-    goesOn: () => {
-      const more = `${said}..`;
+    outcome: once(child, "close").then(() => output.replaceAll(".", "").trim()),
+    waitForProgress: () => {
+      const more = `${output}..`;
       return until(
         `more echoed data from ${host}`,
-        () => Promise.resolve(said),
+        () => Promise.resolve(output),
         (now) => now.startsWith(more),
       );
     },

@@ -1,11 +1,11 @@
 import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
-import { RELEASE } from "./image";
+import { OS_RELEASE } from "./image";
 import { until } from "../../../clients/poll";
 import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderTakeoverSettings } from "../../../core/render/existing";
 import { loadBalancerFiles, loadBalancerSecretFiles } from "../../../core/render/files";
-import { dualStack, type Raw, specOf } from "../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { assertDone } from "./load-balancers";
 import type { Machine } from "./machine";
 import type { Site } from "./site";
@@ -13,28 +13,28 @@ import type { Site } from "./site";
 export const VIP = { ipv4: "203.0.113.48", ipv6: "2001:db8:40:67bb::1" };
 export const INTERNAL_VIP = "198.51.100.200";
 export const PASSWORD = "hunter2";
-export const NUMBERS = [1, 2, 3];
+export const HOST_NUMBERS = [1, 2, 3];
 
 /** Plans a stack whose load balancers are existing hosts. */
-export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
+export function planExistingHosts(ipv6: boolean, changes: RawStack = {}): Plan {
   const host = (number: number): object => ({
     hostname: `lb${number}`,
     external: { ipv4: `203.0.113.${32 + number}`, ...(ipv6 && { ipv6: `2001:db8:40:${number}::1` }) },
     internal: `198.51.100.${192 + number}`,
-    release: RELEASE,
+    release: OS_RELEASE,
     user: "root",
     hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f",
   });
   const machines = {
     source: "existing",
     privateKey: dualStack().rootSecret,
-    loadBalancers: Object.fromEntries(NUMBERS.map((number) => [`dc${number}`, host(number)])),
+    loadBalancers: Object.fromEntries(HOST_NUMBERS.map((number) => [`dc${number}`, host(number)])),
   };
-  const made = dualStack();
-  delete made.database;
+  const baseConfig = dualStack();
+  delete baseConfig.database;
   return createPlan(
     specOf({
-      ...made,
+      ...baseConfig,
       machines,
       external: {
         ipv4: { cidr: "203.0.113.0/26", gateway: "203.0.113.62" },
@@ -53,10 +53,10 @@ export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
 }
 
 /** The hosts of {@link planExistingHosts}. Each runs an application, and has no load balancer configuration yet. */
-export class Hosts {
+export class ExistingHosts {
   private constructor(private readonly machines: Readonly<Record<string, Machine>>) {}
 
-  static async boot(site: Site, numbers = NUMBERS): Promise<Hosts> {
+  static async boot(site: Site, numbers = HOST_NUMBERS): Promise<ExistingHosts> {
     const machines = await Promise.all(
       numbers.map(async (number) => {
         const machine = await site.boot(`lb${number}`, ["external", "internal"]);
@@ -69,7 +69,7 @@ export class Hosts {
         return machine;
       }),
     );
-    return new Hosts(Object.fromEntries(machines.map((machine) => [machine.name, machine])));
+    return new ExistingHosts(Object.fromEntries(machines.map((machine) => [machine.name, machine])));
   }
 
   get all(): Machine[] {
@@ -86,11 +86,11 @@ export class Hosts {
     const adopted = await machine.run("/opt/ha-cluster/adopt.sh", facts);
     if (adopted.code !== 0) throw new Error(adopted.text);
     let text = "";
-    for (const [what, files] of [
+    for (const [bundle, files] of [
       ["secrets", loadBalancerSecretFiles(planned, PASSWORD, {})],
       ["files", loadBalancerFiles(planned, node)],
     ] as const) {
-      const result = await machine.push("load-balancer", what, bundleFiles(files));
+      const result = await machine.push("load-balancer", bundle, bundleFiles(files));
       assertDone(result);
       text += result.text;
     }
@@ -98,20 +98,20 @@ export class Hosts {
   }
 
   /** Waits until exactly one host holds all of these addresses, and returns its name. */
-  async oneHolder(...addresses: string[]): Promise<string> {
-    const seen = await until(
+  async waitForSingleHolder(...addresses: string[]): Promise<string> {
+    const holderNames = await until(
       `one host to have ${addresses.join(", ")}`,
       () => Promise.all(addresses.map((address) => this.holders(address))),
       (each) => each.every((names) => names.length === 1 && names[0] === each[0]![0]),
       { seconds: 40 },
     );
-    return seen[0]![0]!;
+    return holderNames[0]![0]!;
   }
 
   private async holders(address: string): Promise<string[]> {
-    const shown = await Promise.all(
+    const outputs = await Promise.all(
       this.all.map(async (each) => [each.name, (await each.run(SHOW_ADDRESSES)).stdout] as const),
     );
-    return shown.filter(([, text]) => holdsVip(text.split("\n"), address)).map(([name]) => name);
+    return outputs.filter(([, text]) => holdsVip(text.split("\n"), address)).map(([name]) => name);
   }
 }

@@ -5,13 +5,13 @@ import { execOrThrow } from "../../../clients/exec";
 import { LAB_SCRIPT } from "../../../clients/lab/lab";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 
-const FIRST = "debian-12";
+const DEFAULT_RELEASE = "debian-12";
 
 /** The operating system release of the test machines. */
-export const RELEASE = process.env["HA_CLUSTER_IMAGE"] === "debian-13" ? "debian-13" : FIRST;
+export const OS_RELEASE = process.env["HA_CLUSTER_IMAGE"] === "debian-13" ? "debian-13" : DEFAULT_RELEASE;
 
 /** An image is completely built if it has all of these files. */
-const MARKS = [
+const REQUIRED_FILES = [
   "usr/sbin/keepalived",
   "usr/sbin/haproxy",
   "usr/sbin/mariadbd",
@@ -22,16 +22,16 @@ const MARKS = [
 ];
 
 /** Returns the root directory of the lab's newest image of that release. Machines mount it through an overlay. */
-export function findImage(release = FIRST): string {
+export function findImage(release = DEFAULT_RELEASE): string {
   const cache = process.env["HA_CLUSTER_CACHE"] ?? "/var/cache/ha-cluster";
   const images = (existsSync(cache) ? readdirSync(cache) : [])
-    .filter((name) => new RegExp(`^${release === FIRST ? "image" : release}-\\w+$`).test(name))
+    .filter((name) => new RegExp(`^${release === DEFAULT_RELEASE ? "image" : release}-\\w+$`).test(name))
     .map((name) => join(cache, name))
-    .filter((path) => MARKS.every((mark) => existsSync(join(path, mark))))
+    .filter((path) => REQUIRED_FILES.every((file) => existsSync(join(path, file))))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
   if (images[0] === undefined) {
     throw new Error(
-      `no image of the lab's machines in ${cache}: build it first, with "npm run lab -- ${release === FIRST ? "up" : `image ${release}`}"`,
+      `no image of the lab's machines in ${cache}: build it first, with "npm run lab -- ${release === DEFAULT_RELEASE ? "up" : `image ${release}`}"`,
     );
   }
   return images[0];
@@ -48,14 +48,14 @@ export async function buildImage(release: string): Promise<void> {
  */
 export async function bareImage(): Promise<string> {
   const { scripts } = readNodeFiles();
-  const asking = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
-  const packages = await execOrThrow("sh", ["-c", `app_database_driver() { echo "$1"; }\n${asking.join("")}`]);
-  const words = [
-    RELEASE === FIRST ? "bookworm" : "trixie",
+  const packageScripts = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
+  const packages = await execOrThrow("sh", ["-c", `app_database_driver() { echo "$1"; }\n${packageScripts.join("")}`]);
+  const args = [
+    OS_RELEASE === DEFAULT_RELEASE ? "bookworm" : "trixie",
     "apache2",
     "haproxy",
     "keepalived",
     ...packages.trim().split("\n"),
   ];
-  return (await execOrThrow(join(__dirname, "bare.sh"), words, { timeout: 1_200_000 })).trim();
+  return (await execOrThrow(join(__dirname, "bare.sh"), args, { timeout: 1_200_000 })).trim();
 }

@@ -6,15 +6,16 @@ import type { Machine } from "./machine";
 import type { Site } from "./site";
 
 /** Boots a machine with the internal VIP, and only the HAProxy sections whose names start with `namePrefix`. */
-export async function bootInner(
+export async function bootInternalBalancer(
   site: Site,
   { haproxy, internal }: PlannedLoadBalancer,
   vip: string,
-  begin: string,
+  namePrefix: string,
 ): Promise<Machine> {
   const machine = await site.boot("lb1", ["internal"]);
-  const its = <T extends { name: string }>(all: T[]): T[] => all.filter(({ name }) => name.startsWith(begin));
-  const part = { ...haproxy, frontends: its(haproxy.frontends), backends: its(haproxy.backends) };
+  const filterByPrefix = <T extends { name: string }>(all: T[]): T[] =>
+    all.filter(({ name }) => name.startsWith(namePrefix));
+  const part = { ...haproxy, frontends: filterByPrefix(haproxy.frontends), backends: filterByPrefix(haproxy.backends) };
   await machine.output(`ip addr add ${internal}/26 dev eth0 && ip addr add ${vip}/32 dev eth0`);
   for (const { path, text } of waitForServerFiles(part)) assertDone(await machine.run(`cat >${path}`, text));
   assertDone(await machine.run("cat >/etc/haproxy/haproxy.cfg && systemctl start haproxy", renderHaproxy(part)));

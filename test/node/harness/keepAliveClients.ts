@@ -1,42 +1,42 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { until } from "../../../clients/poll";
-import { Witnesses } from "../../monitors/monitors";
-import type { Client } from "./load-balancers";
+import { ConnectionMonitors } from "../../monitors/monitors";
+import type { ExternalClient } from "./load-balancers";
 
-const WITNESS = join(__dirname, "..", "..", "monitors", "client.ts");
+const MONITOR_SCRIPT = join(__dirname, "..", "..", "monitors", "client.ts");
 
 /**
  * Runs one keep-alive client per URL during `change`. Asserts that no request fails, and returns how often each client
  * had to reconnect.
  */
-export async function kept(
-  client: Client,
+export async function countReconnectsDuring(
+  client: ExternalClient,
   urls: readonly string[],
   path: string,
   change: () => Promise<void>,
 ): Promise<number[]> {
-  const orders = urls.map((url) => ({ witness: url, kind: "kept", url: `${url}${path}`, contains: "served" }));
-  const command = [process.execPath, "--import", "tsx", WITNESS, JSON.stringify(orders)];
-  const witnesses = new Witnesses().add([...urls], client.inside(...command));
+  const monitorSpecs = urls.map((url) => ({ witness: url, kind: "kept", url: `${url}${path}`, contains: "served" }));
+  const command = [process.execPath, "--import", "tsx", MONITOR_SCRIPT, JSON.stringify(monitorSpecs)];
+  const monitors = new ConnectionMonitors().add([...urls], client.wrapCommand(...command));
   try {
-    await witnesses.begun();
+    await monitors.waitUntilConnected();
     await change();
-    await untilAnswered(witnesses, 30);
+    await waitForResponses(monitors, 30);
   } finally {
-    await witnesses.stop();
+    await monitors.stop();
   }
-  return witnesses.seen.map(({ breaks, renewed, witness }) => {
+  return monitors.seen.map(({ breaks, renewed, witness }) => {
     assert.deepEqual(breaks, [], witness);
     return renewed;
   });
 }
 
-async function untilAnswered(witnesses: Witnesses, more: number): Promise<void> {
-  const before = new Map(witnesses.seen.map(({ witness, beats }) => [witness, beats]));
+async function waitForResponses(monitors: ConnectionMonitors, more: number): Promise<void> {
+  const before = new Map(monitors.seen.map(({ witness, beats }) => [witness, beats]));
   await until(
     `${more} more responses`,
-    () => Promise.resolve(witnesses.seen),
+    () => Promise.resolve(monitors.seen),
     (seen) => seen.every(({ witness, beats }) => beats >= before.get(witness)! + more),
   );
 }

@@ -5,10 +5,10 @@ import { file } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
 import { RECOVER_SERVICE } from "../../../core/render/recoverService";
 import { relayFiles } from "../../../core/render/relay";
-import { edit, fixture } from "./bundles";
+import { replaceOrThrow, renderFixture } from "./bundles";
 import type { Machine } from "./machine";
 import { until } from "../../../clients/poll";
-import { type Result, must, run } from "./shell";
+import { type ShellResult, runSyncOrThrow, run } from "./shell";
 import { Site } from "./site";
 
 /** Has exactly 8 characters, the maximum for a keepalived password. */
@@ -16,7 +16,7 @@ const PASSWORD = "s3cr3tPW";
 export const VIPS = ["203.0.113.48", "2001:db8:40::80", "198.51.100.200"];
 
 /** The configuration bundle of each load balancer. */
-export const files = {
+export const BALANCER_BUNDLES = {
   lb1: withRelay("193", "194", {
     ...{ NAME: "lb1", PRIORITY: "128", HOST: "33", PEER: "34", INTERNAL: "193", INTERNAL_PEER: "194" },
   }),
@@ -27,7 +27,7 @@ export const files = {
 
 /** Adds the rendered relay files to the fixture, which supplies all other files and HAProxy's listeners. */
 function withRelay(self: string, peer: string, values: Record<string, string>): string {
-  const text = fixture("load-balancer.files", values);
+  const text = renderFixture("load-balancer.files", values);
   const listeners = /\/etc\/ha-cluster\/listeners .*\n((?!==>)(.*\n)+?)==>/.exec(text)![1]!;
   const binds = listeners
     .trimEnd()
@@ -43,42 +43,42 @@ function withRelay(self: string, peer: string, values: Record<string, string>): 
       ipv6: binds.filter(({ address }) => address.includes(":")),
     },
   };
-  return edit(
+  return replaceOrThrow(
     text,
     "==> end\n",
     bundleFiles([...relayFiles(relay), file("/etc/systemd/system/ha-cluster-recover.service", RECOVER_SERVICE)]),
   );
 }
 
-export function secretsWith(pem: string): string {
-  return fixture("load-balancer.secrets", { CERTIFICATE: pem, PASSWORD });
+export function balancerSecretsBundle(pem: string): string {
+  return renderFixture("load-balancer.secrets", { CERTIFICATE: pem, PASSWORD });
 }
 
 /** A network namespace on the external network that simulates an internet client. */
-export class Client {
+export class ExternalClient {
   private constructor(private readonly namespace: string) {}
 
-  static on(site: Site): Client {
+  static create(site: Site): ExternalClient {
     const namespace = site.addNamespace("client", ["external"]);
-    must("ip", "-n", namespace, "address", "add", "203.0.113.58/27", "dev", "eth0");
-    must("ip", "-n", namespace, "address", "add", "2001:db8:40::90/48", "dev", "eth0", "nodad");
-    return new Client(namespace);
+    runSyncOrThrow("ip", "-n", namespace, "address", "add", "203.0.113.58/27", "dev", "eth0");
+    runSyncOrThrow("ip", "-n", namespace, "address", "add", "2001:db8:40::90/48", "dev", "eth0", "nodad");
+    return new ExternalClient(namespace);
   }
 
   /** Wraps a command so that it runs in the client's namespace. */
-  inside(...command: string[]): [file: string, args: string[]] {
+  wrapCommand(...command: string[]): [file: string, args: string[]] {
     return ["ip", ["netns", "exec", this.namespace, ...command]];
   }
 
   /** Returns the response body, or the part of it that arrived within `seconds`. */
   async get(url: string, seconds = 2): Promise<string> {
-    const [file, args] = this.inside("curl", "-gsk", "--max-time", `${seconds}`, url);
+    const [file, args] = this.wrapCommand("curl", "-gsk", "--max-time", `${seconds}`, url);
     return (await run([file, ...args])).stdout;
   }
 }
 
 /** Generates a self-signed certificate on the machine, and returns it followed by its key. */
-export async function certificate(machine: Machine, name: string): Promise<string> {
+export async function generateCertificate(machine: Machine, name: string): Promise<string> {
   const curve = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
   return machine.output(
     `openssl req -x509 -nodes -days 2 ${curve} -subj /CN=${name} -keyout /tmp/${name}.key -out /tmp/${name}.crt 2>/tmp/words ` +
@@ -87,7 +87,7 @@ export async function certificate(machine: Machine, name: string): Promise<strin
 }
 
 /** Returns the VIPs that the machine holds. */
-export async function vips(machine: Machine, of: readonly string[] = VIPS): Promise<string[]> {
+export async function listHeldVips(machine: Machine, of: readonly string[] = VIPS): Promise<string[]> {
   const addresses = (await machine.output(SHOW_ADDRESSES)).split("\n");
   return of.filter((vip) => holdsVip(addresses, vip));
 }
@@ -95,33 +95,33 @@ export async function vips(machine: Machine, of: readonly string[] = VIPS): Prom
 export async function untilMaster(machine: Machine, all: readonly string[] = VIPS): Promise<void> {
   await until(
     `${machine.name} has all VIPs`,
-    () => vips(machine, all),
+    () => listHeldVips(machine, all),
     (held) => held.length === all.length,
     { seconds: 60 },
   ).catch(async (error: unknown) => {
-    throw new Error(`${String(error)}\n${await lastWords(machine)}`);
+    throw new Error(`${String(error)}\n${await readKeepalivedLog(machine)}`);
   });
 }
 
-const lastWords = (machine: Machine): Promise<string> =>
+const readKeepalivedLog = (machine: Machine): Promise<string> =>
   machine.output("journalctl -q -o short-precise -n 40 -u keepalived");
 
 /**
  * Ensures that `first` holds the VIPs after the initial pushes. It may have lost them while the others started, for
  * example if a check failed on a busy host. There is no automatic failback, so this logs the cause and moves them back.
  */
-export async function beginAt(
+export async function ensureInitialMaster(
   first: Machine,
   others: readonly Machine[],
   all: readonly string[] = VIPS,
 ): Promise<void> {
-  const held = await Promise.all(others.map((each) => vips(each, all)));
+  const held = await Promise.all(others.map((each) => listHeldVips(each, all)));
   if (held.flat().length === 0) return untilMaster(first, all);
-  console.log(`${first.name} lost the VIPs while the other load balancers started:\n${await lastWords(first)}`);
+  console.log(`${first.name} lost the VIPs while the other load balancers started:\n${await readKeepalivedLog(first)}`);
   for (const each of others) await each.output("touch /run/ha-cluster/maintenance");
   await untilMaster(first, all);
   const isSticky = () => first.output("journalctl -q -o cat -u keepalived | grep -F 'VRRP_Script(master)' | tail -n 1");
-  await until(`${first.name} to become the sticky master`, isSticky, (said) => said.endsWith("succeeded"));
+  await until(`${first.name} to become the sticky master`, isSticky, (logLine) => logLine.endsWith("succeeded"));
   for (const each of others) await each.output("rm /run/ha-cluster/maintenance");
   for (const each of others) await untilDrained(each);
 }
@@ -137,7 +137,7 @@ export async function untilDrained(machine: Machine): Promise<void> {
 }
 
 /** Two deployed load balancers. lb1 holds the VIPs. */
-export interface Pair {
+export interface BalancerPair {
   lb1: Machine;
   lb2: Machine;
   /** Certificate and key that both serve. */
@@ -145,22 +145,28 @@ export interface Pair {
 }
 
 /** @param change edits each load balancer's fixture bundle before the push */
-export async function bootPair(site: Site, change = (text: string): string => text): Promise<Pair> {
+export async function bootPair(site: Site, change = (text: string): string => text): Promise<BalancerPair> {
   const [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),
     site.boot("lb2", ["external", "internal"]),
   ]);
-  const pem = await certificate(lb1, "www");
+  const pem = await generateCertificate(lb1, "www");
   for (const machine of [lb1, lb2]) {
-    assertDone(await machine.push("load-balancer", "secrets", secretsWith(pem)));
-    assertDone(await machine.push("load-balancer", "files", change(machine === lb1 ? files.lb1 : files.lb2)));
+    assertDone(await machine.push("load-balancer", "secrets", balancerSecretsBundle(pem)));
+    assertDone(
+      await machine.push(
+        "load-balancer",
+        "files",
+        change(machine === lb1 ? BALANCER_BUNDLES.lb1 : BALANCER_BUNDLES.lb2),
+      ),
+    );
   }
-  await beginAt(lb1, [lb2]);
+  await ensureInitialMaster(lb1, [lb2]);
   return { lb1, lb2, pem };
 }
 
 /** All files that a push may touch with their modes, owners, times and inodes, and the daemons' pids. */
-export function footprint(machine: Machine): Promise<string> {
+export function snapshotBalancer(machine: Machine): Promise<string> {
   return machine.output(
     "cd /etc && find haproxy keepalived ha-cluster network nftables.conf systemd/system sysctl.d -type f | sort | " +
       "xargs stat -c '%n %a %U %Y %i' && systemctl show -p MainPID haproxy keepalived && " +
@@ -168,13 +174,13 @@ export function footprint(machine: Machine): Promise<string> {
   );
 }
 
-export function assertDone(result: Result): void {
+export function assertDone(result: ShellResult): void {
   assert.equal(result.code, 0, result.text);
   assert.doesNotMatch(result.text, new RegExp(PASSWORD));
 }
 
-export function assertRefused(result: Result, words: RegExp): void {
+export function assertRefused(result: ShellResult, pattern: RegExp): void {
   assert.notEqual(result.code, 0, result.text);
-  assert.match(result.stderr, words);
+  assert.match(result.stderr, pattern);
   assert.doesNotMatch(result.text, new RegExp(PASSWORD));
 }

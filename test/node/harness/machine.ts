@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles";
-import { limitCgroup, makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
+import { setCgroupMemoryLimit, createCgroup, removeCgroup, scaleCgroupCpuWeight } from "./cgroup";
 import { findImage } from "./image";
 import type { ExecOptions } from "../../../clients/exec";
 import { ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
 import type { Role } from "../../../core/plan/servers";
-import { type Result, may, must, run } from "./shell";
+import { type ShellResult, runIgnoringFailure, runSyncOrThrow, run } from "./shell";
 
 const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
 
@@ -18,12 +18,12 @@ const DAEMONS = ["keepalived", "haproxy", "mariadb", "nftables", "garb", "cloud-
 /** A Debian container that runs its own systemd under systemd-nspawn, in a network namespace. */
 export class Machine {
   private process?: ChildProcess;
-  private leader = 0;
+  private initPid = 0;
 
   constructor(
     readonly name: string,
     readonly namespace: string,
-    private readonly legs: string[],
+    private readonly interfaces: string[],
     private readonly directory: string,
   ) {}
 
@@ -43,34 +43,34 @@ export class Machine {
     for (const path of [upper, work, this.root]) mkdirSync(path, { recursive: true });
     const bare = image !== undefined && isAbsolute(image);
     const layers = `lowerdir=${bare ? image : findImage(image)},upperdir=${upper},workdir=${work},volatile`;
-    must("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
-    if (!bare) must("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
-    if (enabled.length > 0) must("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
+    runSyncOrThrow("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
+    if (!bare) runSyncOrThrow("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
+    if (enabled.length > 0) runSyncOrThrow("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
-    this.hasScripts();
+    this.installScripts();
     this.start();
-    await this.reached("multi-user.target");
+    await this.waitForTarget("multi-user.target");
   }
 
   /** Installs the scripts for one tier, as a deployment does, or by default for all tiers of the machine's role. */
-  hasScripts(tier?: string): void {
+  installScripts(tier?: string): void {
     rmSync(join(this.root, "opt/ha-cluster"), { recursive: true, force: true });
     for (const [name, text] of Object.entries(readScripts(this.role, tier)))
       this.write(`/opt/ha-cluster/${name}`, text, 0o755);
   }
 
   /** See {@link setCgroupMemoryLimit}. */
-  hasMemory(most: string): void {
-    limitCgroup(this.directory, most);
+  setMemoryLimit(limit: string): void {
+    setCgroupMemoryLimit(this.directory, limit);
   }
 
   private start(): void {
     const console = openSync(join(this.directory, "console"), "a");
-    const joins = makeCgroup(this.directory).map((procs) => `echo $$ >${procs}`);
+    const cgroupJoinCommands = createCgroup(this.directory).map((procs) => `echo $$ >${procs}`);
     this.process = spawn(
       "sh",
       [
-        ...["-ec", `${joins.join("\n")}\nexec "$@"`, "sh"],
+        ...["-ec", `${cgroupJoinCommands.join("\n")}\nexec "$@"`, "sh"],
         ...[NSPAWN, this.root, this.namespace, this.name, `--machine=${this.namespace}`, "--console=pipe"],
       ],
       {
@@ -83,17 +83,17 @@ export class Machine {
     this.process.unref();
   }
 
-  private async reached(target: string): Promise<void> {
-    let words = "";
+  private async waitForTarget(target: string): Promise<void> {
+    let lastOutput = "";
     const started = async () => {
-      this.leader = leaderOf(this.process!.pid!);
-      if (this.leader === 0) return false;
+      this.initPid = findInitPid(this.process!.pid!);
+      if (this.initPid === 0) return false;
       const { text } = await this.run(`systemctl is-active ${target} || systemctl list-jobs`);
-      words = text;
+      lastOutput = text;
       return text === "active\n";
     };
     await until(`${target} reached by ${this.name}`, started, Boolean, { seconds: 30 }).catch((error: unknown) => {
-      throw new Error(`${String(error)}\n${words}\n${readFileSync(join(this.directory, "console"), "utf8")}`);
+      throw new Error(`${String(error)}\n${lastOutput}\n${readFileSync(join(this.directory, "console"), "utf8")}`);
     });
   }
 
@@ -102,26 +102,26 @@ export class Machine {
    * only when it is otherwise idle. If it shares two cores equally with other tests, handshakes queue for half a minute
    * while plain HTTP is still served.
    */
-  async keepUp(): Promise<void> {
-    weighCgroup(this.directory, 4);
+  async raiseCpuPriority(): Promise<void> {
+    scaleCgroupCpuWeight(this.directory, 4);
     await this.output("renice -n -5 -p $(ps -L -o tid= -C haproxy)");
   }
 
   /** Simulates a power loss. */
   powerOff(): void {
     // Take the links down first, or the kernel would send FIN or RST for the killed processes' connections.
-    for (const leg of this.legs) must("ip", "-n", this.namespace, "link", "set", leg, "down");
+    for (const leg of this.interfaces) runSyncOrThrow("ip", "-n", this.namespace, "link", "set", leg, "down");
     this.kill();
     // The namespace outlives the machine, so reset its network state as a reboot would.
-    for (const leg of this.legs) must("ip", "-n", this.namespace, "addr", "flush", "dev", leg);
-    may("ip", "-n", this.namespace, "link", "del", "ha-relay");
+    for (const leg of this.interfaces) runSyncOrThrow("ip", "-n", this.namespace, "addr", "flush", "dev", leg);
+    runIgnoringFailure("ip", "-n", this.namespace, "link", "del", "ha-relay");
     for (const family of ["-4", "-6"]) {
       for (const table of ["6801", "6802", "6811"]) {
-        may("ip", family, "-n", this.namespace, "rule", "del", "pref", table);
-        may("ip", family, "-n", this.namespace, "route", "flush", "table", table);
+        runIgnoringFailure("ip", family, "-n", this.namespace, "rule", "del", "pref", table);
+        runIgnoringFailure("ip", family, "-n", this.namespace, "route", "flush", "table", table);
       }
     }
-    must("ip", "netns", "exec", this.namespace, "nft", "flush", "ruleset");
+    runSyncOrThrow("ip", "netns", "exec", this.namespace, "nft", "flush", "ruleset");
   }
 
   /**
@@ -132,24 +132,24 @@ export class Machine {
     const chains = ["input", "output"].map(
       (hook) => `chain ${hook} { type filter hook ${hook} priority 0; policy drop; };`,
     );
-    process.kill(this.leader, "SIGSTOP");
+    process.kill(this.initPid, "SIGSTOP");
     await this.output(`nft 'table inet frozen { ${chains.join(" ")} }' && kill -STOP -1`);
   }
 
   async thaw(): Promise<void> {
     await this.output("nft delete table inet frozen && kill -CONT -1");
-    process.kill(this.leader, "SIGCONT");
+    process.kill(this.initPid, "SIGCONT");
   }
 
   /** Starts again from its disk; its services may still be starting. */
   async powerOn(): Promise<void> {
     this.start();
-    await this.reached("basic.target");
+    await this.waitForTarget("basic.target");
   }
 
   /** Runs a shell command as root through nsenter. This is fast, and keeps all of the host's capabilities. */
-  run(script: string, input: ExecOptions["input"] = "", echo?: ExecOptions["echo"]): Promise<Result> {
-    return run([...this.enter(), "sh", "-c", script], input, undefined, echo);
+  run(script: string, input: ExecOptions["input"] = "", echo?: ExecOptions["echo"]): Promise<ShellResult> {
+    return run([...this.nsenterCommand(), "sh", "-c", script], input, undefined, echo);
   }
 
   /** Like {@link run}, but throws on failure and returns the trimmed standard output. */
@@ -160,18 +160,22 @@ export class Machine {
   }
 
   /** Runs a push as it would run over SSH: under the machine's systemd, with only the machine's capabilities. */
-  push(role: string, bundle: "files" | "secrets", text: string): Promise<Result> {
+  push(role: string, bundle: "files" | "secrets", text: string): Promise<ShellResult> {
     return this.script(["push.sh", role, bundle], text);
   }
 
   /** Runs core/scripts/push/patch.sh in the same way as a push. */
-  patch(role: string, ...words: string[]): Promise<Result> {
-    return this.script(["patch.sh", role, ...words]);
+  patch(role: string, ...args: string[]): Promise<ShellResult> {
+    return this.script(["patch.sh", role, ...args]);
   }
 
-  private script([name, ...words]: [name: string, ...words: string[]], input = ""): Promise<Result> {
-    const command = ["timeout", "-k", "10", "300", `/opt/ha-cluster/${name}`, ...words];
-    return run([...this.enter(), "systemd-run", "-q", "--pipe", "--wait", "--collect", ...command], input, 320);
+  private script([name, ...args]: [name: string, ...words: string[]], input = ""): Promise<ShellResult> {
+    const command = ["timeout", "-k", "10", "300", `/opt/ha-cluster/${name}`, ...args];
+    return run(
+      [...this.nsenterCommand(), "systemd-run", "-q", "--pipe", "--wait", "--collect", ...command],
+      input,
+      320,
+    );
   }
 
   /** Mounts a host folder in the machine. open_tree(2) and move_mount(2) leave no mount to clean up on the host. */
@@ -179,12 +183,12 @@ export class Machine {
     await this.output(`mkdir -p ${at}`);
     const open = "my $from = shift; exec @ARGV, syscall(428, -100, $from, 1)";
     const move = 'my ($to, $tree, $none) = (@ARGV, ""); syscall(429, 0 + $tree, $none, -100, $to, 4) == 0 or die $!';
-    must("perl", "-e", open, folder, ...this.enter(), "perl", "-e", move, at);
+    runSyncOrThrow("perl", "-e", open, folder, ...this.nsenterCommand(), "perl", "-e", move, at);
   }
 
-  private enter(): string[] {
+  private nsenterCommand(): string[] {
     const environment = ["env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8"];
-    return ["nsenter", "-t", `${this.leader}`, "-m", "-u", "-i", "-n", "-p", "--", ...environment];
+    return ["nsenter", "-t", `${this.initPid}`, "-m", "-u", "-i", "-n", "-p", "--", ...environment];
   }
 
   /** Use only before boot. Files of a running machine must be written from inside it. */
@@ -199,7 +203,7 @@ export class Machine {
 }
 
 /** Returns the PID of the machine's init, the only child of its nspawn process, or 0 if there is none. */
-function leaderOf(pid: number): number {
+function findInitPid(pid: number): number {
   const children = `/proc/${pid}/task/${pid}/children`;
   return existsSync(children) ? Number(readFileSync(children, "utf8").trim().split(" ")[0]) : 0;
 }
@@ -210,9 +214,9 @@ export function killMachine(directory: string): void {
   if (!existsSync(file)) return;
   const pid = Number(readFileSync(file, "utf8"));
   const commandLine = `/proc/${pid}/cmdline`;
-  const ours = () => existsSync(commandLine) && readFileSync(commandLine, "utf8").includes(directory);
-  if (ours()) process.kill(leaderOf(pid) || pid, "SIGKILL");
+  const isMachineRunning = () => existsSync(commandLine) && readFileSync(commandLine, "utf8").includes(directory);
+  if (isMachineRunning()) process.kill(findInitPid(pid) || pid, "SIGKILL");
   const deadline = Date.now() + 10_000;
-  while (ours() && Date.now() < deadline) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+  while (isMachineRunning() && Date.now() < deadline) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
   removeCgroup(directory);
 }

@@ -4,10 +4,10 @@ import type { Release } from "../../../core/tiers/app/release";
 import { type App, appFiles, pushApp } from "./apps";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";
-import type { Result } from "./shell";
+import type { ShellResult } from "./shell";
 
 /** The source of a WSGI application that returns `word` for every path. `/slow` takes 4 s. */
-export const says = (word: string): string => `import time
+export const wsgiAppReturning = (word: string): string => `import time
 def application(environ, start):
     if environ["PATH_INFO"] == "/slow":
         time.sleep(4)
@@ -16,22 +16,26 @@ def application(environ, start):
 `;
 
 /** Uploads and unpacks a release, like components/release.ts. */
-export async function bring(machine: Machine, { path, archive }: Release, kib = archive!.kib): Promise<Result> {
+export async function uploadRelease(
+  machine: Machine,
+  { path, archive }: Release,
+  kib = archive!.kib,
+): Promise<ShellResult> {
   const packed = await archive!.packed();
   await machine.run("cd && base64 -d >.ha-cluster-release", readFileSync(packed.path).toString("base64"));
   const name = path.replace("releases/", "");
-  const words = `${name} ${archive!.kind} ${packed.sha256} ${kib} .ha-cluster-release`;
-  return machine.run(`cd && /opt/ha-cluster/bring-release.sh ${words}`);
+  const args = `${name} ${archive!.kind} ${packed.sha256} ${kib} .ha-cluster-release`;
+  return machine.run(`cd && /opt/ha-cluster/bring-release.sh ${args}`);
 }
 
-export const push = (machine: Machine, node: App, { path }: Release, port = node.port): Promise<Result> =>
+export const pushRelease = (machine: Machine, node: App, { path }: Release, port = node.port): Promise<ShellResult> =>
   pushApp(machine, node, bundleFiles(appFiles({ ...node, port, release: path })));
 
-export const ask = (machine: Machine, { internal, port }: App, path = "/healthz"): Promise<string> =>
+export const requestApp = (machine: Machine, { internal, port }: App, path = "/healthz"): Promise<string> =>
   machine.output(`/opt/ha-cluster/ask.sh http ${internal} ${port} ${path} 10`);
-export const running = (machine: Machine): Promise<string> => machine.output("readlink /srv/app/current");
+export const readCurrentRelease = (machine: Machine): Promise<string> => machine.output("readlink /srv/app/current");
 
-export async function deploy(machine: Machine, node: App, release: Release): Promise<Result> {
-  assertDone(await bring(machine, release));
-  return push(machine, node, release);
+export async function deployRelease(machine: Machine, node: App, release: Release): Promise<ShellResult> {
+  assertDone(await uploadRelease(machine, release));
+  return pushRelease(machine, node, release);
 }

@@ -24,12 +24,12 @@ import {
   READERS_BACKEND,
 } from "../../../core/tiers/database/engines";
 import { SAMPLES } from "../../support/samples";
-import type { Raw } from "../../support/specs";
+import type { RawStack } from "../../support/specs";
 import { assertDone } from "./databases";
-import { bootInner } from "./internalBalancer";
+import { bootInternalBalancer } from "./internalBalancer";
 import type { Machine } from "./machine";
-import { renderedSpec } from "./rendered";
-import type { Result } from "./shell";
+import { testNetworkSpec } from "./rendered";
+import type { ShellResult } from "./shell";
 import type { Site } from "./site";
 
 export const PASSWORD = "TheFirstPasswordOfTheTests";
@@ -38,7 +38,7 @@ export const PASSWORD = "TheFirstPasswordOfTheTests";
  * A database cluster with the real rendered configuration, behind one HAProxy machine that also runs the clients.
  * Servers are indexed in rollout order.
  */
-export class RenderedDatabases {
+export class TestDatabaseCluster {
   readonly servers: Machine[] = [];
   password = PASSWORD;
   /** The source of the TLS certificates. */
@@ -47,7 +47,7 @@ export class RenderedDatabases {
   userPasswords?: Record<string, string>;
   balancer!: Machine;
   protected readonly nodes: InternalServer[];
-  private made = 0;
+  private bootCount = 0;
 
   /**
    * @param keys the `database` section of the stack file
@@ -57,27 +57,27 @@ export class RenderedDatabases {
     private readonly site: Site,
     readonly engine: string,
     public keys: object = {},
-    public rest: Raw = {},
+    public otherKeys: RawStack = {},
   ) {
     this.nodes = listInternalServers(this.plan).slice(0, 3);
   }
 
-  async found(places = [0, 1, 2]): Promise<this> {
-    this.balancer = await bootInner(this.site, this.planned, this.plan.internal.vip, "database");
-    return this.foundAnew(places);
+  async bootstrap(indexes = [0, 1, 2]): Promise<this> {
+    this.balancer = await bootInternalBalancer(this.site, this.planned, this.plan.internal.vip, "database");
+    return this.bootstrapOnNewMachines(indexes);
   }
 
   /** Powers off any existing servers, and bootstraps a new cluster on new machines. */
-  async foundAnew(places = [0, 1, 2]): Promise<this> {
+  async bootstrapOnNewMachines(indexes = [0, 1, 2]): Promise<this> {
     for (const machine of this.servers) machine.powerOff();
-    await Promise.all(places.map((at) => this.make(at)));
+    await Promise.all(indexes.map((index) => this.createServer(index)));
     await this.servers[0]!.output(`/opt/ha-cluster/${engineOf(this).bootstrapScript}`);
-    for (const at of places) assertDone(await this.push(at));
+    for (const index of indexes) assertDone(await this.push(index));
     return this;
   }
 
   get plan(): Plan {
-    return createPlan(renderedSpec({ database: { engine: this.engine, ...this.keys }, ...this.rest }));
+    return createPlan(testNetworkSpec({ database: { engine: this.engine, ...this.keys }, ...this.otherKeys }));
   }
 
   /** The load balancer of dc1, the datacenter that tests never remove. */
@@ -85,31 +85,31 @@ export class RenderedDatabases {
     return this.plan.loadBalancers.find(({ id }) => id === "lb-dc1")!;
   }
 
-  address(at: number): string {
-    return this.nodes[at]!.internal;
+  address(index: number): string {
+    return this.nodes[index]!.internal;
   }
 
   /** Boots a new machine for this server index, and pushes its secrets. */
-  async make(at: number): Promise<Machine> {
-    const machine = (this.servers[at] = await this.site.boot(`db${this.made++}`, ["internal"]));
-    machine.hasScripts(this.engine);
+  async createServer(index: number): Promise<Machine> {
+    const machine = (this.servers[index] = await this.site.boot(`db${this.bootCount++}`, ["internal"]));
+    machine.installScripts(this.engine);
     await machine.output(
-      `ip link set eth0 address 02:00:00:00:00:2${at} && ip addr add ${this.address(at)}/26 dev eth0`,
+      `ip link set eth0 address 02:00:00:00:00:2${index} && ip addr add ${this.address(index)}/26 dev eth0`,
     );
-    assertDone(await this.pushSecrets(at));
+    assertDone(await this.pushSecrets(index));
     return machine;
   }
 
-  push(at: number, edit = (text: string): string => text): Promise<Result> {
+  push(index: number, edit = (text: string): string => text): Promise<ShellResult> {
     const planned = this.plan;
-    const node = listInternalServers(planned).find(({ id }) => id === this.nodes[at]!.id)!;
-    return this.servers[at]!.push(node.role, "files", edit(bundleFiles(renderServerFiles(planned, node, SAMPLES))));
+    const node = listInternalServers(planned).find(({ id }) => id === this.nodes[index]!.id)!;
+    return this.servers[index]!.push(node.role, "files", edit(bundleFiles(renderServerFiles(planned, node, SAMPLES))));
   }
 
-  pushSecrets(at: number): Promise<Result> {
-    const { role } = this.nodes[at]!;
+  pushSecrets(index: number): Promise<ShellResult> {
+    const { role } = this.nodes[index]!;
     const files = role === "witness" ? [] : databaseSecretFiles(this.plan.database!, this.password, this);
-    return this.servers[at]!.push(
+    return this.servers[index]!.push(
       role,
       "secrets",
       bundleFiles([...files, ...databaseTlsFiles(this.plan, role, this.derived)]),
@@ -117,22 +117,25 @@ export class RenderedDatabases {
   }
 
   /** Runs a script from `on-demand/`, preceded by the shell code in `before`. */
-  visit(at: number, name: string, before = ""): Promise<Result> {
-    return this.servers[at]!.run("sh -s -- app", before + readFileSync(onDemandScriptPath(this.engine, name), "utf8"));
+  runOnDemandScript(index: number, name: string, before = ""): Promise<ShellResult> {
+    return this.servers[index]!.run(
+      "sh -s -- app",
+      before + readFileSync(onDemandScriptPath(this.engine, name), "utf8"),
+    );
   }
 
   /** Reads a node's status in the same way as `verify`. */
-  async state(at: number): Promise<DatabaseNodeStatus> {
-    const lines = assertDone(await this.visit(at, "inspect.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
+  async readStatus(index: number): Promise<DatabaseNodeStatus> {
+    const lines = assertDone(await this.runOnDemandScript(index, "inspect.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
     return engineOf(this).parseStatus(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
   }
 
   /** Runs `ha-cluster recover database` with a fake cloud that reports these servers as deleted. */
   recover(...gone: number[]): Promise<string> {
     const planned = this.plan;
-    const there = this.nodes.filter((node) => listInternalServers(planned).some(({ id }) => id === node.id));
-    const machines = there.map((node, at) => ({
-      ...{ id: node.id, name: node.hostname, role: node.role, server: { id: `${at}`, urn: "" } },
+    const plannedNodes = this.nodes.filter((node) => listInternalServers(planned).some(({ id }) => id === node.id));
+    const machines = plannedNodes.map((node, index) => ({
+      ...{ id: node.id, name: node.hostname, role: node.role, server: { id: `${index}`, urn: "" } },
       files: renderServerFiles(planned, node, SAMPLES).map((file) => ({
         ...file,
         owner: "root:root",
@@ -140,22 +143,22 @@ export class RenderedDatabases {
       })),
     }));
     const run = async (name: string, command: string) => {
-      const at = this.nodes.findIndex(({ hostname }) => hostname === name);
-      return gone.includes(at) ? { code: SSH_FAILED, stdout: "", stderr: "" } : this.servers[at]!.run(command);
+      const index = this.nodes.findIndex(({ hostname }) => hostname === name);
+      return gone.includes(index) ? { code: SSH_FAILED, stdout: "", stderr: "" } : this.servers[index]!.run(command);
     };
-    const hands = { fleet: { run }, named: [], say: () => undefined, agreed: () => Promise.resolve(true) };
+    const actions = { fleet: { run }, lostServers: [], log: () => undefined, confirm: () => Promise.resolve(true) };
     return recoverDatabase(machines, {
-      ...hands,
-      statusOf: (at) => Promise.resolve(gone.includes(Number(at)) ? undefined : "ACTIVE"),
+      ...actions,
+      statusOf: (index) => Promise.resolve(gone.includes(Number(index)) ? undefined : "ACTIVE"),
     });
   }
 
   /** Runs a shell command with the application's database variables. */
-  readonly client = (script: string, password = this.password): Promise<string> => {
+  readonly runAsClient = (script: string, password = this.password): Promise<string> => {
     const { database } = this.plan;
-    const told = `DATABASE_USER=${databaseCredentialsOf(database!, password).user ?? database!.user} DATABASE_PASSWORD=${password}`;
+    const credentials = `DATABASE_USER=${databaseCredentialsOf(database!, password).user ?? database!.user} DATABASE_PASSWORD=${password}`;
     return this.balancer.output(
-      `export DATABASE_HOST=${database!.address} DATABASE_PORT=${database!.port} DATABASE_NAME=app ${told}\n${script}`,
+      `export DATABASE_HOST=${database!.address} DATABASE_PORT=${database!.port} DATABASE_NAME=app ${credentials}\n${script}`,
     );
   };
 
@@ -163,22 +166,26 @@ export class RenderedDatabases {
    * Waits until these servers are healthy, and HAProxy reports as many of them UP as the engine requires.
    * @returns the index of the writer
    */
-  async writer(serving = [0, 1, 2]): Promise<number> {
+  async waitForWriter(serving = [0, 1, 2]): Promise<number> {
     const names = this.nodes.map(({ hostname }) => hostname);
-    const databases = serving.filter((at) => this.nodes[at]!.role === "database");
+    const databases = serving.filter((index) => this.nodes[index]!.role === "database");
     const count = engineOf(this).writer === "elected" ? 1 : databases.length;
-    const look = async (): Promise<string[]> => {
-      const lacks = await Promise.all(serving.map((at) => this.servers[at]!.patch(this.nodes[at]!.role, "serves")));
+    const observe = async (): Promise<string[]> => {
+      const healthResults = await Promise.all(
+        serving.map((index) => this.servers[index]!.patch(this.nodes[index]!.role, "serves")),
+      );
       const up = `${SHOW_BACKENDS} | awk '$1 != "${READERS_BACKEND}" && $2 != "BACKEND" && / UP$/ { print $2 }'`;
-      const said = lacks.map(({ text }) => text).join("") + ((await this.lacks?.(databases)) ?? "");
-      return (said + (await this.balancer.output(up))).split("\n");
+      const output =
+        healthResults.map(({ text }) => text).join("") + ((await this.findHealthProblem?.(databases)) ?? "");
+      return (output + (await this.balancer.output(up))).split("\n");
     };
-    const fits = (said: string[]): boolean => said.length === count && said.every((each) => names.includes(each));
-    const up = await until("one writer and healthy peers", look, fits, { seconds: 120, every: 500 });
+    const isHealthy = (output: string[]): boolean =>
+      output.length === count && output.every((each) => names.includes(each));
+    const up = await until("one writer and healthy peers", observe, isHealthy, { seconds: 120, intervalMs: 500 });
     const recorded = await this.balancer.output(showStickyWriter(databaseBackendOf(this)));
     return names.indexOf(up.includes(recorded) ? recorded : up[0]!);
   }
 
   /** An additional, engine-specific health check. Returns the problem, or an empty string. */
-  protected lacks?(serving: number[]): Promise<string>;
+  protected findHealthProblem?(serving: number[]): Promise<string>;
 }

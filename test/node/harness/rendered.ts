@@ -4,14 +4,14 @@ import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/p
 import type { ConfigFile } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
 import { loadBalancerFiles } from "../../../core/render/files";
-import { dualStack, type Raw, specOf } from "../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
 import { parseDeployedState } from "../../../core/diff/parseState";
 import { renderTransitionFiles } from "../../../core/diff/transitions";
 
 /** The address of the first application server in the rendered files. Tests do not start the others. */
-export const RENDERED_APP = "198.51.100.223";
+export const RENDERED_APP_ADDRESS = "198.51.100.223";
 export const RENDERED_VIPS = ["203.0.113.48", "2001:db8:40:67bb::1", "198.51.100.200"];
 
 const IPV4 = { cidr: "203.0.113.0/24", gateway: "203.0.113.62" };
@@ -22,13 +22,13 @@ export const EXTERNAL = {
 };
 
 /** Overrides that remove all IPv6 settings from the stack file. */
-export const IPV4_ONLY: Raw = {
+export const IPV4_ONLY: RawStack = {
   external: { ipv4: IPV4, vipRanges: ["203.0.113.48/32"] },
   vips: { www: { ipv4: "203.0.113.48" } },
 };
 
 /** Returns the spec of a stack on the test networks. */
-export function renderedSpec(changes: Raw = {}): Spec {
+export function testNetworkSpec(changes: RawStack = {}): Spec {
   const raw = dualStack({
     external: EXTERNAL,
     internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" },
@@ -44,21 +44,24 @@ export function renderedSpec(changes: Raw = {}): Spec {
 }
 
 /** Renders the configuration bundles for the load balancers of three datacenters. */
-export function rendered(changes: Raw = {}): Bundles {
-  const planned = createPlan(renderedSpec(changes));
-  return ofEach(planned, (node) => loadBalancerFiles(planned, node));
+export function renderBalancerBundles(changes: RawStack = {}): BalancerBundles {
+  const planned = createPlan(testNetworkSpec(changes));
+  return bundlePerBalancer(planned, (node) => loadBalancerFiles(planned, node));
 }
 
 /** Renders the transitional bundles that load balancers run during the change from `before` to `now`. */
-export function renderedBetween(before: Raw, now: Raw): Bundles {
-  const planned = createPlan(renderedSpec(now));
-  const { moves } = computeChange(planned, parseDeployedState(stateOf(createPlan(renderedSpec(before)))));
-  return ofEach(planned, (node) => renderTransitionFiles(planned, node, moves[node.id]!, SAMPLES));
+export function renderTransitionBundles(before: RawStack, now: RawStack): BalancerBundles {
+  const planned = createPlan(testNetworkSpec(now));
+  const { transitions } = computeChange(planned, parseDeployedState(stateOf(createPlan(testNetworkSpec(before)))));
+  return bundlePerBalancer(planned, (node) => renderTransitionFiles(planned, node, transitions[node.id]!, SAMPLES));
 }
 
-type Bundles = [lb1: string, lb2: string, lb3: string];
+type BalancerBundles = [lb1: string, lb2: string, lb3: string];
 
-function ofEach({ loadBalancers }: Plan, files: (node: PlannedLoadBalancer) => ConfigFile[]): Bundles {
+function bundlePerBalancer(
+  { loadBalancers }: Plan,
+  files: (node: PlannedLoadBalancer) => ConfigFile[],
+): BalancerBundles {
   const nodes = [...loadBalancers].sort((a, b) => (a.id < b.id ? -1 : 1));
   const [lb1, lb2, lb3] = nodes.map((node) => bundleFiles(files(node)));
   return [lb1!, lb2!, lb3!];

@@ -2,7 +2,7 @@
  * Returns a script that rebuilds these installed packages into a local repository, makes it apt's only source, and
  * purges them. The packages keep Debian's maintainer scripts, which start daemons unless policy-rc.d forbids it.
  */
-export function repacked(...packages: string[]): string {
+export function repackAndPurgeScript(...packages: string[]): string {
   return `set -eu
 mkdir -p /root/repository
 for package in ${packages.join(" ")}; do

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach } from "node:test";
-import { type Client, assertRefused } from "./load-balancers";
+import { type ExternalClient, assertRefused } from "./load-balancers";
 import type { Machine } from "./machine";
 
 /** A completed request. Times are in milliseconds since the epoch. */
-export interface Asked {
+export interface CompletedRequest {
   url: string;
   began: number;
   ended: number;
@@ -12,38 +12,38 @@ export interface Asked {
 }
 
 /** Sends requests throughout each test of a file, and fails the test if any request fails. */
-export class Asking {
-  private enough = false;
-  private asked: Promise<Asked[]> = Promise.resolve([]);
+export class RequestLoop {
+  private isStopping = false;
+  private completed: Promise<CompletedRequest[]> = Promise.resolve([]);
   /** Selects the failures that the current test allows. */
-  private excused: (asked: Asked) => boolean = () => false;
+  private isFailureAllowed: (completed: CompletedRequest) => boolean = () => false;
 
   /** @param client a getter, because the client is only created in the file's `before` hook */
-  constructor(private readonly client: () => Client) {
+  constructor(private readonly client: () => ExternalClient) {
     beforeEach(() => {
-      this.enough = false;
-      this.excused = () => false;
-      this.asked = this.ask();
+      this.isStopping = false;
+      this.isFailureAllowed = () => false;
+      this.completed = this.sendRequests();
     });
     afterEach(async () => {
-      this.enough = true;
-      const all = await this.asked;
+      this.isStopping = true;
+      const all = await this.completed;
       const failed = all.filter(({ answer }) => !/^lb[12]: (first|second)(, encrypted)?$/.test(answer));
       assert.deepEqual(
-        failed.filter((asked) => !this.excused(asked)),
+        failed.filter((completed) => !this.isFailureAllowed(completed)),
         [],
         `some of ${all.length} requests failed`,
       );
     });
   }
 
-  excuse(which: (asked: Asked) => boolean): void {
-    this.excused = which;
+  allowFailures(predicate: (completed: CompletedRequest) => boolean): void {
+    this.isFailureAllowed = predicate;
   }
 
-  private async ask(): Promise<Asked[]> {
-    const all: Asked[] = [];
-    while (!this.enough) {
+  private async sendRequests(): Promise<CompletedRequest[]> {
+    const all: CompletedRequest[] = [];
+    while (!this.isStopping) {
       for (const url of ["http://203.0.113.48/", "https://[2001:db8:40::80]/"]) {
         const began = Date.now();
         const answer = await this.client().get(url, 10);
@@ -55,17 +55,17 @@ export class Asking {
 }
 
 /** Asserts that a push fails with these messages, and leaves HAProxy running unchanged, with no open push journal. */
-export async function failsWith(
+export async function assertPushFails(
   lb1: Machine,
   bundle: "files" | "secrets",
   text: string,
-  ...words: RegExp[]
+  ...patterns: RegExp[]
 ): Promise<void> {
   const state = "cat /etc/haproxy/haproxy.cfg; openssl x509 -in /etc/haproxy/certs/www.pem -noout -fingerprint";
-  const was = await lb1.output(state);
+  const stateBefore = await lb1.output(state);
   const result = await lb1.push("load-balancer", bundle, text);
-  for (const each of words) assertRefused(result, each);
-  assert.equal(await lb1.output(state), was);
+  for (const each of patterns) assertRefused(result, each);
+  assert.equal(await lb1.output(state), stateBefore);
   assert.equal(
     await lb1.output("ls /var/lib/ha-cluster/journal 2>/dev/null || :; systemctl is-active haproxy"),
     "active",

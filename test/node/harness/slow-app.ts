@@ -15,37 +15,37 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 const DOWNLOAD = { pieces: 80, every: 100, bytes: 1000 };
 const HELD = { every: 50 };
 
-const asked = new WeakSet<object>();
-const held = new Set<() => void>();
+const usedSockets = new WeakSet<object>();
+const heldResponses = new Set<() => void>();
 
 function download(response: ServerResponse): void {
-  let left = DOWNLOAD.pieces;
-  const pace = setInterval(() => {
+  let remaining = DOWNLOAD.pieces;
+  const timer = setInterval(() => {
     response.write("x".repeat(DOWNLOAD.bytes));
-    if (--left > 0) return;
-    clearInterval(pace);
+    if (--remaining > 0) return;
+    clearInterval(timer);
     response.end();
   }, DOWNLOAD.every);
 }
 
 function hold(response: ServerResponse): void {
   let number = 0;
-  const pace = setInterval(() => response.write(`${++number}\n`), HELD.every);
+  const timer = setInterval(() => response.write(`${++number}\n`), HELD.every);
   const release = () => {
-    clearInterval(pace);
-    held.delete(release);
+    clearInterval(timer);
+    heldResponses.delete(release);
     response.end("end\n");
   };
-  held.add(release);
+  heldResponses.add(release);
   response.on("close", release);
 }
 
 function receive(request: IncomingMessage, response: ServerResponse): void {
   const hash = createHash("sha256");
   let bytes = 0;
-  request.on("data", (piece: Buffer) => {
-    hash.update(piece);
-    bytes += piece.length;
+  request.on("data", (chunk: Buffer) => {
+    hash.update(chunk);
+    bytes += chunk.length;
   });
   request.on("end", () => response.end(`${bytes} ${hash.digest("hex")}`));
 }
@@ -59,16 +59,16 @@ const server = createServer((request, response) => {
       hold(response);
       break;
     case "/holding":
-      response.end(`${held.size}`);
+      response.end(`${heldResponses.size}`);
       break;
     case "/release":
-      for (const release of [...held]) release();
+      for (const release of [...heldResponses]) release();
       response.end("released");
       break;
     case "/once":
-      if (asked.has(request.socket)) request.socket.destroy();
+      if (usedSockets.has(request.socket)) request.socket.destroy();
       else response.end("served");
-      asked.add(request.socket);
+      usedSockets.add(request.socket);
       break;
     case "/echo":
       request.pipe(response);

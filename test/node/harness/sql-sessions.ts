@@ -2,18 +2,18 @@ import { randomUUID } from "node:crypto";
 import { until } from "../../../clients/poll";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import type { Machine } from "./machine";
-import type { RenderedDatabases } from "./rendered-databases";
+import type { TestDatabaseCluster } from "./rendered-databases";
 import type { Site } from "./site";
 
 /** Boots a machine on the internal network with the address of one of the plan's application servers. */
-export async function bootClient(site: Site, cluster: RenderedDatabases, index: number): Promise<Machine> {
+export async function bootClient(site: Site, cluster: TestDatabaseCluster, index: number): Promise<Machine> {
   const machine = await site.boot(`client${index}`, ["internal"]);
   await machine.output(`ip addr add ${cluster.plan.appServers[index]!.internal}/26 dev eth0`);
   return machine;
 }
 
 /** A command that runs the SQL on its standard input through the write port. It never reconnects. */
-export function sqlCommand({ plan, engine, password }: RenderedDatabases): string {
+export function sqlCommand({ plan, engine, password }: TestDatabaseCluster): string {
   const database = plan.database!;
   const user = databaseCredentialsOf(database, password).user ?? database.user;
   return engine === "galera"
@@ -27,7 +27,7 @@ export class SqlSession {
 
   private constructor(private readonly machine: Machine) {}
 
-  static async open(machine: Machine, cluster: RenderedDatabases): Promise<SqlSession> {
+  static async open(machine: Machine, cluster: TestDatabaseCluster): Promise<SqlSession> {
     const session = new SqlSession(machine);
     const { path } = session;
     await machine.output(`mkfifo ${path}; setsid sh -c '${sqlCommand(cluster)}' <>${path} >>${path}.out 2>&1 &`);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { localRepositoryScript } from "../../../harness/packages";
-import { lostWrites } from "../../monitors/writes";
+import { countLostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";
 
-interface Update {
+interface PackageUpdateCase {
   /** An engine or a store. */
   kind: string;
   role: "database" | "store";
@@ -15,11 +15,15 @@ interface Update {
 }
 
 /** Declares the test of a rolling update of Debian packages, whose maintainer scripts try to restart the daemons. */
-export function survivesUpdates(
-  cluster: () => { servers: Machine[]; client: (script: string) => Promise<string>; writer: () => Promise<number> },
-  { kind, role, packages, starts }: Update,
+export function testRollingUpdates(
+  cluster: () => {
+    servers: Machine[];
+    runAsClient: (script: string) => Promise<string>;
+    waitForWriter: () => Promise<number>;
+  },
+  { kind, role, packages, starts }: PackageUpdateCase,
 ): void {
-  async function inTurn(suffix: string): Promise<void> {
+  async function updateEachServer(suffix: string): Promise<void> {
     for (const machine of cluster().servers) {
       await machine.output(localRepositoryScript(packages.map((name) => ({ package: name, suffix }))));
       const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
@@ -36,8 +40,8 @@ export function survivesUpdates(
 
   test("a rolling package update loses no write, and maintainer scripts start no daemon (3 rounds)", async (t) => {
     for (let round = 0; round < 3; round++) {
-      await cluster().writer();
-      assert.equal(await lostWrites(t, kind, cluster().client, () => inTurn(`+next${round}`)), 0);
+      await cluster().waitForWriter();
+      assert.equal(await countLostWrites(t, kind, cluster().runAsClient, () => updateEachServer(`+next${round}`)), 0);
     }
   });
 }

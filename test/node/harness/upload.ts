@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import type { Client } from "./load-balancers";
+import type { ExternalClient } from "./load-balancers";
 
 /** An upload that continues until `finish` is called; see uploader.ts. */
 export class Upload {
@@ -12,9 +12,9 @@ export class Upload {
     this.ended = new Promise((resolve) => child.once("close", resolve));
   }
 
-  static start(client: Client, url: string, megabytes: number): Upload {
+  static start(client: ExternalClient, url: string, megabytes: number): Upload {
     const script = ["--import", "tsx", join(__dirname, "uploader.ts"), url, `${megabytes}`];
-    const [file, args] = client.inside(process.execPath, ...script);
+    const [file, args] = client.wrapCommand(process.execPath, ...script);
     // The child exits when its standard input closes, so it never outlives the tests.
     return new Upload(spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] }));
   }

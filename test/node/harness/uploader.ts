@@ -6,11 +6,11 @@ import { request } from "node:http";
  * Uploads at a steady rate until standard input closes and at least MEGABYTES are sent. Prints "BYTES SHA256" of the
  * uploaded body, and the server's response on a second line.
  */
-const PIECE = 64 * 1024;
-const EVERY = 10; // ms: 6 MB/s at most
+const CHUNK_BYTES = 64 * 1024;
+const INTERVAL_MS = 10; // ms: 6 MB/s at most
 
 const [url, megabytes] = process.argv.slice(2);
-const least = Number(megabytes) * 1024 * 1024;
+const minBytes = Number(megabytes) * 1024 * 1024;
 const hash = createHash("sha256");
 let sent = 0;
 let stopping = false;
@@ -29,14 +29,14 @@ post.on("error", (error) => {
   process.exit(1);
 });
 
-function next(): void {
-  if (stopping && sent >= least) {
+function sendNextChunk(): void {
+  if (stopping && sent >= minBytes) {
     post.end();
     return;
   }
-  const piece = randomBytes(PIECE);
-  hash.update(piece);
-  sent += PIECE;
-  post.write(piece, () => setTimeout(next, EVERY));
+  const chunk = randomBytes(CHUNK_BYTES);
+  hash.update(chunk);
+  sent += CHUNK_BYTES;
+  post.write(chunk, () => setTimeout(sendNextChunk, INTERVAL_MS));
 }
-next();
+sendNextChunk();

@@ -17,7 +17,7 @@ import { listInternalServers } from "../../../core/plan/plan";
 import { renderServerFiles } from "../../../core/render/files";
 import { temporaryFolder } from "../../support/folder";
 import { SAMPLES } from "../../support/samples";
-import { idIn, World } from "../backups/backupSite";
+import { parseBackupId, BackupSite } from "../backups/backupSite";
 import { assertDone } from "../harness/databases";
 import { Site } from "../harness/site";
 import { SOURCES } from "./sources";
@@ -27,17 +27,17 @@ export function importCases(engine: string): void {
   const source = SOURCES[engine]!;
   const folder = temporaryFolder();
   let site: Site;
-  let world: World;
+  let backupSite: BackupSite;
   let dump: Buffer;
   let rows: string;
 
   before(async () => {
     site = Site.open();
-    world = new World(site, engine);
-    await world.build();
-    await world.keeper.output(source.start);
-    assertDone(await world.keeper.run(source.client, source.schema));
-    rows = assertDone(await world.keeper.run(source.client, source.rows)).stdout.trim();
+    backupSite = new BackupSite(site, engine);
+    await backupSite.build();
+    await backupSite.backupHost.output(source.start);
+    assertDone(await backupSite.backupHost.run(source.client, source.schema));
+    rows = assertDone(await backupSite.backupHost.run(source.client, source.rows)).stdout.trim();
     dump = await createDump(source.dump);
   });
   after(() => {
@@ -46,18 +46,18 @@ export function importCases(engine: string): void {
   });
 
   async function createDump(command: string): Promise<Buffer> {
-    return Buffer.from(await world.keeper.output(`${command} >/root/dump && base64 /root/dump`), "base64");
+    return Buffer.from(await backupSite.backupHost.output(`${command} >/root/dump && base64 /root/dump`), "base64");
   }
 
   function findTarget(database = "app") {
-    const { plan, servers } = world.cluster;
+    const { plan, servers } = backupSite.cluster;
     const files = renderServerFiles(plan, listInternalServers(plan)[0]!, SAMPLES).map((file) => ({
       ...file,
       owner: "root:root",
       part: "config" as const,
     }));
     const run = (name: string, script: string, options?: ScriptOptions) =>
-      world.machine({ name }).run(script, options?.input, options?.echo);
+      backupSite.machine({ name }).run(script, options?.input, options?.echo);
     const machines = servers.map(({ name }) => ({ name, role: "database" as const, files }));
     return findImportTarget({ run }, machines, database);
   }
@@ -82,9 +82,9 @@ export function importCases(engine: string): void {
     `CREATE TABLE small (id INT PRIMARY KEY);\nINSERT INTO small VALUES (7);\n${statements}\n${source.endMarker}\n`;
 
   async function assertRowsUnchanged(): Promise<void> {
-    assert.equal(await world.ask(source.rows), rows);
-    for (const server of world.cluster.servers) {
-      const read = async () => (await server.run(source.operator, source.rows)).stdout.trim() === rows;
+    assert.equal(await backupSite.query(source.rows), rows);
+    for (const server of backupSite.cluster.servers) {
+      const read = async () => (await server.run(source.clusterAdminClient, source.rows)).stdout.trim() === rows;
       await until(`the rows on ${server.name}`, read, Boolean, { seconds: 30 });
       assert.equal(
         await server.output("ls /var/lib/ha-cluster/import /tmp/ran 2>/dev/null | grep -E 'gz|ran' || :"),
@@ -121,7 +121,7 @@ export function importCases(engine: string): void {
   test("the server runs no client command, even if it is uploaded", async () => {
     const writer = requireNodeWithRole("writer", (await findTarget()).nodes);
     const input = Readable.from([gzipSync(smallDump("\\! touch /tmp/ran"))]);
-    const { code, stderr } = await writer.ask("import try 1", { input });
+    const { code, stderr } = await writer.run("import try 1", { input });
     assert.equal(code, 1);
     assert.match(stderr, /Unknown command|restricted/);
     await assertRowsUnchanged();
@@ -137,34 +137,34 @@ export function importCases(engine: string): void {
 
   test("dumps made with other options replace the database, and the application can use and alter all objects", async () => {
     for (const command of source.variants) {
-      assert.equal(await world.ask("CREATE TABLE leftover (id INT PRIMARY KEY)"), "");
+      assert.equal(await backupSite.query("CREATE TABLE leftover (id INT PRIMARY KEY)"), "");
       await runImport(await createDump(command));
       await assertRowsUnchanged();
-      assert.equal(await world.ask(source.usage[0]), source.usage[1]);
+      assert.equal(await backupSite.query(source.usage[0]), source.usage[1]);
     }
   });
 
   test("--reopen lets applications in after an interrupted import", async () => {
     await runBackupCommand(requireNodeWithRole("writer", (await findTarget()).nodes), "shut");
-    assert.match(await world.ask("SELECT 1"), world.dialect.shut);
+    assert.match(await backupSite.query("SELECT 1"), backupSite.dialect.lockoutError);
     await reopenDatabase(await findTarget());
-    assert.equal(await world.ask("SELECT 1"), "1");
+    assert.equal(await backupSite.query("SELECT 1"), "1");
   });
 
   test("an additional database keeps its users, and its previous contents are backed up", async () => {
-    world.has(["my_blog"], { author: { writes: ["my_blog"] }, guest: { reads: ["my_blog"] } });
-    await world.wants();
-    assertDone(await world.push());
-    await world.serves();
+    backupSite.configureUsers(["my_blog"], { author: { writes: ["my_blog"] }, guest: { reads: ["my_blog"] } });
+    await backupSite.configureBackup();
+    assertDone(await backupSite.push());
+    await backupSite.waitUntilServing();
     await assert.rejects(runImport(dump, {}, "unknown"), /no database unknown/);
     await runImport(smallDump("CREATE VIEW small_view AS SELECT * FROM small;"), {}, "my_blog");
     const printed = await runImport(dump, {}, "my_blog");
-    assert.equal(await world.askAs("guest", "my_blog", "SELECT note FROM notes"), "first");
+    assert.equal(await backupSite.queryAs("guest", "my_blog", "SELECT note FROM notes"), "first");
     // Only its definer may alter a MariaDB view.
     const usage = source.usage[0].replace("ALTER VIEW", "CREATE OR REPLACE VIEW");
-    assert.equal(await world.askAs("author", "my_blog", usage), source.usage[1]);
-    assert.deepEqual((await world.cluster.state(0)).astray, []);
-    await world.restore(idIn(printed), { database: "my_blog", untried: false });
-    assert.equal(await world.askAs("guest", "my_blog", "SELECT id FROM small_view"), "7");
+    assert.equal(await backupSite.queryAs("author", "my_blog", usage), source.usage[1]);
+    assert.deepEqual((await backupSite.cluster.readStatus(0)).drift, []);
+    await backupSite.restore(parseBackupId(printed), { database: "my_blog", skipTestRestore: false });
+    assert.equal(await backupSite.queryAs("guest", "my_blog", "SELECT id FROM small_view"), "7");
   });
 }

@@ -1,5 +1,5 @@
 /** A standalone database server that runs the real dump program, and the expected results of importing its dumps. */
-export interface Source {
+export interface ImportSource {
   /** Starts the server with an empty database `shop`. */
   start: string;
   /** Runs its standard input in `shop` as the administrator. */
@@ -15,7 +15,7 @@ export interface Source {
   changes: RegExp[];
   endMarker: string;
   /** Runs its standard input in `app` as the administrator of a cluster node. */
-  operator: string;
+  clusterAdminClient: string;
   /** Statements that a dump is not allowed to run. */
   forbidden: string[];
   /** Succeeds in the scratch instance, and fails in the cluster. */
@@ -24,7 +24,7 @@ export interface Source {
 
 const TRICKY_TEXT = "ENGINE=MyISAM DEFINER=`root`@`localhost` utf8mb4_0900_ai_ci; ALTER TABLE t OWNER TO x;";
 
-export const SOURCES: Record<string, Source> = {
+export const SOURCES: Record<string, ImportSource> = {
   galera: {
     start: "systemctl start mariadb && mariadb -e 'CREATE DATABASE shop'",
     client: "mariadb --default-character-set=utf8mb4 -N shop",
@@ -55,7 +55,7 @@ CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO DELETE FROM log WHERE id < 0//`,
     ],
     changes: [/MyISAM to InnoDB \(2\)/, /Aria to InnoDB \(1\)/, /DEFINER clauses \(5\)/, /NOCACHE \(1\)/],
     endMarker: "-- Dump completed",
-    operator: "mariadb --default-character-set=utf8mb4 -N --init-command='SET wsrep_sync_wait = 1' app",
+    clusterAdminClient: "mariadb --default-character-set=utf8mb4 -N --init-command='SET wsrep_sync_wait = 1' app",
     forbidden: ["CREATE TABLE mysql.intruder (i INT);", "SELECT 1 INTO OUTFILE '/tmp/ran';"],
     failsInCluster: "SET @query = IF(@@wsrep_on, 'SELECT * FROM missing', 'DO 1'); EXECUTE IMMEDIATE @query;",
   },
@@ -90,7 +90,7 @@ GRANT SELECT ON posts TO reports;`,
     ],
     changes: [/Removed owners/, /Removed roles and grants \(1\)/],
     endMarker: "-- PostgreSQL database dump complete",
-    operator: "cd / && runuser -u postgres -- psql -XqtA app",
+    clusterAdminClient: "cd / && runuser -u postgres -- psql -XqtA app",
     forbidden: ["COPY (SELECT 1) TO '/tmp/ran';", "SELECT set_config('role', 'postgres', false);"],
     failsInCluster: "SELECT 1 / (inet_server_addr() IS NULL)::int;",
   },

@@ -4,14 +4,18 @@ import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan";
 import { until } from "../../../clients/poll";
 import { Traffic } from "../../../operations/traffic/traffic";
 import { renderTakeoverSettings } from "../../../core/render/existing";
-import { footprint, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
-import { assertOnlyCut, MASTERS, movesIn } from "../../support/vipMoves";
-import { Hosts, hostsPlan, INTERNAL_VIP, NUMBERS, PASSWORD, VIP } from "../harness/hosts";
-import { Client } from "../harness/load-balancers";
-import { must } from "../harness/shell";
+import {
+  hostSnapshotScript,
+  renderHandwrittenHaproxy,
+  renderHandwrittenKeepalived,
+} from "../../support/handwrittenConfigs";
+import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves";
+import { ExistingHosts, planExistingHosts, INTERNAL_VIP, HOST_NUMBERS, PASSWORD, VIP } from "../harness/hosts";
+import { ExternalClient } from "../harness/load-balancers";
+import { runSyncOrThrow } from "../harness/shell";
 import { Site } from "../harness/site";
 
-const HAND_MADE = {
+const ORIGINAL_SETTINGS = {
   vip: VIP.ipv4,
   internalVip: INTERNAL_VIP,
   password: PASSWORD,
@@ -19,14 +23,14 @@ const HAND_MADE = {
 };
 
 let site: Site;
-let hosts: Hosts;
-let client: Client;
-let found: string[];
+let hosts: ExistingHosts;
+let client: ExternalClient;
+let originalFootprints: string[];
 
 const footprints = (): Promise<string[]> =>
-  Promise.all(hosts.all.map((machine) => machine.output(footprint([VIP.ipv4, INTERNAL_VIP]))));
+  Promise.all(hosts.all.map((machine) => machine.output(hostSnapshotScript([VIP.ipv4, INTERNAL_VIP]))));
 
-async function answers(url: string): Promise<void> {
+async function waitUntilServed(url: string): Promise<void> {
   await until(
     `${url} to answer`,
     () => client.get(url),
@@ -36,17 +40,17 @@ async function answers(url: string): Promise<void> {
 }
 
 /** Treats the last host as having keepalived before 2.2, which does not log completed reloads. */
-function adoption(planned: Plan, node: PlannedLoadBalancer): string {
+function renderAdoptionFacts(planned: Plan, node: PlannedLoadBalancer): string {
   const facts = renderTakeoverSettings(planned, node);
   return node === planned.loadBalancers.at(-1) ? facts.replace("KEEPALIVED_RELOAD=yes", "KEEPALIVED_RELOAD=no") : facts;
 }
 
 /** Pushes to each host in the plan's order, and returns the combined output. */
-async function roll(planned: Plan): Promise<string> {
+async function pushToAllHosts(planned: Plan): Promise<string> {
   let text = "";
   for (const node of planned.loadBalancers) {
-    text += await hosts.push(planned, node, adoption(planned, node));
-    await hosts.oneHolder(VIP.ipv4, INTERNAL_VIP);
+    text += await hosts.push(planned, node, renderAdoptionFacts(planned, node));
+    await hosts.waitForSingleHolder(VIP.ipv4, INTERNAL_VIP);
   }
   assert.doesNotMatch(text, new RegExp(PASSWORD));
   return text;
@@ -54,34 +58,34 @@ async function roll(planned: Plan): Promise<string> {
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   // The VIPs are in a different /64 than the client.
-  must("ip", "-n", `${site.name}-client`, "-6", "route", "add", "2001:db8:40::/48", "dev", "eth0");
-  hosts = await Hosts.boot(site);
+  runSyncOrThrow("ip", "-n", `${site.name}-client`, "-6", "route", "add", "2001:db8:40::/48", "dev", "eth0");
+  hosts = await ExistingHosts.boot(site);
   await Promise.all(
     hosts.all.map(async (machine) => {
       await machine.run(
         "cat >/etc/keepalived/keepalived.conf && chmod 0640 /etc/keepalived/keepalived.conf",
-        theirKeepalived(HAND_MADE),
+        renderHandwrittenKeepalived(ORIGINAL_SETTINGS),
       );
       await machine.run(
         "cat >/etc/haproxy/haproxy.cfg && chown haproxy /etc/haproxy/haproxy.cfg",
-        theirHaproxy(HAND_MADE),
+        renderHandwrittenHaproxy(ORIGINAL_SETTINGS),
       );
       // The host's own sysctl, set in no file. A push would reset it on a load balancer that ha-cluster created.
       await machine.output("sysctl -q -w net.ipv4.ip_nonlocal_bind=1; systemctl -q enable --now haproxy keepalived");
     }),
   );
-  await hosts.oneHolder(VIP.ipv4, INTERNAL_VIP);
-  await answers(`http://${VIP.ipv4}/`);
-  found = await footprints();
+  await hosts.waitForSingleHolder(VIP.ipv4, INTERNAL_VIP);
+  await waitUntilServed(`http://${VIP.ipv4}/`);
+  originalFootprints = await footprints();
 });
 after(() => site.close());
 
 test("adoption is refused if the host does not match the stack file", async () => {
-  const [node] = hostsPlan(true).loadBalancers;
+  const [node] = planExistingHosts(true).loadBalancers;
   const machine = hosts.get(node!);
-  const facts = renderTakeoverSettings(hostsPlan(true), node!);
+  const facts = renderTakeoverSettings(planExistingHosts(true), node!);
   const other = await machine.run("/opt/ha-cluster/adopt.sh", facts.replace(/debian-\d+/, "ubuntu-16.04"));
   assert.notEqual(other.code, 0);
   assert.match(other.stderr, /Set `release: debian-1[23]`/);
@@ -105,52 +109,58 @@ test("existing hosts are adopted, given IPv6 and released under continuous traff
   const traffic = Traffic.start([{ url: `http://${VIP.ipv4}/`, contains: "app" }], {
     perSecond: 20,
     timeout: 2000,
-    via: (...command) => client.inside(...command),
+    via: (...command) => client.wrapCommand(...command),
   });
   /** The times of VIP moves. They are collected after each step, because the hosts' journals are small. */
   const moves = new Set<number>();
   const noteMoves = async (): Promise<void> => {
-    for (const moment of movesIn(await Promise.all(hosts.all.map((host) => host.output(MASTERS))))) moves.add(moment);
+    for (const moment of parseVipMoveTimes(
+      await Promise.all(hosts.all.map((host) => host.output(MASTER_TRANSITIONS_COMMAND))),
+    ))
+      moves.add(moment);
   };
   try {
     await t.test("the first push takes over every host", async () => {
-      const said = await roll(hostsPlan(false));
+      const said = await pushToAllHosts(planExistingHosts(false));
       assert.match(said, /^-\s+state EQUAL$/m);
       assert.match(said, /^-\s+auth_pass \*\*\*$/m);
       assert.match(said, /^\+\s+state BACKUP$/m);
-      assert.equal(said.match(/taken over: VG_1:/g)!.length, NUMBERS.length);
+      assert.equal(said.match(/taken over: VG_1:/g)!.length, HOST_NUMBERS.length);
       for (const host of hosts.all) assert.equal(await host.output("nft list tables"), "");
     });
     await t.test("a second push has nothing to do", async () => {
-      assert.equal((await roll(hostsPlan(false))).match(/nothing to change/g)!.length, 2 * NUMBERS.length);
+      assert.equal(
+        (await pushToAllHosts(planExistingHosts(false))).match(/nothing to change/g)!.length,
+        2 * HOST_NUMBERS.length,
+      );
     });
     await noteMoves();
     await t.test("a push adds the IPv6 VIP", async () => {
-      const said = await roll(hostsPlan(true));
+      const said = await pushToAllHosts(planExistingHosts(true));
       assert.deepEqual(said.match(/^keepalived: (reloaded|started)$/gm), [
         "keepalived: reloaded",
         "keepalived: reloaded",
         "keepalived: started",
       ]);
-      await hosts.oneHolder(VIP.ipv4, VIP.ipv6, INTERNAL_VIP);
-      await answers(`http://[${VIP.ipv6}]/`);
+      await hosts.waitForSingleHolder(VIP.ipv4, VIP.ipv6, INTERNAL_VIP);
+      await waitUntilServed(`http://[${VIP.ipv6}]/`);
     });
     await noteMoves();
     await t.test("releasing the hosts restores their original state", async () => {
-      for (const node of hostsPlan(true).loadBalancers.toReversed()) {
+      for (const node of planExistingHosts(true).loadBalancers.toReversed()) {
         const left = await hosts.get(node).run("/opt/ha-cluster/leave.sh");
         assert.equal(left.code, 0, left.text);
         t.diagnostic(left.text.trim());
-        await hosts.oneHolder(VIP.ipv4, INTERNAL_VIP);
+        await hosts.waitForSingleHolder(VIP.ipv4, INTERNAL_VIP);
       }
       assert.deepEqual(
         await footprints(),
-        found.map((text) => text.replace(/^opt\/ha-cluster\/.*\n/gm, "")),
+        originalFootprints.map((text) => text.replace(/^opt\/ha-cluster\/.*\n/gm, "")),
       );
     });
     await noteMoves();
     const attempts = await traffic.stop();
-    const cut = assertOnlyCut(attempts, moves);
+    const cut = assertOnlyVipMoveResets(attempts, moves);
     t.diagnostic(`${attempts.length} requests; reset while the VIP moved: ${cut}`);
   } finally {
     await traffic.stop();

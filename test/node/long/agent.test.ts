@@ -8,29 +8,30 @@ import { bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, loadBalancerFiles } from "../../../core/render/files";
 import { parseRotationState } from "../../../operations/rotation/rotationState";
 import { AGENT_DAEMON, AGENT_PORT, AGENT_UNIT } from "../../../core/tiers/app/agent";
-import { bootApp, letServeSample, pushApp } from "../harness/apps";
-import { assertDone, certificate, secretsWith } from "../harness/load-balancers";
+import { bootApp, allowSampleApp, pushApp } from "../harness/apps";
+import { assertDone, generateCertificate, balancerSecretsBundle } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { renderedSpec } from "../harness/rendered";
+import { testNetworkSpec } from "../harness/rendered";
 import { Site } from "../harness/site";
 
 /* test/load checks that no request reaches a server while it switches releases. */
 
-const planned = createPlan(renderedSpec({}));
+const planned = createPlan(testNetworkSpec({}));
 const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
 const files = appServerFiles(planned, node, readNodeFiles().samples);
 let site: Site, balancer: Machine, app: Machine;
 
-const leaves = (does: boolean) =>
-  app.output(`mkdir -p /run/ha-cluster; ${does ? "touch" : "rm"} /run/ha-cluster/leaving`);
-const ask = (command: string) => balancer.output(`/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock '${command}'`);
+const setLeavingMarker = (isLeaving: boolean) =>
+  app.output(`mkdir -p /run/ha-cluster; ${isLeaving ? "touch" : "rm"} /run/ha-cluster/leaving`);
+const runHaproxyCommand = (command: string) =>
+  balancer.output(`/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock '${command}'`);
 
 /** Waits until the data behind both `ha-cluster verify` and `ha-cluster server` shows this status. */
-async function becomes(status: string): Promise<void> {
+async function waitForStatus(status: string): Promise<void> {
   const seen = async () =>
     [
       ...parseServerStatuses(await balancer.output(SHOW_BACKENDS)),
-      ...parseRotationState(await balancer.output("/opt/ha-cluster/rotation.sh show")).places,
+      ...parseRotationState(await balancer.output("/opt/ha-cluster/rotation.sh show")).backendServers,
     ]
       .filter(({ server }) => server === node.hostname)
       .map((each) => each.status);
@@ -45,59 +46,61 @@ async function reload(): Promise<void> {
 before(async () => {
   site = Site.open();
   [balancer, app] = await Promise.all([site.boot("lb1", ["external", "internal"]), bootApp(site, "app1", node)]);
-  await letServeSample(app);
+  await allowSampleApp(app);
   assertDone(await pushApp(app, node, bundleFiles(files)));
-  assertDone(await balancer.push("load-balancer", "secrets", secretsWith(await certificate(balancer, "www"))));
+  assertDone(
+    await balancer.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(balancer, "www"))),
+  );
   await reload();
 });
 after(() => site.close());
 
 test("the agent drains a stopping server, even after an HAProxy reload, and restores it after a reboot", async () => {
-  await becomes("UP");
+  await waitForStatus("UP");
   await reload();
-  await leaves(true);
-  await becomes("DRAIN 0%");
+  await setLeavingMarker(true);
+  await waitForStatus("DRAIN 0%");
   app.powerOff();
   await app.powerOn();
-  await becomes("UP");
+  await waitForStatus("UP");
 });
 
 test("the agent does not undo an operator's drain", async () => {
-  await ask(`set server web/${node.hostname} state drain`);
+  await runHaproxyCommand(`set server web/${node.hostname} state drain`);
   for (const weight of [0, 1]) {
-    await leaves(weight === 0);
+    await setLeavingMarker(weight === 0);
     await until(
       `HAProxy to report weight ${weight}`,
-      () => ask(`get weight web/${node.hostname}`),
+      () => runHaproxyCommand(`get weight web/${node.hostname}`),
       (said) => parseInt(said) === weight,
     );
-    await becomes("DRAIN");
+    await waitForStatus("DRAIN");
   }
-  await ask(`set server web/${node.hostname} state ready`);
-  await becomes("UP");
+  await runHaproxyCommand(`set server web/${node.hostname} state ready`);
+  await waitForStatus("UP");
 });
 
 test("an HAProxy reload clears the drain of a stopped agent, and a push restarts the agent", async () => {
-  await leaves(true);
-  await becomes("DRAIN 0%");
+  await setLeavingMarker(true);
+  await waitForStatus("DRAIN 0%");
   await app.output(`systemctl stop ${AGENT_DAEMON.unit}`);
-  await leaves(false);
+  await setLeavingMarker(false);
   await reload();
-  await becomes("UP");
+  await waitForStatus("UP");
   assert.match((await pushApp(app, node, bundleFiles(files))).stdout, /app-agent[^]*configuration reapplied/);
 });
 
 test("removing the agent ends its drain, installing it needs a free port, and neither restarts the application", async () => {
   const pid = (unit: string) => app.output(`systemctl show -p MainPID --value ${unit}`);
   const running = await pid("app");
-  await leaves(true);
-  await becomes("DRAIN 0%");
+  await setLeavingMarker(true);
+  await waitForStatus("DRAIN 0%");
   assertDone(await pushApp(app, node, bundleFiles(files.filter((each) => each !== AGENT_UNIT))));
   assert.deepEqual(
     [await pid(AGENT_DAEMON.unit), await app.output(`find /etc/systemd -name ${AGENT_DAEMON.unit}`)],
     ["0", ""],
   );
-  await becomes("UP");
+  await waitForStatus("UP");
   await app.output(`systemd-run -q -u theirs --socket-property ListenStream=${AGENT_PORT} tail -f /dev/null`);
   assert.match(
     (await pushApp(app, node, bundleFiles(files))).stderr,

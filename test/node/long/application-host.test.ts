@@ -1,39 +1,39 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { noteFootprint } from "../harness/footprint";
+import { snapshotHosts } from "../harness/footprint";
 import { until } from "../../../clients/poll";
-import { bareImage, RELEASE } from "../harness/image";
+import { bareImage, OS_RELEASE } from "../harness/image";
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppTakeoverSettings } from "../../../core/render/existing";
 import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
-import { appHost, existing, specOf } from "../../support/specs";
-import { letServeSample } from "../harness/apps";
+import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
+import { allowSampleApp } from "../harness/apps";
 import { assertDone } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { must, type Result, run } from "../harness/shell";
+import { runSyncOrThrow, type ShellResult, run } from "../harness/shell";
 import { Site } from "../harness/site";
 
 const SECRET = "a secret of the application";
 /** The address of a machine outside the group. */
-const STRANGER = "198.51.100.240";
+const NON_PEER_ADDRESS = "198.51.100.240";
 
-const OTHERS = { blog: "php", crm: "rails", api: "java" };
+const OTHER_RUNTIMES = { blog: "php", crm: "rails", api: "java" };
 
 const planned = createPlan(
   specOf(
-    existing(RELEASE, {
+    stackOnExistingHosts(OS_RELEASE, {
       appServers: {
         app: {
-          hosts: { web1: { ...appHost(221), release: RELEASE }, web2: { ...appHost(222), release: RELEASE } },
+          hosts: { web1: { ...appHost(221), release: OS_RELEASE }, web2: { ...appHost(222), release: OS_RELEASE } },
           environment: { DATABASE_HOST: "db.example.com" },
           secrets: { DATABASE_PASSWORD: SECRET },
         },
         ...Object.fromEntries(
-          Object.entries({ shop: "php", ...OTHERS }).map(([group, runtime], at) => [
+          Object.entries({ shop: "php", ...OTHER_RUNTIMES }).map(([group, runtime], at) => [
             group,
-            { hosts: { [`${group}1`]: { ...appHost(223 + at), release: RELEASE } }, runtime },
+            { hosts: { [`${group}1`]: { ...appHost(223 + at), release: OS_RELEASE } }, runtime },
           ]),
         ),
       },
@@ -44,7 +44,7 @@ const [SECOND, FIRST, SHOP] = ["app-web1", "app-web2", "shop-shop1"].map((id) =>
   planned.appServers.find((node) => node.id === id)!,
 ) as [PlannedAppServer, PlannedAppServer, PlannedAppServer];
 
-const THEIR_SITE = `set -e
+const INSTALL_EXISTING_SITE = `set -e
 apt-get update
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends apache2 php-fpm
 a2enmod proxy_fcgi
@@ -54,9 +54,9 @@ echo 'FallbackResource /index.php' >/etc/apache2/conf-enabled/theirs.conf
 systemctl restart apache2`;
 
 let site: Site;
-let stranger: string;
+let nonPeerNamespace: string;
 const hosts = new Map<PlannedAppServer, Machine>();
-let assertAsFound: () => Promise<void>;
+let assertHostsRestored: () => Promise<void>;
 
 const files = (node: PlannedAppServer) => appServerFiles(planned, node, readNodeFiles().samples);
 
@@ -75,7 +75,7 @@ async function push(node: PlannedAppServer): Promise<string> {
   return result.text;
 }
 
-function ask(from: string, { internal, runtime }: PlannedAppServer, port: number): Promise<Result> {
+function requestHealth(from: string, { internal, runtime }: PlannedAppServer, port: number): Promise<ShellResult> {
   const curl = ["curl", "-sSi", "--connect-timeout", "3", "--max-time", runtime === "java" ? "30" : "3"];
   return run(["ip", "netns", "exec", from, ...curl, `http://${internal}:${port}/healthz`]);
 }
@@ -86,16 +86,16 @@ before(async () => {
   const booted = await Promise.all(
     planned.appServers.map(async (node) => {
       const machine = await site.boot(node.hostname, ["internal"]);
-      machine.hasScripts(node.runtime);
+      machine.installScripts(node.runtime);
       await machine.output(`ip addr add ${node.internal}/26 dev eth0`);
       return [node, machine] as const;
     }),
   );
   for (const [node, machine] of booted) hosts.set(node, machine);
-  await hosts.get(SHOP)!.output(THEIR_SITE);
-  stranger = site.addNamespace("other", ["internal"]);
-  must("ip", "-n", stranger, "addr", "add", `${STRANGER}/26`, "dev", "eth0");
-  assertAsFound = await noteFootprint([...hosts.values()]);
+  await hosts.get(SHOP)!.output(INSTALL_EXISTING_SITE);
+  nonPeerNamespace = site.addNamespace("other", ["internal"]);
+  runSyncOrThrow("ip", "-n", nonPeerNamespace, "addr", "add", `${NON_PEER_ADDRESS}/26`, "dev", "eth0");
+  assertHostsRestored = await snapshotHosts([...hosts.values()]);
 });
 after(() => site.close());
 
@@ -107,7 +107,7 @@ test("an unsuitable host is refused, and the error explains the fix", async () =
     assert.match(stderr, why);
   };
   const facts = renderAppTakeoverSettings(FIRST, files(FIRST));
-  await refused(new RegExp(`Set \`release: ${RELEASE}\``), facts.replace(RELEASE, "debian-11"));
+  await refused(new RegExp(`Set \`release: ${OS_RELEASE}\``), facts.replace(OS_RELEASE, "debian-11"));
   await refused(/does not have the address 198\.51\.100\.99/, facts.replace(/^ADDRESS=.*/m, "ADDRESS=198.51.100.99"));
   await machine.output("mkdir /srv/app");
   await refused(/this host already has \/srv\/app/);
@@ -119,22 +119,23 @@ test("an unsuitable host is refused, and the error explains the fix", async () =
 
 test("a push installs the packages and starts the application, and peers share the release", async () => {
   const first = hosts.get(FIRST)!;
-  assert.match(await found(FIRST), /installed gunicorn/);
+  assert.match(await bootstrapGroup(FIRST), /installed gunicorn/);
   assert.match(await push(SECOND), /release: using the sample application, which 198\.51\.100\.222/);
-  for (const node of [FIRST, SECOND]) assert.match((await ask(stranger, node, 8080)).stdout, /^HTTP\/1\.1 200/);
+  for (const node of [FIRST, SECOND])
+    assert.match((await requestHealth(nonPeerNamespace, node, 8080)).stdout, /^HTTP\/1\.1 200/);
   assert.match(
     await first.output("tr '\\0' '\\n' </proc/$(systemctl show -p MainPID --value app)/environ"),
     /^DATABASE_HOST=db\.example\.com$/m,
   );
-  assert.doesNotMatch((await ask(stranger, FIRST, 9201)).stdout, /200 OK/);
+  assert.doesNotMatch((await requestHealth(nonPeerNamespace, FIRST, 9201)).stdout, /200 OK/);
   for (const node of [FIRST, SECOND]) assert.match(await push(node), /files: nothing to change/);
 });
 
-async function found(node: PlannedAppServer): Promise<string> {
+async function bootstrapGroup(node: PlannedAppServer): Promise<string> {
   assert.equal((await adopt(node)).code, 0);
-  await letServeSample(hosts.get(node)!);
+  await allowSampleApp(hosts.get(node)!);
   const said = await push(node);
-  assert.match((await ask(stranger, node, 8080)).text, /^HTTP\/1\.1 200/);
+  assert.match((await requestHealth(nonPeerNamespace, node, 8080)).text, /^HTTP\/1\.1 200/);
   return said;
 }
 
@@ -145,20 +146,20 @@ test("an existing Tomcat cache folder is refused, and an existing tomcat user su
   await machine.output("mkdir /var/cache/app; useradd --system tomcat");
   assert.match((await adopt(node)).stderr, /this host already has \/var\/cache\/app/);
   await machine.output(`${leave}; rmdir /var/cache/app`);
-  await found(node);
+  await bootstrapGroup(node);
   await machine.output(`${leave}; userdel tomcat`);
 });
 
-for (const node of planned.appServers.filter(({ group }) => group in OTHERS)) {
+for (const node of planned.appServers.filter(({ group }) => group in OTHER_RUNTIMES)) {
   test(`${node.runtime} is installed and serves, also after a boot`, async () => {
     const machine = hosts.get(node)!;
-    assert.match(await found(node), /installed /);
+    assert.match(await bootstrapGroup(node), /installed /);
     machine.powerOff();
     await machine.powerOn();
     await machine.output(`ip link set eth0 up; ip addr add ${node.internal}/26 dev eth0`);
     await until(
       "the application to respond",
-      () => ask(stranger, node, 8080),
+      () => requestHealth(nonPeerNamespace, node, 8080),
       ({ stdout }) => stdout.includes(`"${node.hostname}"`),
       { seconds: 90 },
     );
@@ -169,24 +170,24 @@ for (const node of planned.appServers.filter(({ group }) => group in OTHERS)) {
 }
 
 /** Asserts that the host's existing site responds, and returns its services' PIDs and unit file states. */
-async function theirs(): Promise<string> {
-  assert.match((await ask(stranger, SHOP, 80)).stdout, /theirs$/);
+async function inspectExistingSite(): Promise<string> {
+  assert.match((await requestHealth(nonPeerNamespace, SHOP, 80)).stdout, /theirs$/);
   return hosts.get(SHOP)!.output("systemctl show -p MainPID -p UnitFileState apache2 'php*-fpm.service'");
 }
 
 test("deploying next to an existing site that uses the same packages does not restart that site", async () => {
-  const before = await theirs();
-  await found(SHOP);
-  assert.equal(await theirs(), before);
+  const before = await inspectExistingSite();
+  await bootstrapGroup(SHOP);
+  assert.equal(await inspectExistingSite(), before);
 });
 
 test("releasing a host restores exactly its original files and packages", async (t) => {
-  const before = await theirs();
+  const before = await inspectExistingSite();
   for (const machine of hosts.values()) {
     const left = await machine.run("/opt/ha-cluster/leave.sh");
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  await assertAsFound();
-  assert.equal(await theirs(), before);
+  await assertHostsRestored();
+  assert.equal(await inspectExistingSite(), before);
 });

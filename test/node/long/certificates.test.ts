@@ -1,8 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Asking, failsWith } from "../harness/requestLoop";
-import { edit } from "../harness/bundles";
-import { Client, assertDone, bootPair, certificate, files, secretsWith } from "../harness/load-balancers";
+import { RequestLoop, assertPushFails } from "../harness/requestLoop";
+import { replaceOrThrow } from "../harness/bundles";
+import {
+  ExternalClient,
+  assertDone,
+  bootPair,
+  generateCertificate,
+  BALANCER_BUNDLES,
+  balancerSecretsBundle,
+} from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
@@ -10,60 +17,64 @@ import { Site } from "../harness/site";
 
 let site: Site;
 let lb1: Machine;
-let client: Client;
+let client: ExternalClient;
 let secrets: string;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   let pem: string;
   ({ lb1, pem } = await bootPair(site));
-  secrets = secretsWith(pem);
+  secrets = balancerSecretsBundle(pem);
 });
 after(() => site.close());
 
-new Asking(() => client);
+new RequestLoop(() => client);
 
-const CERTS = "ls /etc/haproxy/certs";
+const LIST_CERTIFICATES = "ls /etc/haproxy/certs";
 
 /** Makes lb1 serve an additional certificate for the given SNI name. */
-async function servesFurther(name: string): Promise<void> {
-  const further = `==> /etc/haproxy/certs/${name}.pem 0600 root:root\n${await certificate(lb1, name)}\n==> end`;
-  assertDone(await lb1.push("load-balancer", "secrets", edit(secrets, "==> end", further)));
-  assertDone(await lb1.push("load-balancer", "files", filesWith(name)));
+async function addCertificate(name: string): Promise<void> {
+  const further = `==> /etc/haproxy/certs/${name}.pem 0600 root:root\n${await generateCertificate(lb1, name)}\n==> end`;
+  assertDone(await lb1.push("load-balancer", "secrets", replaceOrThrow(secrets, "==> end", further)));
+  assertDone(await lb1.push("load-balancer", "files", filesWithCertificate(name)));
 }
 
-const filesWith = (name: string): string =>
-  files.lb1.replaceAll("certs/www.pem alpn", `certs/www.pem crt /etc/haproxy/certs/${name}.pem alpn`);
+const filesWithCertificate = (name: string): string =>
+  BALANCER_BUNDLES.lb1.replaceAll("certs/www.pem alpn", `certs/www.pem crt /etc/haproxy/certs/${name}.pem alpn`);
 
 test("a removed certificate stays on disk until the configuration no longer refers to it", async () => {
-  await servesFurther("old");
+  await addCertificate("old");
   const result = await lb1.push("load-balancer", "secrets", secrets);
   assertDone(result);
   assert.doesNotMatch(result.stdout, /handover|reloaded/);
-  assert.equal(await lb1.output(CERTS), "old.pem\nwww.pem");
+  assert.equal(await lb1.output(LIST_CERTIFICATES), "old.pem\nwww.pem");
   assert.equal(await lb1.output("grep -c old.pem /var/lib/ha-cluster/owned/secrets || :"), "0");
 
   // A failed push rolls back to a configuration that still needs the certificate.
-  const mute = edit(files.lb1, "frontend http-in\n", "frontend http-in\n    tcp-request connection reject\n");
-  await failsWith(lb1, "files", mute, /no HTTP answer/, /previous files were restored and applied/);
-  assert.equal(await lb1.output(CERTS), "old.pem\nwww.pem");
+  const mute = replaceOrThrow(
+    BALANCER_BUNDLES.lb1,
+    "frontend http-in\n",
+    "frontend http-in\n    tcp-request connection reject\n",
+  );
+  await assertPushFails(lb1, "files", mute, /no HTTP answer/, /previous files were restored and applied/);
+  assert.equal(await lb1.output(LIST_CERTIFICATES), "old.pem\nwww.pem");
 
   // The certificate is also restored if a push is killed after deleting it.
   const killer = `while [ -e /etc/haproxy/certs/old.pem ]; do sleep 0.05; done
     kill -KILL $(pgrep -o -f 'bin/[s]h /opt/ha-cluster/push.sh')`;
-  const [killed] = await Promise.all([lb1.push("load-balancer", "files", files.lb1), lb1.output(killer)]);
+  const [killed] = await Promise.all([lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1), lb1.output(killer)]);
   assert.notEqual(killed.code, 0);
-  assert.match((await lb1.push("load-balancer", "files", filesWith("old"))).stdout, /nothing to change/);
-  assert.equal(await lb1.output(CERTS), "old.pem\nwww.pem");
+  assert.match((await lb1.push("load-balancer", "files", filesWithCertificate("old"))).stdout, /nothing to change/);
+  assert.equal(await lb1.output(LIST_CERTIFICATES), "old.pem\nwww.pem");
 
-  const done = await lb1.push("load-balancer", "files", files.lb1);
+  const done = await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1);
   assertDone(done);
   assert.match(done.stdout, /removed \/etc\/haproxy\/certs\/old\.pem/);
-  assert.equal(await lb1.output(CERTS), "www.pem");
+  assert.equal(await lb1.output(LIST_CERTIFICATES), "www.pem");
   for (const [bundle, text] of [
     ["secrets", secrets],
-    ["files", files.lb1],
+    ["files", BALANCER_BUNDLES.lb1],
   ] as const) {
     assert.match((await lb1.push("load-balancer", bundle, text)).stdout, /nothing to change/);
   }
@@ -72,23 +83,23 @@ test("a removed certificate stays on disk until the configuration no longer refe
 test("a certificate can be renamed, and renamed back", async () => {
   const renamed = (text: string): string => text.replaceAll("certs/www.pem", "certs/renamed.pem");
   for (const [bundles, names] of [
-    [[renamed(secrets), renamed(files.lb1)], "renamed.pem"],
-    [[secrets, files.lb1], "www.pem"],
+    [[renamed(secrets), renamed(BALANCER_BUNDLES.lb1)], "renamed.pem"],
+    [[secrets, BALANCER_BUNDLES.lb1], "www.pem"],
   ] as const) {
     assertDone(await lb1.push("load-balancer", "secrets", bundles[0]));
-    assert.equal(await lb1.output(CERTS), "renamed.pem\nwww.pem");
+    assert.equal(await lb1.output(LIST_CERTIFICATES), "renamed.pem\nwww.pem");
     assertDone(await lb1.push("load-balancer", "files", bundles[1]));
-    assert.equal(await lb1.output(CERTS), names);
+    assert.equal(await lb1.output(LIST_CERTIFICATES), names);
   }
 });
 
 test("a certificate that is re-added while in use is kept, and an unused one is deleted immediately", async () => {
-  await servesFurther("further");
+  await addCertificate("further");
   assertDone(await lb1.push("load-balancer", "secrets", secrets));
-  await servesFurther("further");
+  await addCertificate("further");
   assert.match(await lb1.output("cat /var/lib/ha-cluster/owned/secrets"), /further\.pem/);
-  assertDone(await lb1.push("load-balancer", "files", files.lb1));
-  assert.equal(await lb1.output(CERTS), "further.pem\nwww.pem");
+  assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
+  assert.equal(await lb1.output(LIST_CERTIFICATES), "further.pem\nwww.pem");
   assertDone(await lb1.push("load-balancer", "secrets", secrets));
-  assert.equal(await lb1.output(CERTS), "www.pem");
+  assert.equal(await lb1.output(LIST_CERTIFICATES), "www.pem");
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { until } from "../../../clients/poll";
-import { edit } from "../harness/bundles";
+import { replaceOrThrow } from "../harness/bundles";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
-import { RenderedDatabases } from "../harness/rendered-databases";
+import { TestDatabaseCluster } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 import { bootClient, SqlSession } from "../harness/sql-sessions";
 
@@ -20,15 +20,15 @@ const ENGINES = {
 for (const [engine, { operator, sleep, process }] of Object.entries(ENGINES))
   describe(`${engine}: locks of dead connections`, () => {
     let site: Site;
-    let cluster: RenderedDatabases;
+    let cluster: TestDatabaseCluster;
     let writer: number;
     let doomed: Machine, survivor: Machine;
 
     before(async () => {
       site = Site.open();
-      cluster = await new RenderedDatabases(site, engine).found();
+      cluster = await new TestDatabaseCluster(site, engine).bootstrap();
       [doomed, survivor] = await Promise.all([bootClient(site, cluster, 0), bootClient(site, cluster, 1)]);
-      writer = await cluster.writer();
+      writer = await cluster.waitForWriter();
       const session = await SqlSession.open(survivor, cluster);
       const table = "CREATE TABLE jobs (id INT PRIMARY KEY); INSERT INTO jobs VALUES (1), (2), (3), (4)";
       assert.equal(await session.query(table), "");
@@ -51,7 +51,7 @@ for (const [engine, { operator, sleep, process }] of Object.entries(ENGINES))
     async function assertReleased(t: TestContext, id: number): Promise<void> {
       const start = Date.now();
       assert.ok(await isLocked(id), "the power cut must not close the connection");
-      const options = { seconds: 60, every: 1000 };
+      const options = { seconds: 60, intervalMs: 1000 };
       await until(
         `row ${id} to be unlocked`,
         () => isLocked(id),
@@ -64,7 +64,9 @@ for (const [engine, { operator, sleep, process }] of Object.entries(ENGINES))
     test("the kernel settings are applied without restarting the database", async () => {
       const server = cluster.servers[writer]!;
       const pid = await server.output(`pgrep -ox ${process}`);
-      assertDone(await cluster.push(writer, (text) => edit(text, "keepalive_time = 15", "keepalive_time = 7200")));
+      assertDone(
+        await cluster.push(writer, (text) => replaceOrThrow(text, "keepalive_time = 15", "keepalive_time = 7200")),
+      );
       assertDone(await cluster.push(writer));
       assert.equal(await server.output("sysctl -n net.ipv4.tcp_keepalive_time"), "15");
       assert.equal(await server.output(`pgrep -ox ${process}`), pid);

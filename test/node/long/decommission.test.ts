@@ -4,8 +4,8 @@ import { localRepositoryScript } from "../../../harness/packages";
 import { concurrentRequestsOf } from "../../../core/tiers/app/capacity";
 import { python } from "../../../core/tiers/app/python/python";
 import { until } from "../../../clients/poll";
-import { Application, PASSWORD, appFiles, assertDone } from "../harness/application";
-import { bootDatabases, databaseFiles, databaseSecrets, HOSTS, letFound } from "../harness/databases";
+import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application";
+import { bootDatabases, databaseFiles, databaseSecrets, DATABASE_OCTETS, allowBootstrap } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
@@ -14,24 +14,24 @@ import { Site } from "../harness/site";
 let site: Site;
 let databases: Machine[];
 let app: Machine;
-let application: Application;
+let application: DatabaseClientApp;
 
 before(async () => {
   site = Site.open();
   databases = await bootDatabases(site);
-  application = await Application.boot(site);
+  application = await DatabaseClientApp.boot(site);
   app = application.machine;
-  await letFound(databases[0]!);
+  await allowBootstrap(databases[0]!);
   for (const [index, machine] of databases.entries()) {
     assertDone(await machine.push("database", "secrets", databaseSecrets(PASSWORD)));
-    assertDone(await machine.push("database", "files", databaseFiles(HOSTS[index]!)));
+    assertDone(await machine.push("database", "files", databaseFiles(DATABASE_OCTETS[index]!)));
   }
-  await application.serve();
+  await application.deploySample();
 });
 after(() => site.close());
 
-const status = (host: number): Promise<string> => application.status(host);
-const ask = (path: string): Promise<string> => application.ask(path);
+const status = (host: number): Promise<string> => application.fetchNodeStatus(host);
+const requestFromApp = (path: string): Promise<string> => application.ask(path);
 
 test("a database node leaves service only while its peers are synced, and the next push returns it to service", async () => {
   const [db1, db2] = databases as [Machine, Machine];
@@ -94,7 +94,7 @@ touch /run/busy; while [ -e /run/busy ]; do sleep 0.1; done`;
     () => peer.run("test -e /run/busy"),
     ({ code }) => code === 0,
   );
-  const answers = await Promise.all(Array.from({ length: 20 }, () => ask("/healthz").catch(String)));
+  const answers = await Promise.all(Array.from({ length: 20 }, () => requestFromApp("/healthz").catch(String)));
   await peer.output("rm /run/busy");
   await busy;
   for (const answer of answers) assert.match(answer, /200$/);
@@ -110,7 +110,7 @@ printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; timeout 10 cat <&3`;
     () => peer.run("test -e /run/opened"),
     ({ code }) => code === 0,
   );
-  const farewell = app.run("/opt/ha-cluster/farewell.sh app-server");
+  const draining = app.run("/opt/ha-cluster/farewell.sh app-server");
   await until(
     "a new connection is refused",
     () => peer.run("bash -c 'exec 3<>/dev/tcp/198.51.100.221/8000'"),
@@ -119,10 +119,10 @@ printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; timeout 10 cat <&3`;
   assert.equal(await app.output("systemctl is-active app"), "active");
   await peer.output("touch /run/ask");
   assert.match((await held).stdout, /200 OK.*"server":"app1"/s);
-  assert.match(assertDone(await farewell).stdout, /out of service and safe to stop/);
+  assert.match(assertDone(await draining).stdout, /out of service and safe to stop/);
   assert.equal(await app.output("systemctl is-active app || :"), "inactive");
-  assert.match(assertDone(await app.push("app-server", "files", appFiles())).stdout, /back in service/);
-  assert.match(await ask("/healthz"), /200$/);
+  assert.match(assertDone(await app.push("app-server", "files", appFixtureBundle())).stdout, /back in service/);
+  assert.match(await requestFromApp("/healthz"), /200$/);
   assert.equal(await app.output("nft list tables | grep leaving || :"), "");
 });
 
@@ -169,6 +169,6 @@ test("an application server is drained, updated and returned to service", async 
   const done = assertDone(await app.patch("app-server", "run", "needed"));
   assert.match(done.stdout, /out of service and safe to stop.*updated.*app: healthy.*back in service/s);
   assert.match(await app.output("dpkg-query -W -f='${Version}' gunicorn"), /\+next$/);
-  assert.match(await ask("/healthz"), /200$/);
+  assert.match(await requestFromApp("/healthz"), /200$/);
   assert.equal((await app.patch("app-server", "serves")).code, 0);
 });

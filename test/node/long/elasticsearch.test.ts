@@ -1,27 +1,33 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { askElasticsearch } from "../../vendors/queries";
+import { queryElasticsearch } from "../../vendors/queries";
 import { storeFaults } from "../harness/store-faults";
-import { vendored } from "../harness/vendored";
+import { setUpVendorStore } from "../harness/vendor-stores";
 
 /** `downAfter` is long because three Elasticsearch nodes start on two cores. */
-const { store, isKept } = vendored("elasticsearch", { downAfter: 10_000 });
-const ask = (request: string, body?: object, version?: number) =>
-  askElasticsearch(store().client, request, body, version);
-const kept = async (version?: number) =>
-  (await ask("GET /things/_search?q=is:kept", undefined, version)).includes('"_id":"first"');
+const { store, testMaintenance } = setUpVendorStore("elasticsearch", { downAfter: 10_000 });
+const sendRequest = (request: string, body?: object, version?: number) =>
+  queryElasticsearch(store().runAsClient, request, body, version);
+const hasTestDocument = async (version?: number) =>
+  (await sendRequest("GET /things/_search?q=is:kept", undefined, version)).includes('"_id":"first"');
 const warnings = async () =>
   (await Promise.all(store().servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")))).join("");
 
 test("the application can access only indices, anonymous clients are rejected, and the heap is at most half of the memory", async () => {
-  await store().writer();
-  assert.match(await ask("PUT /things/_doc/first?refresh=true&wait_for_active_shards=2", { is: "kept" }), /201$/);
-  assert.ok(await kept());
-  assert.match(await ask("PUT /_cluster/settings", { persistent: { "cluster.blocks.read_only": true } }), /403$/);
-  assert.match(await ask("POST /_cluster/voting_config_exclusions?node_names=nobody"), /403$/);
+  await store().waitForWriter();
+  assert.match(
+    await sendRequest("PUT /things/_doc/first?refresh=true&wait_for_active_shards=2", { is: "kept" }),
+    /201$/,
+  );
+  assert.ok(await hasTestDocument());
+  assert.match(
+    await sendRequest("PUT /_cluster/settings", { persistent: { "cluster.blocks.read_only": true } }),
+    /403$/,
+  );
+  assert.match(await sendRequest("POST /_cluster/voting_config_exclusions?node_names=nobody"), /403$/);
   for (const path of ["things/_search", "_cat/indices", "_cluster/state"])
-    assert.match(await store().client(`curl -s $ELASTICSEARCH_HOST:9200/${path}`), /"status":401/);
-  const heaps = (await ask("GET /_cat/nodes?h=heap.max&bytes=mb")).split(/\s+/).slice(0, -1).map(Number);
+    assert.match(await store().runAsClient(`curl -s $ELASTICSEARCH_HOST:9200/${path}`), /"status":401/);
+  const heaps = (await sendRequest("GET /_cat/nodes?h=heap.max&bytes=mb")).split(/\s+/).slice(0, -1).map(Number);
   assert.deepEqual(
     heaps.map((each) => each <= 512),
     [true, true, true],
@@ -34,22 +40,22 @@ test("the application can access only indices, anonymous clients are rejected, a
 });
 
 test("a manual change to the application's account is detected, and a push reverts it", async () => {
-  await store().assertAccountMended(
+  await store().assertAccountRepaired(
     ["users", "users_roles", "roles.yml"].map(
       (file) => (server) => server.output(`sed -i s/^app/other/ /run/elasticsearch/${file}`),
     ),
   );
-  assert.ok(await kept());
+  assert.ok(await hasTestDocument());
 });
 
 test("an index without a replica causes a warning, and its server refuses to stop", async () => {
   assert.doesNotMatch(await warnings(), /index/);
-  assert.match(await ask("PUT /lonely", { settings: { number_of_replicas: 0 } }), /200$/);
+  assert.match(await sendRequest("PUT /lonely", { settings: { number_of_replicas: 0 } }), /200$/);
   assert.match(await warnings(), /the index lonely has only one copy of a shard => set its number_of_replicas to 1/);
-  const holder = await ask("GET /_cat/shards/lonely?h=ip");
+  const holder = await sendRequest("GET /_cat/shards/lonely?h=ip");
   const server = store().servers.find((_, at) => holder.includes(store().address(at)))!;
   assert.match((await server.run("/opt/ha-cluster/farewell.sh store")).stderr, /lonely: the index has no replica/);
-  assert.match(await ask("DELETE /lonely"), /200$/);
+  assert.match(await sendRequest("DELETE /lonely"), /200$/);
 });
 
 test("a rollback keeps a newer version that has already started, and a later downgrade is refused", async () => {
@@ -68,12 +74,12 @@ test("a rollback keeps a newer version that has already started, and a later dow
   store().keys = good;
 });
 
-isKept(kept);
+testMaintenance(hasTestDocument);
 
 /** In a two-node cluster the master is always a voter, and may be the only one. */
-async function master(): Promise<number> {
-  await store().writer();
-  return Number((await ask("GET /_cat/master?h=ip")).includes(store().address(1)));
+async function findMaster(): Promise<number> {
+  await store().waitForWriter();
+  return Number((await sendRequest("GET /_cat/master?h=ip")).includes(store().address(1)));
 }
 
-storeFaults(store, "the master", master).survivesAsTwo(kept);
+storeFaults(store, "the master", findMaster).testTwoDatacenters(hasTestDocument);

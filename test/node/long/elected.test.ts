@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
-import { lostWrites } from "../../monitors/writes";
+import { countLostWrites } from "../../monitors/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
-import { Redis } from "../harness/redis";
-import { must } from "../harness/shell";
+import { RedisCluster } from "../harness/redis";
+import { runSyncOrThrow } from "../harness/shell";
 import { Site } from "../harness/site";
 
 /*
@@ -17,79 +17,79 @@ import { Site } from "../harness/site";
 const { unit } = CONNECTIVITY_MONITOR;
 
 let site: Site;
-let redis: Redis;
+let redis: RedisCluster;
 
 before(async () => {
   site = Site.open();
-  redis = await Redis.build(site, { downAfter: 3000 });
+  redis = await RedisCluster.build(site, { downAfter: 3000 });
 });
-afterEach(() => uncut());
+afterEach(() => healPartitions());
 after(() => site.close());
 
 const balancer = (): string => redis.planned.loadBalancers.at(-1)!.internal;
-const cut = (server: Machine, from = balancer()) => server.output(`ip route add blackhole ${from}`);
-const uncut = () => Promise.all(redis.servers.map((each) => each.output("ip route flush type blackhole")));
+const partitionFrom = (server: Machine, from = balancer()) => server.output(`ip route add blackhole ${from}`);
+const healPartitions = () => Promise.all(redis.servers.map((each) => each.output("ip route flush type blackhole")));
 const pids = () => Promise.all(redis.servers.map((each) => each.output("systemctl show -p MainPID redis-server")));
 
 /** Returns the three servers, with the writer first. */
 async function servers(): Promise<[Machine, Machine, Machine]> {
-  const at = await redis.writer();
+  const at = await redis.waitForWriter();
   return [redis.servers[at]!, ...redis.servers.toSpliced(at, 1)] as [Machine, Machine, Machine];
 }
 
 /** Returns a function that waits until the monitor's log, from now on, matches a pattern. */
-async function listenTo(server: Machine): Promise<(words: RegExp) => Promise<unknown>> {
+async function watchMonitorLog(server: Machine): Promise<(words: RegExp) => Promise<unknown>> {
   const since = await server.output("date +%s.%6N");
   const said = () => server.output(`journalctl -q -o cat -u ${unit} --since @${since}`);
   return (words) => until(String(words), said, (text) => words.test(text), { seconds: 40 });
 }
 
 /** Waits for about 40 ping rounds; the monitor acts after 15. Each round is one voluntary context switch. */
-async function rounds(server: Machine): Promise<void> {
+async function waitForPingRounds(server: Machine): Promise<void> {
   const status = `/proc/$(systemctl show -p MainPID --value ${unit})/status`;
   const count = async () => Number(await server.output(`awk '/^voluntary_ctxt/ { print $2 }' ${status}`));
   const first = await count();
   await until("40 ping rounds of the monitor", count, (now) => now > first + 40, { seconds: 60 });
 }
 
-async function nothingMoves(meanwhile: (...all: [Machine, Machine, Machine]) => Promise<unknown>): Promise<void> {
+async function assertNoFailover(meanwhile: (...all: [Machine, Machine, Machine]) => Promise<unknown>): Promise<void> {
   const [all, running] = [await servers(), await pids()];
   await meanwhile(...all);
-  await rounds(all[0]);
-  await uncut();
-  assert.equal(redis.servers[await redis.writer()], all[0]);
+  await waitForPingRounds(all[0]);
+  await healPartitions();
+  assert.equal(redis.servers[await redis.waitForWriter()], all[0]);
   assert.deepEqual(await pids(), running);
 }
 
 test("the writer does not step down if a replica is also partitioned from the load balancer", () =>
-  nothingMoves(async (writer, other) => {
-    await cut(other);
-    await cut(writer);
-    await rounds(writer);
+  assertNoFailover(async (writer, other) => {
+    await partitionFrom(other);
+    await partitionFrom(writer);
+    await waitForPingRounds(writer);
     await writer.output("ip route flush type blackhole");
   }));
 
 test("the writer does not step down while no load balancer holds the VIP", () =>
-  nothingMoves(async (writer) => {
+  assertNoFailover(async (writer) => {
     const vip = (how: string) => redis.balancer.output(`ip address ${how} ${redis.planned.internal.vip}/32 dev eth0`);
     await vip("del");
     await Promise.all(redis.servers.map((each) => each.output("ip neighbour flush all")));
-    await rounds(writer).finally(() => vip("add"));
+    await waitForPingRounds(writer).finally(() => vip("add"));
   }));
 
 test("the writer does not step down if only its monitor was paused", () =>
-  nothingMoves(async (writer, other) => {
+  assertNoFailover(async (writer, other) => {
     await writer.output(`systemctl kill -s STOP ${unit}`);
-    await rounds(other).finally(() => writer.output(`systemctl kill -s CONT ${unit}`));
+    await waitForPingRounds(other).finally(() => writer.output(`systemctl kill -s CONT ${unit}`));
   }));
 
 test("a replica logs the start and the end of a partition from the load balancer", () =>
-  nothingMoves(async (_, other) => {
-    const says = await listenTo(other);
-    await cut(other);
-    await says(/this machine does not/);
-    await uncut();
-    await says(/reaches the load balancer again/);
+  assertNoFailover(async (_, other) => {
+    const waitForLog = await watchMonitorLog(other);
+    await partitionFrom(other);
+    await waitForLog(/this machine does not/);
+    await healPartitions();
+    await waitForLog(/reaches the load balancer again/);
   }));
 
 for (const [what, whose, begin, end, words] of [
@@ -104,15 +104,15 @@ for (const [what, whose, begin, end, words] of [
 ] as const)
   test(`a partitioned writer waits while ${what}, and then hands over`, async (t) => {
     const all = await servers();
-    const says = await listenTo(all[0]);
-    const lost = await lostWrites(t, "redis", redis.client, async () => {
+    const waitForLog = await watchMonitorLog(all[0]);
+    const lost = await countLostWrites(t, "redis", redis.runAsClient, async () => {
       await all[whose].output(begin);
-      await cut(all[0]);
-      await says(words).finally(() => all[whose].output(`systemctl ${end}`));
-      await says(/is the writer now/);
+      await partitionFrom(all[0]);
+      await waitForLog(words).finally(() => all[whose].output(`systemctl ${end}`));
+      await waitForLog(/is the writer now/);
     });
     assert.equal(lost, 0);
-    assert.notEqual(redis.servers[await redis.writer()], all[0]);
+    assert.notEqual(redis.servers[await redis.waitForWriter()], all[0]);
   });
 
 test("a writer that cannot reach a standby load balancer hands over only when that load balancer takes the VIP", async (t) => {
@@ -120,39 +120,39 @@ test("a writer that cannot reach a standby load balancer hands over only when th
   const next = site.addNamespace("lb2", ["internal"]);
   const vip = async (here: string, there: string, told: Machine[]): Promise<void> => {
     await redis.balancer.output(`ip address ${here} ${internal.vip}/32 dev eth0`);
-    must("ip", "-n", next, "address", there, `${internal.vip}/32`, "dev", "eth0");
+    runSyncOrThrow("ip", "-n", next, "address", there, `${internal.vip}/32`, "dev", "eth0");
     for (const each of told) await each.output(`ip neighbour flush ${internal.vip}`);
   };
-  must("ip", "-n", next, "address", "add", `${loadBalancers[0]!.internal}/26`, "dev", "eth0");
-  await nothingMoves((writer) => cut(writer, loadBalancers[0]!.internal));
+  runSyncOrThrow("ip", "-n", next, "address", "add", `${loadBalancers[0]!.internal}/26`, "dev", "eth0");
+  await assertNoFailover((writer) => partitionFrom(writer, loadBalancers[0]!.internal));
 
   const [writer, ...others] = await servers();
-  const says = await listenTo(writer);
+  const waitForLog = await watchMonitorLog(writer);
   // A permanent ARP entry keeps the writer from learning that the VIP has moved.
   await writer.output(`ip neighbour change ${internal.vip} dev eth0 nud permanent`);
-  await cut(writer, loadBalancers[0]!.internal);
+  await partitionFrom(writer, loadBalancers[0]!.internal);
   t.after(async () => {
     await vip("add", "del", others);
     await writer.output(`ip neighbour del ${internal.vip} dev eth0`);
   });
   await vip("del", "add", others);
-  await says(/is the writer now/);
+  await waitForLog(/is the writer now/);
 });
 
 test("a push starts a stopped monitor, and the monitor restarts when its script is replaced", () =>
-  nothingMoves(async (writer) => {
+  assertNoFailover(async (writer) => {
     const pid = () => writer.output(`systemctl show -p MainPID --value ${unit}`);
     await writer.output(`systemctl stop ${unit}`);
     assert.match(assertDone(await redis.push(redis.servers.indexOf(writer))).stdout, /configuration reapplied/);
-    await rounds(writer);
+    await waitForPingRounds(writer);
     const first = await pid();
     await writer.output("cd /opt/ha-cluster && cp -a elected-watch.pl new && mv new elected-watch.pl");
     await until("a new monitor process", pid, (now) => now !== first && now !== "0");
   }));
 
 test("in a two-node store, a partitioned writer hands over to the other node", async (t) => {
-  await redis.becomeTwo();
+  await redis.shrinkToTwoDatacenters();
   const [writer] = await servers();
-  assert.equal(await lostWrites(t, "redis", redis.client, () => cut(writer)), 0);
-  assert.notEqual(redis.servers[await redis.writer()], writer);
+  assert.equal(await countLostWrites(t, "redis", redis.runAsClient, () => partitionFrom(writer)), 0);
+  assert.notEqual(redis.servers[await redis.waitForWriter()], writer);
 });

@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
-import { Hosts, hostsPlan, INTERNAL_VIP, VIP } from "../harness/hosts";
-import { noteFootprint } from "../harness/footprint";
+import { ExistingHosts, planExistingHosts, INTERNAL_VIP, VIP } from "../harness/hosts";
+import { snapshotHosts } from "../harness/footprint";
 import { bareImage } from "../harness/image";
-import { Client } from "../harness/load-balancers";
+import { ExternalClient } from "../harness/load-balancers";
 import { Site } from "../harness/site";
 
-const planned = hostsPlan(false);
+const planned = planExistingHosts(false);
 /** Two of the three load balancers are enough for this test. */
 const nodes = planned.loadBalancers.slice(0, 2);
 
 let site: Site;
-let client: Client;
-let hosts: Hosts;
-let assertAsFound: () => Promise<void>;
+let client: ExternalClient;
+let hosts: ExistingHosts;
+let assertOriginalState: () => Promise<void>;
 
 before(async () => {
   site = Site.open();
   site.image = await bareImage();
-  client = Client.on(site);
-  hosts = await Hosts.boot(site, [2, 3]);
-  assertAsFound = await noteFootprint(hosts.all);
+  client = ExternalClient.create(site);
+  hosts = await ExistingHosts.boot(site, [2, 3]);
+  assertOriginalState = await snapshotHosts(hosts.all);
 });
 after(() => site.close());
 
@@ -30,7 +30,7 @@ test("a bare host is adopted as a load balancer, and releasing it restores its o
     const said = await hosts.push(planned, node);
     assert.match(said, /installed keepalived haproxy/);
     assert.match(said, /taken over: /);
-    await hosts.oneHolder(VIP.ipv4, INTERNAL_VIP);
+    await hosts.waitForSingleHolder(VIP.ipv4, INTERNAL_VIP);
   }
   await until(
     "the VIP to answer",
@@ -44,5 +44,5 @@ test("a bare host is adopted as a load balancer, and releasing it restores its o
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  await assertAsFound();
+  await assertOriginalState();
 });

@@ -4,23 +4,30 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../../clients/poll";
-import { App } from "../harness/app";
-import { type Talk, talk } from "../harness/handovers";
-import { Client, assertDone, certificate, secretsWith, untilMaster, vips } from "../harness/load-balancers";
+import { SlowAppServer } from "../harness/app";
+import { type EchoStream, startEchoStream } from "../harness/handovers";
+import {
+  ExternalClient,
+  assertDone,
+  generateCertificate,
+  balancerSecretsBundle,
+  untilMaster,
+  listHeldVips,
+} from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { EXTERNAL, RENDERED_APP, RENDERED_VIPS, rendered } from "../harness/rendered";
-import { must, run } from "../harness/shell";
+import { EXTERNAL, RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "../harness/rendered";
+import { runSyncOrThrow, run } from "../harness/shell";
 import { Site } from "../harness/site";
 
 const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
-const OWN = ["203.0.113.43", "2001:db8:40:b::1"];
+const BALANCER_ADDRESSES = ["203.0.113.43", "2001:db8:40:b::1"];
 const OPERATOR = ["203.0.113.58", "2001:db8:40::90"];
-const BEHIND = "198.51.100.240";
+const INTERNAL_SERVER = "198.51.100.240";
 /** A source without SSH access. It is also the gateway that check-network.sh pings to detect a partition. */
-const STRANGER = "203.0.113.62";
+const UNAUTHORIZED_SOURCE = "203.0.113.62";
 
 /** Returns the start of the SSH banner, or an empty string if none arrives. */
-async function greeting(namespace: string, address: string, from = ""): Promise<string> {
+async function readSshBanner(namespace: string, address: string, from = ""): Promise<string> {
   const script = `import socket; print(socket.create_connection(("${address}", 22), 5, ${from && `("${from}", 0)`}).recv(7).decode())`;
   return (await run(["ip", "netns", "exec", namespace, "python3", "-c", script])).stdout.trim();
 }
@@ -28,31 +35,41 @@ async function greeting(namespace: string, address: string, from = ""): Promise<
 describe("an active load balancer with a full conntrack table", () => {
   let site: Site;
   let lb1: Machine, lb2: Machine;
-  let client: Client;
-  let app: App;
+  let client: ExternalClient;
+  let app: SlowAppServer;
   let filler: ChildProcess | undefined;
-  let held: Talk[] = [];
+  let held: EchoStream[] = [];
 
   before(async () => {
     site = Site.open();
-    client = Client.on(site);
-    must("ip", "-n", `${site.name}-client`, "address", "add", `${STRANGER}/27`, "dev", "eth0");
-    must("ip", "-n", `${site.name}-client`, "address", "add", `${EXTERNAL.ipv6.gateway}/48`, "dev", "eth0", "nodad");
-    app = await App.on(site, RENDERED_APP);
+    client = ExternalClient.create(site);
+    runSyncOrThrow("ip", "-n", `${site.name}-client`, "address", "add", `${UNAUTHORIZED_SOURCE}/27`, "dev", "eth0");
+    runSyncOrThrow(
+      "ip",
+      "-n",
+      `${site.name}-client`,
+      "address",
+      "add",
+      `${EXTERNAL.ipv6.gateway}/48`,
+      "dev",
+      "eth0",
+      "nodad",
+    );
+    app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS);
     const boot = (name: string) => site.boot(name, ["external", "internal"]);
     [lb1, lb2] = await Promise.all([boot("lb1"), boot("lb2")]);
     const behind = await site.boot("app1", ["internal"]);
-    await behind.output(`ip address add ${BEHIND}/26 dev eth0`);
+    await behind.output(`ip address add ${INTERNAL_SERVER}/26 dev eth0`);
     for (const each of [lb1, behind])
       await each.output("ssh-keygen -qA && systemctl reset-failed ssh && systemctl start ssh");
-    const secrets = secretsWith(await certificate(lb1, "www"));
-    const files = rendered({ ssh: { allowedFrom: [`${OPERATOR[0]!}/32`, `${OPERATOR[1]!}/128`] } });
+    const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
+    const files = renderBalancerBundles({ ssh: { allowedFrom: [`${OPERATOR[0]!}/32`, `${OPERATOR[1]!}/128`] } });
     for (const [index, machine] of [lb1, lb2].entries()) {
       assertDone(await machine.push("load-balancer", "secrets", secrets));
       assertDone(await machine.push("load-balancer", "files", files[index]!));
       await untilMaster(lb1, RENDERED_VIPS);
     }
-    held = HOSTS.map((host) => talk(host, (...command) => client.inside(...command)));
+    held = HOSTS.map((host) => startEchoStream(host, (...command) => client.wrapCommand(...command)));
     await untilReceived(1);
     const fill = ["netns", "exec", lb1.namespace, "python3", join(__dirname, "..", "harness", "fill-table.py")];
     filler = spawn("ip", fill, { stdio: ["pipe", "pipe", "inherit"] });
@@ -92,15 +109,18 @@ describe("an active load balancer with a full conntrack table", () => {
 
   test("still allows SSH from operators only, and onward to internal servers", async () => {
     const outside = `${site.name}-client`;
-    for (const [index, address] of OWN.entries())
-      assert.equal(await greeting(outside, address, OPERATOR[index]), "SSH-2.0", address);
-    assert.equal(await greeting(lb1.namespace, BEHIND), "SSH-2.0");
-    assert.equal(await greeting(outside, OWN[0]!, STRANGER), "");
+    for (const [index, address] of BALANCER_ADDRESSES.entries())
+      assert.equal(await readSshBanner(outside, address, OPERATOR[index]), "SSH-2.0", address);
+    assert.equal(await readSshBanner(lb1.namespace, INTERNAL_SERVER), "SSH-2.0");
+    assert.equal(await readSshBanner(outside, BALANCER_ADDRESSES[0]!, UNAUTHORIZED_SOURCE), "");
   });
 
   test("keeps the VIPs", async () => {
     for (let round = 0; round < 4; round++) assertDone(await lb1.run("/opt/ha-cluster/check-network.sh"));
-    assert.deepEqual([await vips(lb1, RENDERED_VIPS), await vips(lb2, RENDERED_VIPS)], [RENDERED_VIPS, []]);
+    assert.deepEqual(
+      [await listHeldVips(lb1, RENDERED_VIPS), await listHeldVips(lb2, RENDERED_VIPS)],
+      [RENDERED_VIPS, []],
+    );
   });
 
   test("can hand over, after which new clients are served and open connections continue", async () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { idIn, World } from "../backups/backupSite";
+import { parseBackupId, BackupSite } from "../backups/backupSite";
 import { assertDone, mainPid } from "../harness/databases";
 import { Site } from "../harness/site";
 
 let site: Site;
-let world: World;
+let world: BackupSite;
 let backup: string;
 /** Positions of the writer and of another node. */
 let writer: number;
@@ -13,10 +13,10 @@ let other: number;
 
 before(async () => {
   site = Site.open();
-  world = new World(site, "galera");
+  world = new BackupSite(site, "galera");
   world.cluster.keys = { enforceInnodb: false };
   await world.build();
-  writer = await world.cluster.writer();
+  writer = await world.cluster.waitForWriter();
   other = (writer + 1) % 3;
 });
 after(() => site.close());
@@ -42,26 +42,26 @@ async function enforce(enforceInnodb: boolean): Promise<void> {
 }
 
 test("without enforcement, the rows of a MyISAM table stay on the writer, and verify reports it", async () => {
-  const created = await world.ask(`
+  const created = await world.query(`
 CREATE TABLE posts (id INT AUTO_INCREMENT PRIMARY KEY, n INT, twice INT AS (n * 2)) ENGINE=MyISAM ROW_FORMAT=FIXED;
 CREATE TABLE log (id INT PRIMARY KEY);
 INSERT INTO posts (n) SELECT seq FROM seq_1_to_1000;
 CREATE VIEW total AS SELECT COUNT(*), SUM(twice) FROM posts;
 CREATE TRIGGER logged AFTER INSERT ON posts FOR EACH ROW INSERT INTO log VALUES (NEW.id);`);
   assert.equal(created, "");
-  const states = await Promise.all([writer, other].map((at) => world.cluster.state(at)));
+  const states = await Promise.all([writer, other].map((at) => world.cluster.readStatus(at)));
   assert.deepEqual(
     states.map(({ unreplicated }) => unreplicated?.map(({ name, rows }) => `${name} ${rows}`)),
     [["app.posts 1000"], ["app.posts 0"]],
   );
-  await world.wants();
+  await world.configureBackup();
   assertDone(await world.push());
-  backup = idIn(await world.cluster.servers[writer]!.output("/opt/ha-cluster/backup.sh now"));
+  backup = parseBackupId(await world.cluster.servers[writer]!.output("/opt/ha-cluster/backup.sh now"));
 });
 
 test("enforcement starts without a restart, and no node creates a table with another engine", async () => {
   await enforce(true);
-  assert.equal(await world.ask("INSERT INTO log VALUES (0); DELETE FROM log"), "");
+  assert.equal(await world.query("INSERT INTO log VALUES (0); DELETE FROM log"), "");
   for (const statement of [
     "CREATE TABLE t (i INT) ENGINE=MyISAM",
     "SET sql_mode = ''; CREATE TABLE t (i INT) ENGINE=Aria",
@@ -69,29 +69,29 @@ test("enforcement starts without a restart, and no node creates a table with ano
     "CREATE TABLE t LIKE posts",
     "ALTER TABLE log ENGINE=MyISAM",
   ])
-    assert.match(await world.ask(statement), /ERROR 1290/, statement);
+    assert.match(await world.query(statement), /ERROR 1290/, statement);
   await assertOnAllNodes(ENGINES, "log:InnoDB,posts:MyISAM");
-  assert.equal(await world.ask("CREATE TEMPORARY TABLE t SELECT id FROM posts; SELECT COUNT(*) FROM t"), "1000");
+  assert.equal(await world.query("CREATE TEMPORARY TABLE t SELECT id FROM posts; SELECT COUNT(*) FROM t"), "1000");
 });
 
 test("the conversion that verify suggests brings the rows to all nodes, and keeps views and triggers", async () => {
-  const { fix } = (await world.cluster.state(writer)).unreplicated![0]!;
+  const { fix } = (await world.cluster.readStatus(writer)).unreplicated![0]!;
   assert.match(await world.cluster.servers[writer]!.output(/sudo (.*) \(/.exec(fix)![1]!), /1000 rows/);
-  assert.equal(await world.ask("UPDATE posts SET n = 1; INSERT INTO posts (n) VALUES (1)"), "");
+  assert.equal(await world.query("UPDATE posts SET n = 1; INSERT INTO posts (n) VALUES (1)"), "");
   await assertOnAllNodes("SELECT * FROM total; SELECT COUNT(*) FROM log", "1001\t2002\n1");
   assert.equal(await sql(writer, "SELECT COUNT(*) FROM posts_unreplicated; DROP TABLE posts_unreplicated"), "1000");
   await assertOnAllNodes(ENGINES, "log:InnoDB,posts:InnoDB");
-  assert.equal((await world.cluster.state(writer)).unreplicated, undefined);
+  assert.equal((await world.cluster.readStatus(writer)).unreplicated, undefined);
 });
 
 test("a backup that has a MyISAM table is restored as InnoDB", async () => {
-  await world.restore(backup, { untried: false, discard: true });
+  await world.restore(backup, { skipTestRestore: false, discard: true });
   await assertOnAllNodes(`${ENGINES}; SELECT * FROM total`, "log:InnoDB,posts:InnoDB\n1000\t1001000");
 });
 
 test("a new node joins by state transfer, and mariadb-upgrade leaves the system tables as they are", async () => {
   world.cluster.servers[other]!.powerOff();
-  const node = await world.cluster.make(other);
+  const node = await world.cluster.createServer(other);
   assertDone(await world.cluster.push(other));
   assert.equal(await sql(other, "SELECT @@enforce_storage_engine, COUNT(*) FROM posts"), "InnoDB\t1000");
   const system = ENGINES.replace("'app'", "'mysql'");
@@ -102,6 +102,6 @@ test("a new node joins by state transfer, and mariadb-upgrade leaves the system 
 
 test("enforcement can be turned off without a restart", async () => {
   await enforce(false);
-  await world.serves();
-  assert.equal(await world.ask("CREATE TEMPORARY TABLE t (i INT) ENGINE=MEMORY"), "");
+  await world.waitUntilServing();
+  assert.equal(await world.query("CREATE TEMPORARY TABLE t (i INT) ENGINE=MEMORY"), "");
 });

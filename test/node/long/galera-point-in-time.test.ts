@@ -1,3 +1,3 @@
-import { moments } from "../backups/pointInTime";
+import { registerPointInTimeTests } from "../backups/pointInTime";
 
-moments("galera");
+registerPointInTimeTests("galera");

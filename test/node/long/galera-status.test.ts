@@ -3,52 +3,52 @@ import { after, before, test } from "node:test";
 import { readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { galera } from "../../../core/tiers/database/galera/galera";
 import { until } from "../../../clients/poll";
-import { ALL, faultsOf } from "../harness/database-faults";
-import { edit } from "../harness/bundles";
+import { ALL_NODES, databaseFaults } from "../harness/database-faults";
+import { replaceOrThrow } from "../harness/bundles";
 import { assertDone, mainPid } from "../harness/databases";
-import { RenderedDatabases } from "../harness/rendered-databases";
+import { TestDatabaseCluster } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 
 let site: Site;
-let cluster: RenderedDatabases;
+let cluster: TestDatabaseCluster;
 let writer: number;
 
 before(async () => {
   site = Site.open();
-  cluster = await new RenderedDatabases(site, "galera", { readPort: 3316 }).found();
-  writer = await cluster.writer();
+  cluster = await new TestDatabaseCluster(site, "galera", { readPort: 3316 }).bootstrap();
+  writer = await cluster.waitForWriter();
 });
 after(() => site.close());
 
-const { on } = faultsOf(() => cluster, "mariadb");
-const watcher = (): Promise<string> => on(writer, "pgrep -f '[g]alera-watch.pl' || :");
-const lines = async (script: string): Promise<string[]> => (await cluster.client(script)).split("\n");
+const { on } = databaseFaults(() => cluster, "mariadb");
+const readWatcherPid = (): Promise<string> => on(writer, "pgrep -f '[g]alera-watch.pl' || :");
+const lines = async (script: string): Promise<string[]> => (await cluster.runAsClient(script)).split("\n");
 
 /** Asserts that HAProxy marks no node as down during `work`. */
-async function unnoticed(work: () => Promise<unknown>): Promise<void> {
+async function assertNoNodeMarkedDown(work: () => Promise<unknown>): Promise<void> {
   const stat = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | cut -d , -f 1,2,23";
-  const before = await cluster.client(stat);
+  const before = await cluster.runAsClient(stat);
   await work();
-  assert.equal(await cluster.writer(), writer);
-  assert.equal(await cluster.client(stat), before);
+  assert.equal(await cluster.waitForWriter(), writer);
+  assert.equal(await cluster.runAsClient(stat), before);
 }
 
 test("upgrading from a per-request to a persistent status service marks no node down, and can be reverted", async () => {
-  const formerly = (text: string): string =>
+  const previousAddresses = (text: string): string =>
     [
       ["Service=galera-status@all.service\n", "Accept=yes\n"],
       ["Requires=galera-status.socket\n", ""],
       ["galera-status.sh %i\n", "galera-status.sh\nRuntimeMaxSec=10\n"],
-    ].reduce((all, [now, then]) => edit(all, now!, then!), text);
+    ].reduce((all, [now, then]) => replaceOrThrow(all, now!, then!), text);
   for (let round = 0; round < 3; round++) {
     // On a real cluster, the watcher is older than the old unit's RuntimeMaxSec of 10 s.
     const age = () => on(writer, "ps -o etimes= -p $(pgrep -f '[g]alera-watch.pl')");
     await until("galera-watch.pl to have run for 10 s", age, (seconds) => Number(seconds) > 10);
-    assertDone(await cluster.push(writer, formerly));
-    await until("galera-watch.pl to exit", watcher, (said) => said === "");
-    await cluster.writer();
-    await unnoticed(async () => assertDone(await cluster.push(writer)));
-    assert.match(await watcher(), /^\d+$/);
+    assertDone(await cluster.push(writer, previousAddresses));
+    await until("galera-watch.pl to exit", readWatcherPid, (said) => said === "");
+    await cluster.waitForWriter();
+    await assertNoNodeMarkedDown(async () => assertDone(await cluster.push(writer)));
+    assert.match(await readWatcherPid(), /^\d+$/);
   }
 });
 
@@ -57,10 +57,10 @@ test("galera-watch.pl restarts without downtime when it is updated or killed", a
     "cd /opt/ha-cluster && cp -a galera-watch.pl new && mv new galera-watch.pl",
     "pkill -KILL -f '[g]alera-watch.pl'",
   ])
-    await unnoticed(async () => {
-      const before = await watcher();
+    await assertNoNodeMarkedDown(async () => {
+      const before = await readWatcherPid();
       await on(writer, happens);
-      await until("a new galera-watch.pl process", watcher, (now) => now !== "" && now !== before);
+      await until("a new galera-watch.pl process", readWatcherPid, (now) => now !== "" && now !== before);
     });
 });
 
@@ -68,7 +68,7 @@ test("idle connections to the status port do not block health checks", async () 
   const mute = `import socket, sys
 held = [socket.create_connection(("${cluster.address(writer)}", 9200), 20) for _ in range(200)]
 assert all(each.recv(1) == b"" for each in held)`;
-  await unnoticed(() => cluster.client(`python3 -c '${mute}'`));
+  await assertNoNodeMarkedDown(() => cluster.runAsClient(`python3 -c '${mute}'`));
 });
 
 test("a push reverts a manually changed setting without a restart", async () => {
@@ -80,7 +80,7 @@ test("a push reverts a manually changed setting without a restart", async () => 
 });
 
 test("manual changes to the account are reported and reverted by a push, but a restore's account lock is kept", async () => {
-  const astray = async (): Promise<string | undefined> => {
+  const findDrift = async (): Promise<string | undefined> => {
     const { stdout } = assertDone(
       await cluster.servers[0]!.run("sh -s", readScript(onDemandScriptPath("galera", "inspect.sh"))),
     );
@@ -88,26 +88,26 @@ test("manual changes to the account are reported and reverted by a push, but a r
       .trim()
       .split("\n")
       .map((line) => [line.split(" ")[0]!, line.split(" ").slice(1).join(" ")] as const);
-    return galera.parseStatus(new Map(pairs))!.astray[0]?.found;
+    return galera.parseStatus(new Map(pairs))!.drift[0]?.found;
   };
   const logsIn = () =>
-    cluster.client("MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -u app app -e 'SELECT 1' 2>&1 || :");
+    cluster.runAsClient("MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -u app app -e 'SELECT 1' 2>&1 || :");
   for (const [statement, found] of [
     ["ALTER USER app IDENTIFIED BY 'by hand'", "app has a different password"],
     ["REVOKE INSERT ON app.* FROM app", "app lacks privileges on app"],
     ["DROP USER app", "there is no user app"],
   ]) {
     await on(0, `mariadb -e "${statement!}"`);
-    assert.equal(await astray(), found);
+    assert.equal(await findDrift(), found);
     assertDone(await cluster.push(0));
-    assert.equal(await astray(), undefined);
+    assert.equal(await findDrift(), undefined);
     await until("the application to log in", logsIn, (said) => said === "1");
   }
   await on(0, "mv /opt/ha-cluster/galera.sh /root/");
-  assert.equal(await astray(), undefined, "the inspection must still work when an installed script is missing");
+  assert.equal(await findDrift(), undefined, "the inspection must still work when an installed script is missing");
   await on(0, "mv /root/galera.sh /opt/ha-cluster/");
   await on(0, "mariadb -e 'ALTER USER app ACCOUNT LOCK'");
-  assert.equal(await astray(), undefined);
+  assert.equal(await findDrift(), undefined);
   assert.match(assertDone(await cluster.push(0)).stdout, /nothing to change/);
   await on(0, "mariadb -e 'ALTER USER app ACCOUNT UNLOCK'");
 });
@@ -119,12 +119,12 @@ test("reads are spread over all synced nodes, and the writer is not the donor wh
   const addresses = (places: number[]): string[] => places.map((at) => cluster.address(at)).sort();
   const gave = () => on(writer, "journalctl -q -o cat -u mariadb | grep -c 'Shifting SYNCED -> DONOR' || :");
   const before = await gave();
-  assert.deepEqual(await readers(), addresses(ALL));
-  for (const at of ALL.filter((each) => each !== writer)) {
+  assert.deepEqual(await readers(), addresses(ALL_NODES));
+  for (const at of ALL_NODES.filter((each) => each !== writer)) {
     await on(at, "/opt/ha-cluster/farewell.sh database && rm /var/lib/mysql/grastate.dat");
-    assert.deepEqual(await readers(), addresses(ALL.filter((each) => each !== at)));
+    assert.deepEqual(await readers(), addresses(ALL_NODES.filter((each) => each !== at)));
     assertDone(await cluster.push(at));
-    await cluster.writer();
+    await cluster.waitForWriter();
   }
   assert.equal(await gave(), before);
 });

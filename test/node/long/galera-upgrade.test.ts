@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, after, before, test, type TestContext } from "node:test";
 import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { createPointInTimeBackup } from "../../../operations/backup/pointInTime";
-import { moment } from "../../support/nextSecond";
-import { lostWrites } from "../../monitors/writes";
-import { idIn, World } from "../backups/backupSite";
-import { ALL, faultsOf } from "../harness/database-faults";
+import { waitForNextSecond } from "../../support/nextSecond";
+import { countLostWrites } from "../../monitors/writes";
+import { parseBackupId, BackupSite } from "../backups/backupSite";
+import { ALL_NODES, databaseFaults } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { buildImage } from "../harness/image";
 import { Site } from "../harness/site";
@@ -16,31 +16,31 @@ const [OLD, NEW] = ["debian-12", "debian-13"];
 for (const tls of ["used", "none"])
   describe(`upgrading Galera to Debian 13, tls: ${tls}`, () => {
     let site: Site;
-    let world: World;
-    let whole: string;
+    let world: BackupSite;
+    let originalData: string;
     let backup: string;
-    const { on, powerOff, common, lostBy } = faultsOf(() => world.cluster, "mariadb");
-    const onAll = (sql: string) => Promise.all(ALL.map((at) => on(at, `mariadb -N app -e "${sql}"`)));
-    const everything = () => world.serves().then(() => world.ask(world.dialect.everything));
-    const now = async () => runBackupCommand(requireNodeWithRole("taker", await world.nodes()), "now");
+    const { on, powerOff, common, lostBy } = databaseFaults(() => world.cluster, "mariadb");
+    const onAll = (sql: string) => Promise.all(ALL_NODES.map((at) => on(at, `mariadb -N app -e "${sql}"`)));
+    const everything = () => world.waitUntilServing().then(() => world.query(world.dialect.selectAll));
+    const takeBackup = async () => runBackupCommand(requireNodeWithRole("taker", await world.nodes()), "now");
 
-    async function leaves(at: number): Promise<void> {
+    async function decommissionNode(at: number): Promise<void> {
       await on(at, "/opt/ha-cluster/farewell.sh database");
       powerOff(at);
     }
 
-    async function comes(at: number, image: string) {
+    async function createNode(at: number, image: string) {
       site.image = image;
-      await world.cluster.make(at);
+      await world.cluster.createServer(at);
       return world.push([at]);
     }
 
     async function replace(t: TestContext, at: number, image: string): Promise<string> {
       let said = "";
-      const lost = await lostWrites(t, "galera", world.cluster.client, async () => {
-        await leaves(at);
-        said = assertDone(await comes(at, image)).stdout;
-        await world.serves();
+      const lost = await countLostWrites(t, "galera", world.cluster.runAsClient, async () => {
+        await decommissionNode(at);
+        said = assertDone(await createNode(at, image)).stdout;
+        await world.waitUntilServing();
       });
       assert.equal(lost, 0);
       return said;
@@ -49,16 +49,16 @@ for (const tls of ["used", "none"])
     before(async () => {
       await buildImage(NEW);
       site = Site.open();
-      world = new World(site, "galera");
+      world = new BackupSite(site, "galera");
       world.cluster.keys = { tls };
-      world.has(["blog"], { author: { writes: ["blog"] } });
+      world.configureUsers(["blog"], { author: { writes: ["blog"] } });
       await world.build();
-      await world.wants({ logDays: 1 });
+      await world.configureBackup({ logDays: 1 });
       assertDone(await world.push());
-      await world.serves();
-      assert.equal(await world.ask(world.dialect.schema), "");
-      whole = await everything();
-      backup = idIn(await now());
+      await world.waitUntilServing();
+      assert.equal(await world.query(world.dialect.schema), "");
+      originalData = await everything();
+      backup = parseBackupId(await takeBackup());
     });
     after(() => site.close());
 
@@ -90,8 +90,8 @@ for (const tls of ["used", "none"])
 
     test("two upgraded nodes survive a power failure, and the last old node cannot rejoin once stopped", async (t) => {
       await replace(t, 1, NEW);
-      const lost = await lostWrites(t, "galera", world.cluster.client, async (writes) => {
-        await common["all lose their power"]!.begin(2);
+      const lost = await countLostWrites(t, "galera", world.cluster.runAsClient, async (writes) => {
+        await common["all lose their power"]!.inject(2);
         await writes();
       });
       assert.equal(lost, 0);
@@ -104,20 +104,22 @@ for (const tls of ["used", "none"])
       await replace(t, 2, NEW);
       assert.deepEqual(await onAll("SELECT LEFT(VERSION(), 4)"), ["11.8", "11.8", "11.8"]);
       assert.equal(await lostBy(t, common["all lose their power"]!), 0);
-      assert.equal(await everything(), whole);
-      assert.equal(await world.askAs("author", "blog", "SELECT 1"), "1");
+      assert.equal(await everything(), originalData);
+      assert.equal(await world.queryAs("author", "blog", "SELECT 1"), "1");
       assert.doesNotMatch(assertDone(await world.push()).stdout, /upgraded|restarted/);
     });
 
     test("a backup from the old version restores, and point-in-time recovery works on the new version", async () => {
-      await world.ask("DROP TABLE none");
-      await world.restore(backup, { untried: false });
-      assert.equal(await everything(), whole);
-      await now();
-      const later = await world.ask("CREATE TABLE later (a CHAR PRIMARY KEY) CHARSET utf8mb4; SHOW CREATE TABLE later");
-      const second = await moment();
-      await world.ask("DROP TABLE later");
+      await world.query("DROP TABLE none");
+      await world.restore(backup, { skipTestRestore: false });
+      assert.equal(await everything(), originalData);
+      await takeBackup();
+      const later = await world.query(
+        "CREATE TABLE later (a CHAR PRIMARY KEY) CHARSET utf8mb4; SHOW CREATE TABLE later",
+      );
+      const second = await waitForNextSecond();
+      await world.query("DROP TABLE later");
       await world.restore(await createPointInTimeBackup(await world.nodes(), second, undefined, () => undefined));
-      assert.deepEqual([await everything(), await world.ask("SHOW CREATE TABLE later")], [whole, later]);
+      assert.deepEqual([await everything(), await world.query("SHOW CREATE TABLE later")], [originalData, later]);
     });
   });

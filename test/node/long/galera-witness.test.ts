@@ -3,15 +3,15 @@ import { test } from "node:test";
 import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { WITH_WITNESS } from "../../support/specs";
-import { ALL } from "../harness/database-faults";
+import { ALL_NODES } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
-import { RenderedDatabases } from "../harness/rendered-databases";
-import { DATABASES, WITNESS, witnessCases } from "../witness-cases";
+import { TestDatabaseCluster } from "../harness/rendered-databases";
+import { DATABASES, WITNESS, registerWitnessTests } from "../witness-cases";
 import { until } from "../../../clients/poll";
 
-const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common } = witnessCases(
+const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common } = registerWitnessTests(
   "galera",
-  (site) => new RenderedDatabases(site, "galera", {}, WITH_WITNESS),
+  (site) => new TestDatabaseCluster(site, "galera", {}, WITH_WITNESS),
 );
 
 test("manual recovery loses no writes when a database and the witness fail and only the database returns", async (t) => {
@@ -26,10 +26,10 @@ test("manual recovery loses no writes when a database and the witness fail and o
       { seconds: 90 },
     );
     await cluster().recover(WITNESS);
-    await cluster().writer(DATABASES);
+    await cluster().waitForWriter(DATABASES);
   });
   await powerOn(WITNESS);
-  await cluster().writer();
+  await cluster().waitForWriter();
 });
 
 test("a node marked safe_to_bootstrap does not bootstrap after the other node continued without it", async () => {
@@ -51,7 +51,7 @@ test("a node marked safe_to_bootstrap does not bootstrap after the other node co
     { seconds: 60 },
   );
   await cluster().recover();
-  await cluster().writer();
+  await cluster().waitForWriter();
 });
 
 test("a running witness restarts garbd when the cluster no longer lists it as a member", async () => {
@@ -63,32 +63,32 @@ test("a running witness restarts garbd when the cluster no longer lists it as a 
     (text) => text.includes("is running without this witness"),
     { seconds: 60 },
   );
-  await cluster().writer();
+  await cluster().waitForWriter();
 });
 
-async function steps(...all: string[]): Promise<void> {
+async function applyTlsSteps(...all: string[]): Promise<void> {
   for (const tls of all) {
     cluster().keys = { tls };
-    for (const at of ALL) {
+    for (const at of ALL_NODES) {
       assertDone(await cluster().pushSecrets(at));
       await push([at]);
     }
-    await cluster().writer();
+    await cluster().waitForWriter();
   }
 }
 
 test("the witness keeps its vote while TLS is enabled, rotated and disabled", async (t) => {
   const accept = async (...versions: number[]): Promise<void> => {
     const text = cluster().derived.databaseCertificates(cluster().plan.internal.vip, versions);
-    for (const at of ALL) await on(at, `echo '${text}end' | /opt/ha-cluster/galera-certificates.sh`);
+    for (const at of ALL_NODES) await on(at, `echo '${text}end' | /opt/ha-cluster/galera-certificates.sh`);
   };
   await keepsWrites(t, async () => {
-    await steps("offered", "used");
+    await applyTlsSteps("offered", "used");
     await accept(1, 2);
     cluster().derived = new DerivedSecrets("of the tests", { ...INITIAL_SECRET_VERSIONS, databasePassword: 2 });
-    await steps("used");
+    await applyTlsSteps("used");
     await accept(2);
   });
   assert.equal(await lostBy(t, common["the writer loses its power"]!), 0);
-  await keepsWrites(t, () => steps("offered", "none"));
+  await keepsWrites(t, () => applyTlsSteps("offered", "none"));
 });

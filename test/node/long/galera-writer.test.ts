@@ -4,12 +4,17 @@ import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../../c
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
 import { loadBalancerFiles } from "../../../core/render/files";
-import { App } from "../harness/app";
+import { SlowAppServer } from "../harness/app";
 import { assertDone } from "../harness/databases";
-import { beginAt, certificate, secretsWith, vips } from "../harness/load-balancers";
+import {
+  ensureInitialMaster,
+  generateCertificate,
+  balancerSecretsBundle,
+  listHeldVips,
+} from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { RENDERED_APP, RENDERED_VIPS } from "../harness/rendered";
-import { RenderedDatabases } from "../harness/rendered-databases";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS } from "../harness/rendered";
+import { TestDatabaseCluster } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 import { bootClient, sqlCommand, SqlSession } from "../harness/sql-sessions";
 
@@ -18,8 +23,8 @@ const [DC3, DC2, DC1] = [0, 1, 2];
 const TRY_LOCK = "SELECT @@wsrep_node_name, GET_LOCK('job', 0)";
 
 let site: Site;
-let app: App;
-let cluster: RenderedDatabases;
+let app: SlowAppServer;
+let cluster: TestDatabaseCluster;
 let client: Machine;
 let secrets: string;
 let pooled: SqlSession;
@@ -38,7 +43,7 @@ function balancerFiles(index: number, sticky = true): string {
 
 async function createBalancer(index: number, name: string, sticky = true): Promise<void> {
   const machine = (balancers[index] = await site.boot(name, ["external", "internal"]));
-  secrets ??= secretsWith(await certificate(machine, "www"));
+  secrets ??= balancerSecretsBundle(await generateCertificate(machine, "www"));
   assertDone(await machine.push("load-balancer", "secrets", secrets));
   assertDone(await machine.push("load-balancer", "files", balancerFiles(index, sticky)));
 }
@@ -56,13 +61,13 @@ async function untilUp(...names: string[]): Promise<void> {
 const untilAllUp = () => untilUp("dc1", "dc2", "dc3");
 
 async function untilActive(machine: Machine): Promise<void> {
-  const read = () => vips(machine, RENDERED_VIPS);
+  const read = () => listHeldVips(machine, RENDERED_VIPS);
   await until("the VIPs to move", read, (held) => held.length === RENDERED_VIPS.length, { seconds: 60 });
 }
 
 async function roles(): Promise<[active: Machine, passive: Machine]> {
   const [first, second] = balancers as [Machine, Machine];
-  return (await vips(first, RENDERED_VIPS)).length > 0 ? [first, second] : [second, first];
+  return (await listHeldVips(first, RENDERED_VIPS)).length > 0 ? [first, second] : [second, first];
 }
 
 const queryOnce = (statement: string) => client.output(`${sqlCommand(cluster)} -e "${statement}"`);
@@ -83,12 +88,12 @@ async function takeLock(): Promise<void> {
 
 before(async () => {
   site = Site.open();
-  app = await App.on(site, RENDERED_APP);
-  cluster = new RenderedDatabases(site, "galera");
+  app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS);
+  cluster = new TestDatabaseCluster(site, "galera");
   await createBalancer(0, "lb1", false);
-  await Promise.all([createBalancer(1, "lb2", false), cluster.foundAnew()]);
+  await Promise.all([createBalancer(1, "lb2", false), cluster.bootstrapOnNewMachines()]);
   client = await bootClient(site, cluster, 1);
-  await beginAt(balancers[0]!, [balancers[1]!], RENDERED_VIPS);
+  await ensureInitialMaster(balancers[0]!, [balancers[1]!], RENDERED_VIPS);
   await untilAllUp();
 });
 after(() => {

@@ -4,14 +4,14 @@ import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings } from "../../../core/render/probes";
 import { dualStack, specOf } from "../../support/specs";
-import { appFiles, bootApp, GROUP, letServeSample, pushApp } from "../harness/apps";
+import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
-import { ask } from "../harness/releases";
-import type { Result } from "../harness/shell";
+import { requestApp } from "../harness/releases";
+import type { ShellResult } from "../harness/shell";
 import { Site } from "../harness/site";
 
-const [NODE] = GROUP;
+const [NODE] = APP_GROUP;
 
 let site: Site;
 let machine: Machine;
@@ -19,7 +19,7 @@ let machine: Machine;
 before(async () => {
   site = Site.open();
   machine = await bootApp(site, "app1", NODE);
-  await letServeSample(machine);
+  await allowSampleApp(machine);
 });
 after(() => site.close());
 
@@ -38,7 +38,7 @@ def application(environ, start):
 }
 
 /** @param healthCheck undefined for the files of a version that had no health settings */
-function push(release: string | undefined, healthCheck: object | undefined): Promise<Result> {
+function push(release: string | undefined, healthCheck: object | undefined): Promise<ShellResult> {
   const services = {
     web: { https: 443, certificate: "www", healthCheck: { host: "www.example.com", ...healthCheck } },
   };
@@ -53,7 +53,7 @@ function push(release: string | undefined, healthCheck: object | undefined): Pro
   return pushApp(machine, NODE, bundleFiles(files));
 }
 
-const served = (): Promise<string> => ask(machine, NODE, "/");
+const served = (): Promise<string> => requestApp(machine, NODE, "/");
 const mainPid = (): Promise<string> => machine.output("systemctl show -p MainPID app");
 
 test("adding or changing the health settings does not restart the application", async () => {

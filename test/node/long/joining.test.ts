@@ -4,18 +4,18 @@ import { until } from "../../../clients/poll";
 import {
   assertDone,
   bootDatabases,
-  count,
+  countTestRows,
   databaseFiles,
-  HOSTS,
-  journal,
-  letFound,
+  DATABASE_OCTETS,
+  readUnitJournal,
+  allowBootstrap,
   mainPid,
   pushDatabase,
-  synced,
-  write,
+  waitUntilSynced,
+  insertTestRows,
 } from "../harness/databases";
 import type { Machine } from "../harness/machine";
-import { must, type Result } from "../harness/shell";
+import { runSyncOrThrow, type ShellResult } from "../harness/shell";
 import { Site } from "../harness/site";
 
 let site: Site;
@@ -28,23 +28,23 @@ before(async () => {
   site = Site.open();
   // The third server must be reachable for peer queries, although only the last test pushes to it.
   [donor, joiner, third] = await bootDatabases(site);
-  await letFound(donor);
-  assertDone(await pushDatabase(donor, HOSTS[0]));
-  await write(donor, 30);
-  must(
+  await allowBootstrap(donor);
+  assertDone(await pushDatabase(donor, DATABASE_OCTETS[0]));
+  await insertTestRows(donor, 30);
+  runSyncOrThrow(
     ...["tc", "-n", donor.namespace, "qdisc", "add", "dev", "eth0", "root", "tbf"],
     ...["rate", RATE, "burst", "64kb", "latency", "500ms"],
   );
 });
 after(() => site.close());
 
-const limits = (machine: Machine, seconds: { sync: number; join: number }): Promise<string> =>
+const setSyncTimeouts = (machine: Machine, seconds: { sync: number; join: number }): Promise<string> =>
   machine.output(`sed -i -e 's/^SYNC_STALL_SECONDS=[0-9]*/SYNC_STALL_SECONDS=${seconds.sync}/' \\
     -e 's/^JOIN_DEADLINE_SECONDS=[0-9]*/JOIN_DEADLINE_SECONDS=${seconds.join}/' /opt/ha-cluster/galera-sync.sh`);
 
 test("a state transfer that outlasts the push continues in the background, and the next push waits for it", async () => {
-  await limits(joiner, { sync: 12, join: 25 });
-  const cut = await pushDatabase(joiner, HOSTS[1]);
+  await setSyncTimeouts(joiner, { sync: 12, join: 25 });
+  const cut = await pushDatabase(joiner, DATABASE_OCTETS[1]);
   assert.notEqual(cut.code, 0);
   assert.match(
     cut.stderr,
@@ -54,37 +54,37 @@ test("a state transfer that outlasts the push continues in the background, and t
   const pid = await mainPid(joiner);
   assert.notEqual(pid, "0");
 
-  await limits(joiner, { sync: 12, join: 200 });
-  const done = assertDone(await joiner.push("database", "files", databaseFiles(HOSTS[1])));
+  await setSyncTimeouts(joiner, { sync: 12, join: 200 });
+  const done = assertDone(await joiner.push("database", "files", databaseFiles(DATABASE_OCTETS[1])));
   assert.match(done.stdout, /waiting for a state transfer that started before this push/);
   assert.equal(await mainPid(joiner), pid);
-  await synced(joiner, 2);
-  assert.equal(await count(joiner), 30);
+  await waitUntilSynced(joiner, 2);
+  assert.equal(await countTestRows(joiner), 30);
 });
 
 /** Wipes the joiner's data and starts a push. Resolves once the state transfer has started. */
-async function joinAgain(): Promise<{ push: Promise<Result> }> {
+async function startFullTransfer(): Promise<{ push: Promise<ShellResult> }> {
   await joiner.output(`systemctl stop mariadb; systemctl reset-failed mariadb || :
 rm -r /var/lib/mysql/*; mariadb-install-db --user=mysql >/dev/null`);
-  const push = joiner.push("database", "files", databaseFiles(HOSTS[1]));
+  const push = joiner.push("database", "files", databaseFiles(DATABASE_OCTETS[1]));
   const begun = "pgrep -f '[w]srep_sst_rsync --role joiner' && pgrep -f '[r]sync_sst' || :";
   await until("the transfer runs", () => joiner.output(begun), Boolean, { seconds: 60 });
   return { push };
 }
 
 test("killing a push leaves the state transfer running", async () => {
-  const { push } = await joinAgain();
+  const { push } = await startFullTransfer();
   const pid = await mainPid(joiner);
   await joiner.output("kill $(pgrep -f '[t]imeout -k 10 300 /opt/ha-cluster/push.sh')");
   assert.notEqual((await push).code, 0);
   assert.doesNotMatch((await push).text, /previous files were restored/);
   assert.equal(await mainPid(joiner), pid);
-  await synced(joiner, 2, 120);
-  assert.equal(await count(joiner), 30);
+  await waitUntilSynced(joiner, 2, 120);
+  assert.equal(await countTestRows(joiner), 30);
 });
 
 test("a stalled state transfer is aborted, and the next push restarts it", async () => {
-  const { push } = await joinAgain();
+  const { push } = await startFullTransfer();
   await donor.output(
     "nft 'table inet stall { chain output { type filter hook output priority 0; tcp dport 4444 drop; }; }'",
   );
@@ -103,25 +103,25 @@ test("a stalled state transfer is aborted, and the next push restarts it", async
     (said) => said.endsWith("\t4"),
     { seconds: 90 },
   );
-  assertDone(await joiner.push("database", "files", databaseFiles(HOSTS[1])));
-  assert.equal(await count(joiner), 30);
+  assertDone(await joiner.push("database", "files", databaseFiles(DATABASE_OCTETS[1])));
+  assert.equal(await countTestRows(joiner), 30);
 });
 
 test("a donor that had no quorum when its transfer ended stays stuck until a push restarts it", async () => {
   const said = (name: string): Promise<string> =>
     donor.output(`mariadb -N -e "SHOW STATUS LIKE 'wsrep_${name}'" | cut -f 2`);
   const transfers = (): Promise<string> => donor.output("pgrep -f '[w]srep_sst_rsync --role donor' || :");
-  const { push: joins } = await joinAgain();
+  const { push: joins } = await startFullTransfer();
   await until("data flows", () => joiner.output("ss -Htn state established sport = :4444"), Boolean);
   await donor.output(
     "nft 'table inet apart { chain input { type filter hook input priority -1; tcp dport 4567 drop; tcp sport 4567 drop; }; }'",
   );
   await until(
     "the donor to lose quorum",
-    () => journal(donor, "mariadb"),
+    () => readUnitJournal(donor, "mariadb"),
     (text) => text.includes("DONOR/DESYNCED -> OPEN"),
   );
-  must("tc", "-n", donor.namespace, "qdisc", "del", "dev", "eth0", "root");
+  runSyncOrThrow("tc", "-n", donor.namespace, "qdisc", "del", "dev", "eth0", "root");
   await until("the transfer has ended", transfers, (pids) => pids === "", { seconds: 120 });
   await donor.output("nft delete table inet apart");
   assertDone(await joins);
@@ -131,11 +131,11 @@ test("a donor that had no quorum when its transfer ended stays stuck until a pus
     (status) => status === "Primary",
     { seconds: 60 },
   );
-  assertDone(await pushDatabase(third, HOSTS[2]));
+  assertDone(await pushDatabase(third, DATABASE_OCTETS[2]));
   assert.deepEqual([await said("local_state_comment"), await said("ready")], ["Donor/Desynced", "OFF"]);
 
-  await write(joiner, 5);
-  const mended = assertDone(await donor.push("database", "files", databaseFiles(HOSTS[0])));
-  assert.match(mended.stdout, /is stuck as a donor(.*\n)*.*restarted and synced/);
-  assert.equal(await count(donor), 35);
+  await insertTestRows(joiner, 5);
+  const repaired = assertDone(await donor.push("database", "files", databaseFiles(DATABASE_OCTETS[0])));
+  assert.match(repaired.stdout, /is stuck as a donor(.*\n)*.*restarted and synced/);
+  assert.equal(await countTestRows(donor), 35);
 });

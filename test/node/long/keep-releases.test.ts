@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
-import { bootApp, GROUP, letServeSample, pushApp } from "../harness/apps";
+import { bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
-import { ask, says } from "../harness/releases";
+import { requestApp, wsgiAppReturning } from "../harness/releases";
 import { Site } from "../harness/site";
 
-const [NODE] = GROUP;
+const [NODE] = APP_GROUP;
 
 let site: Site;
 let app: Machine;
 
-async function bring(name: string, text = says(name)): Promise<void> {
+async function installRelease(name: string, text = wsgiAppReturning(name)): Promise<void> {
   const script = `cd && cat >wsgi.py && tar -czf release wsgi.py &&
 /opt/ha-cluster/bring-release.sh ${name} tar $(sha256sum <release | cut -c1-64) 8 release`;
   assertDone(await app.run(script, text));
@@ -21,7 +21,7 @@ async function bring(name: string, text = says(name)): Promise<void> {
 before(async () => {
   site = Site.open();
   app = await bootApp(site, "app1", NODE);
-  await letServeSample(app);
+  await allowSampleApp(app);
   assertDone(await pushApp(app, NODE));
 });
 after(() => site.close());
@@ -32,12 +32,12 @@ test("pruning keeps `keepReleases` releases and the running one, without a resta
     return app.output("cd /srv/app/releases && echo *");
   };
   const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
-  for (const name of "abcdefghi") await bring(name);
+  for (const name of "abcdefghi") await installRelease(name);
   assert.equal(await kept({ keepReleases: 7 }), "a c d e f g h i sample");
   const before = await main();
   assert.equal(await kept({}), "a e f g h i sample");
   assert.equal(await kept({ keepReleases: 2 }), "a h i sample");
-  assert.deepEqual([await ask(app, NODE), await main()], ["a", before]);
+  assert.deepEqual([await requestApp(app, NODE), await main()], ["a", before]);
 });
 
 test("the journal drops its oldest lines when an application logs three times the size limit", async () => {
@@ -51,11 +51,11 @@ def application(environ, start):
     start("200 OK", [])
     return [b"loud"]
 `;
-  await bring("loud", loud);
+  await installRelease("loud", loud);
   assertDone(await pushApp(app, { ...NODE, release: "releases/loud" }));
   const said = (): Promise<string> => app.output("journalctl -u app -o cat | grep ^said || :");
   for (const round of "0123456789") {
-    assert.equal(await ask(app, NODE, `/${round}`), "loud");
+    assert.equal(await requestApp(app, NODE, `/${round}`), "loud");
     await until("the request's log line to appear in the journal", said, (lines) => lines.endsWith(`said /${round}`));
   }
   assert.doesNotMatch(await said(), /said \/0/);

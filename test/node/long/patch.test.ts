@@ -5,43 +5,43 @@ import { until } from "../../../clients/poll";
 import { parsePatchFacts, type PatchFacts } from "../../../operations/patch/facts";
 import { updateExclusionFiles } from "../../../core/render/updates";
 import { bundleFiles } from "../../../core/render/bundle";
-import { edit } from "../harness/bundles";
+import { replaceOrThrow } from "../harness/bundles";
 import {
   assertDone,
-  beginAt,
-  certificate,
-  Client,
-  files,
-  secretsWith,
+  ensureInitialMaster,
+  generateCertificate,
+  ExternalClient,
+  BALANCER_BUNDLES,
+  balancerSecretsBundle,
   untilMaster,
   VIPS,
-  vips,
+  listHeldVips,
 } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
 const ROLE = "load-balancer";
-const OWN_FILES = edit(bundleFiles(updateExclusionFiles()), "==> end\n", "");
+const UPDATE_EXCLUSION_FILES = replaceOrThrow(bundleFiles(updateExclusionFiles()), "==> end\n", "");
 
 let site: Site;
-let client: Client;
+let client: ExternalClient;
 let lb1: Machine, lb2: Machine;
 /** The package versions in the server image. */
 let installed: Record<"haproxy" | "keepalived", string>;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   [lb1, lb2] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),
     site.boot("lb2", ["external", "internal"]),
   ]);
-  const pem = await certificate(lb1, "www");
+  const pem = await generateCertificate(lb1, "www");
   for (const machine of [lb1, lb2]) {
-    assertDone(await machine.push(ROLE, "secrets", secretsWith(pem)));
-    assertDone(await machine.push(ROLE, "files", machine === lb1 ? files.lb1 : files.lb2));
+    assertDone(await machine.push(ROLE, "secrets", balancerSecretsBundle(pem)));
+    assertDone(await machine.push(ROLE, "files", machine === lb1 ? BALANCER_BUNDLES.lb1 : BALANCER_BUNDLES.lb2));
   }
-  await beginAt(lb1, [lb2]);
+  await ensureInitialMaster(lb1, [lb2]);
   await Promise.all([lb1, lb2].map((machine) => machine.output(localRepositoryScript([]))));
   installed = { haproxy: await version("haproxy"), keepalived: await version("keepalived") };
 });
@@ -51,7 +51,7 @@ function version(name: string): Promise<string> {
   return lb1.output(`dpkg-query -W -f='\${Version}' ${name}`);
 }
 
-async function look(machine: Machine): Promise<PatchFacts> {
+async function readPatchFacts(machine: Machine): Promise<PatchFacts> {
   const result = await machine.patch(ROLE, "look");
   assert.equal(result.code, 0, result.text);
   return parsePatchFacts(result.stdout);
@@ -59,15 +59,15 @@ async function look(machine: Machine): Promise<PatchFacts> {
 
 const pids = (machine: Machine): Promise<string> => machine.output("systemctl show -p MainPID haproxy keepalived");
 
-async function serves(machine: Machine): Promise<void> {
+async function assertInService(machine: Machine): Promise<void> {
   assert.equal((await machine.patch(ROLE, "serves")).code, 0);
   const left = "ls /usr/sbin/policy-rc.d /run/ha-cluster/maintenance /run/ha-cluster/leaving 2>/dev/null || :";
   assert.equal(await machine.output(left), "", "no maintenance marker or policy-rc.d may remain");
 }
 
 /** Moves the VIPs to lb1, the server that these tests update. */
-async function active(): Promise<void> {
-  if ((await vips(lb1)).length < VIPS.length) {
+async function makeLb1Active(): Promise<void> {
+  if ((await listHeldVips(lb1)).length < VIPS.length) {
     await lb2.output("touch /run/ha-cluster/maintenance");
     await untilMaster(lb1);
     await lb2.output("rm /run/ha-cluster/maintenance");
@@ -75,17 +75,25 @@ async function active(): Promise<void> {
 }
 
 function withPin(name: string, wanted: string): string {
-  return edit(files.lb1, "==> end\n", `==> /etc/ha-cluster/packages 0644 root:root\n${name} ${wanted}\n==> end\n`);
+  return replaceOrThrow(
+    BALANCER_BUNDLES.lb1,
+    "==> end\n",
+    `==> /etc/ha-cluster/packages 0644 root:root\n${name} ${wanted}\n==> end\n`,
+  );
 }
 
 test("the automatic update exclusions are installed without a handover, and apt reads them", async () => {
   const before = await pids(lb1);
-  const result = await lb1.push(ROLE, "files", edit(files.lb1, "==> end\n", `${OWN_FILES}==> end\n`));
+  const result = await lb1.push(
+    ROLE,
+    "files",
+    replaceOrThrow(BALANCER_BUNDLES.lb1, "==> end\n", `${UPDATE_EXCLUSION_FILES}==> end\n`),
+  );
   assertDone(result);
   assert.match(result.stdout, /new \/etc\/apt\/apt\.conf\.d\/52ha-cluster/);
   assert.doesNotMatch(result.stdout, /handover/);
   assert.equal(await pids(lb1), before);
-  assert.deepEqual(await vips(lb1), VIPS);
+  assert.deepEqual(await listHeldVips(lb1), VIPS);
   const read = await lb1.output("apt-config dump | grep ^Unattended-Upgrade");
   for (const name of ["keepalived", "haproxy", "nftables"])
     assert.match(read, new RegExp(`Package-Blacklist:: "\\^${name}`));
@@ -104,13 +112,16 @@ test("the automatic update exclusions are installed without a handover, and apt 
 
 test("`patch.sh look` changes nothing, lists no updates on a current server, and detects a required reboot", async () => {
   const before = await pids(lb1);
-  const { updates, held, half, stale, reboot } = await look(lb1);
-  assert.deepEqual({ updates, held, half, stale, reboot }, { updates: [], held: [], half: [], stale: [], reboot: [] });
+  const { updates, held, partlyInstalled, stale, reboot } = await readPatchFacts(lb1);
+  assert.deepEqual(
+    { updates, held, partlyInstalled, stale, reboot },
+    { updates: [], held: [], partlyInstalled: [], stale: [], reboot: [] },
+  );
   await lb1.output("echo linux-image-9.9 >/run/reboot-required.pkgs; touch /run/reboot-required");
-  assert.deepEqual((await look(lb1)).reboot, ["required by linux-image-9.9"]);
+  assert.deepEqual((await readPatchFacts(lb1)).reboot, ["required by linux-image-9.9"]);
   await lb1.output("rm /run/reboot-required*");
   assert.equal(await pids(lb1), before);
-  assert.deepEqual(await vips(lb1), VIPS);
+  assert.deepEqual(await listHeldVips(lb1), VIPS);
 });
 
 test("an unreachable repository is reported as an error instead of as having no updates", async () => {
@@ -129,7 +140,7 @@ test("the active load balancer hands over, updates all but the pinned packages, 
       { package: "keepalived", suffix: "+next" },
     ]),
   );
-  const seen = await look(lb1);
+  const seen = await readPatchFacts(lb1);
   assert.deepEqual(seen.updates, [
     { name: "haproxy", from: installed.haproxy, to: `${installed.haproxy}+next`, security: false },
   ]);
@@ -150,10 +161,10 @@ test("the active load balancer hands over, updates all but the pinned packages, 
   assert.equal(await version("keepalived"), installed.keepalived);
   for (const line of before.split("\n").filter((each) => each !== ""))
     assert.ok(!(await pids(lb1)).split("\n").includes(line), "the daemons must have restarted");
-  await serves(lb1);
-  assert.deepEqual(await vips(lb2), VIPS);
+  await assertInService(lb1);
+  assert.deepEqual(await listHeldVips(lb2), VIPS);
   assert.notEqual(await client.get("http://203.0.113.48/"), "");
-  assert.deepEqual((await look(lb1)).updates, []);
+  assert.deepEqual((await readPatchFacts(lb1)).updates, []);
 });
 
 test("a role daemon with a replaced executable is reported as stale, and any other such process requires a reboot", async () => {
@@ -161,17 +172,17 @@ test("a role daemon with a replaced executable is reported as stale, and any oth
   await lb1.output(
     "cp -a /bin/sleep /usr/bin/sleeper && systemd-run -q -p Type=exec --unit=sleeper /usr/bin/sleeper 600 && rm /usr/bin/sleeper",
   );
-  const { stale, reboot } = await look(lb1);
+  const { stale, reboot } = await readPatchFacts(lb1);
   await lb1.output("systemctl stop sleeper");
   assert.deepEqual(stale, ["haproxy"]);
   assert.deepEqual(reboot, ["processes use outdated executables or libraries: sleeper"]);
   assertDone(await lb1.patch(ROLE, "run", "never"));
-  assert.deepEqual((await look(lb1)).stale, []);
+  assert.deepEqual((await readPatchFacts(lb1)).stale, []);
 });
 
 test("a package that fails to configure reports apt's error, leaves the server in service, and is repaired by the next run", async () => {
-  await active();
-  assertDone(await lb1.push(ROLE, "files", files.lb1));
+  await makeLb1Active();
+  assertDone(await lb1.push(ROLE, "files", BALANCER_BUNDLES.lb1));
   await lb1.output(
     localRepositoryScript([
       { package: "haproxy", suffix: "+worse", unconfigurable: true },
@@ -183,19 +194,19 @@ test("a package that fails to configure reports apt's error, leaves the server i
   assert.equal(failed.code, 1, failed.text);
   assert.match(failed.stderr, /the updates failed:.*it can not be configured.*cannot upgrade: fix apt/s);
   assert.match(failed.stdout, /back in service/);
-  await serves(lb1);
+  await assertInService(lb1);
   assert.equal(await lb1.output("cat /run/ha-cluster/patch-ended"), "1");
-  assert.deepEqual((await look(lb1)).half, ["haproxy"]);
+  assert.deepEqual((await readPatchFacts(lb1)).partlyInstalled, ["haproxy"]);
 
   await lb1.output("mv /root/repository/all /root/repository/Packages");
   assertDone(await lb1.patch(ROLE, "run", "needed"));
   assert.match(await version("haproxy"), /\+xbetter$/);
   assert.equal(await lb1.output("dpkg --audit; cat /run/ha-cluster/patch-ended"), "0");
-  await serves(lb1);
+  await assertInService(lb1);
 });
 
 test("patching is refused without changes if no other load balancer can take over", async () => {
-  await active();
+  await makeLb1Active();
   await lb1.output(localRepositoryScript([{ package: "haproxy", suffix: "+last" }]));
   await lb2.output("systemctl stop keepalived");
   const before = await pids(lb1);
@@ -206,7 +217,7 @@ test("patching is refused without changes if no other load balancer can take ove
   assert.doesNotMatch(refused.stdout, /reboots now/);
   assert.equal(await pids(lb1), before);
   assert.doesNotMatch(await version("haproxy"), /\+last$/);
-  await serves(lb1);
+  await assertInService(lb1);
 });
 
 test("a patch run that receives SIGTERM returns the server to service", async () => {
@@ -215,13 +226,13 @@ test("a patch run that receives SIGTERM returns the server to service", async ()
     () => lb2.patch(ROLE, "serves"),
     ({ code }) => code === 0,
   );
-  await active();
+  await makeLb1Active();
   const run = lb1.patch(ROLE, "run", "needed");
   await until(
     "HAProxy to stop on lb1",
     () => lb1.run("systemctl is-active haproxy"),
     ({ code }) => code !== 0,
-    { seconds: 60, every: 20 },
+    { seconds: 60, intervalMs: 20 },
   );
   await lb1.output("kill -TERM $(pgrep -o -f '^/bin/sh /opt/ha-cluster/patch.sh')");
   assert.notEqual((await run).code, 0);
@@ -231,7 +242,7 @@ test("a patch run that receives SIGTERM returns the server to service", async ()
     ({ code }) => code === 0,
     { seconds: 60 },
   );
-  await serves(lb1);
+  await assertInService(lb1);
 });
 
 test("a patch run finishes after its output pipe is closed", async () => {
@@ -245,5 +256,5 @@ test("a patch run finishes after its output pipe is closed", async () => {
     { seconds: 90 },
   );
   assert.notEqual(await pids(lb1), before);
-  await serves(lb1);
+  await assertInService(lb1);
 });

@@ -7,23 +7,31 @@ import { Traffic } from "../../../operations/traffic/traffic";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, appServerSecretFiles, loadBalancerFiles } from "../../../core/render/files";
-import { RISK } from "../../support/changes";
-import { letServeSample } from "../harness/apps";
-import { assertDone, certificate, Client, secretsWith, untilMaster } from "../harness/load-balancers";
+import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
+import { allowSampleApp } from "../harness/apps";
+import {
+  assertDone,
+  generateCertificate,
+  ExternalClient,
+  balancerSecretsBundle,
+  untilMaster,
+} from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { RENDERED_VIPS, renderedSpec } from "../harness/rendered";
-import type { Raw } from "../../support/specs";
+import { RENDERED_VIPS, testNetworkSpec } from "../harness/rendered";
+import type { RawStack } from "../../support/specs";
 import { Site } from "../harness/site";
 
 /** Creates a plan with application servers on the given port in two datacenters. */
-function planned(port: number, more: Raw = {}): Plan {
+function planWithAppPort(port: number, more: RawStack = {}): Plan {
   const { perDatacenter = 1, ...others } = more;
   const appServers = { app: { port, perDatacenter } };
-  return createPlan(renderedSpec({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, appServers, ...others }));
+  return createPlan(
+    testNetworkSpec({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK, appServers, ...others }),
+  );
 }
 
-function balancer(port: number, more?: Raw): string {
-  const now = planned(port, more);
+function renderBalancerBundle(port: number, more?: RawStack): string {
+  const now = planWithAppPort(port, more);
   return bundleFiles(
     loadBalancerFiles(
       now,
@@ -32,8 +40,8 @@ function balancer(port: number, more?: Raw): string {
   );
 }
 
-function application(index: number, port: number, former: number[] = []): string {
-  const now = planned(port);
+function renderAppBundle(index: number, port: number, former: number[] = []): string {
+  const now = planWithAppPort(port);
   const node = now.appServers.find(({ id }) => id === `app-dc${index + 1}-1`)!;
   return compactBundle(
     bundleFiles(appServerFiles(now, node, readNodeFiles().samples, former)),
@@ -42,16 +50,16 @@ function application(index: number, port: number, former: number[] = []): string
 }
 
 /** Milliseconds after which haproxy would try the same server again. */
-const TRIED_AGAIN = 1000;
+const RETRY_DELAY_MS = 1000;
 
 /** Milliseconds: haproxy's `timeout connect`, for a server that does not answer. */
-const GIVEN_UP = 3000;
+const CONNECT_TIMEOUT_MS = 3000;
 
 /**
  * Returns a command that requests app1 from a fixed source port, regardless of which side closed the last connection.
  * HAProxy never uses source ports below 32768.
  */
-function fromOnePort(port: number): string {
+function requestFromFixedPort(port: number): string {
   return `python3 -c '
 import socket
 s = socket.socket()
@@ -64,11 +72,14 @@ print(s.makefile().read())'`;
 }
 
 /** Asserts that during a change no request fails or takes as long as HAProxy's connect timeout. */
-async function unnoticed(t: TestContext, change: (steady: () => Promise<boolean>) => Promise<void>): Promise<void> {
+async function assertNoClientImpact(
+  t: TestContext,
+  change: (steady: () => Promise<boolean>) => Promise<void>,
+): Promise<void> {
   const traffic = Traffic.start([{ url: `http://${RENDERED_VIPS[0]!}/healthz`, contains: '"server":"dev-app-' }], {
     perSecond: 20,
     timeout: 5000,
-    via: (...command) => client.inside(...command),
+    via: (...command) => client.wrapCommand(...command),
   });
   const steady = (): Promise<boolean> =>
     until("one second of steady traffic", () => Promise.resolve(traffic.isSteady(20)), Boolean, { seconds: 30 });
@@ -80,20 +91,20 @@ async function unnoticed(t: TestContext, change: (steady: () => Promise<boolean>
     const { sent, slowest } = summarizeAttempts(attempts);
     t.diagnostic(`${groupFailures(attempts).length} of ${sent} requests failed, slowest ${slowest} ms`);
     assert.deepEqual(groupFailures(attempts), []);
-    assert.ok(slowest < GIVEN_UP, `${slowest} ms`);
+    assert.ok(slowest < CONNECT_TIMEOUT_MS, `${slowest} ms`);
   } finally {
     await traffic.stop();
   }
 }
 
 let site: Site;
-let client: Client;
+let client: ExternalClient;
 let lb: Machine;
 let apps: Machine[];
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   const [first, ...others] = await Promise.all([
     site.boot("lb1", ["external", "internal"]),
     site.boot("app1", ["internal"]),
@@ -104,11 +115,11 @@ before(async () => {
     assertDone(
       await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password: "of no database" }))),
     );
-    await letServeSample(app);
-    assertDone(await app.push("app-server", "files", application(index, 8080)));
+    await allowSampleApp(app);
+    assertDone(await app.push("app-server", "files", renderAppBundle(index, 8080)));
   }
-  assertDone(await lb.push("load-balancer", "secrets", secretsWith(await certificate(lb, "www"))));
-  assertDone(await lb.push("load-balancer", "files", balancer(8080)));
+  assertDone(await lb.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb, "www"))));
+  assertDone(await lb.push("load-balancer", "files", renderBalancerBundle(8080)));
   await untilMaster(lb, RENDERED_VIPS);
 });
 after(() => site.close());
@@ -130,21 +141,21 @@ test("HAProxy runs in a chroot and still logs requests to the journal, also afte
 });
 
 test("changing the application port under traffic loses no request", async (t) => {
-  await unnoticed(t, async () => {
+  await assertNoClientImpact(t, async () => {
     const moved = async (former: number[]): Promise<void> => {
       for (const [index, app] of apps.entries()) {
-        assertDone(await app.push("app-server", "files", application(index, 9000, former)));
+        assertDone(await app.push("app-server", "files", renderAppBundle(index, 9000, former)));
       }
     };
     await moved([8080]);
     assert.match(await lb.output("/opt/ha-cluster/ask.sh http 198.51.100.223 8080 /healthz"), /app-dc1-1/);
     assert.match(await lb.output("/opt/ha-cluster/ask.sh http 198.51.100.223 9000 /healthz"), /app-dc1-1/);
-    assert.match(await lb.output(fromOnePort(8080)), /app-dc1-1/);
+    assert.match(await lb.output(requestFromFixedPort(8080)), /app-dc1-1/);
     const restarts = await Promise.all(apps.map((app) => app.output("systemctl show -p MainPID --value app")));
-    assertDone(await lb.push("load-balancer", "files", balancer(9000)));
+    assertDone(await lb.push("load-balancer", "files", renderBalancerBundle(9000)));
     await moved([]);
     assert.equal(await lb.output("/opt/ha-cluster/ask.sh tcp 198.51.100.223 8080"), "silent");
-    assert.match(await lb.output(fromOnePort(9000)), /app-dc1-1/);
+    assert.match(await lb.output(requestFromFixedPort(9000)), /app-dc1-1/);
     assert.deepEqual(
       await Promise.all(apps.map((app) => app.output("systemctl show -p MainPID --value app"))),
       restarts,
@@ -157,14 +168,14 @@ test("a push that refers to a file missing from the uploaded scripts names it an
   const { code, stderr } = await app.push(
     "app-server",
     "files",
-    application(0, 9000).replace(/wsgi\.py-\w+/, "gone.py"),
+    renderAppBundle(0, 9000).replace(/wsgi\.py-\w+/, "gone.py"),
   );
   assert.equal(code, 1);
   assert.match(
     stderr,
     /Cannot create \/srv\/app\/releases\/sample\/wsgi\.py: gone\.py was not uploaded with the scripts/,
   );
-  const again = await app.push("app-server", "files", application(0, 9000));
+  const again = await app.push("app-server", "files", renderAppBundle(0, 9000));
   assertDone(again);
   assert.match(again.stdout, /nothing to change/);
 });
@@ -174,18 +185,20 @@ test("a server that does not exist yet, or is down during a reload, delays no re
     lb.output(
       `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show servers state' | awk '$2 == "web" { print $4, $6 }'`,
     );
-  await unnoticed(t, async (steady) => {
-    assertDone(await lb.push("load-balancer", "files", balancer(9000, { perDatacenter: 2 })));
+  await assertNoClientImpact(t, async (steady) => {
+    assertDone(await lb.push("load-balancer", "files", renderBalancerBundle(9000, { perDatacenter: 2 })));
     await steady();
     const missing = "dev-app-dc1-1 2\ndev-app-dc1-2 0\ndev-app-dc2-1 2\ndev-app-dc2-2 0";
     assert.equal(await states(), missing);
     const healthCheck = {
       services: { web: { http: 80, https: 443, certificate: "www", servers: "app", healthCheck: "/healthz?again" } },
     };
-    assertDone(await lb.push("load-balancer", "files", balancer(9000, { perDatacenter: 2, ...healthCheck })));
+    assertDone(
+      await lb.push("load-balancer", "files", renderBalancerBundle(9000, { perDatacenter: 2, ...healthCheck })),
+    );
     assert.equal(await states(), missing);
     await steady();
-    assertDone(await lb.push("load-balancer", "files", balancer(9000)));
+    assertDone(await lb.push("load-balancer", "files", renderBalancerBundle(9000)));
   });
 });
 
@@ -198,7 +211,7 @@ test("a draining application delays no new request, and completes open ones befo
     () => app.output("ss -Htn state established 'sport = :9000' not dst 127.0.0.0/8 | wc -l"),
     (count) => Number(count) > 0,
   );
-  const push = app.push("app-server", "files", application(0, 9001, [9000]));
+  const push = app.push("app-server", "files", renderAppBundle(0, 9001, [9000]));
   await until(
     "new connections to be refused",
     () => app.output("nft list tables"),
@@ -212,7 +225,7 @@ test("a draining application delays no new request, and completes open ones befo
     }),
   );
   // HAProxy redispatches refused connections to the other server. Allow one slow response on a busy test host.
-  assert.ok(milliseconds.filter((each) => each >= TRIED_AGAIN).length <= 1, milliseconds.join(" "));
+  assert.ok(milliseconds.filter((each) => each >= RETRY_DELAY_MS).length <= 1, milliseconds.join(" "));
   assert.match((await begun).stdout, /200 OK.*app-dc1-1/s);
   const { code, text } = await push;
   assert.equal(code, 0, text);

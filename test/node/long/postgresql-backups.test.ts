@@ -1,3 +1,3 @@
-import { whole } from "../backups/fullSuite";
+import { registerFullBackupSuite } from "../backups/fullSuite";
 
-whole("postgresql");
+registerFullBackupSuite("postgresql");

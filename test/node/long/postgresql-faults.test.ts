@@ -1,63 +1,70 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
-import { survivesUpdates } from "../harness/updates";
-import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
-import { lostWrites } from "../../monitors/writes";
-import { ALL, faultsOf, others } from "../harness/database-faults";
+import { testRollingUpdates } from "../harness/updates";
+import { assertFlushed, COMMITS, moveToSmallDiskScript } from "../harness/disks";
+import { countLostWrites } from "../../monitors/writes";
+import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
-import { Postgres } from "../harness/postgresql";
+import { PostgresCluster } from "../harness/postgresql";
 import { Site } from "../harness/site";
 
 let site: Site;
-let cluster: Postgres;
+let cluster: PostgresCluster;
 
 before(async () => {
   site = Site.open();
-  cluster = await Postgres.build(site);
+  cluster = await PostgresCluster.build(site);
 });
 after(() => site.close());
 
 const DATA = "/var/lib/postgresql/ha-cluster";
 const WAL = `${DATA}/pg_wal`;
 
-const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = faultsOf(() => cluster, "patroni etcd");
+const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = databaseFaults(
+  () => cluster,
+  "patroni etcd",
+);
 
 losesNothing({
   ...common,
   "all servers lose power, and the writer stays down": {
-    begin: (at) => {
-      powerOff(at, ...others(at));
-      return powerOn(...others(at));
+    inject: (at) => {
+      powerOff(at, ...otherNodes(at));
+      return powerOn(...otherNodes(at));
     },
     heal: powerOn,
   },
-  "the writer's PostgreSQL is killed": { begin: (at) => on(at, `kill -KILL $(head -n 1 ${DATA}/postmaster.pid)`) },
-  "the writer's Patroni is killed": { begin: (at) => on(at, "systemctl kill --kill-whom=main -s KILL patroni") },
-  "the synchronous standby loses its power": { whom: () => cluster.synchronous(), begin: powerOff, heal: powerOn },
+  "the writer's PostgreSQL is killed": { inject: (at) => on(at, `kill -KILL $(head -n 1 ${DATA}/postmaster.pid)`) },
+  "the writer's Patroni is killed": { inject: (at) => on(at, "systemctl kill --kill-whom=main -s KILL patroni") },
+  "the synchronous standby loses its power": {
+    selectTarget: () => cluster.findSynchronousStandby(),
+    inject: powerOff,
+    heal: powerOn,
+  },
   "the other standby loses its power": {
-    whom: async () => 3 - (await cluster.writer()) - (await cluster.synchronous()),
-    begin: powerOff,
+    selectTarget: async () => 3 - (await cluster.waitForWriter()) - (await cluster.findSynchronousStandby()),
+    inject: powerOff,
     heal: powerOn,
   },
 });
 
 test("a standby that stops replaying WAL is reported as lagging", async () => {
-  const writer = await cluster.writer();
-  const standby = others(writer)[0]!;
+  const writer = await cluster.waitForWriter();
+  const standby = otherNodes(writer)[0]!;
   // Freeze the process, because Patroni would undo pg_wal_replay_pause().
   const replays = await cluster.sql(standby, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
   await on(standby, `kill -STOP ${replays}`);
   await cluster.sql(writer, "CREATE TABLE behind ()");
-  const lacks = async () => JSON.stringify((await cluster.state(standby)).lacks);
+  const lacks = async () => JSON.stringify((await cluster.readStatus(standby)).problems);
   await until("the replication lag to be reported", lacks, (said) => said.includes("is behind"), {
     seconds: 90,
-    every: 2000,
+    intervalMs: 2000,
   }).finally(() => on(standby, `kill -CONT ${replays}`));
-  await cluster.writer();
+  await cluster.waitForWriter();
 });
 
-survivesUpdates(() => cluster, {
+testRollingUpdates(() => cluster, {
   kind: "postgresql",
   role: "database",
   packages: ["postgresql-15", "patroni", "etcd-server"],
@@ -65,15 +72,15 @@ survivesUpdates(() => cluster, {
 });
 
 test("setup: move the WAL of every server to a small disk", async () => {
-  for (const at of ALL) {
-    await on(at, ontoSmallDisk("database", WAL));
+  for (const at of ALL_NODES) {
+    await on(at, moveToSmallDiskScript("database", WAL));
     assertDone(await cluster.push(at));
   }
 });
 
 losesNothing({
   "the writer's disk fills": {
-    begin: async (at) => {
+    inject: async (at) => {
       const since = await on(at, `date +%s; cat /dev/zero >${WAL}/filler || :`);
       const full = async (): Promise<string> => {
         await cluster.sql(at, "SELECT pg_switch_wal()").catch(String);
@@ -86,10 +93,12 @@ losesNothing({
 });
 
 test("the writer and its synchronous standby flush each commit to disk", async (t) => {
-  const machines = [await cluster.writer(), await cluster.synchronous()].map((at) => cluster.servers[at]!);
-  await cluster.ask("CREATE TABLE flushed (i int)");
+  const machines = [await cluster.waitForWriter(), await cluster.findSynchronousStandby()].map(
+    (at) => cluster.servers[at]!,
+  );
+  await cluster.query("CREATE TABLE flushed (i int)");
   const commit = (setting: string): Promise<string> =>
-    cluster.client(`{ printf '%s\\n' 'SET synchronous_commit = ${setting};' '\\timing'; yes 'INSERT INTO flushed VALUES (1);' | head -n ${COMMITS}; } |
+    cluster.runAsClient(`{ printf '%s\\n' 'SET synchronous_commit = ${setting};' '\\timing'; yes 'INSERT INTO flushed VALUES (1);' | head -n ${COMMITS}; } |
 PGPASSWORD=$DATABASE_PASSWORD psql -Xqw -h $DATABASE_HOST -U $DATABASE_USER app | sort -nk 2 | sed -n '${COMMITS / 2}s/Time: //p'`);
   await assertFlushed(t, { machines, user: "postgres", log: "pg_wal" }, (careless) =>
     commit(careless ? "off" : "DEFAULT"),
@@ -100,18 +109,18 @@ PGPASSWORD=$DATABASE_PASSWORD psql -Xqw -h $DATABASE_HOST -U $DATABASE_USER app 
 });
 
 test("without synchronous mode, a partitioned writer loses writes, and the write monitor detects them", async (t) => {
-  const writer = await cluster.writer();
+  const writer = await cluster.waitForWriter();
   await on(writer, "patronictl -c /etc/patroni/config.yml edit-config --force --quiet --set synchronous_mode=false");
   await until(
     "synchronous mode to be off",
     () => cluster.sql(writer, "SHOW synchronous_standby_names"),
     (said) => said === "",
   );
-  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
+  const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async () => {
     await cut(writer, ...peersOf(writer));
     await until(
       "a new writer",
-      () => cluster.writer([]),
+      () => cluster.waitForWriter([]),
       (at) => at !== writer,
       { seconds: 60 },
     );
@@ -120,7 +129,7 @@ test("without synchronous mode, a partitioned writer loses writes, and the write
   const since = await on(writer, "date +%s");
   await uncut(writer);
   assert.match(assertDone(await cluster.push(writer)).stdout, /patroni: set synchronous_mode=true/);
-  await cluster.writer();
+  await cluster.waitForWriter();
   // Check the log: if pg_rewind failed, the node would take a full copy and become healthy anyway.
   assert.match(await on(writer, `journalctl -q -o cat -u patroni --since @${since}`), /pg_rewind exit code=0/);
 });

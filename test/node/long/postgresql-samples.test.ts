@@ -6,29 +6,29 @@ import { bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
-import { bootApp, letServeSample } from "../harness/apps";
+import { bootApp, allowSampleApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";
-import { Postgres } from "../harness/postgresql";
+import { PostgresCluster } from "../harness/postgresql";
 import { PASSWORD } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 
 let site: Site;
-let cluster: Postgres;
+let cluster: PostgresCluster;
 
 before(async () => {
   site = Site.open();
-  cluster = await Postgres.build(site, { leaderTtl: 30 });
-  await cluster.writer();
+  cluster = await PostgresCluster.build(site, { leaderTtl: 30 });
+  await cluster.waitForWriter();
 });
 after(() => site.close());
 
 test("the readiness probe for migrations detects PostgreSQL", async () => {
-  await cluster.client("/opt/ha-cluster/ask.sh greets $DATABASE_HOST $DATABASE_PORT 5");
+  await cluster.runAsClient("/opt/ha-cluster/ask.sh greets $DATABASE_HOST $DATABASE_PORT 5");
 });
 
 for (const runtime of Object.keys(RUNTIMES))
   test(`the ${runtime} sample application creates its PostgreSQL table and keeps the newest 100,000 rows`, async (t) => {
-    cluster.rest = { appServers: { app: { runtime } } };
+    cluster.otherKeys = { appServers: { app: { runtime } } };
     const { plan } = cluster;
     const node = { ...plan.appServers[0]!, neighbours: [] };
     const app = await bootApp(site, `app-${runtime}`, node);
@@ -36,7 +36,7 @@ for (const runtime of Object.keys(RUNTIMES))
       app.powerOff();
       await cluster.balancer.output("ip neigh flush all");
     });
-    await cluster.ask("DROP TABLE IF EXISTS ha_cluster_rows");
+    await cluster.query("DROP TABLE IF EXISTS ha_cluster_rows");
     assertDone(
       await app.push(
         "app-server",
@@ -44,21 +44,23 @@ for (const runtime of Object.keys(RUNTIMES))
         bundleFiles(appServerSecretFiles(databaseCredentialsOf(plan.database!, PASSWORD))),
       ),
     );
-    await letServeSample(app);
+    await allowSampleApp(app);
     assertDone(await app.push("app-server", "files", bundleFiles(appServerFiles(plan, node, readNodeFiles().samples))));
     const ask = (path: string, options = ""): Promise<string> =>
-      cluster.client(`curl -s --max-time 20 -w ' %{http_code}' ${options} http://${node.internal}:${node.port}${path}`);
+      cluster.runAsClient(
+        `curl -s --max-time 20 -w ' %{http_code}' ${options} http://${node.internal}:${node.port}${path}`,
+      );
 
     assert.match(await ask("/"), /"read":"visit-.* 200$/s);
     assert.match(await ask("/rows/one"), /no such row.* 404$/s);
     for (let count = 0; count < 2; count++)
       assert.match(await ask("/rows/one", "-X POST"), /"database":"198\.51\.100\.\d+".* 201$/s);
-    await cluster.ask(
+    await cluster.query(
       "INSERT INTO ha_cluster_rows SELECT i, '', '', now() - (86400 + i) * interval '1 s' FROM generate_series(1, 100500) i",
     );
     const writes = async (): Promise<string> => {
       assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
-      return cluster.ask("SELECT count(*), count(*) FILTER (WHERE token IN ('one', '1')) FROM ha_cluster_rows");
+      return cluster.query("SELECT count(*), count(*) FILTER (WHERE token IN ('one', '1')) FROM ha_cluster_rows");
     };
     await until("the oldest rows to be deleted", writes, (found) => found === "100000|2", { seconds: 120 });
   });

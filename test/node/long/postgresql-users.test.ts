@@ -1,3 +1,3 @@
-import { users } from "../backups/users";
+import { registerDatabaseUserTests } from "../backups/users";
 
-users("postgresql");
+registerDatabaseUserTests("postgresql");

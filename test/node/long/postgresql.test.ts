@@ -3,43 +3,43 @@ import { after, afterEach, before, test } from "node:test";
 import { readScripts } from "../harness/bundles";
 import { renderScriptInstaller, computeScriptsVersion } from "../../../core/render/scripts";
 import { until } from "../../../clients/poll";
-import { lostWrites } from "../../monitors/writes";
+import { countLostWrites } from "../../monitors/writes";
 import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
-import { Postgres } from "../harness/postgresql";
+import { PostgresCluster } from "../harness/postgresql";
 import { PASSWORD } from "../harness/rendered-databases";
-import { repacked } from "../harness/repository";
+import { repackAndPurgeScript } from "../harness/repository";
 import { Site } from "../harness/site";
 
 let site: Site;
-let cluster: Postgres;
+let cluster: PostgresCluster;
 let writer: number;
 let serving = [0, 1, 2];
 
-const farewell = (at: number) => cluster.servers[at]!.run("/opt/ha-cluster/farewell.sh database");
+const decommission = (at: number) => cluster.servers[at]!.run("/opt/ha-cluster/farewell.sh database");
 const settings = (): Promise<string> =>
   cluster.servers[writer]!.output("patronictl -c /etc/patroni/config.yml show-config");
 const pids = (): Promise<string[]> =>
   Promise.all(cluster.servers.map((each) => each.output("systemctl show -p MainPID patroni etcd")));
 
-const state = (at: number) => cluster.state(at);
+const state = (at: number) => cluster.readStatus(at);
 
 before(async () => {
   site = Site.open();
   // The leader TTL is long because other test files run in parallel.
-  cluster = await Postgres.build(site, { leaderTtl: 20, readPort: 5433 });
-  writer = await cluster.writer();
-  assert.equal(await cluster.ask("CREATE TABLE first AS SELECT 'kept' AS word"), "");
+  cluster = await PostgresCluster.build(site, { leaderTtl: 20, readPort: 5433 });
+  writer = await cluster.waitForWriter();
+  assert.equal(await cluster.query("CREATE TABLE first AS SELECT 'kept' AS word"), "");
 });
 afterEach(async () => {
-  writer = await cluster.writer(serving);
-  assert.equal(await cluster.ask("SELECT word FROM first"), "kept");
+  writer = await cluster.waitForWriter(serving);
+  assert.equal(await cluster.query("SELECT word FROM first"), "kept");
 });
 after(() => site.close());
 
 test("the nodes form one cluster, and repeating the push changes nothing", async () => {
   const states = await Promise.all(serving.map(state));
   assert.match(states[0]!.cluster!, /^\d{15,}$/);
-  for (const each of states) assert.deepEqual(each, { lacks: [], astray: [], cluster: states[0]!.cluster, size: 3 });
+  for (const each of states) assert.deepEqual(each, { problems: [], drift: [], cluster: states[0]!.cluster, size: 3 });
   for (const at of serving) assert.match(assertDone(await cluster.push(at)).stdout, /nothing to change/);
   assert.doesNotMatch(await cluster.servers[writer]!.output("journalctl -q -u patroni --since -5s"), /Traceback/);
 });
@@ -47,18 +47,18 @@ test("the nodes form one cluster, and repeating the push changes nothing", async
 test("the read port spreads connections over all nodes, and standbys are read-only", async () => {
   const ask = `PGPASSWORD=$DATABASE_PASSWORD psql -At -h $DATABASE_HOST -p 5433 -U $DATABASE_USER app -c "SELECT inet_server_addr(), current_setting('transaction_read_only'), word FROM first"`;
   const wanted = serving.map((at) => `${cluster.address(at)}|${at === writer ? "off" : "on"}|kept`).sort();
-  const readers = () => cluster.client(`for _ in 1 2 3 4 5 6; do ${ask}; done | sort -u`);
+  const readers = () => cluster.runAsClient(`for _ in 1 2 3 4 5 6; do ${ask}; done | sort -u`);
   await until("all three to answer", readers, (said) => said === wanted.join("\n"));
 });
 
 test("PostgreSQL, Patroni and etcd reject unauthorized clients, and no password is exposed", async () => {
-  assert.match(await cluster.ask("SELECT 1", PASSWORD, "postgres"), /rejects connection/);
+  assert.match(await cluster.query("SELECT 1", PASSWORD, "postgres"), /rejects connection/);
   for (const user of ["app", "replicator"])
-    assert.match(await cluster.ask("SELECT 1", PASSWORD, user), /authentication failed/);
-  assert.equal(await cluster.ask("SELECT current_user, usesuper FROM pg_user WHERE usename = session_user"), "app|f");
+    assert.match(await cluster.query("SELECT 1", PASSWORD, user), /authentication failed/);
+  assert.equal(await cluster.query("SELECT current_user, usesuper FROM pg_user WHERE usename = session_user"), "app|f");
   const address = cluster.address(writer);
-  assert.match(await cluster.client(`curl -s -X PATCH -d {} http://${address}:8008/config`), /denied/);
-  assert.equal(await cluster.client(`/opt/ha-cluster/ask.sh tcp ${address} 2379 1`), "silent");
+  assert.match(await cluster.runAsClient(`curl -s -X PATCH -d {} http://${address}:8008/config`), /denied/);
+  assert.equal(await cluster.runAsClient(`/opt/ha-cluster/ask.sh tcp ${address} 2379 1`), "silent");
   const machine = cluster.servers[writer]!;
   for (const to of [address, cluster.address((writer + 1) % 3)])
     for (const port of [5432, 8008, 2379, 2380]) {
@@ -75,18 +75,20 @@ test("PostgreSQL, Patroni and etcd reject unauthorized clients, and no password 
 test("both passwords work during a rotation; afterwards only the new one does, and it can alter existing tables", async (t) => {
   const next = "TheSecondPassword";
   const accept = async (...passwords: string[]) =>
-    assertDone(await cluster.visit((writer + 1) % 3, "passwords.sh", `passwords='${passwords.join("\n")}'\n`));
-  assert.match(await cluster.ask("SELECT 1", next), /authentication failed/);
+    assertDone(
+      await cluster.runOnDemandScript((writer + 1) % 3, "passwords.sh", `passwords='${passwords.join("\n")}'\n`),
+    );
+  assert.match(await cluster.query("SELECT 1", next), /authentication failed/);
   await accept(PASSWORD, next);
   cluster.password = next;
-  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
+  const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async () => {
     for (const at of serving) await cluster.pushSecrets(at);
-    assert.equal(await cluster.ask("SELECT 1", PASSWORD), "1");
+    assert.equal(await cluster.query("SELECT 1", PASSWORD), "1");
     await accept(next);
   });
   assert.equal(lost, 0);
-  assert.match(await cluster.ask("SELECT 1", PASSWORD), /authentication failed/);
-  assert.equal(await cluster.ask("ALTER TABLE first ADD more int"), "");
+  assert.match(await cluster.query("SELECT 1", PASSWORD), /authentication failed/);
+  assert.equal(await cluster.query("ALTER TABLE first ADD more int"), "");
 });
 
 test("changing leaderTtl and strict restarts nothing, and keeps the operator's own settings", async () => {
@@ -101,23 +103,23 @@ test("changing leaderTtl and strict restarts nothing, and keeps the operator's o
 test("a manual change to a managed Patroni setting is detected, and a push reverts it", async () => {
   const edit = "patronictl -c /etc/patroni/config.yml edit-config --force --quiet --set synchronous_mode=false";
   await cluster.servers[0]!.output(edit);
-  assert.equal((await state(0)).astray[0]?.expected, "synchronous_mode=true");
+  assert.equal((await state(0)).drift[0]?.expected, "synchronous_mode=true");
   assert.match(assertDone(await cluster.push(0)).stdout, /configuration reapplied/);
-  assert.equal((await state(0)).astray.length, 0);
-  writer = await cluster.writer();
+  assert.equal((await state(0)).drift.length, 0);
+  writer = await cluster.waitForWriter();
 });
 
 test("a locked, altered or dropped application login is detected, and a push restores it", async () => {
-  const [login, standby, before] = [await cluster.client("echo $DATABASE_USER"), (writer + 1) % 3, await pids()];
+  const [login, standby, before] = [await cluster.runAsClient("echo $DATABASE_USER"), (writer + 1) % 3, await pids()];
   const altered = ["NOLOGIN", "PASSWORD 'other'", "VALID UNTIL '2017-01-01'", "CONNECTION LIMIT 0", "RESET role"];
   const others = [`REVOKE app FROM ${login}`, `DROP ROLE ${login}`];
   for (const statement of [...altered.map((each) => `ALTER ROLE ${login} ${each}`), ...others]) {
     await cluster.sql(writer, statement);
-    assert.equal((await state(standby)).astray[0]?.what, "the application's account", statement);
+    assert.equal((await state(standby)).drift[0]?.what, "the application's account", statement);
     assertDone(await cluster.push(standby));
-    assert.equal(await cluster.ask("SELECT current_user"), "app", statement);
+    assert.equal(await cluster.query("SELECT current_user"), "app", statement);
   }
-  assert.equal((await state(standby)).astray.length, 0);
+  assert.equal((await state(standby)).drift.length, 0);
   assert.deepEqual(await pids(), before);
 });
 
@@ -130,42 +132,42 @@ test("the primary's sandboxed Patroni opens the watchdog, and a missing device i
   // The test servers share the host's kernel, so the device is /dev/null: it can be opened, but is not a watchdog.
   for (const each of cluster.servers) await each.output("mknod -m 600 /dev/watchdog c 1 3");
   await pushed({ ...good, watchdog: true });
-  const at = await cluster.writer();
+  const at = await cluster.waitForWriter();
   assert.match(await cluster.servers[at]!.output("journalctl -q -o cat -u patroni | grep -i watchdog"), /ioctl/);
-  assert.equal((await state(at)).outlook, undefined);
+  assert.equal((await state(at)).warning, undefined);
   await cluster.servers[at]!.output("systemctl stop patroni && rm /dev/watchdog && systemctl start patroni");
-  await cluster.writer();
-  assert.equal((await state(at)).outlook?.what, "watchdog");
+  await cluster.waitForWriter();
+  assert.equal((await state(at)).warning?.what, "watchdog");
   await pushed(good);
-  assert.equal((await state(at)).outlook, undefined);
+  assert.equal((await state(at)).warning, undefined);
 });
 
 for (const strict of [true, false])
   test(`without a standby, a write ${strict ? "blocks in strict mode" : "is acknowledged"}`, async () => {
     cluster.keys = { leaderTtl: 20, strict };
     for (const at of serving) assertDone(await cluster.push(at));
-    const synchronous = await cluster.synchronous();
+    const synchronous = await cluster.findSynchronousStandby();
     const others = [3 - writer - synchronous, synchronous];
     for (const at of others) await cluster.servers[at]!.output("systemctl stop patroni");
     const names = () => cluster.sql(writer, "SHOW synchronous_standby_names");
     await until("the writer to notice that it has no standby", names, (said) => said === (strict ? "*" : ""));
     const write = `timeout 3 psql -XqtAw -h $DATABASE_HOST -U $DATABASE_USER app -c 'UPDATE first SET word = word'`;
-    assert.equal(await cluster.client(`PGPASSWORD=$DATABASE_PASSWORD ${write}; echo $?`), strict ? "124" : "0");
-    assert.deepEqual((await state(others[0]!)).lacks, [
+    assert.equal(await cluster.runAsClient(`PGPASSWORD=$DATABASE_PASSWORD ${write}; echo $?`), strict ? "124" : "0");
+    assert.deepEqual((await state(others[0]!)).problems, [
       { what: "PostgreSQL", expected: "primary or standby", found: "does not answer" },
     ]);
     for (const at of others) assert.match(assertDone(await cluster.push(at)).stdout, /configuration reapplied/);
   });
 
-const RESTARTS = (text: string): string => text.replace("500ms", "400ms");
+const editToForceRestart = (text: string): string => text.replace("500ms", "400ms");
 
 test("a node refuses to stop or restart while a peer is down, and a push restarts that peer", async () => {
   const other = (writer + 1) % 3;
   await cluster.servers[other]!.output("systemctl stop etcd");
-  const { code, stderr } = await farewell(writer);
+  const { code, stderr } = await decommission(writer);
   assert.equal(code, 1);
   assert.match(stderr, /while a peer is unhealthy: on [\d.]+, etcd does not answer/);
-  assertRefused(await cluster.push(writer, RESTARTS), /while a peer is unhealthy/);
+  assertRefused(await cluster.push(writer, editToForceRestart), /while a peer is unhealthy/);
   assert.match(assertDone(await cluster.push(other)).stdout, /configuration reapplied/);
 });
 
@@ -175,15 +177,15 @@ test("an invalid Patroni configuration and the files of a different engine are r
   const text = renderScriptInstaller(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
   const { stderr } = await machine.run(`sh -s database ${computeScriptsVersion(scripts)}`, text);
   assert.match(stderr, /refused, nothing was touched: the new patch\.sh fails on this server/);
-  machine.hasScripts("galera");
+  machine.installScripts("galera");
   const pushed = await machine.push("database", "files", databaseFiles(211));
-  machine.hasScripts("postgresql");
+  machine.installScripts("postgresql");
   assertRefused(pushed, /holds the data of a different database engine/);
 });
 
 test("a configuration change restarts the primary after a switchover, and no write is lost", async (t) => {
-  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
-    assert.match(assertDone(await cluster.push(writer, RESTARTS)).stdout, /is the writer now/);
+  const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async () => {
+    assert.match(assertDone(await cluster.push(writer, editToForceRestart)).stdout, /is the writer now/);
     assert.equal(await cluster.sql(writer, "SHOW wal_retrieve_retry_interval"), "400ms");
     assertDone(await cluster.push(writer));
   });
@@ -191,11 +193,11 @@ test("a configuration change restarts the primary after a switchover, and no wri
 });
 
 test("an empty replacement for the writer copies the existing data, even if it is permitted to bootstrap", async (t) => {
-  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
-    assertDone(await farewell(writer));
+  const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async () => {
+    assertDone(await decommission(writer));
     cluster.servers[writer]!.powerOff();
-    const fresh = await cluster.make(writer);
-    await fresh.output(repacked("postgresql", ...["postgresql-15", "patroni", "etcd-server"]));
+    const fresh = await cluster.createServer(writer);
+    await fresh.output(repackAndPurgeScript("postgresql", ...["postgresql-15", "patroni", "etcd-server"]));
     await fresh.output("/opt/ha-cluster/postgresql-founding.sh");
     assert.match(
       assertDone(await cluster.push(writer)).stdout,
@@ -210,7 +212,7 @@ test("a standby takes a full copy if the primary no longer has the WAL that it n
   await cluster.servers[writer]!.output(
     "patronictl -c /etc/patroni/config.yml edit-config --force --quiet -p wal_keep_size=16MB",
   );
-  assertDone(await farewell(away));
+  assertDone(await decommission(away));
   await until(
     "the standby's replication slot to be dropped",
     () => cluster.sql(writer, "SELECT count(*) FROM pg_replication_slots"),
@@ -224,24 +226,27 @@ test("a standby takes a full copy if the primary no longer has the WAL that it n
 });
 
 test("no write is lost when a datacenter is removed, each remaining node is stopped in turn, and it is added again", async (t) => {
-  const lost = await lostWrites(t, "postgresql", cluster.client, async (writes) => {
-    assertDone(await farewell(0));
-    cluster.rest = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "the tests", on: "2026-12-26" } };
+  const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async (writes) => {
+    assertDone(await decommission(0));
+    cluster.otherKeys = {
+      datacenters: { dc1: {}, dc2: {} },
+      quorumRisk: { acceptedBy: "the tests", on: "2026-12-26" },
+    };
     assert.match(assertDone(await cluster.push(1)).stdout, /removed former member/);
     assertDone(await cluster.push(2));
     cluster.servers[0]!.powerOff();
     serving = [1, 2];
     for (const at of serving) {
-      await cluster.writer(serving);
-      assertDone(await farewell(at));
+      await cluster.waitForWriter(serving);
+      assertDone(await decommission(at));
       cluster.servers[at]!.powerOff();
       await writes();
-      assert.deepEqual((await state(3 - at)).lacks, []);
+      assert.deepEqual((await state(3 - at)).problems, []);
       await cluster.servers[at]!.powerOn();
     }
-    await cluster.writer(serving);
-    cluster.rest = {};
-    await cluster.make(0);
+    await cluster.waitForWriter(serving);
+    cluster.otherKeys = {};
+    await cluster.createServer(0);
     serving = [1, 2, 0];
     for (const at of serving) assertDone(await cluster.push(at));
   });
@@ -249,7 +254,7 @@ test("no write is lost when a datacenter is removed, each remaining node is stop
 });
 
 test("after two nodes are permanently lost, their replacements do not bootstrap, and join once the survivor is promoted", async () => {
-  const synchronous = await cluster.synchronous();
+  const synchronous = await cluster.findSynchronousStandby();
   const last = 3 - writer - synchronous;
   const promote = (...lost: number[]) =>
     cluster.servers[last]!.run(
@@ -257,11 +262,11 @@ test("after two nodes are permanently lost, their replacements do not bootstrap,
     );
   assert.match((await promote(writer, synchronous)).stderr, /may have more/);
   for (const at of [writer, synchronous]) cluster.servers[at]!.powerOff();
-  const fresh = await cluster.make(writer);
+  const fresh = await cluster.createServer(writer);
   await fresh.output(
     "/opt/ha-cluster/postgresql-founding.sh; sed -i 's/^PG_STUCK_SECONDS=120/PG_STUCK_SECONDS=8/' /opt/ha-cluster/engine-postgresql.sh",
   );
-  await cluster.make(synchronous);
+  await cluster.createServer(synchronous);
   assert.match((await cluster.push(writer)).stderr, /no other database server has a quorum/);
   assert.equal((await fresh.run("test -e /var/lib/postgresql/ha-cluster/PG_VERSION")).code, 1);
   await fresh.output("sed -i 's/^PG_STUCK_SECONDS=8/PG_STUCK_SECONDS=120/' /opt/ha-cluster/engine-postgresql.sh");

@@ -3,8 +3,8 @@ import { after, before, test } from "node:test";
 import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { until } from "../../../clients/poll";
 import { REPOSITORY } from "../backups/backupHost";
-import { isBackedUp } from "../backups/stores";
-import { idIn } from "../backups/backupSite";
+import { registerStoreBackupTests } from "../backups/stores";
+import { parseBackupId } from "../backups/backupSite";
 import { Site } from "../harness/site";
 import { StoreServers } from "../harness/stores";
 
@@ -17,15 +17,21 @@ before(async () => {
 after(() => site.close());
 
 const python = (script: string) =>
-  store.client(`python3 - <<'END'
+  store.runAsClient(`python3 - <<'END'
 import os, redis
 r, other = (redis.Redis(os.environ["REDIS_HOST"], db=db, password=os.environ["REDIS_PASSWORD"]) for db in (0, 5))
 library = lambda name: r.execute_command("FUNCTION", "LOAD", f"#!lua name={name}\\nredis.register_function('{name}', function() return 7 end)")
 ${script}
 END`);
 
-const { kept, nodes, restored, machine, now } = isBackedUp(() => store, {
-  fill: async () => {
+const {
+  kept: backupFixture,
+  nodes,
+  restored: restore,
+  machine,
+  takeBackup,
+} = registerStoreBackupTests(() => store, {
+  insertData: async () => {
     await python(`r.mset({f"key {n}": n for n in range(5000)})
 r.set(bytes(range(256)), os.urandom(20000)); r.set("session", "Zoë", ex=86400); other.set("elsewhere", "")
 r.hset("hash", mapping={f"f{n}": n for n in range(2000)}); r.sadd("set", *(f"m{n}" for n in range(2000)))
@@ -33,62 +39,62 @@ r.zadd("ranks", {f"m{n}": n / 7 for n in range(500)}); r.rpush("list", *range(30
 r.xadd("stream", {"a": 1}); r.xgroup_create("stream", "readers", 0); r.xreadgroup("readers", "one", {"stream": ">"})
 library("mine")`);
   },
-  spoil: async () => {
+  modifyData: async () => {
     await python(
       `r.flushall(); r.set("later", 1); r.execute_command("FUNCTION", "DELETE", "mine"); library("mine_later")`,
     );
   },
-  everything: () =>
+  readAllData: () =>
     python(`keys = sorted(r.keys())
 print(keys, r.mget(keys), other.keys(), r.execute_command("PEXPIRETIME", "session"), sorted(r.hgetall("hash").items()), sorted(r.smembers("set")))
 print(r.zrange("ranks", 0, -1, withscores=True), r.lrange("list", 0, -1), r.xrange("stream"), r.exists("stream") and r.xpending("stream", "readers"))
 print(r.execute_command("FUNCTION", "LIST", "LIBRARYNAME", "mine*", "WITHCODE"))`),
-  useCopy: async (id) => {
+  verifyAndDeleteCopy: async (id) => {
     const said = await python(`keys = [each.keys("restored-${id}:*") for each in (r, other)]
 print(r.get("restored-${id}:session").decode(), r.unlink(*keys[0]), other.unlink(*keys[1]))`);
     assert.equal(said, "Zoë 5007 1");
   },
-  counted: /5007 keys +db0\n +1 keys +db5/,
-  careless: 's/, value, absttl/, source.dump("set") or source.dump("hash") or value, absttl/',
+  expectedCounts: /5007 keys +db0\n +1 keys +db5/,
+  corruptingPatch: 's/, value, absttl/, source.dump("set") or source.dump("hash") or value, absttl/',
 });
 
 test("keys that expire during a restore do not fail it, and a client blocked on a list consumes no restored item", async () => {
   await python(`p = r.pipeline()
 for n in range(20000): p.set(f"brief {n}", n, px=1 + n * 6)
 p.execute()`);
-  const id = idIn(await now());
+  const id = parseBackupId(await takeBackup());
   const waiting = assert.rejects(python(`r.delete("list"); r.blpop("list", 300)`), /Connection/);
   await until(
     "the client to block on the list",
     () => python(`print(r.info("clients")["blocked_clients"])`),
     (said) => said === "1",
   );
-  await restored(id);
+  await restore(id);
   await waiting;
-  await store.writer();
+  await store.waitForWriter();
   assert.equal(await python(`print(r.llen("list"))`), "3000");
 });
 
 test("a backup waits for an exclusive repository lock to be released", async () => {
   const taker = machine(requireNodeWithRole("taker", await nodes()));
   // `restic key passwd` holds an exclusive lock while it waits to read the password from the FIFO.
-  await kept.keeper.output("mkfifo -m 666 /tmp/password");
-  const other = kept.restic("key passwd --new-password-file /tmp/password");
+  await backupFixture.backupHost.output("mkfifo -m 666 /tmp/password");
+  const other = backupFixture.restic("key passwd --new-password-file /tmp/password");
   await until(
     "the other restic process to lock the repository",
-    () => kept.keeper.output(`ls ${REPOSITORY}/locks`),
+    () => backupFixture.backupHost.output(`ls ${REPOSITORY}/locks`),
     Boolean,
   );
-  const taken = now();
+  const taken = takeBackup();
   await until("the backup to wait", () => taker.output("pgrep -fx 'sleep 3' || :"), Boolean, { seconds: 120 });
-  await kept.keeper.run("cat >/tmp/password", (await kept.keys()).password);
+  await backupFixture.backupHost.run("cat >/tmp/password", (await backupFixture.backupSettings()).password);
   await other;
   assert.match(await taken, /taken on/);
 });
 
 test("restoring as a copy fails and leaves no keys if one key is large enough to block the writer", async () => {
   await python(`r.setrange("large", 33 << 20, "x")`);
-  const id = idIn(await now());
+  const id = parseBackupId(await takeBackup());
   await assert.rejects(
     runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`),
     /would hold the writer up/,
@@ -97,7 +103,7 @@ test("restoring as a copy fails and leaves no keys if one key is large enough to
 });
 
 test("a restore is refused if the backup does not fit in memory twice, and a copy if it does not fit next to the live data", async () => {
-  const id = idIn(await now());
+  const id = parseBackupId(await takeBackup());
   const writer = requireNodeWithRole("writer", await nodes());
   const limit = (bytes: string) =>
     machine(writer).output(
@@ -107,5 +113,5 @@ test("a restore is refused if the backup does not fit in memory twice, and a cop
   await runBackupCommand(writer, `read ${id}`);
   await assert.rejects(runBackupCommand(writer, `beside ${id}`), /0 can be restored here/);
   await limit("1mb");
-  await assert.rejects(restored(id), /larger stores.redis.flavor\nNothing was changed/);
+  await assert.rejects(restore(id), /larger stores.redis.flavor\nNothing was changed/);
 });

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
-import { UNDER_WAY } from "../../monitors/writes";
+import { MAX_WRITES_IN_FLIGHT } from "../../monitors/writes";
 import { assertDone } from "../harness/databases";
-import { Redis } from "../harness/redis";
+import { RedisCluster } from "../harness/redis";
 import { Site } from "../harness/site";
 import { storeFaults } from "../harness/store-faults";
 
 let site: Site;
-let redis: Redis;
+let redis: RedisCluster;
 
 before(async () => {
   site = Site.open();
-  redis = await Redis.build(site, { downAfter: 3000 });
-  await redis.writer();
-  assert.equal(await redis.ask("SET first kept"), "OK");
+  redis = await RedisCluster.build(site, { downAfter: 3000 });
+  await redis.waitForWriter();
+  assert.equal(await redis.runCommand("SET first kept"), "OK");
 });
 after(() => site.close());
 
@@ -37,22 +37,22 @@ test("Sentinels that cannot reach each other cause a warning, even though all se
 });
 
 test("during a handover, the writer starts the Sentinel failover itself", async () => {
-  const at = await redis.writer();
+  const at = await redis.waitForWriter();
   await redis.servers[at]!.output("/opt/ha-cluster/farewell.sh store");
   assertDone(await redis.push(at));
-  assert.notEqual(await redis.writer(), at);
+  assert.notEqual(await redis.waitForWriter(), at);
   assert.match(await redis.servers[at]!.output("journalctl -u redis-sentinel -o cat"), /user requested FAILOVER/);
 });
 
 test("removing a datacenter causes no warning about its Sentinel", async () => {
-  await redis.becomeTwo();
-  await redis.writer();
+  await redis.shrinkToTwoDatacenters();
+  await redis.waitForWriter();
   assert.equal(await warnings(0), "");
 });
 
 storeFaults(
   () => redis,
   "the writer",
-  () => redis.writer(),
-  UNDER_WAY,
-).survivesAsTwo(async () => (await redis.ask("GET first")) === "kept");
+  () => redis.waitForWriter(),
+  MAX_WRITES_IN_FLIGHT,
+).testTwoDatacenters(async () => (await redis.runCommand("GET first")) === "kept");

@@ -1,4 +1,4 @@
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
-import { tryRuntimes } from "../runtime-cases";
+import { testRuntimes } from "../runtime-cases";
 
-tryRuntimes(Object.keys(RUNTIMES));
+testRuntimes(Object.keys(RUNTIMES));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { edit } from "../harness/bundles";
-import { assertDone, assertRefused, bootPair, files, untilMaster } from "../harness/load-balancers";
+import { replaceOrThrow } from "../harness/bundles";
+import { assertDone, assertRefused, bootPair, BALANCER_BUNDLES, untilMaster } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
@@ -15,7 +15,11 @@ before(async () => {
 after(() => site.close());
 
 const push = (seconds: number) =>
-  lb1.push("load-balancer", "files", edit(files.lb1, "hard-stop-after 10s", `hard-stop-after ${seconds}s`));
+  lb1.push(
+    "load-balancer",
+    "files",
+    replaceOrThrow(BALANCER_BUNDLES.lb1, "hard-stop-after 10s", `hard-stop-after ${seconds}s`),
+  );
 
 /** Makes lb2 drop matching packets from the network. Its local probes are not affected. */
 const drop = (what: string) =>

@@ -4,27 +4,27 @@ import { localRepositoryScript } from "../../../harness/packages";
 import {
   assertDone,
   assertRefused,
-  certificate,
-  Client,
-  files,
-  secretsWith,
+  generateCertificate,
+  ExternalClient,
+  BALANCER_BUNDLES,
+  balancerSecretsBundle,
   untilMaster,
 } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
 let site: Site;
-let client: Client;
+let client: ExternalClient;
 let lb2: Machine;
 /** The package versions in the server image. */
 let installed: Record<"haproxy" | "keepalived", string>;
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   lb2 = await site.boot("lb2", ["external", "internal"]);
-  assertDone(await lb2.push("load-balancer", "secrets", secretsWith(await certificate(lb2, "www"))));
-  assertDone(await lb2.push("load-balancer", "files", files.lb2));
+  assertDone(await lb2.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb2, "www"))));
+  assertDone(await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
   await untilMaster(lb2);
   await lb2.output(
     localRepositoryScript([
@@ -47,11 +47,14 @@ function version(name: string): Promise<string> {
 
 function push(versions: Partial<typeof installed>): ReturnType<Machine["push"]> {
   const lines = Object.entries(versions).map(([name, wanted]) => `${name} ${wanted}\n`);
-  const bundle = files.lb2.replace("==> end", `==> /etc/ha-cluster/packages 0644 root:root\n${lines.join("")}==> end`);
+  const bundle = BALANCER_BUNDLES.lb2.replace(
+    "==> end",
+    `==> /etc/ha-cluster/packages 0644 root:root\n${lines.join("")}==> end`,
+  );
   return lb2.push("load-balancer", "files", bundle);
 }
 
-async function serves(): Promise<void> {
+async function assertInService(): Promise<void> {
   await untilMaster(lb2);
   assert.notEqual(await client.get("http://203.0.113.48/"), "");
 }
@@ -71,7 +74,7 @@ test("the versions in the bundle are installed, and the daemons run them", async
     assert.doesNotMatch(await lb2.output(link), /deleted/, "the daemon must run the newly installed executable");
   }
   assert.equal(await lb2.output("test -e /usr/sbin/policy-rc.d && echo there || echo gone"), "gone");
-  await serves();
+  await assertInService();
 });
 
 test("a package version whose daemon fails to start is rolled back", async () => {
@@ -83,7 +86,7 @@ test("a package version whose daemon fails to start is rolled back", async () =>
     "0",
     "the package rollback data must be deleted",
   );
-  await serves();
+  await assertInService();
 });
 
 test("a version that is not in the repository is refused without changes", async () => {
@@ -91,20 +94,20 @@ test("a version that is not in the repository is refused without changes", async
   assertRefused(await push({ haproxy: "0.1-1" }), /refused, nothing was touched.*cannot install haproxy=0\.1-1/s);
   assert.equal(await version("haproxy"), `${installed.haproxy}+next`);
   assert.deepEqual([await pid("haproxy"), await pid("keepalived")], before);
-  await serves();
+  await assertInService();
 });
 
 test("removing a pin keeps the installed version, and pinning an older version downgrades", async () => {
-  assertDone(await lb2.push("load-balancer", "files", files.lb2));
+  assertDone(await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
   assert.equal(await version("haproxy"), `${installed.haproxy}+next`);
   assertDone(await push(installed));
   assert.equal(await version("haproxy"), installed.haproxy);
   assert.equal(await version("keepalived"), installed.keepalived);
-  await serves();
+  await assertInService();
 });
 
 /** Suspends apt and dpkg in the middle of the HAProxy upgrade. */
-const FREEZE = `
+const SUSPEND_APT_SCRIPT = `
 while [ "$(dpkg-query -W -f='\${db:Status-Status}' haproxy)" = installed ]; do :; done
 kill -STOP $(pgrep -x apt-get) $(pgrep -x dpkg)
 dpkg-query -W -f='\${db:Status-Status}' haproxy`;
@@ -112,7 +115,7 @@ dpkg-query -W -f='\${db:Status-Status}' haproxy`;
 test("after a power failure during an upgrade, repeating the push installs the pinned versions", async () => {
   const wanted = { haproxy: `${installed.haproxy}+next`, keepalived: `${installed.keepalived}+next` };
   const cut = push(wanted);
-  assert.notEqual(await lb2.output(FREEZE), "installed");
+  assert.notEqual(await lb2.output(SUSPEND_APT_SCRIPT), "installed");
   lb2.powerOff();
   assert.notEqual((await cut).code, 0);
   await lb2.powerOn();
@@ -124,7 +127,7 @@ test("after a power failure during an upgrade, repeating the push installs the p
     await lb2.output("dpkg --audit; ls /usr/sbin/policy-rc.d /var/lib/ha-cluster/journal 2>/dev/null || :"),
     "",
   );
-  await serves();
+  await assertInService();
   assert.match((await push(wanted)).stdout, /nothing to change/);
 });
 
@@ -138,35 +141,35 @@ for (const state of ["unpacked", "half-installed"]) {
     assertDone(await push(wanted));
     assert.equal(await version("haproxy"), wanted.haproxy);
     assert.equal(await lb2.output("dpkg --audit"), "");
-    await serves();
+    await assertInService();
   });
 }
 
 /** Removes all versions with this suffix from the repository. */
-function drop(suffix: string): Promise<string> {
+function dropFromRepository(suffix: string): Promise<string> {
   return lb2.output(`perl -00 -ni -e 'print unless /^Version: .*\\${suffix}$/m' /root/repository/Packages`);
 }
 
 /** Simulates unattended-upgrades: installs newer versions, while the repository drops the pinned ones. */
 async function upgradeUnattended(suffix: string, dropped: string): Promise<void> {
   const wanted = `haproxy=${installed.haproxy}${suffix} keepalived=${installed.keepalived}${suffix}`;
-  await drop(dropped);
+  await dropFromRepository(dropped);
   await lb2.output(`export DEBIAN_FRONTEND=noninteractive
     apt-get -q update && apt-get -q -y -o Dpkg::Options::=--force-confold install ${wanted}`);
-  await serves();
+  await assertInService();
 }
 
 async function assertUpgraded(): Promise<void> {
   assert.equal(await version("haproxy"), `${installed.haproxy}+security`);
   assert.equal(await version("keepalived"), `${installed.keepalived}+security`);
   assert.equal(await lb2.output("ls /var/lib/ha-cluster/journal 2>/dev/null || :"), "");
-  await serves();
+  await assertInService();
 }
 
 test("renewing a certificate does not revert a security update of a pinned package", async () => {
   await upgradeUnattended("+security", "+next");
-  const renewed = await certificate(lb2, "renewed");
-  assertDone(await lb2.push("load-balancer", "secrets", secretsWith(renewed)));
+  const renewed = await generateCertificate(lb2, "renewed");
+  assertDone(await lb2.push("load-balancer", "secrets", balancerSecretsBundle(renewed)));
   assert.equal(await lb2.output("cat /etc/haproxy/certs/www.pem"), renewed);
   await assertUpgraded();
 });
@@ -178,8 +181,8 @@ test("a failed upgrade rolls back to the previously installed version, not to th
 });
 
 test("a certificate can be renewed when a package is missing and its pinned version is no longer available", async () => {
-  await drop("+wrong");
+  await dropFromRepository("+wrong");
   await lb2.output("dpkg --remove haproxy >/dev/null 2>&1");
-  assertDone(await lb2.push("load-balancer", "secrets", secretsWith(await certificate(lb2, "www"))));
+  assertDone(await lb2.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb2, "www"))));
   await assertUpgraded();
 });

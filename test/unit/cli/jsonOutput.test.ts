@@ -34,9 +34,9 @@ test("release --json lists each server's releases and the unreachable servers", 
 test("server status --json shows only the named servers, including connections from before a reload", () => {
   const entry = { backend: "web", server: "app1", status: "DRAIN", open: 2, since: 5, check: "" };
   const state: RotationState = {
-    places: [entry, { ...entry, server: "app2", status: "UP" }],
+    backendServers: [entry, { ...entry, server: "app2", status: "UP" }],
     drained: [],
-    earlier: new Map([["app1", 1]]),
+    oldProcessConnections: new Map([["app1", 1]]),
   };
   const states = new Map(Object.entries({ lb1: state, lb2: "timeout" }));
   assert.deepEqual(JSON.parse(formatRotationJson(states, ["app1"])), {

@@ -8,7 +8,7 @@ import { temporaryFolder } from "../../support/folder";
 const ROOT = join(__dirname, "..", "..", "..");
 
 /** Runs `recover run` on an empty state. The fake `pulumi preview` prints `preview` and exits with `code`. */
-async function recovered(preview: object, code: number): Promise<ExecResult> {
+async function runRecoverOnEmptyState(preview: object, code: number): Promise<ExecResult> {
   const folder = temporaryFolder();
   try {
     const pulumi = `#!/bin/sh
@@ -27,13 +27,13 @@ esac
 }
 
 test("recover run prints the next step if neither the state nor the stack file has cloud resources", async () => {
-  const { code, stdout, stderr } = await recovered({ steps: [] }, 0);
+  const { code, stdout, stderr } = await runRecoverOnEmptyState({ steps: [] }, 0);
   assert.equal(code, 0, stderr);
   assert.match(stdout, /^Next, run: pulumi up --stack empty-\d+, or pulumi destroy\n$/);
 });
 
 test("recover run prints the validation error if the state is empty and the stack file is invalid", async () => {
   const diagnostics = [{ severity: "error", message: "ha-cluster:vips is missing" }];
-  const { code, stderr } = await recovered({ diagnostics }, 255);
+  const { code, stderr } = await runRecoverOnEmptyState({ diagnostics }, 255);
   assert.deepEqual([code, stderr], [2, "ha-cluster:vips is missing\n"]);
 });

@@ -11,8 +11,8 @@ import { type Folder, temporaryFolder } from "../../support/folder";
 const SETUP = join(__dirname, "..", "..", "..", "cli", "setup.sh");
 
 /** A shell cannot trap a signal that was ignored at startup, so this fails if jobs inherit an ignored SIGINT. */
-const BUSY = "trap 'sleep 0.1; echo ended; exit 130' INT";
-const DEAF = "trap '' INT";
+const EXIT_ON_SIGINT = "trap 'sleep 0.1; echo ended; exit 130' INT";
+const IGNORE_SIGINT = "trap '' INT";
 
 let folder: Folder;
 let child: ChildProcessByStdio<null, Readable, null>;
@@ -29,12 +29,12 @@ afterEach(() => {
 describe("the background jobs of cli/setup.sh", { timeout: 60_000 }, () => {
   for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const)
     test(`on ${signal}, setup stops its jobs and waits for them`, async () => {
-      const { ended } = await begin(BUSY);
+      const { ended } = await startSetup(EXIT_ON_SIGINT);
       process.kill(-child.pid!, signal);
       // Send a duplicate, as npm does when it forwards the terminal's signal.
       child.kill(signal);
       assert.equal(await ended, 128 + constants.signals[signal]);
-      assert.deepEqual(said(), [
+      assert.deepEqual(sortedOutputLines(), [
         "[lab] ended",
         "[lab] runs",
         "[npm] ended",
@@ -45,7 +45,7 @@ describe("the background jobs of cli/setup.sh", { timeout: 60_000 }, () => {
     });
 
   test("a second Ctrl-C kills jobs that ignore SIGINT", async () => {
-    const { ended } = await begin(DEAF);
+    const { ended } = await startSetup(IGNORE_SIGINT);
     const again = setInterval(() => child.kill("SIGINT"), 200);
     try {
       assert.equal(await ended, 130);
@@ -56,9 +56,9 @@ describe("the background jobs of cli/setup.sh", { timeout: 60_000 }, () => {
 });
 
 /** Starts the setup script with three fake jobs, and resolves once all are running. */
-async function begin(does: string): Promise<{ ended: Promise<unknown> }> {
+async function startSetup(trapCommand: string): Promise<{ ended: Promise<unknown> }> {
   const text = `#!/bin/sh
-${does}
+${trapCommand}
 echo runs
 while [ -d "$FOLDER" ]; do sleep 0.02; done
 `;
@@ -74,13 +74,13 @@ while [ -d "$FOLDER" ]; do sleep 0.02; done
   const ended = new Promise((resolve) => child.on("close", resolve));
   await until(
     "all three jobs to start",
-    () => Promise.resolve(said()),
+    () => Promise.resolve(sortedOutputLines()),
     ({ length }) => length === 3,
-    { every: 20 },
+    { intervalMs: 20 },
   );
   return { ended };
 }
 
-function said(): string[] {
+function sortedOutputLines(): string[] {
   return stdout.split("\n").slice(0, -1).sort();
 }

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatStatus } from "../../../cli/formatStatus";
 import { type StatusObservations, summarizeStatus } from "../../../operations/verify/status";
-import { at } from "../operations/verify/fixtures/change";
-import { deployed, healthy, MASTER, NOW } from "../operations/verify/fixtures/cluster";
+import { getServerFacts } from "../operations/verify/fixtures/editObservations";
+import { createDeployedCluster, createHealthyObservations, MASTER, NOW } from "../operations/verify/fixtures/cluster";
 
-const CLUSTER = deployed();
+const CLUSTER = createDeployedCluster();
 const DATABASES = ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"];
 
 /** A healthy cluster, except that every load balancer reports these states for the three databases. */
 function observe(databaseStates = ["UP", "UP", "UP"]) {
-  const seen = healthy(CLUSTER);
-  for (const { facts } of seen.looks.filter(({ machine }) => machine.role === "load-balancer"))
+  const seen = createHealthyObservations(CLUSTER);
+  for (const { facts } of seen.inspections.filter(({ machine }) => machine.role === "load-balancer"))
     facts.backends = [
       { backend: "web", server: "dev-app-dc1-1", status: "UP" },
       { backend: "web", server: "dev-app-dc2-1", status: "DRAIN" },
@@ -28,8 +28,8 @@ const roles = (observations: StatusObservations): string[] => summarize(observat
 test("shows the VIP holder, backends, database roles, certificates and last backups", () => {
   const seen = observe();
   const twoHoursAgo = String(NOW.getTime() / 1000 - 7200);
-  at(seen, "dev-db-dc1").backup = new Map([["trouble", "connection refused"]]);
-  at(seen, "dev-db-dc2").backup = new Map(Object.entries({ newest: twoHoursAgo, "newest-blog": "0" }));
+  getServerFacts(seen, "dev-db-dc1").backup = new Map([["trouble", "connection refused"]]);
+  getServerFacts(seen, "dev-db-dc2").backup = new Map(Object.entries({ newest: twoHoursAgo, "newest-blog": "0" }));
   const { vips } = summarize(seen);
   assert.deepEqual(
     vips.map(({ holders }) => holders),
@@ -46,15 +46,15 @@ test("shows the VIP holder, backends, database roles, certificates and last back
 test("the writer is the recorded server while it is up, and otherwise the first server that is up", () => {
   assert.deepEqual(roles({ ...observe(), recordedWriter: "dev-db-dc3" }), ["replica", "replica", "writer"]);
   const seen = observe(["DOWN", "UP", "UP"]);
-  at(seen, "dev-db-dc1").database.clear();
+  getServerFacts(seen, "dev-db-dc1").database.clear();
   assert.deepEqual(roles({ ...seen, recordedWriter: "dev-db-dc1" }), ["unknown", "writer", "replica"]);
 });
 
 test("unreachable servers are listed, and do not hide the others", () => {
   const lost = [MASTER, "dev-db-dc3"];
   const text = screen({
-    looks: observe().looks.filter(({ machine }) => !lost.includes(machine.name)),
-    unreached: lost.map((name) => ({ name, reason: "Connection timed out" })),
+    inspections: observe().inspections.filter(({ machine }) => !lost.includes(machine.name)),
+    unreachable: lost.map((name) => ({ name, reason: "Connection timed out" })),
   });
   assert.match(text, /no reachable holder[^]*reported by dev-lb-dc2[^]*dev-db-dc1 +writer/);
   assert.match(text, /dev-db-dc3 +unknown +unreachable/);
@@ -63,12 +63,12 @@ test("unreachable servers are listed, and do not hide the others", () => {
 });
 
 test("with no server reachable, certificates are still shown, and nothing is reported as absent", () => {
-  const text = screen({ looks: [], unreached: [] });
+  const text = screen({ inspections: [], unreachable: [] });
   assert.match(text, /Backends: unknown[^]*www +expires on[^]*none reported by the reachable servers/);
 });
 
 test("a VIP on two load balancers is shown as a conflict", () => {
   const seen = observe();
-  at(seen, "dev-lb-dc2").addresses = at(seen, MASTER).addresses;
+  getServerFacts(seen, "dev-lb-dc2").addresses = getServerFacts(seen, MASTER).addresses;
   assert.match(screen(seen), /CONFLICT: dev-lb-dc1, dev-lb-dc2/);
 });

@@ -11,23 +11,23 @@ import { Stack } from "../../../clients/pulumi/stack";
  * A command for interruption.test.ts to interrupt. It runs one scenario and records events in FOLDER/log.
  */
 
-const [folder, does] = process.argv.slice(2) as [string, keyof typeof WORK];
+const [folder, scenario] = process.argv.slice(2) as [string, keyof typeof SCENARIOS];
 const log = (line: string): void => appendFileSync(join(folder, "log"), `${line}\n`);
 
-const WORK = {
+const SCENARIOS = {
   up: (steps: DemoSteps, stack: Stack) => steps.run("up", () => stack.up()),
   both: (steps: DemoSteps, stack: Stack) => steps.run("both", () => Promise.allSettled([stack.up(), stack.preview()])),
-  look: (steps: DemoSteps) => steps.runReadOnly("look", () => begun(() => false)),
-  work: (steps: DemoSteps) => steps.run("work", () => begun(() => false)),
+  look: (steps: DemoSteps) => steps.runReadOnly("look", () => logStartAndWait(() => false)),
+  work: (steps: DemoSteps) => steps.run("work", () => logStartAndWait(() => false)),
   late: (steps: DemoSteps, stack: Stack) =>
     steps.run("late", async () => {
       await Promise.allSettled([stack.up()]);
-      await begun(() => false);
+      await logStartAndWait(() => false);
     }),
   own: (steps: DemoSteps) => {
-    setInterruptHandlers({ first: () => log("first"), later: () => log("later") });
+    setInterruptHandlers({ onFirstSignal: () => log("first"), onRepeatedSignal: () => log("later") });
     return steps.run("own", async () => {
-      await begun(() => existsSync(join(folder, "finish")));
+      await logStartAndWait(() => existsSync(join(folder, "finish")));
       throw new Error("custom rollback message");
     });
   },
@@ -37,9 +37,9 @@ const WORK = {
   },
 };
 
-async function begun(ended: () => boolean): Promise<void> {
+async function logStartAndWait(isFinished: () => boolean): Promise<void> {
   log("started");
-  await until("the step to finish", () => Promise.resolve(ended()), Boolean, { seconds: 600, every: 20 });
+  await until("the step to finish", () => Promise.resolve(isFinished()), Boolean, { seconds: 600, intervalMs: 20 });
 }
 
 log(`command runs as ${process.pid}`);
@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   const steps = new DemoSteps();
   const stack = await Stack.existing({ name: "acme" });
   try {
-    await WORK[does](steps, stack);
+    await SCENARIOS[scenario](steps, stack);
     await steps.run("the next step", () => {
       log("next step");
       return Promise.resolve();

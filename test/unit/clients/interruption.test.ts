@@ -11,7 +11,7 @@ const ROOT = join(__dirname, "..", "..", "..");
 const FIXTURE = join(__dirname, "interrupted.fixture.ts");
 
 /** Like pulumi, finishes its work after one SIGINT (here: waits for the file `finish`), and exits on a second. */
-const PULUMI = `#!/bin/sh
+const FAKE_PULUMI = `#!/bin/sh
 cd "$(dirname "$0")/.."
 times=0
 trap 'times=$((times + 1)); echo "$1 got INT" >>log; [ $times = 1 ] || exit 1' INT
@@ -21,7 +21,7 @@ echo "$1 ended" >>log
 [ $times = 0 ]
 `;
 
-const WAITS =
+const SECOND_INTERRUPT_WARNING =
   "A second Ctrl-C leaves untracked resources in the cloud; in that case, run: ha-cluster recover run --stack acme";
 const CTRL_C = "\x03";
 const REFUSED = Array<string>(3).fill("refused: interrupted");
@@ -35,19 +35,19 @@ beforeEach(() => {
   folder = temporaryFolder();
   mkdirSync(join(folder.path, "bin"));
   writeFileSync(join(folder.path, "log"), "");
-  writeFileSync(join(folder.path, "bin", "pulumi"), PULUMI, { mode: 0o755 });
+  writeFileSync(join(folder.path, "bin", "pulumi"), FAKE_PULUMI, { mode: 0o755 });
 });
 
 afterEach(async () => {
   finish();
   child.kill("SIGKILL");
-  await ended();
-  const left = (): number[] => pids().filter(runs);
+  await waitForExit();
+  const left = (): number[] => pids().filter(isRunning);
   await until(
     "all started processes to exit",
     () => Promise.resolve(left()),
     ({ length }) => length === 0,
-    { every: 20 },
+    { intervalMs: 20 },
   );
   folder.remove();
 });
@@ -60,7 +60,7 @@ describe("signal handling in commands", () => {
   ] as const)
     test(`on ${signal} to its process group, a command sends pulumi one SIGINT and waits for it`, async () => {
       start("up");
-      await logged("up runs as");
+      await waitForLogLine("up runs as");
       const pid = pids().at(-1)!;
       assert.deepEqual(
         groupAndSession(pid),
@@ -68,11 +68,11 @@ describe("signal handling in commands", () => {
         "pulumi must run in its own session, so that terminal signals do not reach it",
       );
       process.kill(-child.pid!, signal);
-      await heard(WAITS);
-      await logged("up got INT");
+      await waitForStderr(SECOND_INTERRUPT_WARNING);
+      await waitForLogLine("up got INT");
       assert.equal(child.exitCode, null);
       finish();
-      assert.equal(await ended(), exitCode);
+      assert.equal(await waitForExit(), exitCode);
       assert.deepEqual(log().slice(2), ["up got INT", "up ended", ...REFUSED, "cleaned up", `exit ${exitCode}`]);
       assert.match(stderr, /^interrupted: waiting for pulumi to finish [^\n]* --stack acme\n/);
       assert.match(stderr, /^pulumi up .* exited with code 1:$/m);
@@ -82,45 +82,45 @@ describe("signal handling in commands", () => {
 
   test("a duplicate signal forwarded by npm is ignored", async () => {
     start("up");
-    await logged("up runs as");
+    await waitForLogLine("up runs as");
     child.kill("SIGINT");
-    await heard(WAITS);
+    await waitForStderr(SECOND_INTERRUPT_WARNING);
     child.kill("SIGINT");
     finish();
-    assert.equal(await ended(), 130);
+    assert.equal(await waitForExit(), 130);
     assert.equal(count("up got INT"), 1);
     assert.equal(count("up ended"), 1);
   });
 
   test("a later second signal is forwarded to pulumi, and cleanup still runs", async () => {
     start("up");
-    await logged("up runs as");
-    await again("SIGTERM", () => count("up got INT") === 2);
-    assert.equal(await ended(), 143);
+    await waitForLogLine("up runs as");
+    await repeatSignalUntil("SIGTERM", () => count("up got INT") === 2);
+    assert.equal(await waitForExit(), 143);
     assert.equal(count("up ended"), 0);
     assert.equal(count("cleaned up"), 1);
-    assert.equal(stderr.split(WAITS).length - 1, 1);
+    assert.equal(stderr.split(SECOND_INTERRUPT_WARNING).length - 1, 1);
   });
 
   test("a signal is forwarded to every running pulumi, and later steps are skipped", async () => {
     start("both");
-    await logged("up runs as");
-    await logged("preview runs as");
+    await waitForLogLine("up runs as");
+    await waitForLogLine("preview runs as");
     child.kill("SIGINT");
-    await logged("up got INT");
-    await logged("preview got INT");
+    await waitForLogLine("up got INT");
+    await waitForLogLine("preview got INT");
     finish();
-    assert.equal(await ended(), 130);
+    assert.equal(await waitForExit(), 130);
     assert.equal(count("next step"), 0);
     assert.equal(count("cleaned up"), 1);
-    assert.equal(stderr.split(WAITS).length - 1, 1);
+    assert.equal(stderr.split(SECOND_INTERRUPT_WARNING).length - 1, 1);
   });
 
   test("a signal aborts a read-only step", async () => {
     start("look");
-    await logged("started");
+    await waitForLogLine("started");
     child.kill("SIGINT");
-    assert.equal(await ended(), 130);
+    assert.equal(await waitForExit(), 130);
     assert.deepEqual(log().slice(2), [...REFUSED, "cleaned up", "exit 130"]);
     assert.match(
       stderr,
@@ -130,54 +130,54 @@ describe("signal handling in commands", () => {
 
   test("a step that makes changes keeps running until a second signal", async () => {
     start("work");
-    await logged("started");
+    await waitForLogLine("started");
     child.kill("SIGHUP");
-    await heard("press Ctrl-C again");
+    await waitForStderr("press Ctrl-C again");
     assert.equal(child.exitCode, null);
-    await again("SIGHUP", () => child.exitCode !== null);
+    await repeatSignalUntil("SIGHUP", () => child.exitCode !== null);
     assert.deepEqual(log().slice(2), ["exit 129"]);
   });
 
   test("after pulumi has exited, a second signal aborts the rest of the step", async () => {
     start("late");
-    await logged("up runs as");
+    await waitForLogLine("up runs as");
     child.kill("SIGINT");
-    await logged("up got INT");
+    await waitForLogLine("up got INT");
     finish();
-    await logged("started");
-    await again("SIGINT", () => child.exitCode !== null);
+    await waitForLogLine("started");
+    await repeatSignalUntil("SIGINT", () => child.exitCode !== null);
     assert.deepEqual(log().slice(2), ["up got INT", "up ended", "started", "exit 130"]);
   });
 
   test("a command's own interrupt handlers replace the default ones", async () => {
     start("own");
-    await logged("started");
+    await waitForLogLine("started");
     child.kill("SIGTERM");
-    await logged("first");
-    await again("SIGTERM", () => count("later") > 0);
+    await waitForLogLine("first");
+    await repeatSignalUntil("SIGTERM", () => count("later") > 0);
     finish();
-    assert.equal(await ended(), 143);
+    assert.equal(await waitForExit(), 143);
     assert.equal(stderr, "cleaning up\ncustom rollback message\ninterrupted\n");
     assert.equal(count("first"), 1);
   });
 
   test("a signal during a confirmation prompt aborts the command without an answer", async () => {
     start("ask");
-    await logged("started");
+    await waitForLogLine("started");
     child.kill("SIGTERM");
-    assert.equal(await ended(), 143);
+    assert.equal(await waitForExit(), 143);
     assert.deepEqual(log().slice(2), [...REFUSED, "cleaned up", "exit 143"]);
   });
 
   test("a signal is handled even if stdout and stderr are closed", async () => {
     start("up");
-    await logged("up runs as");
+    await waitForLogLine("up runs as");
     child.stdout.destroy();
     child.stderr.destroy();
     child.kill("SIGHUP");
-    await logged("up got INT");
+    await waitForLogLine("up got INT");
     finish();
-    await logged("exit");
+    await waitForLogLine("exit");
     assert.deepEqual(log().slice(-2), ["cleaned up", "exit 129"]);
   });
 });
@@ -189,11 +189,11 @@ describe("interruption in a terminal", () => {
   ])
     test(`Ctrl-C during \`${does}\` exits cleanly and restores the terminal settings`, async () => {
       startInTerminal(does);
-      await logged(at);
+      await waitForLogLine(at);
       child.stdin.write(CTRL_C);
-      if (does === "up") await logged("up got INT");
+      if (does === "up") await waitForLogLine("up got INT");
       finish();
-      await logged("the shell saw");
+      await waitForLogLine("the shell saw");
       assert.deepEqual(log().slice(-5), [...REFUSED.slice(1), "cleaned up", "exit 130", "the shell saw 130"]);
       assert.equal(count("up got INT"), does === "up" ? 1 : 0);
       const [before, after] = ["before", "after"].map((name) => readFileSync(join(folder.path, name), "utf8"));
@@ -203,11 +203,11 @@ describe("interruption in a terminal", () => {
 
   test("pulumi shuts down gracefully when the terminal is closed", async () => {
     startInTerminal("up");
-    await logged("up runs as");
+    await waitForLogLine("up runs as");
     child.kill("SIGKILL");
-    await logged("up got INT");
+    await waitForLogLine("up got INT");
     finish();
-    await logged("exit");
+    await waitForLogLine("exit");
     assert.deepEqual(log().slice(-2), ["cleaned up", "exit 129"]);
     assert.equal(count("up got INT"), 1);
     assert.equal(count("up ended"), 1);
@@ -215,7 +215,7 @@ describe("interruption in a terminal", () => {
 });
 
 function start(does: string): void {
-  begin(process.execPath, ["--import", "tsx", FIXTURE, folder.path, does]);
+  spawnChild(process.execPath, ["--import", "tsx", FIXTURE, folder.path, does]);
 }
 
 /** Starts the fixture in a pseudo-terminal, and records the terminal settings before and after. */
@@ -227,10 +227,14 @@ stty -a >"$FOLDER/before"
 code=$?
 stty -a >"$FOLDER/after"
 echo "the shell saw $code" >>"$FOLDER/log"`;
-  begin("script", ["--quiet", "--command", shell, "/dev/null"], { SHELL: "/bin/sh", NODE: process.execPath, FIXTURE });
+  spawnChild("script", ["--quiet", "--command", shell, "/dev/null"], {
+    SHELL: "/bin/sh",
+    NODE: process.execPath,
+    FIXTURE,
+  });
 }
 
-function begin(file: string, args: string[], more = {}): void {
+function spawnChild(file: string, args: string[], more = {}): void {
   const PATH = `${join(folder.path, "bin")}:${process.env.PATH!}`;
   const env = { ...process.env, PATH, FOLDER: folder.path, ...more };
   child = spawn(file, args, { env, cwd: ROOT, detached: true });
@@ -260,7 +264,7 @@ function pids(): number[] {
 }
 
 /** Treats zombies as exited, because there may be no init process to reap orphans. */
-function runs(pid: number): boolean {
+function isRunning(pid: number): boolean {
   return existsSync(`/proc/${pid}`) && !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
 }
 
@@ -268,34 +272,34 @@ function groupAndSession(pid: number): number[] {
   return readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ").slice(2, 4).map(Number);
 }
 
-async function logged(beginning: string): Promise<void> {
+async function waitForLogLine(beginning: string): Promise<void> {
   const found = (lines: string[]): boolean => lines.some((line) => line.startsWith(beginning));
-  await until(`\`${beginning}\``, () => Promise.resolve(log()), found, { every: 20 });
+  await until(`\`${beginning}\``, () => Promise.resolve(log()), found, { intervalMs: 20 });
 }
 
-async function heard(words: string): Promise<void> {
+async function waitForStderr(words: string): Promise<void> {
   await until(
     `\`${words}\``,
     () => Promise.resolve(stderr),
     (text) => text.includes(words),
-    { every: 10 },
+    { intervalMs: 10 },
   );
 }
 
-function ended(): Promise<number | undefined> {
+function waitForExit(): Promise<number | undefined> {
   return until(
     "the command to exit",
     () => Promise.resolve(code),
     (given) => given !== undefined,
-    { every: 20 },
+    { intervalMs: 20 },
   );
 }
 
 /** Sends a signal repeatedly, because the command ignores duplicates within one second. */
-async function again(signal: NodeJS.Signals, enough: () => boolean): Promise<void> {
+async function repeatSignalUntil(signal: NodeJS.Signals, enough: () => boolean): Promise<void> {
   const send = (): Promise<string[]> => {
     child.kill(signal);
     return Promise.resolve(log());
   };
-  await until(`${signal} to take effect`, send, enough, { every: 100 });
+  await until(`${signal} to take effect`, send, enough, { intervalMs: 100 });
 }

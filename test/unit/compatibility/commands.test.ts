@@ -113,7 +113,7 @@ describe("released output fields", { concurrency: 2 }, () => {
     Object.assign(state.find(({ type }) => type === "pulumi:pulumi:Stack")!.outputs, { urls: [], quorumRisk: "text" });
     sandbox.setState(state);
     const { stdout } = await npmRun(sandbox, "verify --json --stack acme");
-    assertStillHas("verify-json", listFields("verify", JSON.parse(stdout), /\.(where|what|expected|found|mend)$/));
+    assertStillHas("verify-json", listFields("verify", JSON.parse(stdout), /\.(where|what|expected|found|mend|hint)$/));
   });
 
   test("preflight --json", async () => {
@@ -121,6 +121,6 @@ describe("released output fields", { concurrency: 2 }, () => {
     sandbox.setConfig(STACKS["existing-hosts"]);
     const { code, stdout } = await npmRun(sandbox, "preflight --json --stack acme");
     assert.equal(code, 1);
-    assertStillHas("preflight-json", listFields("preflight", JSON.parse(stdout), /\.(what|mend)$/));
+    assertStillHas("preflight-json", listFields("preflight", JSON.parse(stdout), /\.(what|mend|hint)$/));
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { describe, test } from "node:test";
-import { Node, NODES, UUID } from "../core/scripts/galera-nodes";
+import { FakeGaleraNode, NODES, UUID } from "../core/scripts/galera-nodes";
 
 /* During an upgrade, Galera nodes with old and new scripts read each other's status. The lines below are those of 1ccc81ab. */
 
@@ -14,16 +14,16 @@ const POWER_CUT_LINES = [
 ];
 
 /** All three nodes lost power and the first stays down. `newest` has the most data of the two that are back. */
-function afterPowerCut(): { newest: Node; peer: Node } {
-  const all = NODES.map((address) => new Node(address));
-  const [down, newest, peer] = all as [Node, Node, Node];
-  newest.lostPower(4, all, 0, 100).saysWhatItHas();
-  peer.lostPower(4, all, 0, 99).saysWhatItHas();
+function afterPowerCut(): { newest: FakeGaleraNode; peer: FakeGaleraNode } {
+  const all = NODES.map((address) => new FakeGaleraNode(address));
+  const [down, newest, peer] = all as [FakeGaleraNode, FakeGaleraNode, FakeGaleraNode];
+  newest.setPowerLost(4, all, 0, 100).recoverPosition();
+  peer.setPowerLost(4, all, 0, 99).recoverPosition();
   rmSync(down.root, { recursive: true });
   return { newest, peer };
 }
 
-function assertSends(node: Node, released: readonly string[]): void {
+function assertSends(node: FakeGaleraNode, released: readonly string[]): void {
   const lines = node.statusLines();
   assert.deepEqual(
     released.filter((line) => !lines.includes(line)),
@@ -33,11 +33,11 @@ function assertSends(node: Node, released: readonly string[]): void {
 
 describe("the status service sends the released lines", () => {
   test("in a running cluster", () => {
-    const node = new Node(NODES[0]);
-    node.put("var/lib/mysql/mysql/ha_cluster_version_11_8.frm", "");
-    node.put("etc/mysql/ha-cluster-transfers", "ABOVE=0\nTLS=used\n");
-    node.put("run/ha-cluster-founded-at", "7\n");
-    node.put(
+    const node = new FakeGaleraNode(NODES[0]);
+    node.writeFile("var/lib/mysql/mysql/ha_cluster_version_11_8.frm", "");
+    node.writeFile("etc/mysql/ha-cluster-transfers", "ABOVE=0\nTLS=used\n");
+    node.writeFile("run/ha-cluster-founded-at", "7\n");
+    node.writeFile(
       "says",
       `wsrep_cluster_status\tPrimary\nwsrep_cluster_state_uuid\t${UUID}\nwsrep_last_committed\t7\nwsrep_incoming_addresses\t,${NODES[0]}:0\n`,
     );
@@ -54,7 +54,7 @@ describe("the status service sends the released lines", () => {
 
   test("on the writer after a power cut", () => {
     const { peer } = afterPowerCut();
-    peer.put(WRITER_MARK, "");
+    peer.writeFile(WRITER_MARK, "");
     assertSends(peer, [...POWER_CUT_LINES, "wrote last"]);
   });
 });
@@ -69,12 +69,12 @@ describe("the data-loss guard, with a peer that runs the released scripts", () =
   function bootstraps(before: readonly string[], after: readonly string[]): boolean {
     const { newest, peer } = afterPowerCut();
     for (const [name, lines] of Object.entries({ before, after }))
-      peer.put(name, `HTTP/1.1 503 Service Unavailable\r\n\r\nMariaDB does not answer\n${lines.join("\n")}\n`);
-    peer.put(
+      peer.writeFile(name, `HTTP/1.1 503 Service Unavailable\r\n\r\nMariaDB does not answer\n${lines.join("\n")}\n`);
+    peer.writeFile(
       "bin/galera-status.sh",
       `#!/bin/sh\nif [ -e ${newest.root}/run/ha-cluster-founds ]; then cat $ROOT/after; else cat $ROOT/before; fi\n`,
     );
-    return newest.goesOn() === "bootstraps";
+    return newest.tryBootstrap() === "bootstraps";
   }
 
   const writer = [...POWER_CUT_LINES, "wrote last"];

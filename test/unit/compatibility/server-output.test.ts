@@ -22,9 +22,14 @@ test("the id of a new backup is read from the released output", () => {
 
 test("`restore` suggests --skip-test-restore after the released disk space errors, and after no other error", async () => {
   const suggestsSkipping = async (stderr: string): Promise<boolean> => {
-    const writer = { name: "db1", is: ["writer"], ask: () => Promise.resolve({ code: 1, stdout: "", stderr }) };
-    const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
-    return restoreFromBackup({ answered: [writer], silent: [] }, "0123abcd", options).then(
+    const writer = { name: "db1", flags: ["writer"], run: () => Promise.resolve({ code: 1, stdout: "", stderr }) };
+    const options = {
+      skipTestRestore: false,
+      discard: false,
+      log: () => undefined,
+      signal: new AbortController().signal,
+    };
+    return restoreFromBackup({ reachable: [writer], errors: [] }, "0123abcd", options).then(
       () => assert.fail("the restore succeeded"),
       (error: unknown) => (error as Error).message.includes("--skip-test-restore"),
     );

@@ -6,7 +6,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { type Release, withReleases } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
-import { appHost, existing, specOf } from "../../support/specs";
+import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
@@ -19,7 +19,7 @@ const JUMP = {
 const stack = (...names: string[]) =>
   createPlan(
     specOf(
-      existing("debian-12", {
+      stackOnExistingHosts("debian-12", {
         appServers: {
           app: {
             hosts: Object.fromEntries(

@@ -7,13 +7,13 @@ import { createPlan } from "../../../core/plan/plan";
 import { ipv4Only, specOf } from "../../support/specs";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
-const ignored: Record<string, string[] | undefined> = {};
-const seen: { name: string; inputs: Record<string, unknown> }[] = [];
+const ignoredChanges: Record<string, string[] | undefined> = {};
+const resources: { name: string; inputs: Record<string, unknown> }[] = [];
 
 before(async () => {
   await pulumi.runtime.setMocks({
     newResource: ({ name, inputs }) => {
-      seen.push({ name, inputs: inputs as Record<string, unknown> });
+      resources.push({ name, inputs: inputs as Record<string, unknown> });
       return { id: `${name}-id`, state: { ...(inputs as object), name } };
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
@@ -22,7 +22,7 @@ before(async () => {
   await pulumi.runtime.runInPulumiStack(() => {
     // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ name, opts }) => {
-      if (name.endsWith("-founding")) ignored[name] = opts.ignoreChanges;
+      if (name.endsWith("-founding")) ignoredChanges[name] = opts.ignoreChanges;
       return undefined;
     });
     const planned = createPlan(specOf(ipv4Only()));
@@ -30,7 +30,7 @@ before(async () => {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...computeChange(planned, parseDeployedState([])), founded: true, foundedGroups: ["app"] },
+      change: { ...computeChange(planned, parseDeployedState([])), isBootstrapped: true, bootstrappedGroups: ["app"] },
       begun: { number: 1, left: {}, steps: [], made: [] },
       mayDestroy: false,
     });
@@ -40,12 +40,12 @@ before(async () => {
 });
 
 test("no server may bootstrap in a deployed stack whose state predates the bootstrap resources", () => {
-  const founding = seen.filter(({ name }) => name.endsWith("-founding"));
-  assert.deepEqual(Object.fromEntries(founding.map(({ name, inputs }) => [name, inputs.create])), {
+  const bootstrapCommands = resources.filter(({ name }) => name.endsWith("-founding"));
+  assert.deepEqual(Object.fromEntries(bootstrapCommands.map(({ name, inputs }) => [name, inputs.create])), {
     "database-founding": "echo the cluster exists",
     "app-founding": "echo the group has a release",
   });
   const all = ["connection", "create", "update", "addPreviousOutputInEnv", "triggers"];
-  assert.deepEqual(ignored, { "database-founding": all, "app-founding": all });
-  assert.ok(!seen.some(({ inputs }) => String(inputs.create).includes("founding")));
+  assert.deepEqual(ignoredChanges, { "database-founding": all, "app-founding": all });
+  assert.ok(!resources.some(({ inputs }) => String(inputs.create).includes("founding")));
 });

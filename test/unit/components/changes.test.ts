@@ -16,14 +16,14 @@ interface Connection {
 
 /** Pulumi is mocked: these tests check only which commands are declared, and in which order. */
 describe("changing the SSH user and the application port in one run", () => {
-  const seen: { name: string; inputs: Record<string, unknown> }[] = [];
-  const at = (name: string): number => {
-    const found = seen.findIndex((each) => each.name === name);
+  const resources: { name: string; inputs: Record<string, unknown> }[] = [];
+  const positionOf = (name: string): number => {
+    const found = resources.findIndex((each) => each.name === name);
     assert.ok(found >= 0, name);
     return found;
   };
   const users = (name: string): (string | undefined)[] => {
-    const { value } = seen[at(name)]!.inputs["connection"] as { value: Connection };
+    const { value } = resources[positionOf(name)]!.inputs["connection"] as { value: Connection };
     return [value.user, value.proxy?.user];
   };
 
@@ -32,7 +32,7 @@ describe("changing the SSH user and the application port in one run", () => {
       newResource: ({ type, name, inputs }) => {
         // A server's component has the same name as its instance.
         const server = type === "openstack:compute/instance:Instance" ? `server ${name}` : name;
-        seen.push({ name: server, inputs: inputs as Record<string, unknown> });
+        resources.push({ name: server, inputs: inputs as Record<string, unknown> });
         return { id: `id-of-${name}`, state: { ...(inputs as object), name } };
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
@@ -62,14 +62,17 @@ describe("changing the SSH user and the application port in one run", () => {
     assert.deepEqual(users("db-dc1-login"), ["debian", "ops"]);
     assert.deepEqual(users("db-dc1-config"), ["ops", "ops"]);
     for (const id of ["lb-dc1", "db-dc1", "app-dc1-1"]) {
-      assert.ok(at(`${id}-login`) < at(`server ${id}`), "the user is authorized before the server can be stopped");
-      assert.ok(at(`server ${id}`) < at(`${id}-scripts`));
+      assert.ok(
+        positionOf(`${id}-login`) < positionOf(`server ${id}`),
+        "the user is authorized before the server can be stopped",
+      );
+      assert.ok(positionOf(`server ${id}`) < positionOf(`${id}-scripts`));
     }
-    const { create, stdin } = seen[at("lb-dc1-login")]!.inputs as Record<string, string>;
+    const { create, stdin } = resources[positionOf("lb-dc1-login")]!.inputs as Record<string, string>;
     assert.match(create!, /^sudo -n timeout -k 10 60 sh -s -- ops 'ssh-ed25519 \S+ \S+' # debian lets ops in$/);
     assert.match(stdin!, /^#!\/bin\/sh\n# login\.sh/);
     assert.match(
-      String(seen[at("lb-dc1-scripts")]!.inputs["create"]),
+      String(resources[positionOf("lb-dc1-scripts")]!.inputs["create"]),
       /^sudo -n timeout -k 300 900 sh \.ha-cluster-scripts load-balancer [0-9a-f]{12} # as ops$/,
     );
   });
@@ -77,23 +80,26 @@ describe("changing the SSH user and the application port in one run", () => {
   test("applications serve both ports before the first load balancer is updated, and only the new port after the last", () => {
     // The new SSH user is not authorized yet.
     assert.deepEqual(users("app-dc1-1-between"), ["debian", "debian"]);
-    const text = (name: string): string => String(seen[at(name)]!.inputs["stdin"]);
+    const text = (name: string): string => String(resources[positionOf(name)]!.inputs["stdin"]);
     assert.match(text("app-dc1-1-between"), /LISTEN_PORT=9000\n[^]*tcp dport 8080 redirect to :9000\n/);
     assert.doesNotMatch(text("app-dc1-1-config"), /redirect to/);
     const order = [
       ...["app-dc3-1-between", "app-dc2-1-between", "app-dc1-1-between"],
       ...["lb-dc3-config", "lb-dc2-config", "lb-dc1-config", "ports-pause"],
       ...["app-dc3-1-config", "app-dc2-1-config", "app-dc1-1-config"],
-    ].map(at);
+    ].map(positionOf);
     assert.deepEqual(
       order,
       [...order].sort((a, b) => a - b),
     );
-    assert.ok(at("app-ipv4-tcp-9000-from-198.51.100.11/32") < order[0]!, "the security group opens the new port first");
+    assert.ok(
+      positionOf("app-ipv4-tcp-9000-from-198.51.100.11/32") < order[0]!,
+      "the security group opens the new port first",
+    );
   });
 
   test("a new server is created with the new SSH user", () => {
-    const { metadata, userData } = seen[at("server app-dc1-1")]!.inputs;
+    const { metadata, userData } = resources[positionOf("server app-dc1-1")]!.inputs;
     const { value } = userData as { value: string };
     const first = sshFingerprint(/"ed25519_public":"([^"]+)"/.exec(value)![1]!);
     assert.deepEqual(metadata, { sshUser: "ops", "ha-cluster-customer": "dev", "ha-cluster-first-host-key": first });

@@ -14,28 +14,28 @@ import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { BACKUP, dualStack, specOf } from "../../support/specs";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
-interface Seen {
+interface RegisteredResource {
   type: string;
   name: string;
   inputs: Record<string, unknown>;
 }
 
 /** The bootstrap commands, each with the server that runs it. All other commands are pushes. */
-const FOUNDINGS: Record<string, string> = { "database-founding": "db-dc3", "app-founding": "app-dc3-1" };
+const BOOTSTRAP_COMMANDS: Record<string, string> = { "database-founding": "db-dc3", "app-founding": "app-dc3-1" };
 
 const ROOT_SECRET = "a root secret of the tests, 32 long";
 const CERTIFICATE_KEY = "-----BEGIN PRIVATE KEY-----\nof the tests\n-----END PRIVATE KEY-----\n";
 
 /** Pulumi is mocked: these tests check only the resource graph. The lab tests cover what the resources do. */
 describe("resource graph of a dual-stack cluster", () => {
-  const seen: Seen[] = [];
+  const resources: RegisteredResource[] = [];
   const ignored = new Map<string, string[]>();
-  const of = (type: string): Seen[] => seen.filter((each) => each.type === type);
+  const resourcesOfType = (type: string): RegisteredResource[] => resources.filter((each) => each.type === type);
 
   before(async () => {
     await pulumi.runtime.setMocks({
       newResource: ({ type, name, inputs }) => {
-        seen.push({ type, name, inputs: inputs as Record<string, unknown> });
+        resources.push({ type, name, inputs: inputs as Record<string, unknown> });
         return { id: `${name}-id`, state: { ...(inputs as object), name } };
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
@@ -63,7 +63,7 @@ describe("resource graph of a dual-stack cluster", () => {
   });
 
   test("nine servers, one of each role per zone", () => {
-    const servers = of("openstack:compute/instance:Instance").map(
+    const servers = resourcesOfType("openstack:compute/instance:Instance").map(
       ({ inputs }) => `${String(inputs.availabilityZone)} ${String(inputs.name)}`,
     );
     assert.deepEqual(servers.sort(), [
@@ -80,12 +80,12 @@ describe("resource graph of a dual-stack cluster", () => {
   });
 
   test("no server uses a Nova key pair, which would belong to one operator", () => {
-    assert.deepEqual(of("openstack:compute/keypair:Keypair"), []);
-    for (const { inputs } of of("openstack:compute/instance:Instance")) assert.ok(!("keyPair" in inputs));
+    assert.deepEqual(resourcesOfType("openstack:compute/keypair:Keypair"), []);
+    for (const { inputs } of resourcesOfType("openstack:compute/instance:Instance")) assert.ok(!("keyPair" in inputs));
   });
 
   test("external ports have IPv4 and IPv6 addresses, and the VIPs as allowed address pairs", () => {
-    const ports = of("openstack:networking/port:Port").filter(({ name }) => name.endsWith("-external"));
+    const ports = resourcesOfType("openstack:networking/port:Port").filter(({ name }) => name.endsWith("-external"));
     assert.equal(ports.length, 3);
     for (const { inputs } of ports) {
       assert.equal((inputs.fixedIps as unknown[]).length, 2);
@@ -98,13 +98,13 @@ describe("resource graph of a dual-stack cluster", () => {
 
   test("the number of security group rules matches the number that the quota check assumes", () => {
     const { cloudFlows } = createPlan(specOf(dualStack())).firewall;
-    const rules = of("openstack:networking/secGroupRule:SecGroupRule");
+    const rules = resourcesOfType("openstack:networking/secGroupRule:SecGroupRule");
     assert.equal(rules.length, Object.values(cloudFlows).flat().flatMap(listRuleSources).length);
     assert.equal(new Set(rules.map(({ name }) => name)).size, rules.length);
   });
 
   test("each VIP is reserved by an unattached port that is named after its address", () => {
-    const ports = of("openstack:networking/port:Port").filter(({ name }) => name.startsWith("vip-"));
+    const ports = resourcesOfType("openstack:networking/port:Port").filter(({ name }) => name.startsWith("vip-"));
     assert.deepEqual(
       ports.map(({ name, inputs }) => [name, inputs.name, inputs.adminStateUp, inputs.noSecurityGroups]).sort(),
       [
@@ -120,7 +120,7 @@ describe("resource graph of a dual-stack cluster", () => {
 
   test("bundles refer to shared files by name, and every shared file is used", () => {
     const { scripts, samples } = readNodeFiles();
-    const pushed = of("command:remote:Command").filter(({ name }) => name.endsWith("-config"));
+    const pushed = resourcesOfType("command:remote:Command").filter(({ name }) => name.endsWith("-config"));
     const elsewhere = [
       ...Object.keys(RUNTIMES).map((runtime) => ({ appServers: { app: { runtime } } })),
       ...Object.keys(ENGINES).map((engine) => ({ database: { engine } })),
@@ -143,53 +143,53 @@ describe("resource graph of a dual-stack cluster", () => {
 
   test("every SSH connection verifies the host key, including that of the jump host", () => {
     const secrets = new DerivedSecrets(ROOT_SECRET);
-    const commands = of("command:remote:Command");
+    const commands = resourcesOfType("command:remote:Command");
     assert.equal(commands.length, 29);
     for (const { name, inputs } of commands) {
-      const connection = plain(inputs.connection) as { hostKey: string; proxy?: { hostKey: string } };
-      const id = FOUNDINGS[name] ?? name.replace(/-(scripts|secrets|config)$/, "");
+      const connection = unwrapSecrets(inputs.connection) as { hostKey: string; proxy?: { hostKey: string } };
+      const id = BOOTSTRAP_COMMANDS[name] ?? name.replace(/-(scripts|secrets|config)$/, "");
       assert.equal(connection.hostKey, secrets.hostKey(id).publicKey);
       if (!id.startsWith("lb-")) assert.match(connection.proxy!.hostKey, /^ssh-ed25519 \S+ lb-dc\d$/);
     }
   });
 
   test("the state stores the scripts once; each server records their hash and installs the uploaded copy", async () => {
-    const [shown, ...more] = of("ha-cluster:index:Cluster");
+    const [shown, ...more] = resourcesOfType("ha-cluster:index:Cluster");
     assert.match(String(shown?.inputs["texts"]), /^==> \/opt\/ha-cluster\/push\.sh 0755 root:root\n#!\/bin\/sh\n/m);
     assert.deepEqual(more, []);
-    const copies = of("command:remote:CopyToRemote");
+    const copies = resourcesOfType("command:remote:CopyToRemote");
     assert.equal(copies.length, 9);
     const sources = await Promise.all(
       copies.map(async ({ inputs }) => basename(await (inputs["source"] as pulumi.asset.FileAsset).path)),
     );
     assert.equal(new Set(sources).size, 3, "servers with the same role and SSH user share one file");
-    for (const { name, inputs } of of("command:remote:Command")) {
+    for (const { name, inputs } of resourcesOfType("command:remote:Command")) {
       assert.doesNotMatch(String(inputs["stdin"]), /^#!\/bin\/sh/m, name);
       if (name.endsWith("-scripts"))
         assert.match(String(inputs["create"]), / sh \.ha-cluster-scripts \S+ [0-9a-f]{12} # as debian$/);
     }
     for (const { name, inputs } of copies) {
       assert.equal(inputs["remotePath"], ".ha-cluster-scripts");
-      const seenAt = (other: string): number => seen.findIndex((each) => each.name === other);
+      const seenAt = (other: string): number => resources.findIndex((each) => each.name === other);
       assert.ok(seenAt(name) < seenAt(name.replace(/copy$/, "scripts")));
     }
   });
 
   test("updating a command resource runs the same script as creating it", () => {
-    const pushes = of("command:remote:Command").filter(({ name }) => !(name in FOUNDINGS));
+    const pushes = resourcesOfType("command:remote:Command").filter(({ name }) => !(name in BOOTSTRAP_COMMANDS));
     for (const { inputs } of pushes) assert.equal(inputs.update, inputs.create);
   });
 
   test("database bootstrap and the sample application are enabled only on the first deployment, by commands that never rerun", () => {
-    const registered = (name: string): number => seen.findIndex((each) => each.name === name);
-    for (const [name, id] of Object.entries(FOUNDINGS)) {
+    const registered = (name: string): number => resources.findIndex((each) => each.name === name);
+    for (const [name, id] of Object.entries(BOOTSTRAP_COMMANDS)) {
       const script = name === "app-founding" ? "app-founding.sh" : "galera-founding.sh";
-      const [founding, ...others] = of("command:remote:Command").filter(({ inputs }) =>
+      const [bootstrap, ...others] = resourcesOfType("command:remote:Command").filter(({ inputs }) =>
         String(inputs.create).includes(script),
       );
-      assert.deepEqual([founding?.name, others], [name, []]);
+      assert.deepEqual([bootstrap?.name, others], [name, []]);
       assert.deepEqual(
-        [founding!.inputs.update, founding!.inputs.delete, founding!.inputs.triggers],
+        [bootstrap!.inputs.update, bootstrap!.inputs.delete, bootstrap!.inputs.triggers],
         ["true", undefined, [`${id}-id`]],
       );
       // Until the first push succeeds, the choice of the bootstrap server may still change.
@@ -197,13 +197,14 @@ describe("resource graph of a dual-stack cluster", () => {
       assert.ok(registered(`${id}-scripts`) < registered(name));
       assert.ok(registered(name) < registered(`${id}-config`));
     }
-    for (const { inputs } of of("command:remote:Command")) assert.doesNotMatch(String(inputs.stdin), /^BOOTSTRAP=/m);
+    for (const { inputs } of resourcesOfType("command:remote:Command"))
+      assert.doesNotMatch(String(inputs.stdin), /^BOOTSTRAP=/m);
   });
 
   test("secrets appear only in their dedicated commands", () => {
     const secrets = new DerivedSecrets(ROOT_SECRET);
     const words = [secrets.vrrpPassword(), secrets.databasePassword("app"), "of the tests", ROOT_SECRET];
-    for (const { name, inputs } of of("command:remote:Command")) {
+    for (const { name, inputs } of resourcesOfType("command:remote:Command")) {
       const open = JSON.stringify({ ...inputs, connection: undefined });
       const told = words.filter((word) => open.includes(word));
       assert.equal(told.length > 0, name.endsWith("-secrets"), name);
@@ -212,6 +213,6 @@ describe("resource graph of a dual-stack cluster", () => {
 });
 
 /** Unwraps secret values, which mocks receive in Pulumi's wire format. */
-function plain(value: unknown): unknown {
+function unwrapSecrets(value: unknown): unknown {
   return value !== null && typeof value === "object" && "value" in value ? value.value : value;
 }

@@ -5,29 +5,29 @@ import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
-import { existing, specOf } from "../../support/specs";
+import { stackOnExistingHosts, specOf } from "../../support/specs";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
-interface Seen {
+interface RegisteredResource {
   type: string;
   name: string;
   inputs: Record<string, unknown>;
 }
 
 describe("resource graph of load balancers on existing hosts", () => {
-  const seen: Seen[] = [];
+  const resources: RegisteredResource[] = [];
 
   before(async () => {
     await pulumi.runtime.setMocks({
       newResource: ({ type, name, inputs }) => {
-        seen.push({ type, name, inputs: inputs as Record<string, unknown> });
+        resources.push({ type, name, inputs: inputs as Record<string, unknown> });
         return { id: `${name}-id`, state: { ...(inputs as object), name } };
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
     });
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
-      const planned = createPlan(specOf(existing()));
+      const planned = createPlan(specOf(stackOnExistingHosts()));
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
@@ -41,12 +41,12 @@ describe("resource graph of load balancers on existing hosts", () => {
     await pulumi.runtime.disconnect();
   });
 
-  const commands = (suffix: string): Seen[] =>
-    seen.filter(({ type, name }) => type === "command:remote:Command" && name.endsWith(suffix));
+  const commands = (suffix: string): RegisteredResource[] =>
+    resources.filter(({ type, name }) => type === "command:remote:Command" && name.endsWith(suffix));
 
   test("no cloud resource is created or queried", () => {
     assert.deepEqual(
-      seen.filter(({ type }) => type.includes("openstack")),
+      resources.filter(({ type }) => type.includes("openstack")),
       [],
     );
   });
@@ -83,7 +83,7 @@ describe("resource graph of load balancers on existing hosts", () => {
   });
 
   test("the existing VRRP password is sent only as a secret", () => {
-    for (const { name, inputs } of seen.filter(({ type }) => type === "command:remote:Command")) {
+    for (const { name, inputs } of resources.filter(({ type }) => type === "command:remote:Command")) {
       const open = JSON.stringify({ ...inputs, connection: undefined });
       assert.equal(open.includes("hunter2"), name.endsWith("-secrets"), name);
     }

@@ -8,7 +8,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { withReleases } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
-import { appHost, dualStack, existing, specOf } from "../../support/specs";
+import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";
 
 type HealthCheck = string | { timeout?: number };
@@ -24,7 +24,7 @@ function inCloud(release: string, healthCheck: HealthCheck): Plan {
 function onHosts(release: string, healthCheck: HealthCheck): Plan {
   const appServers = { app: { hosts: { web1: appHost(31), web2: appHost(32) } } };
   const services = { web: { http: 80, healthCheck } };
-  return withRelease(createPlan(specOf(existing("debian-12", { appServers, services }))), release);
+  return withRelease(createPlan(specOf(stackOnExistingHosts("debian-12", { appServers, services }))), release);
 }
 
 describe("a health check transition is planned", () => {

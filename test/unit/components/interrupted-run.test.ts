@@ -11,17 +11,17 @@ import { createPlan, type Plan } from "../../../core/plan/plan";
 import { SCRIPTS } from "../../../core/base/file";
 import { createScriptManifest } from "../../../core/render/scripts";
 import { ALL_SECRETS } from "../../support/changes";
-import { dualStack, existing, specOf } from "../../support/specs";
+import { dualStack, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
-const seen: StateResource[] = [];
+const resources: StateResource[] = [];
 
 before(async () => {
   await pulumi.runtime.setMocks({
     newResource: ({ type, name, inputs }) => {
       const given = inputs as Record<string, unknown>;
-      seen.push({ urn: `urn:pulumi:dev::ha-cluster::x$${type}::${name}`, type, inputs: given });
+      resources.push({ urn: `urn:pulumi:dev::ha-cluster::x$${type}::${name}`, type, inputs: given });
       // Use the same IDs as stateOf, so that no server appears to be replaced.
       return { id: `id-of-${name}`, state: { ...given, name } };
     },
@@ -37,7 +37,7 @@ async function run(planned: Plan, state: StateResource[]): Promise<StateResource
   const nodeFiles = readNodeFiles();
   const change = computeChange(planned, standing);
   const { Cluster } = await import("../../../components/cluster");
-  seen.length = 0;
+  resources.length = 0;
   await pulumi.runtime.runInPulumiStack(() => {
     new Cluster("cluster", {
       plan: planned,
@@ -50,10 +50,10 @@ async function run(planned: Plan, state: StateResource[]): Promise<StateResource
     return Promise.resolve({});
   });
   await pulumi.runtime.disconnect();
-  return seen.filter(({ type }) => type === COMMAND_TYPE || type === COPY);
+  return resources.filter(({ type }) => type === COMMAND_TYPE || type === COPY);
 }
 
-function noted(number: number, ended: number): StateResource[] {
+function createRolloutState(number: number, ended: number): StateResource[] {
   const begun: RolloutRecord = { number, left: {}, steps: [], made: [] };
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
@@ -63,42 +63,42 @@ function noted(number: number, ended: number): StateResource[] {
   }));
 }
 
-const texts = (all: StateResource[]): Record<string, string> =>
+const commandTexts = (all: StateResource[]): Record<string, string> =>
   Object.fromEntries(
     all.filter(({ type }) => type === COMMAND_TYPE).map((each) => [resourceName(each), String(each.inputs!["create"])]),
   );
 
 /** The names of the uploaded files, which are derived from their contents. */
-const copied = (all: StateResource[]): Promise<string[]> =>
+const uploadedFileNames = (all: StateResource[]): Promise<string[]> =>
   Promise.all(
     all
       .filter(({ type }) => type === COPY)
       .map(async ({ inputs }) => basename(await (inputs!["source"] as pulumi.asset.FileAsset).path)),
   );
 
-for (const [who, planned, machines, pushes] of [
+for (const [hostKind, planned, machines, pushes] of [
   [
     "on cloud servers",
     createPlan(specOf(dualStack())),
     stateOf(createPlan(specOf(dualStack()))),
     ["scripts", "secrets"],
   ],
-  ["on existing hosts", createPlan(specOf(existing())), [], ["scripts", "adoption", "secrets"]],
+  ["on existing hosts", createPlan(specOf(stackOnExistingHosts())), [], ["scripts", "adoption", "secrets"]],
 ] as const) {
-  describe(`after an interrupted run, ${who}`, () => {
+  describe(`after an interrupted run, ${hostKind}`, () => {
     const others = machines.filter(({ type }) => type !== COMMAND_TYPE);
     let whole: StateResource[], built: StateResource[], cut: StateResource[], through: StateResource[];
 
     before(async () => {
-      whole = await run(planned, [...others, ...noted(1, 1)]);
+      whole = await run(planned, [...others, ...createRolloutState(1, 1)]);
       const state = (commands: StateResource[]): StateResource[] => [...others, ...commands];
-      built = await run(planned, [...state(whole), ...noted(1, 1)]);
-      cut = await run(planned, [...state(built), ...noted(7, 6)]);
-      through = await run(planned, [...state(cut), ...noted(8, 8)]);
+      built = await run(planned, [...state(whole), ...createRolloutState(1, 1)]);
+      cut = await run(planned, [...state(built), ...createRolloutState(7, 6)]);
+      through = await run(planned, [...state(cut), ...createRolloutState(8, 8)]);
     });
 
     test("every push is repeated on every server, with the configuration files last", () => {
-      const [before, now] = [texts(built), texts(cut)];
+      const [before, now] = [commandTexts(built), commandTexts(cut)];
       assert.deepEqual(Object.keys(now).sort(), Object.keys(before).sort());
       const ids = Object.keys(now).flatMap((name) => /^(.*)-config$/.exec(name)?.[1] ?? []);
       assert.equal(ids.length, planned.loadBalancers.length + planned.databases.length + planned.appServers.length);
@@ -119,7 +119,7 @@ for (const [who, planned, machines, pushes] of [
     });
 
     test("the scripts are uploaded again, because the earlier upload may be incomplete", async () => {
-      const [first, again, after, last] = await Promise.all([whole, built, cut, through].map(copied));
+      const [first, again, after, last] = await Promise.all([whole, built, cut, through].map(uploadedFileNames));
       assert.ok(first!.length > 0);
       assert.deepEqual(again, first);
       after!.forEach((each, index) => assert.notEqual(each, again![index]));
@@ -128,10 +128,14 @@ for (const [who, planned, machines, pushes] of [
 
     test("nothing is repeated if the previous run completed", () => {
       const pushed = ([name]: [string, string]): boolean => !name.endsWith("-founding");
-      assert.deepEqual(Object.entries(texts(built)).filter(pushed), Object.entries(texts(whole)).filter(pushed));
-      for (const [name, text] of Object.entries(texts(built))) assert.doesNotMatch(text, /# after/, name);
+      assert.deepEqual(
+        Object.entries(commandTexts(built)).filter(pushed),
+        Object.entries(commandTexts(whole)).filter(pushed),
+      );
+      for (const [name, text] of Object.entries(commandTexts(built))) assert.doesNotMatch(text, /# after/, name);
     });
 
-    test("the run after the recovery changes nothing", () => assert.deepEqual(texts(through), texts(cut)));
+    test("the run after the recovery changes nothing", () =>
+      assert.deepEqual(commandTexts(through), commandTexts(cut)));
   });
 }

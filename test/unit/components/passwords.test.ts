@@ -14,9 +14,9 @@ import { parseDeployedState } from "../../../core/diff/parseState";
 
 /** Pulumi is mocked: these tests check only which commands are declared, and in which order. */
 describe("rotating the database password, the SSH client key and the host keys", () => {
-  const seen: { name: string; inputs: Record<string, unknown> }[] = [];
-  const at = (name: string): number => {
-    const found = seen.findIndex((each) => each.name === name);
+  const resources: { name: string; inputs: Record<string, unknown> }[] = [];
+  const positionOf = (name: string): number => {
+    const found = resources.findIndex((each) => each.name === name);
     assert.ok(found >= 0, name);
     return found;
   };
@@ -30,15 +30,15 @@ describe("rotating the database password, the SSH client key and the host keys",
   before(async () => {
     await pulumi.runtime.setMocks({
       newResource: async ({ name, inputs }) => {
-        seen.push({ name, inputs: inputs as Record<string, unknown> });
+        resources.push({ name, inputs: inputs as Record<string, unknown> });
         if (name === "database-passwords") {
           // Delay completion, so that a resource that lacks this dependency is recorded too early.
           await setTimeout(500);
-          seen.push({ name: "databases accept both", inputs: {} });
+          resources.push({ name: "databases accept both", inputs: {} });
         }
         if (/^(redis|db)-dc.-passwords?$/.test(name)) {
           await setTimeout(100);
-          seen.push({ name: `${name} has ended`, inputs: {} });
+          resources.push({ name: `${name} has ended`, inputs: {} });
         }
         return { id: `id-of-${name}`, state: { ...(inputs as object), name } };
       },
@@ -60,21 +60,21 @@ describe("rotating the database password, the SSH client key and the host keys",
   });
 
   test("databases accept both passwords before the first push, and drop the old one after all clients are updated", () => {
-    const pushes = seen.map(({ name }) => name).filter((name) => name.endsWith("-config"));
+    const pushes = resources.map(({ name }) => name).filter((name) => name.endsWith("-config"));
     assert.equal(pushes.length, 12);
     for (const name of pushes) {
-      assert.ok(at("databases accept both") < at(name.replace("-config", "-scripts")), name);
-      if (!name.startsWith("lb-")) assert.ok(at(name) < at("database-password"), name);
+      assert.ok(positionOf("databases accept both") < positionOf(name.replace("-config", "-scripts")), name);
+      if (!name.startsWith("lb-")) assert.ok(positionOf(name) < positionOf("database-password"), name);
     }
     assert.ok(
-      at("database-password") < at("cluster-protection"),
+      positionOf("database-password") < positionOf("cluster-protection"),
       "the run completes only after the old password is dropped",
     );
   });
 
   test("store servers change their passwords one at a time, because they may restart", () => {
     for (const step of ["passwords", "password"]) {
-      const told = seen.map(({ name }) => name).filter((name) => new RegExp(`^redis-dc.-${step}\\b`).test(name));
+      const told = resources.map(({ name }) => name).filter((name) => new RegExp(`^redis-dc.-${step}\\b`).test(name));
       assert.deepEqual(
         told.map((name) => name.endsWith("has ended")),
         [false, true, false, true, false, true],
@@ -83,15 +83,15 @@ describe("rotating the database password, the SSH client key and the host keys",
   });
 
   test("databases have old and new certificates before applications trust the new CA, and only the new ones at the end", () => {
-    const secret = (name: string): string => (seen[at(name)]!.inputs["stdin"] as { value: string }).value;
+    const secret = (name: string): string => (resources[positionOf(name)]!.inputs["stdin"] as { value: string }).value;
     const of = (...versions: number[]): string => derived.databaseCertificates(planned.internal.vip, versions);
     for (const { id } of planned.databases) {
       assert.deepEqual([secret(`${id}-passwords`), secret(`${id}-password`)], [`${of(1, 2)}end\n`, `${of(2)}end\n`]);
       assert.ok(secret(`${id}-secrets`).includes(of(2)));
       for (const app of planned.appServers) {
         assert.ok(secret(`${app.id}-secrets`).includes(derived.databaseAuthority(2)));
-        assert.ok(at(`${id}-passwords has ended`) < at(`${app.id}-secrets`));
-        assert.ok(at(`${app.id}-config`) < at(`${id}-password`));
+        assert.ok(positionOf(`${id}-passwords has ended`) < positionOf(`${app.id}-secrets`));
+        assert.ok(positionOf(`${app.id}-config`) < positionOf(`${id}-password`));
       }
     }
   });
@@ -101,7 +101,7 @@ describe("rotating the database password, the SSH client key and the host keys",
       ["database-passwords", `${old}\n${other}`],
       ["database-password", other],
     ] as const) {
-      const { stdin, ...open } = seen[at(name)]!.inputs;
+      const { stdin, ...open } = resources[positionOf(name)]!.inputs;
       const { value } = stdin as { value: string };
       assert.ok(value.startsWith(`passwords='${passwords}'\n#!/bin/sh\n`), name);
       assert.doesNotMatch(JSON.stringify(open), new RegExp(`${old}|${other}`));
@@ -111,7 +111,7 @@ describe("rotating the database password, the SSH client key and the host keys",
 
   test("a server first offers the new host key in addition to the old one, and then only the new key", () => {
     const shown = (name: string): (string | undefined)[] => {
-      const { value } = seen[at(name)]!.inputs["connection"] as {
+      const { value } = resources[positionOf(name)]!.inputs["connection"] as {
         value: { hostKey: string; proxy?: { hostKey: string } };
       };
       return [value.hostKey, value.proxy?.hostKey];
@@ -124,15 +124,15 @@ describe("rotating the database password, the SSH client key and the host keys",
     for (const what of ["copy", "scripts", "secrets", "config", "old-key", "old-host-key"])
       assert.deepEqual(shown(`db-dc1-${what}`), [now.publicKey, jump], what);
 
-    const { stdin, create } = seen[at("db-dc1-host-key")]!.inputs;
+    const { stdin, create } = resources[positionOf("db-dc1-host-key")]!.inputs;
     assert.ok((stdin as { value: string }).value.startsWith(`key='${now.privateKey.trim()}'\n#!/bin/sh\n`));
     assert.equal(create, "sudo -n timeout -k 10 60 sh -s -- beside ecdsa $SSH_CONNECTION # shows host key 2 beside 1");
-    assert.ok(at("db-dc1-host-key") < at("db-dc1-copy"));
-    const gone = seen.filter(({ name }) => name.endsWith("-old-host-key"));
+    assert.ok(positionOf("db-dc1-host-key") < positionOf("db-dc1-copy"));
+    const gone = resources.filter(({ name }) => name.endsWith("-old-host-key"));
     assert.equal(gone.length, 12);
-    const last = Math.max(...seen.flatMap(({ name }, index) => (name.endsWith("-config") ? [index] : [])));
+    const last = Math.max(...resources.flatMap(({ name }, index) => (name.endsWith("-config") ? [index] : [])));
     for (const { name, inputs } of gone) {
-      assert.ok(last < at(name) && at(name) < at("cluster-protection"), name);
+      assert.ok(last < positionOf(name) && positionOf(name) < positionOf("cluster-protection"), name);
       assert.equal(
         inputs["create"],
         "sudo -n timeout -k 10 60 sh -s -- alone ecdsa $SSH_CONNECTION # without host key 1",
@@ -143,7 +143,7 @@ describe("rotating the database password, the SSH client key and the host keys",
   test("the old client key authorizes the new one, which runs all later commands; then the old key is removed", () => {
     const [former, now] = [1, 2].map((version) => derived.clientKey(version)) as [KeyPair, KeyPair];
     const keys = (name: string): (string | undefined)[] => {
-      const { value } = seen[at(name)]!.inputs["connection"] as {
+      const { value } = resources[positionOf(name)]!.inputs["connection"] as {
         value: { privateKey: string; proxy?: { privateKey: string } };
       };
       return [value.privateKey, value.proxy?.privateKey];
@@ -151,18 +151,22 @@ describe("rotating the database password, the SSH client key and the host keys",
     // The new key is not authorized yet.
     assert.deepEqual(keys("database-passwords"), [former.pkcs8, former.pkcs8]);
     assert.deepEqual(keys("lb-dc1-login"), [former.pkcs8, undefined]);
-    assert.ok(String(seen[at("lb-dc1-login")]!.inputs["create"]).includes(` debian '${now.publicKey}' # debian lets`));
+    assert.ok(
+      String(resources[positionOf("lb-dc1-login")]!.inputs["create"]).includes(
+        ` debian '${now.publicKey}' # debian lets`,
+      ),
+    );
     assert.deepEqual(keys("db-dc1-login"), [former.pkcs8, now.pkcs8]);
     assert.deepEqual(keys("db-dc1-scripts"), [now.pkcs8, now.pkcs8]);
-    assert.match(String(seen[at("db-dc1-scripts")]!.inputs["create"]), / # as debian\/2\/2$/);
+    assert.match(String(resources[positionOf("db-dc1-scripts")]!.inputs["create"]), / # as debian\/2\/2$/);
     assert.deepEqual(keys("db-dc1-copy"), keys("db-dc1-scripts"));
-    const gone = seen.filter(({ name }) => name.endsWith("-old-key"));
+    const gone = resources.filter(({ name }) => name.endsWith("-old-key"));
     assert.equal(gone.length, 12);
     const last = Math.max(
-      ...seen.map(({ name }) => name).flatMap((name) => (name.endsWith("-config") ? [at(name)] : [])),
+      ...resources.map(({ name }) => name).flatMap((name) => (name.endsWith("-config") ? [positionOf(name)] : [])),
     );
     for (const { name, inputs } of gone) {
-      assert.ok(last < at(name) && at(name) < at("cluster-protection"), name);
+      assert.ok(last < positionOf(name) && positionOf(name) < positionOf("cluster-protection"), name);
       assert.equal(keys(name)[0], now.pkcs8);
       assert.equal(inputs["create"], `sudo -n timeout -k 10 60 sh -s -- '${former.publicKey}' # without key 1`);
     }

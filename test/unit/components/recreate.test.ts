@@ -14,9 +14,17 @@ import { parseDeployedState } from "../../../core/diff/parseState";
  * in place. The lab tests cover the effect of these options.
  */
 
-const NEWER = "debian-12-next";
-const CLOUD = { images: { "debian-12": "id-of-debian-12", [NEWER]: "id-of-the-newer" }, zones: {} };
-const KEPT = ["imageName", "imageId", "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
+const NEWER_IMAGE = "debian-12-next";
+const CLOUD = { images: { "debian-12": "id-of-debian-12", [NEWER_IMAGE]: "id-of-the-newer" }, zones: {} };
+const IGNORED_PROPERTIES = [
+  "imageName",
+  "imageId",
+  "userData",
+  "metadata",
+  "keyPair",
+  "schedulerHints",
+  "availabilityZone",
+];
 
 interface Server {
   inputs: Record<string, unknown>;
@@ -38,7 +46,7 @@ function change(finished: boolean, adopted: boolean): { change: Change; planned:
       );
   const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
   const flavor = { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" };
-  const spec = specOf(dualStack({ image: NEWER, mayReplace: ["app-dc1-1"], database: { flavor } }));
+  const spec = specOf(dualStack({ image: NEWER_IMAGE, mayReplace: ["app-dc1-1"], database: { flavor } }));
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: ["dev-lb-dc1"] };
   const planned = createPlan(spec);
   return { change: computeChange(planned, standing, intent, CLOUD), planned };
@@ -82,7 +90,7 @@ before(() => build(true));
 
 test("a server that may not be replaced ignores a new image, and is only resized", () => {
   const { ignored, replacing, inputs } = servers.get("db-dc2")!;
-  assert.deepEqual([ignored, replacing], [[...KEPT, "networks"], []]);
+  assert.deepEqual([ignored, replacing], [[...IGNORED_PROPERTIES, "networks"], []]);
   assert.equal(inputs.flavorName, "m1.medium");
 });
 
@@ -100,13 +108,13 @@ test("a server that a repair may replace also gets the stack file's image", () =
 test("an unfinished server follows the stack file, while the others keep their image and flavor", async () => {
   await build(false);
   assert.deepEqual(servers.get("db-dc3")!.replacing, ["imageName", "imageId"]);
-  assert.deepEqual(servers.get("app-dc1-1")!.ignored, [...KEPT, "networks", "flavorName"]);
-  assert.deepEqual(servers.get("db-dc2")!.ignored, [...KEPT, "networks", "flavorName"]);
+  assert.deepEqual(servers.get("app-dc1-1")!.ignored, [...IGNORED_PROPERTIES, "networks", "flavorName"]);
+  assert.deepEqual(servers.get("db-dc2")!.ignored, [...IGNORED_PROPERTIES, "networks", "flavorName"]);
 });
 
 test("a server adopted from the cloud is not recreated for stack file changes, because it may have data", async () => {
   await build(false, { adopted: true });
   const { ignored, replacing } = servers.get("db-dc3")!;
   assert.deepEqual(replacing, []);
-  for (const key of KEPT) assert.ok(ignored.includes(key), key);
+  for (const key of IGNORED_PROPERTIES) assert.ok(ignored.includes(key), key);
 });

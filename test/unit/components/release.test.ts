@@ -11,15 +11,15 @@ import { parseDeployedState } from "../../../core/diff/parseState";
 const SHOP = "releases/shop-0123456789ab";
 const API = "releases/api-0123456789ab";
 
-const ignored: Record<string, string[] | undefined> = {};
-const waits: Record<string, string[]> = {};
-const seen: Record<string, Record<string, unknown>> = {};
-let packings = 0;
+const ignoredChanges: Record<string, string[] | undefined> = {};
+const dependencies: Record<string, string[]> = {};
+const inputsByName: Record<string, Record<string, unknown>> = {};
+let archiveCount = 0;
 
 before(async () => {
   await pulumi.runtime.setMocks({
     newResource: ({ name, inputs }) => {
-      seen[name] = inputs as Record<string, unknown>;
+      inputsByName[name] = inputs as Record<string, unknown>;
       return { id: `${name}-id`, state: { ...(inputs as object), name } };
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
@@ -28,13 +28,13 @@ before(async () => {
   await pulumi.runtime.runInPulumiStack(() => {
     // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ name, opts }) => {
-      ignored[name] = opts.ignoreChanges;
+      ignoredChanges[name] = opts.ignoreChanges;
       const all = [opts.dependsOn ?? []].flat() as { __name?: string }[];
-      waits[name] = all.map((each) => String(each.__name));
+      dependencies[name] = all.map((each) => String(each.__name));
       return undefined;
     });
     const packed = (): Promise<PackedArchive> => {
-      packings += 1;
+      archiveCount += 1;
       return Promise.resolve({ path: __filename, sha256: "5ha", kib: 5 });
     };
     const releases: Record<string, Release> = {
@@ -50,7 +50,7 @@ before(async () => {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...computeChange(planned, parseDeployedState([])), supplied: ["shop-dc1-1", "api-dc1-1"] },
+      change: { ...computeChange(planned, parseDeployedState([])), serversWithRelease: ["shop-dc1-1", "api-dc1-1"] },
       begun: { number: 1, left: {}, steps: [], made: [] },
       releases,
       mayDestroy: false,
@@ -61,45 +61,45 @@ before(async () => {
 });
 
 test("a release is uploaded before the configuration that refers to it", () => {
-  assert.equal(seen["shop-dc2-1-release-copy"]!["remotePath"], ".ha-cluster-release");
+  assert.equal(inputsByName["shop-dc2-1-release-copy"]!["remotePath"], ".ha-cluster-release");
   const words = "/opt/ha-cluster/bring-release.sh shop-0123456789ab tar 5ha 12 .ha-cluster-release";
-  assert.ok(String(seen["shop-dc2-1-release"]!["create"]).endsWith(words));
+  assert.ok(String(inputsByName["shop-dc2-1-release"]!["create"]).endsWith(words));
   assert.match(
-    String(seen["shop-dc2-1-config"]!["stdin"]),
+    String(inputsByName["shop-dc2-1-config"]!["stdin"]),
     new RegExp(`^==> /etc/ha-cluster/release .*\n${SHOP}$`, "m"),
   );
-  assert.deepEqual(waits["shop-dc2-1-release"], ["shop-dc2-1-release-copy"]);
-  assert.ok(waits["shop-dc2-1-config"]!.includes("shop-dc2-1-release"));
+  assert.deepEqual(dependencies["shop-dc2-1-release"], ["shop-dc2-1-release-copy"]);
+  assert.ok(dependencies["shop-dc2-1-config"]!.includes("shop-dc2-1-release"));
 });
 
 test("free disk space is checked before a release is uploaded", () => {
   const words = "/opt/ha-cluster/release-room.sh shop-0123456789ab 5 12 .ha-cluster-release";
-  assert.ok(String(seen["shop-dc2-1-release-room"]!["create"]).endsWith(words));
-  assert.deepEqual(waits["shop-dc2-1-release-copy"], ["shop-dc2-1-release-room"]);
-  assert.ok(waits["shop-dc2-1-release-room"]!.includes("shop-dc2-1-scripts"));
+  assert.ok(String(inputsByName["shop-dc2-1-release-room"]!["create"]).endsWith(words));
+  assert.deepEqual(dependencies["shop-dc2-1-release-copy"], ["shop-dc2-1-release-room"]);
+  assert.ok(dependencies["shop-dc2-1-release-room"]!.includes("shop-dc2-1-scripts"));
 });
 
 test("a release is not uploaded again to a server that has it, even if the SSH connection changes", () => {
   for (const id of ["shop-dc1-1", "api-dc1-1"]) {
-    assert.deepEqual(ignored[`${id}-release-copy`], ["connection", "source", "remotePath", "triggers"]);
+    assert.deepEqual(ignoredChanges[`${id}-release-copy`], ["connection", "source", "remotePath", "triggers"]);
     const all = ["connection", "create", "update", "addPreviousOutputInEnv", "triggers"];
-    assert.deepEqual(ignored[`${id}-release`], all);
-    assert.deepEqual(ignored[`${id}-release-room`], all);
+    assert.deepEqual(ignoredChanges[`${id}-release`], all);
+    assert.deepEqual(ignoredChanges[`${id}-release-room`], all);
   }
-  assert.equal(ignored["shop-dc2-1-release"], undefined);
-  assert.equal(packings, 2);
+  assert.equal(ignoredChanges["shop-dc2-1-release"], undefined);
+  assert.equal(archiveCount, 2);
 });
 
 test("a release that is missing locally is not uploaded; new servers fetch it from their peers", () => {
   assert.deepEqual(
-    Object.keys(seen).filter((name) => name.startsWith("api-") && name.includes("release")),
+    Object.keys(inputsByName).filter((name) => name.startsWith("api-") && name.includes("release")),
     ["api-dc1-1-release-room", "api-dc1-1-release-copy", "api-dc1-1-release"],
   );
-  assert.match(String(seen["api-dc2-1-config"]!["stdin"]), new RegExp(`^${API}$`, "m"));
+  assert.match(String(inputsByName["api-dc2-1-config"]!["stdin"]), new RegExp(`^${API}$`, "m"));
 });
 
 test("the state records the contents of each release, for previews", () => {
-  assert.deepEqual(seen["cluster"]!["releases"], {
+  assert.deepEqual(inputsByName["cluster"]!["releases"], {
     shop: { from: "shop", path: SHOP, files: "1 a\n" },
     api: { from: "api", path: API, files: "1 b\n" },
   });

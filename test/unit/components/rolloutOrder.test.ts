@@ -7,44 +7,44 @@ import { deployedLayout } from "../../../core/diff/deployedLayout";
 import { declareInRolloutOrder } from "../../../components/rolloutOrder";
 import { validate } from "../../../core/config/validate";
 import { createPlan, listServers } from "../../../core/plan/plan";
-import { draws, fc } from "../../support/randomCases";
-import { dualStack, AT_RISK, type Raw, specOf, WITH_WITNESS } from "../../support/specs";
+import { scaledRunCount, fc } from "../../support/randomCases";
+import { dualStack, WITH_QUORUM_RISK, type RawStack, specOf, WITH_WITNESS } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
 /** The direct dependencies of each server's update, by server ID. They include the server's jump host. */
-function order(
-  before: Raw,
-  now: Raw,
+function computeDependencies(
+  before: RawStack,
+  now: RawStack,
   state: (all: StateResource[]) => StateResource[] = (all) => all,
-  unwell: string[] = [],
+  unhealthy: string[] = [],
 ): Map<string, string[]> {
   const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
   const planned = createPlan(validate(now, "dev", deployedLayout(standing)).spec!);
-  const waits = new Map<string, string[]>();
+  const dependencies = new Map<string, string[]>();
   const made = (id: string, gate: pulumi.Resource[], way: string[] = []): { done: pulumi.Resource } => {
-    waits.set(id, [...new Set([...(gate as unknown as string[]), ...way])].sort());
+    dependencies.set(id, [...new Set([...(gate as unknown as string[]), ...way])].sort());
     return { done: id as unknown as pulumi.Resource };
   };
   const { mayDelete, mayReplace } = specOf(now);
-  const change = computeChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unwell });
+  const change = computeChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unhealthy });
   declareInRolloutOrder(planned, change, ["gone" as unknown as pulumi.Resource], {
-    pause: (gate) => (change.pause?.due === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
+    pause: (gate) => (change.pause?.isDue === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
     balancer: (node, gate) => made(node.id, gate),
     database: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
     store: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
     app: (node, jump, gate) => made(node.id, gate, jump ? [jump.done as unknown as string] : []),
   });
-  return waits;
+  return dependencies;
 }
 
 /** The direct and transitive dependencies of a server. */
-function allBefore(waits: Map<string, string[]>, id: string): Set<string> {
+function transitiveDependencies(dependencies: Map<string, string[]>, id: string): Set<string> {
   const found = new Set<string>();
   const visit = (each: string): void => {
-    for (const other of waits.get(each) ?? []) {
+    for (const other of dependencies.get(each) ?? []) {
       if (found.has(other)) continue;
       found.add(other);
       visit(other);
@@ -59,48 +59,53 @@ describe("rollout order", () => {
     const raw = dualStack({ stores: { redis: {} } });
     const servers = listServers(createPlan(specOf(raw)));
     assert.equal(new Set(servers.map(({ role }) => role)).size, 4);
-    const property = fc.property(fc.subarray([...servers]), (unwell) => {
-      const waits = order(
+    const property = fc.property(fc.subarray([...servers]), (unhealthy) => {
+      const dependencies = computeDependencies(
         raw,
         raw,
         undefined,
-        unwell.map(({ hostname }) => hostname),
+        unhealthy.map(({ hostname }) => hostname),
       );
-      for (const well of servers.filter((each) => !unwell.includes(each)))
-        for (const { id } of unwell.filter(({ role }) => role === well.role))
-          assert.ok(allBefore(waits, well.id).has(id), `${well.id} does not wait for ${id}`);
+      for (const healthy of servers.filter((each) => !unhealthy.includes(each)))
+        for (const { id } of unhealthy.filter(({ role }) => role === healthy.role))
+          assert.ok(transitiveDependencies(dependencies, healthy.id).has(id), `${healthy.id} does not wait for ${id}`);
     });
-    fc.assert(property, { numRuns: draws(15) });
+    fc.assert(property, { numRuns: scaledRunCount(15) });
   });
 
   test("a new witness and the other servers of its datacenter are added after all their peers are updated", () => {
     const stores = { redis: {} };
-    const waits = order(dualStack({ ...AT_RISK, stores }), dualStack({ ...WITH_WITNESS, stores }));
+    const dependencies = computeDependencies(
+      dualStack({ ...WITH_QUORUM_RISK, stores }),
+      dualStack({ ...WITH_WITNESS, stores }),
+    );
     for (const id of ["db-dc1", "db-dc2", "redis-dc1", "redis-dc2", "lb-dc2"])
-      assert.ok(allBefore(waits, "witness-dc3").has(id), id);
-    for (const id of ["redis-dc1", "redis-dc2"]) assert.ok(allBefore(waits, "redis-dc3").has(id), id);
+      assert.ok(transitiveDependencies(dependencies, "witness-dc3").has(id), id);
+    for (const id of ["redis-dc1", "redis-dc2"])
+      assert.ok(transitiveDependencies(dependencies, "redis-dc3").has(id), id);
   });
 
   test("a lost or non-voting witness is updated before the databases, unless a database is unhealthy", () => {
     const raw = dualStack(WITH_WITNESS);
-    const isFirst = (unwell: string[], state?: (all: StateResource[]) => StateResource[]): boolean =>
-      allBefore(order(raw, raw, state, unwell), "db-dc2").has("witness-dc3");
+    const isFirst = (unhealthy: string[], state?: (all: StateResource[]) => StateResource[]): boolean =>
+      transitiveDependencies(computeDependencies(raw, raw, state, unhealthy), "db-dc2").has("witness-dc3");
     const cases = [[], ["dev-witness-dc3"], ["dev-witness-dc3", "dev-db-dc1"]];
     assert.deepEqual(
-      cases.map((unwell) => isFirst(unwell)),
+      cases.map((unhealthy) => isFirst(unhealthy)),
       [false, true, false],
     );
     assert.ok(isFirst([], (all) => all.filter(({ urn }) => !urn.endsWith("Instance::witness-dc3"))));
   });
 
   test("application servers wait for the databases if the stack has additional databases or users", () => {
-    const waitsFor = (now: Raw): boolean => allBefore(order(dualStack(), now), "app-dc3-1").has("db-dc1");
+    const waitsFor = (now: RawStack): boolean =>
+      transitiveDependencies(computeDependencies(dualStack(), now), "app-dc3-1").has("db-dc1");
     assert.deepEqual([dualStack(), dualStack({ database: { databases: ["blog"] } })].map(waitsFor), [false, true]);
   });
 
   test("on the first deployment, a server waits only for its jump host and for the preceding server of its role", () => {
-    const waits = order(dualStack(), dualStack(), () => []);
-    assert.deepEqual(Object.fromEntries(waits), {
+    const dependencies = computeDependencies(dualStack(), dualStack(), () => []);
+    assert.deepEqual(Object.fromEntries(dependencies), {
       "lb-dc3": ["gone"],
       "lb-dc2": ["lb-dc3"],
       "lb-dc1": ["lb-dc2"],
@@ -115,57 +120,69 @@ describe("rollout order", () => {
 
   test("new application servers are created in parallel across datacenters, after the existing ones and the first of each group", () => {
     const now = dualStack({ appServers: { app: { perDatacenter: 3 }, more: { perDatacenter: 2 } } });
-    const waits = order(dualStack(), now);
-    const apps = [...waits.keys()].filter((id) => /^(app|more)-/.test(id));
+    const dependencies = computeDependencies(dualStack(), now);
+    const apps = [...dependencies.keys()].filter((id) => /^(app|more)-/.test(id));
     const leaders = [
       "app-dc3-1",
       "app-dc2-1",
       "app-dc1-1",
       ...createPlan(specOf(now))
-        .appServers.filter(({ founder }) => founder)
+        .appServers.filter(({ isBootstrapNode }) => isBootstrapNode)
         .map(({ id }) => id),
     ];
     assert.equal(apps.length, 15);
     for (const [index, id] of apps.entries())
       for (const earlier of apps.slice(0, index)) {
         const alike = id.split("-")[1] === earlier.split("-")[1];
-        assert.equal(allBefore(waits, id).has(earlier), leaders.includes(earlier) || alike, `${id} after ${earlier}`);
+        assert.equal(
+          transitiveDependencies(dependencies, id).has(earlier),
+          leaders.includes(earlier) || alike,
+          `${id} after ${earlier}`,
+        );
       }
     for (const id of leaders) assert.ok(apps.indexOf(id) < new Set(leaders).size, id);
   });
 
   test("application servers whose configuration is missing from the state are updated one at a time, because they may be serving", () => {
-    const waits = order(dualStack(), dualStack(), (all) => all.filter(({ urn }) => !/::app-dc\d-1-config$/.test(urn)));
-    assert.ok(allBefore(waits, "app-dc1-1").has("app-dc2-1"));
+    const dependencies = computeDependencies(dualStack(), dualStack(), (all) =>
+      all.filter(({ urn }) => !/::app-dc\d-1-config$/.test(urn)),
+    );
+    assert.ok(transitiveDependencies(dependencies, "app-dc1-1").has("app-dc2-1"));
   });
 
   test("a new datacenter is added after the existing load balancers and databases are updated", () => {
     const two = dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK });
-    const waits = order(two, dualStack());
+    const dependencies = computeDependencies(two, dualStack());
     const known = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"];
-    for (const id of known) assert.ok(allBefore(waits, "lb-dc3").has(id), id);
-    for (const id of [...known, "lb-dc3"]) assert.ok(allBefore(waits, "db-dc3").has(id), id);
+    for (const id of known) assert.ok(transitiveDependencies(dependencies, "lb-dc3").has(id), id);
+    for (const id of [...known, "lb-dc3"]) assert.ok(transitiveDependencies(dependencies, "db-dc3").has(id), id);
   });
 
   test("a new store is available through every load balancer before applications are updated, and a lost store server goes first", () => {
     const stores = { redis: {} };
-    const comes = allBefore(order(dualStack(), dualStack({ stores })), "app-dc3-1");
+    const comes = transitiveDependencies(computeDependencies(dualStack(), dualStack({ stores })), "app-dc3-1");
     for (const at of [1, 2, 3]) assert.ok(comes.has(`redis-dc${at}`) && comes.has(`lb-dc${at}`));
-    const lost = order(dualStack({ stores }), dualStack({ stores }), (all) =>
+    const lost = computeDependencies(dualStack({ stores }), dualStack({ stores }), (all) =>
       all.filter(({ urn }) => !urn.includes("::redis-dc1")),
     );
-    assert.ok(allBefore(lost, "redis-dc3").has("redis-dc1") && allBefore(lost, "redis-dc2").has("redis-dc3"));
-    const resized = order(dualStack({ stores }), dualStack({ stores: { redis: { flavor: "m1.medium" } } }));
-    assert.ok(allBefore(resized, "redis-dc3").has("db-dc1"));
+    assert.ok(
+      transitiveDependencies(lost, "redis-dc3").has("redis-dc1") &&
+        transitiveDependencies(lost, "redis-dc2").has("redis-dc3"),
+    );
+    const resized = computeDependencies(
+      dualStack({ stores }),
+      dualStack({ stores: { redis: { flavor: "m1.medium" } } }),
+    );
+    assert.ok(transitiveDependencies(resized, "redis-dc3").has("db-dc1"));
   });
 
   test("there is no dependency cycle, whichever load balancer was lost", () => {
     for (const lost of ["dc1", "dc2", "dc3"]) {
-      const waits = order(dualStack(), dualStack(), (all) =>
+      const dependencies = computeDependencies(dualStack(), dualStack(), (all) =>
         all.filter(({ urn }) => !urn.endsWith(`::lb-${lost}`) && !urn.includes(`::lb-${lost}-`)),
       );
-      for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
-      assert.ok(allBefore(waits, `db-${lost}`).has(`lb-${lost}`));
+      for (const id of dependencies.keys()) assert.ok(!transitiveDependencies(dependencies, id).has(id), id);
+      assert.ok(transitiveDependencies(dependencies, `db-${lost}`).has(`lb-${lost}`));
     }
   });
 
@@ -174,24 +191,24 @@ describe("rollout order", () => {
       { loadBalancers: { flavor: "m1.medium" } },
       { image: "debian-12-next", mayReplace: ["lb-dc2", "app-dc1-1"] },
     ]) {
-      const waits = order(dualStack(), dualStack(now));
-      const ids = [...waits.keys()];
+      const dependencies = computeDependencies(dualStack(), dualStack(now));
+      const ids = [...dependencies.keys()];
       for (const [index, id] of ids.entries()) {
         for (const earlier of ids.slice(0, index))
-          assert.ok(allBefore(waits, id).has(earlier), `${id} after ${earlier}`);
+          assert.ok(transitiveDependencies(dependencies, id).has(earlier), `${id} after ${earlier}`);
       }
     }
   });
 
   test("when the internal network grows, all existing servers are updated before any is created in the new range", () => {
-    const internal = (cidr: string): Raw => ({ internal: { cidr, vip: "198.51.100.129" } });
+    const internal = (cidr: string): RawStack => ({ internal: { cidr, vip: "198.51.100.129" } });
     const before = dualStack(internal("198.51.100.128/25"));
     const now = dualStack({ ...internal("198.51.100.0/24"), appServers: { app: {}, more: { slots: [5] } } });
-    const waits = order(before, now);
-    const standing = [...waits.keys()].filter((id) => !id.startsWith("more"));
-    for (const id of standing) assert.ok(allBefore(waits, "more-dc3-1").has(id), id);
-    assert.ok(allBefore(waits, "db-dc3").has("lb-dc1"));
-    assert.ok(!allBefore(order(now, now), "db-dc3").has("lb-dc1"));
+    const dependencies = computeDependencies(before, now);
+    const standing = [...dependencies.keys()].filter((id) => !id.startsWith("more"));
+    for (const id of standing) assert.ok(transitiveDependencies(dependencies, "more-dc3-1").has(id), id);
+    assert.ok(transitiveDependencies(dependencies, "db-dc3").has("lb-dc1"));
+    assert.ok(!transitiveDependencies(computeDependencies(now, now), "db-dc3").has("lb-dc1"));
   });
 
   test("a server that moves to another zone waits for the server that leaves that zone, without a dependency cycle", () => {
@@ -200,26 +217,29 @@ describe("rollout order", () => {
       dc2: { availabilityZone: "dc1" },
       dc3: { availabilityZone: "dc2" },
     };
-    const waits = order(
+    const dependencies = computeDependencies(
       dualStack(),
       dualStack({ datacenters, mayReplace: ["lb-dc1", "lb-dc2", "lb-dc3", "db-dc1", "db-dc2", "db-dc3"] }),
     );
     for (const kind of ["lb", "db"]) {
-      assert.ok(allBefore(waits, `${kind}-dc3`).has(`${kind}-dc2`));
-      assert.ok(allBefore(waits, `${kind}-dc2`).has(`${kind}-dc1`));
+      assert.ok(transitiveDependencies(dependencies, `${kind}-dc3`).has(`${kind}-dc2`));
+      assert.ok(transitiveDependencies(dependencies, `${kind}-dc2`).has(`${kind}-dc1`));
     }
-    for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
+    for (const id of dependencies.keys()) assert.ok(!transitiveDependencies(dependencies, id).has(id), id);
   });
 
   test("when the application port changes, application servers are updated last, after a pause", () => {
-    const waits = order(dualStack(), dualStack({ appServers: { app: { port: 9000 } } }));
-    assert.deepEqual(waits.get("app-dc3-1"), ["db-dc1", "lb-dc1", "lb-dc3", "pause"]);
-    assert.deepEqual(order(dualStack(), dualStack()).get("app-dc3-1"), ["gone", "lb-dc3"]);
+    const dependencies = computeDependencies(dualStack(), dualStack({ appServers: { app: { port: 9000 } } }));
+    assert.deepEqual(dependencies.get("app-dc3-1"), ["db-dc1", "lb-dc1", "lb-dc3", "pause"]);
+    assert.deepEqual(computeDependencies(dualStack(), dualStack()).get("app-dc3-1"), ["gone", "lb-dc3"]);
   });
 
   test("removed servers are decommissioned before any other server is updated", () => {
-    const waits = order(dualStack(), dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }));
-    for (const id of waits.keys()) assert.ok(allBefore(waits, id).has("gone"), id);
+    const dependencies = computeDependencies(
+      dualStack(),
+      dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }),
+    );
+    for (const id of dependencies.keys()) assert.ok(transitiveDependencies(dependencies, id).has("gone"), id);
   });
 
   test("a server that an interrupted run decommissioned rejoins after all its peers are updated", () => {
@@ -232,20 +252,21 @@ describe("rollout order", () => {
           inputs: { create: "farewell.sh # leaves" },
         })),
       ];
-      const waits = order(dualStack(), dualStack(), said);
+      const dependencies = computeDependencies(dualStack(), dualStack(), said);
       const others = ["dc1", "dc2", "dc3"].filter((each) => each !== gone);
       for (const other of others) {
-        for (const kind of ["lb", "db"]) assert.ok(allBefore(waits, `${kind}-${gone}`).has(`${kind}-${other}`), other);
+        for (const kind of ["lb", "db"])
+          assert.ok(transitiveDependencies(dependencies, `${kind}-${gone}`).has(`${kind}-${other}`), other);
       }
-      for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
-      const proved = order(dualStack(), dualStack(), (all) =>
+      for (const id of dependencies.keys()) assert.ok(!transitiveDependencies(dependencies, id).has(id), id);
+      const proved = computeDependencies(dualStack(), dualStack(), (all) =>
         said(all).map((each) =>
           each.urn.endsWith(`-${gone}-config`)
             ? { ...each, inputs: { ...each.inputs, create: "push # after: leaves" } }
             : each,
         ),
       );
-      assert.deepEqual([...proved.keys()], [...order(dualStack(), dualStack()).keys()]);
+      assert.deepEqual([...proved.keys()], [...computeDependencies(dualStack(), dualStack()).keys()]);
     }
   });
 });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Reading, stolen } from "../../support/cpuSteal";
+import { type CpuReading, stolenCpuFraction } from "../../support/cpuSteal";
 
-const read = (at: number, user: number, idle: number, steal: number): Reading => ({
+const read = (at: number, user: number, idle: number, steal: number): CpuReading => ({
   at,
   stat: `cpu  ${user} 0 0 ${idle} 0 0 0 ${steal} 77${user} 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n`,
 });
 const READINGS = [read(0, 0, 0, 900), read(10, 300, 100, 900), read(20, 500, 200, 1000), read(30, 900, 200, 1000)];
 
 test("CPU steal is computed from the readings that enclose the interval", () => {
-  assert.equal(stolen(READINGS, 11, 19), 0.25);
-  assert.equal(stolen(READINGS, 11, 21), 0.125);
+  assert.equal(stolenCpuFraction(READINGS, 11, 19), 0.25);
+  assert.equal(stolenCpuFraction(READINGS, 11, 21), 0.125);
 });
 
 test("CPU steal is zero for unaffected intervals, and for intervals that the readings do not cover", () => {
@@ -19,5 +19,5 @@ test("CPU steal is zero for unaffected intervals, and for intervals that the rea
     [21, 29],
     [11, 31],
   ] as const)
-    assert.equal(stolen(READINGS, from, to), 0);
+    assert.equal(stolenCpuFraction(READINGS, from, to), 0);
 });

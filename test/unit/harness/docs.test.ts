@@ -13,7 +13,7 @@ const anchorOf = (section: string): string =>
     .replace(/[^\w -]/g, "")
     .replaceAll(" ", "-");
 
-function found(pattern: RegExp, ...files: string[]) {
+function findDocReferences(pattern: RegExp, ...files: string[]) {
   const paths = execFileSync("git", ["ls-files", ...files], { cwd: ROOT, encoding: "utf8" })
     .trim()
     .split("\n");
@@ -25,7 +25,13 @@ function found(pattern: RegExp, ...files: string[]) {
 }
 
 test("every documentation section that a message cites exists", () => {
-  const named = found(/(docs\/[\w-]+\.md)(?: of ha-cluster)?[,:] \\?"([^"\\]+)/g, "*.ts", "*.sh", "*.yaml", "*.md");
+  const named = findDocReferences(
+    /(docs\/[\w-]+\.md)(?: of ha-cluster)?[,:] \\?"([^"\\]+)/g,
+    "*.ts",
+    "*.sh",
+    "*.yaml",
+    "*.md",
+  );
   assert.deepEqual(
     named.filter(({ page, part }) => !sectionsOf(page).includes(part!)),
     [],
@@ -33,7 +39,7 @@ test("every documentation section that a message cites exists", () => {
 });
 
 test("every relative Markdown link points to an existing file and section", () => {
-  const broken = found(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g, "*.md").filter(({ path, page, part }) => {
+  const broken = findDocReferences(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g, "*.md").filter(({ path, page, part }) => {
     const target = page === "" ? path : join(dirname(path), page);
     return !existsSync(join(ROOT, target)) || (part !== undefined && !sectionsOf(target).map(anchorOf).includes(part));
   });

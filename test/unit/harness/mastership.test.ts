@@ -21,6 +21,6 @@ test("the VRRP summary counts handovers and the time with two masters", () => {
     { at: 6000, name: "lb1", state: "MASTER" },
     { at: 7000, name: "lb3", state: "BACKUP" },
   ];
-  const { handovers, twoMasters } = summarizeVrrpTransitions(transitions, "lb1");
-  assert.deepEqual({ handovers, twoMasters }, { handovers: 2, twoMasters: 40 });
+  const { handovers, splitBrainMs } = summarizeVrrpTransitions(transitions, "lb1");
+  assert.deepEqual({ handovers, splitBrainMs }, { handovers: 2, splitBrainMs: 40 });
 });

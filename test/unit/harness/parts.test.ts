@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Part, runPart } from "../../parts";
+import { type SuitePart, runPart } from "../../parts";
 import { temporaryFolder } from "../../support/folder";
 
-const part = (command: Part["command"], more: Partial<Part> = {}): Part => ({
+const part = (command: SuitePart["command"], more: Partial<SuitePart> = {}): SuitePart => ({
   ...{ name: "a part", command, count: "exit" as const },
   ...more,
 });
@@ -13,9 +13,13 @@ const part = (command: Part["command"], more: Partial<Part> = {}): Part => ({
 const FAILED = { passed: 0, failed: 1, skipped: 0 };
 
 test("background and foreground parts of a suite are counted the same way", async () => {
-  for (const beside of [false, true]) {
-    assert.deepEqual((await runPart(part(["true"], { beside }), false)).counts, { ...FAILED, passed: 1, failed: 0 });
-    const { counts, failures } = await runPart(part(["sh", "-c", "echo why; exit 3"], { beside }), false);
+  for (const runsInBackground of [false, true]) {
+    assert.deepEqual((await runPart(part(["true"], { runsInBackground }), false)).counts, {
+      ...FAILED,
+      passed: 1,
+      failed: 0,
+    });
+    const { counts, failures } = await runPart(part(["sh", "-c", "echo why; exit 3"], { runsInBackground }), false);
     assert.deepEqual([counts, failures], [FAILED, "why"]);
   }
 });

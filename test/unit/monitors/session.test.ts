@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { temporaryFolder } from "../../support/folder";
-import type { Seen } from "../../monitors/lines";
-import { Witnesses } from "../../monitors/monitors";
+import type { MonitorSummary } from "../../monitors/lines";
+import { ConnectionMonitors } from "../../monitors/monitors";
 
 const SCRIPT = join(__dirname, "..", "..", "monitors", "session.py");
 
 /** A fake pymysql. Its first connection is lost on the fifth statement, and its second connection is refused. */
-const DRIVER = `
+const FAKE_DRIVER = `
 from . import err
 
 made = 0
@@ -47,17 +47,17 @@ describe("the database session monitor", () => {
   before(() => {
     mkdirSync(join(folder.path, "pymysql"));
     writeFileSync(join(folder.path, "pymysql", "err.py"), "class MySQLError(Exception):\n    pass\n");
-    writeFileSync(join(folder.path, "pymysql", "__init__.py"), DRIVER);
+    writeFileSync(join(folder.path, "pymysql", "__init__.py"), FAKE_DRIVER);
   });
   after(() => folder.remove());
 
   test("reports a lost connection with its error, and reconnects", async () => {
     const environment = ["HOST", "USER", "PASSWORD", "NAME"].map((key) => `DATABASE_${key}=x`);
     const command = ["DATABASE_PORT=3306", `PYTHONPATH=${folder.path}`, ...environment, "python3", SCRIPT, "session"];
-    const witnesses = new Witnesses().add(["session"], ["env", command]);
+    const monitors = new ConnectionMonitors().add(["session"], ["env", command]);
     try {
-      const see = (): Promise<Seen> => Promise.resolve(witnesses.seen[0]!);
-      const back = (seen: Seen): boolean => seen.breaks[0]?.away !== undefined && seen.beats > 6;
+      const see = (): Promise<MonitorSummary> => Promise.resolve(monitors.seen[0]!);
+      const back = (seen: MonitorSummary): boolean => seen.breaks[0]?.away !== undefined && seen.beats > 6;
       const { breaks, refused } = await until("the monitor to reconnect", see, back);
       assert.deepEqual(
         [breaks.map(({ error }) => error), refused.map(({ error }) => error)],
@@ -65,7 +65,7 @@ describe("the database session monitor", () => {
       );
       assert.ok(breaks[0]!.age >= 800, "the session must have lasted for four statements, 200 ms apart");
     } finally {
-      await witnesses.stop();
+      await monitors.stop();
     }
   });
 });

@@ -3,14 +3,14 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../support/folder";
-import { record, type Result } from "../../support/table";
-import { type Seen, Tally } from "../../monitors/lines";
+import { recordImpactResult, type ImpactResult } from "../../support/impactTable";
+import { type MonitorSummary, MonitorTally } from "../../monitors/lines";
 
-function saw(witness: string, also: Partial<Seen> = {}): Seen {
+function createSummary(witness: string, also: Partial<MonitorSummary> = {}): MonitorSummary {
   return { witness, beats: 10, renewed: 0, breaks: [], refused: [], silence: 20, ...also };
 }
 
-const result: Result = {
+const result: ImpactResult = {
   ...{
     row: "another flavor",
     rate: 200,
@@ -22,18 +22,23 @@ const result: Result = {
     late: 30,
   },
   ...{ handovers: 2, failures: [] },
-  seen: [saw("download ipv4"), saw("socket ipv6"), saw("kept ipv4"), saw("session")],
+  seen: [
+    createSummary("download ipv4"),
+    createSummary("socket ipv6"),
+    createSummary("kept ipv4"),
+    createSummary("session"),
+  ],
 };
 
 test("a tally records when a connection broke, its age, and the time to reconnect", () => {
-  const tally = new Tally("w");
-  tally.take({ witness: "w", at: 1000, what: "opened" });
-  tally.take({ witness: "w", at: 1500, what: "beats", count: 4, silence: 110 });
-  tally.take({ witness: "w", at: 2000, what: "broke", error: "read ECONNRESET" });
-  tally.take({ witness: "w", at: 2100, what: "refused", error: "status 503" });
-  tally.take({ witness: "w", at: 2300, what: "opened" });
-  tally.take({ witness: "w", at: 2400, what: "renewed" });
-  assert.deepEqual(tally.seen, {
+  const tally = new MonitorTally("w");
+  tally.addEvent({ witness: "w", at: 1000, what: "opened" });
+  tally.addEvent({ witness: "w", at: 1500, what: "beats", count: 4, silence: 110 });
+  tally.addEvent({ witness: "w", at: 2000, what: "broke", error: "read ECONNRESET" });
+  tally.addEvent({ witness: "w", at: 2100, what: "refused", error: "status 503" });
+  tally.addEvent({ witness: "w", at: 2300, what: "opened" });
+  tally.addEvent({ witness: "w", at: 2400, what: "renewed" });
+  assert.deepEqual(tally.summary, {
     ...{ witness: "w", beats: 4, renewed: 1, silence: 110 },
     breaks: [{ at: 2000, error: "read ECONNRESET", age: 1000, away: 300 }],
     refused: [{ at: 2100, error: "status 503" }],
@@ -43,14 +48,14 @@ test("a tally records when a connection broke, its age, and the time to reconnec
 test("the latest result of each change is saved as JSON and as a Markdown table", () => {
   const folder = temporaryFolder();
   try {
-    record({ ...result, failed: 7 }, folder.path);
-    record({ ...result, row: "a third" }, folder.path);
+    recordImpactResult({ ...result, failed: 7 }, folder.path);
+    recordImpactResult({ ...result, row: "a third" }, folder.path);
     const breaks = [{ at: 2000, error: "read ECONNRESET", age: 1000, away: 300 }];
-    const cut = saw("download ipv6 TLS", { breaks, refused: [{ at: 2100, error: "status 503" }] });
-    const said = record({ ...result, seen: [...result.seen, cut] }, folder.path);
+    const cut = createSummary("download ipv6 TLS", { breaks, refused: [{ at: 2100, error: "status 503" }] });
+    const said = recordImpactResult({ ...result, seen: [...result.seen, cut] }, folder.path);
     const read = (name: string): string => readFileSync(join(folder.path, name), "utf8");
     assert.deepEqual(
-      (JSON.parse(read("table.json")) as Result[]).map(({ row, failed }) => [row, failed]),
+      (JSON.parse(read("table.json")) as ImpactResult[]).map(({ row, failed }) => [row, failed]),
       [
         ["a third", 0],
         ["another flavor", 0],

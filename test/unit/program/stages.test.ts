@@ -6,15 +6,16 @@ import program from "../../../index";
 import { createPlan } from "../../../core/plan/plan";
 import { loadStack } from "../../../program/loadStack";
 import { readRunOptions } from "../../../program/options";
-import { BOOKWORM, cloud, images, TRIXIE } from "../../support/mockCloud";
-import { RISK } from "../../support/changes";
+import { BOOKWORM, cloud, setMockImages, TRIXIE } from "../../support/mockCloud";
+import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { FOREIGN_ADDRESS, newPrivateKey, runProgram, type Scenario } from "../../support/program";
-import { dualStack, existing, type Raw, specOf } from "../../support/specs";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 
 const ROOT_SECRET = "v2.fGh2Kd81mWq0zT9xQ7bV5nLr3Yc6Lm4PjA8sE1uH";
 const COMMON = { certificates: {}, services: { web: { http: 80, servers: "app" } }, rootSecret: ROOT_SECRET };
-const config = (changes: Raw = {}): Raw => dualStack({ ...COMMON, ssh: { allowedFrom: ["192.0.2.0/24"] }, ...changes });
+const config = (changes: RawStack = {}): RawStack =>
+  dualStack({ ...COMMON, ssh: { allowedFrom: ["192.0.2.0/24"] }, ...changes });
 const deployed = (): StateResource[] => stateOf(createPlan(specOf(config())));
 
 /** A deployed cluster whose state records run 1. */
@@ -45,7 +46,7 @@ const NEW_ADDRESSES = {
 };
 
 beforeEach(() => {
-  images(BOOKWORM, TRIXIE);
+  setMockImages(BOOKWORM, TRIXIE);
   cloud.left = {};
   cloud.pools = {};
   cloud.servers = Object.fromEntries(
@@ -61,7 +62,7 @@ const writes = (requests: string[]): string[] => requests.filter((request) => !r
 describe("each check stops `up` before a resource is declared", () => {
   const port = { urn: "urn:pulumi:dev::ha-cluster::x::lb-dc1-external", type: "openstack:networking/port:Port" };
   const namespaced = Object.entries(config()).map(([key, value]) => [`ha-cluster:${key}`, value] as const);
-  const hosts = existing("debian-12", COMMON) as { machines: object };
+  const hosts = stackOnExistingHosts("debian-12", COMMON) as { machines: object };
   const cases: Record<string, [scenario: () => Scenario, error: RegExp]> = {
     "unreadable state": [() => ({ config: config(), files: { pulumi: "#!/bin/sh\nexit 1\n" } }), /Pulumi state/],
     "interrupted run": [
@@ -111,7 +112,7 @@ describe("each check stops `up` before a resource is declared", () => {
     ],
     "unreachable load balancer that leaves": [
       () => ({
-        config: config({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, mayDelete: ["db-dc3"] }),
+        config: config({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK, mayDelete: ["db-dc3"] }),
         state: deployed(),
       }),
       /HA_CLUSTER_LOST_SERVERS=/,

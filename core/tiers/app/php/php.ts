@@ -10,7 +10,7 @@ const FITTED_FPM_CONFIG = "/run/app-php/php-fpm.conf";
 const SOCKET = "/run/app-php/php.sock";
 
 /** The limits for idle processes. The memory is php.ini's `memory_limit`. */
-const SPARE_PROCESS_LIMITS: ProcessLimits = { least: 4, perCore: 4, memory: 128 };
+const SPARE_PROCESS_LIMITS: ProcessLimits = { min: 4, perCore: 4, memory: 128 };
 
 const MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
@@ -24,7 +24,7 @@ const MODULES = [
  * has been checked.
  */
 export const php: Runtime = {
-  capacity: { processes: 24, threads: 1, fitted: true },
+  capacity: { processes: 24, threads: 1, isAutoSized: true },
   fixed: "threads",
   memory: 1,
   service: {
@@ -118,7 +118,7 @@ decorate_workers_output = no
 /** The unit finds the php-fpm binary by pattern, because its name contains the PHP version. */
 function fpmService(capacity: Capacity): ConfigFile {
   const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${processCountCommand(capacity, SPARE_PROCESS_LIMITS)})/`;
-  const [fit, settings] = capacity.fitted
+  const [fit, settings] = capacity.isAutoSized
     ? [`sed "${spare}" ${FPM_CONFIG} >${FITTED_FPM_CONFIG} && `, FITTED_FPM_CONFIG]
     : ["", FPM_CONFIG];
   return file(

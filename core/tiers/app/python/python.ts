@@ -6,7 +6,7 @@ const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 
 /** WSGI applications under gunicorn. */
 export const python: Runtime = {
-  capacity: { processes: 2, threads: 12, fitted: true },
+  capacity: { processes: 2, threads: 12, isAutoSized: true },
   memory: 23,
   service: {
     type: "notify",
@@ -27,7 +27,7 @@ KillMode=mixed
  * deployments rely on. It also keeps a busy worker from accepting connections that an idle one could serve.
  */
 function renderGunicorn(capacity: Capacity): string {
-  const { processes, threads, fitted } = capacity;
+  const { processes, threads, isAutoSized } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.
 with os.popen("${processCountCommand(capacity, ONE_PER_CORE)}") as counted:
@@ -35,7 +35,7 @@ with os.popen("${processCountCommand(capacity, ONE_PER_CORE)}") as counted:
 threads = worker_connections = ${concurrentRequestsOf(capacity)} // workers
 `;
   return `import errno
-${fitted ? "import os\n" : ""}import sys
+${isAutoSized ? "import os\n" : ""}import sys
 from pathlib import Path
 
 from gunicorn.config import make_settings
@@ -65,7 +65,7 @@ worker_class = "gthread"
 workers = ${processes}
 threads = worker_connections = ${threads}
 keepalive = 0
-${fitted ? fittedSettings : ""}
+${isAutoSized ? fittedSettings : ""}
 
 def accept(worker, server, listener):
     """As gunicorn 20: a connection has a thread at once. Later ones wait for its first byte first, and a worker that has

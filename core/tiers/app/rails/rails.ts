@@ -10,7 +10,7 @@ const PUMA_CONFIG = "/etc/app/puma.rb";
  * There is no reload, because the workers of a phased restart keep the previous release's gems.
  */
 export const rails: Runtime = {
-  capacity: { processes: 2, threads: 12, fitted: true },
+  capacity: { processes: 2, threads: 12, isAutoSized: true },
   memory: 37,
   // Action Cable takes the socket over from puma (rack.hijack).
   hasAsyncWebSockets: true,
@@ -29,7 +29,7 @@ KillMode=mixed
 };
 
 function renderPuma(capacity: Capacity): string {
-  const { processes, threads, fitted } = capacity;
+  const { processes, threads, isAutoSized } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.
 counted = Integer(%x(${processCountCommand(capacity, ONE_PER_CORE)}))
@@ -43,5 +43,5 @@ clear_binds!
 bind "tcp://#{ENV.fetch("LISTEN_ADDRESS")}:#{ENV.fetch("LISTEN_PORT")}"
 workers ${processes}
 threads ${threads}, ${threads}
-${fitted ? fittedSettings : ""}`;
+${isAutoSized ? fittedSettings : ""}`;
 }

@@ -111,7 +111,7 @@ Wants=network-online.target
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=${SCRIPTS}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.places.join(",")} \\
+ExecStart=${SCRIPTS}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.possiblePeers.join(",")} \\
     --donor ${cluster.nodes.at(-1)!.name}, \\
     --options "${renderProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
 RuntimeDirectory=garb
@@ -136,7 +136,7 @@ ${cluster.backup?.logDays ? BINARY_LOG : ""}
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so
 wsrep_cluster_name = ${cluster.name}
-wsrep_cluster_address = gcomm://${cluster.places.join(",")}
+wsrep_cluster_address = gcomm://${cluster.possiblePeers.join(",")}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
 wsrep_sst_method = ${hasTls(cluster, "used") ? "mariabackup" : "rsync"}

@@ -26,11 +26,11 @@ export const galera: Engine = {
   connections: 151,
   keys: {
     tls: TLS_KEY,
-    enforceInnodb: { shape: yesNo(), effect: "reload", words: "Nothing restarts; it applies to new connections" },
+    enforceInnodb: { schema: yesNo(), effect: "reload", details: "Nothing restarts; it applies to new connections" },
     mariabackupAbove: {
-      shape: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
+      schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
       effect: "reload",
-      words:
+      details:
         "Nothing restarts; it applies to the next node that joins. It installs mariadb-backup, so run `ha-cluster patch` first",
     },
   },
@@ -52,19 +52,19 @@ export const galera: Engine = {
   restartsFor: (path) => path === MARIADB_STARTUP_CONFIG,
   services: ["mariadb"],
   daemons: [
-    { unit: "mariadb.service", runs: "always", reads: new RegExp(`^${MARIADB_STARTUP_CONFIG}$`), since: "main" },
-    { unit: "galera-status.socket", runs: "always", reads: /\/galera-status\.socket$/, since: "unit" },
-    { unit: "galera-boot.service", runs: "boot", reads: READS_NO_FILES, since: "unit" },
+    { unit: "mariadb.service", runs: "always", configPaths: new RegExp(`^${MARIADB_STARTUP_CONFIG}$`), since: "main" },
+    { unit: "galera-status.socket", runs: "always", configPaths: /\/galera-status\.socket$/, since: "unit" },
+    { unit: "galera-boot.service", runs: "boot", configPaths: READS_NO_FILES, since: "unit" },
   ],
   // evs.inactive_timeout: by then the other nodes have evicted the writer, even if they disagreed at first.
-  failover: () => ({ seconds: 4, keepsAll: true }),
+  failover: () => ({ seconds: 4, keepsAcknowledgedWrites: true }),
   packages: ["mariadb-server", "galera-4"],
   heldPackages: ["^mariadb-", "^galera-"],
   upgrade: { from: "12", to: "13", guide: "docs/change-a-cluster.md" },
   quorumRecovery: {
     script: "galera-without.sh",
     lost: "off",
-    costs:
+    dataLossWarning:
       "Writes that the lost nodes acknowledged after this node lost contact with them are missing. If all nodes lost power together, the writer's last transactions may be missing.",
   },
   witness: GALERA_WITNESS,
@@ -78,16 +78,16 @@ export const galera: Engine = {
       { what: "state", expected: STATE, found: value("local_state_comment") },
       { what: "component", expected: COMPONENT, found: value("cluster_status") },
     ];
-    const lacks = wanted.filter(({ expected, found }) => found !== expected);
-    if (lacks.length === 0 && value("ready") !== READY)
-      lacks.push({ what: "ready", expected: READY, found: value("ready") });
+    const problems = wanted.filter(({ expected, found }) => found !== expected);
+    if (problems.length === 0 && value("ready") !== READY)
+      problems.push({ what: "ready", expected: READY, found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
     const [tls, version] = ["tls", "version"].map((each) => facts.get(each));
     const unreplicated = parseUnreplicatedTables(facts.get("unreplicated") ?? "");
     return {
-      lacks,
-      astray: [
+      problems,
+      drift: [
         ...findAccountDrift(facts),
         ...(tls ? [{ what: "TLS", expected: "as pushed", found: tls }] : []),
         ...(version
@@ -95,11 +95,11 @@ export const galera: Engine = {
           : []),
       ],
       ...(waiting > FLOW_CONTROL_LIMIT * Math.sqrt(Number(value("cluster_size"))) && {
-        outlook: {
+        warning: {
           what: "replication",
           expected: "no backlog",
           found: `${waiting} transactions are waiting to be applied`,
-          mend: "this node slows down all writes: check its load, its disk and its locks (SHOW PROCESSLIST)",
+          hint: "this node slows down all writes: check its load, its disk and its locks (SHOW PROCESSLIST)",
         },
       }),
       ...(unreplicated.length > 0 && { unreplicated }),

@@ -100,22 +100,22 @@ SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${
  * `bootstrap` applies only once. After that its `dcs` section is stored in etcd, where the operator may tune it.
  */
 function renderPatroni(
-  { name: scope, places }: DatabaseCluster,
+  { name: scope, possiblePeers }: DatabaseCluster,
   { name, address }: DatabaseNode,
   { watchdog }: PostgresqlSettings,
 ): string {
   // The default margin of 5 s leaves no time for one slow etcd response. A hung etcd can still cause a reset of the
   // writer.
   const watchdogConfig = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
-  const trusted = places.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
+  const trusted = possiblePeers.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
   return `scope: "${scope}"
 name: "${name}"
 restapi:
   listen: ${address}:${POSTGRESQL_PORTS.patroni}
   connect_address: ${address}:${POSTGRESQL_PORTS.patroni}
-  allowlist: [${places.join(", ")}]
+  allowlist: [${possiblePeers.join(", ")}]
 etcd:
-  hosts: ${places.map((each) => `${each}:${POSTGRESQL_PORTS.etcd}`).join(",")}
+  hosts: ${possiblePeers.map((each) => `${each}:${POSTGRESQL_PORTS.etcd}`).join(",")}
 watchdog:
   ${watchdogConfig}
 bootstrap:

@@ -23,17 +23,21 @@ export const postgresql: Engine = {
   connections: 197,
   keys: {
     strict: {
-      shape: yesNo(),
+      schema: yesNo(),
       effect: "reload",
-      words: "The push to the first node applies it to all nodes",
-      needsThree: "every write would block while either database is patched, resized or recreated",
+      details: "The push to the first node applies it to all nodes",
+      needsThreeDatacenters: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
-      shape: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl),
+      schema: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl),
       effect: "reload",
-      words: "The push to the first node applies it to all nodes",
+      details: "The push to the first node applies it to all nodes",
     },
-    watchdog: { shape: yesNo(), effect: "restart", words: "Nodes restart one at a time; the writer hands over first" },
+    watchdog: {
+      schema: yesNo(),
+      effect: "restart",
+      details: "Nodes restart one at a time; the writer hands over first",
+    },
   },
   writer: "elected",
   reserved: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
@@ -61,15 +65,15 @@ export const postgresql: Engine = {
   restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT].includes(path),
   services: ["patroni", "etcd"],
   daemons: [
-    { unit: "patroni.service", runs: "always", reads: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
-    { unit: "etcd.service", runs: "always", reads: /\/etcd\.service$/, since: "main" },
+    { unit: "patroni.service", runs: "always", configPaths: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
+    { unit: "etcd.service", runs: "always", configPaths: /\/etcd\.service$/, since: "main" },
   ],
   failover: (settings) => {
     const { leaderTtl, watchdog } = { ...DEFAULTS, ...settings };
     return {
       seconds: leaderTtl + 4,
-      keepsAll: true,
-      yieldsAfter: leaderTtl / 2,
+      keepsAcknowledgedWrites: true,
+      stepDownSeconds: leaderTtl / 2,
       ...(watchdog && { resetBy: "database.watchdog" }),
     };
   },
@@ -81,7 +85,8 @@ export const postgresql: Engine = {
   quorumRecovery: {
     script: "postgresql-promote.sh",
     lost: "deleted",
-    costs: "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
+    dataLossWarning:
+      "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
   witness: ETCD_WITNESS,
   dump: POSTGRESQL_DUMP,
@@ -90,22 +95,22 @@ export const postgresql: Engine = {
     if (facts.size === 0) return undefined;
     const [cluster, lacking, watchdog] = ["cluster", "lacking", "watchdog"].map((each) => facts.get(each));
     return {
-      lacks: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
+      problems: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
         .map(([what, healthy]) => ({ what, healthy, found: facts.get(what) ?? "does not answer" }))
         .filter(({ healthy, found }) => !healthy.includes(found))
         .map(({ what, healthy, found }) => ({ what, expected: healthy.join(" or "), found })),
-      astray: [
+      drift: [
         ...findAccountDrift(facts),
         ...(lacking
           ? [{ what: "Patroni's settings", expected: lacking, found: "different values, set manually" }]
           : []),
       ],
       ...(watchdog && {
-        outlook: {
+        warning: {
           what: "watchdog",
           expected: "/dev/watchdog",
           found: watchdog,
-          mend: "provide a watchdog device (docs/postgresql.md), or remove database.watchdog",
+          hint: "provide a watchdog device (docs/postgresql.md), or remove database.watchdog",
         },
       }),
       ...(cluster && { cluster }),

@@ -30,18 +30,18 @@ export const ACCESS_KEYS = {
 
 const PRIVILEGE_EFFECT: KeyEffect = {
   effect: "reload",
-  words: "The push to the first node applies it to all nodes. Open sessions may keep their old privileges",
+  details: "The push to the first node applies it to all nodes. Open sessions may keep their old privileges",
 };
 
 /** What changing each of these keys does to a running cluster. */
 export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
   "database.databases": {
     effect: "reload",
-    words: "A database that is removed from the list keeps its data, but is no longer backed up",
+    details: "A database that is removed from the list keeps its data, but is no longer backed up",
   },
   "database.users.<name>.password": {
     effect: "reload",
-    words:
+    details:
       "The old password stops working immediately; see [how to rotate without failed requests](databases-and-users.md#change-a-users-password). A removed user is locked, and its sessions are closed",
   },
   "database.users.<name>.reads": PRIVILEGE_EFFECT,

@@ -13,7 +13,7 @@ const vendor: VendorRepository = {
   package: "elasticsearch",
   url: "https://artifacts.elastic.co/packages/8.x/apt",
   suite: "stable",
-  versions: { pattern: /^8\.19\.(0|[1-9]\d*)$/, words: "a version of Elasticsearch 8.19", example: "8.19.21" },
+  versions: { pattern: /^8\.19\.(0|[1-9]\d*)$/, description: "a version of Elasticsearch 8.19", example: "8.19.21" },
   keyUrl: "https://artifacts.elastic.co/GPG-KEY-elasticsearch",
   forbidsDowngrade: true,
 };
@@ -33,7 +33,7 @@ export const elasticsearch: Store<typeof keys> = {
     ...vendorEffects(vendor),
     downAfter: {
       effect: "restart",
-      words: "Servers restart one at a time, each once the others have a copy of every shard",
+      details: "Servers restart one at a time, each once the others have a copy of every shard",
     },
   },
   addressRow: 2,
@@ -50,7 +50,7 @@ export const elasticsearch: Store<typeof keys> = {
       expect: ["^HTTP/1...200"],
     },
   ],
-  passes: "all",
+  serversPassingCheck: "all",
   needsMajority: true,
   passwords: true,
   userPerPassword: true,
@@ -66,14 +66,14 @@ export const elasticsearch: Store<typeof keys> = {
     {
       unit: "elasticsearch.service",
       runs: "always",
-      reads: /\/(elasticsearch\.(yml|service)|roles\.yml|log4j2\.properties)$/,
+      configPaths: /\/(elasticsearch\.(yml|service)|roles\.yml|log4j2\.properties)$/,
       since: "main",
     },
   ],
   failover: ({ downAfter }) => ({
     seconds: downAfter / 500 + 3,
-    keepsAll: true,
-    hangsUp: { port: TRANSPORT_PORT, seconds: Math.max(Math.ceil(downAfter / 300) / 10, 1) },
+    keepsAcknowledgedWrites: true,
+    closesDeadConnections: { port: TRANSPORT_PORT, seconds: Math.max(Math.ceil(downAfter / 300) / 10, 1) },
   }),
   packages: [vendor.package, "curl", "python3-cryptography"],
 };

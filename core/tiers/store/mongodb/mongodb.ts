@@ -12,7 +12,7 @@ const vendor: VendorRepository = {
   package: "mongodb-org-server",
   url: "https://repo.mongodb.org/apt/debian",
   suite: "bookworm/mongodb-org/8.0",
-  versions: { pattern: /^8\.0\.(0|[1-9]\d*)$/, words: "a version of MongoDB 8.0", example: "8.0.23" },
+  versions: { pattern: /^8\.0\.(0|[1-9]\d*)$/, description: "a version of MongoDB 8.0", example: "8.0.23" },
   keyUrl: "https://pgp.mongodb.com/server-8.0.asc",
   forbidsDowngrade: false,
 };
@@ -40,13 +40,13 @@ export const mongodb: Store<typeof keys> = {
   effects: {
     ...BACKUP_KEY_EFFECTS,
     ...vendorEffects(vendor),
-    downAfter: { effect: "reload", words: "The push to the first server applies it to the whole replica set" },
+    downAfter: { effect: "reload", details: "The push to the first server applies it to the whole replica set" },
   },
   addressRow: 1,
   port: PORT,
   peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],
   check: [{ binary: true, send: HELLO, expect: [`08${hex("isWritablePrimary\0")}01`] }],
-  passes: "writer",
+  serversPassingCheck: "writer",
   needsMajority: true,
   passwords: true,
   restartsForPasswords: true,
@@ -58,10 +58,14 @@ export const mongodb: Store<typeof keys> = {
     file(`${FOLDER}/mongod.conf`, renderServer(address, memberAddresses)),
     file("/etc/systemd/system/mongod.service", UNIT),
   ],
-  daemons: [{ unit: "mongod.service", runs: "always", reads: /\/mongod\.(conf|service)$/, since: "main" }],
+  daemons: [{ unit: "mongod.service", runs: "always", configPaths: /\/mongod\.(conf|service)$/, since: "main" }],
   // The time to detect the failure, and as long again while the next primary waits for the old one's vote and last
   // writes.
-  failover: ({ downAfter }) => ({ seconds: downAfter / 400 + 3, keepsAll: true, yieldsAfter: downAfter / 2000 }),
+  failover: ({ downAfter }) => ({
+    seconds: downAfter / 400 + 3,
+    keepsAcknowledgedWrites: true,
+    stepDownSeconds: downAfter / 2000,
+  }),
   packages: [vendor.package, "python3-pymongo"],
 };
 

@@ -22,10 +22,10 @@ export const redis: Store<typeof keys> = {
     ...BACKUP_KEY_EFFECTS,
     cache: {
       effect: "restart",
-      words:
+      details:
         "Servers restart one at a time. When the writer stops, writes fail for 1 to 2 s, or `downAfter` longer, and its clients must reconnect",
     },
-    downAfter: { effect: "restart", words: "Same as `cache`; the load balancers also get a new haproxy.cfg" },
+    downAfter: { effect: "restart", details: "Same as `cache`; the load balancers also get a new haproxy.cfg" },
   },
   addressRow: 0,
   port: PORT,
@@ -40,7 +40,7 @@ export const redis: Store<typeof keys> = {
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
   ],
   checkTimeoutSeconds: ({ downAfter }) => downAfter / 1000,
-  passes: "writer",
+  serversPassingCheck: "writer",
   needsMajority: true,
   passwords: true,
   files: ({ cache, downAfter }, address) => [
@@ -54,10 +54,14 @@ export const redis: Store<typeof keys> = {
     ),
   ],
   daemons: [
-    { unit: "redis-server.service", runs: "always", reads: /\/redis(\.conf|-server\.service)$/, since: "main" },
-    { unit: "redis-sentinel.service", runs: "always", reads: /sentinel\.(conf|service)$/, since: "main" },
+    { unit: "redis-server.service", runs: "always", configPaths: /\/redis(\.conf|-server\.service)$/, since: "main" },
+    { unit: "redis-sentinel.service", runs: "always", configPaths: /sentinel\.(conf|service)$/, since: "main" },
   ],
-  failover: ({ downAfter }) => ({ seconds: downAfter / 1000 + 3, keepsAll: false, yieldsAfter: downAfter / 2000 }),
+  failover: ({ downAfter }) => ({
+    seconds: downAfter / 1000 + 3,
+    keepsAcknowledgedWrites: false,
+    stepDownSeconds: downAfter / 2000,
+  }),
   packages: ["redis-server", "redis-tools"],
 };
 

@@ -47,7 +47,7 @@ function readTemporaryFiles(): string {
     .join("\n");
 }
 
-function reach(pinnedKey = hostKey.public): SshAccess {
+function createSshAccess(pinnedKey = hostKey.public): SshAccess {
   return {
     ssh: {
       "lb-1": `ssh broken@127.0.0.1:${port}`,
@@ -62,7 +62,11 @@ function reach(pinnedKey = hostKey.public): SshAccess {
 
 function ssh(name: string, pinnedKey?: string): Promise<number> {
   sessions = [];
-  return runSshSession(reach(pinnedKey), { server: name, command: ["ls", "-l"], jumpHosts: ["lb-1", "lb-2"] });
+  return runSshSession(createSshAccess(pinnedKey), {
+    server: name,
+    command: ["ls", "-l"],
+    jumpHosts: ["lb-1", "lb-2"],
+  });
 }
 
 before(async () => {

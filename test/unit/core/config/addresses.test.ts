@@ -5,7 +5,7 @@ import { formatIp, formatNetwork, type Ip, type Network } from "../../../../core
 import type { Problem } from "../../../../core/config/problems";
 
 /** Runs a reader to completion, and returns its result and the problems that it yielded. */
-function run<T>(reader: Generator<Problem, T>): { value: T; problems: Problem[] } {
+function runReader<T>(reader: Generator<Problem, T>): { value: T; problems: Problem[] } {
   const problems: Problem[] = [];
   let step = reader.next();
   while (!step.done) {
@@ -15,81 +15,97 @@ function run<T>(reader: Generator<Problem, T>): { value: T; problems: Problem[] 
   return { value: step.value, problems };
 }
 
-function refused(reader: Generator<Problem, Ip | Network | undefined>, cause: string, mend: string): void {
-  const { value, problems } = run(reader);
+function assertRejected(reader: Generator<Problem, Ip | Network | undefined>, cause: string, hint: string): void {
+  const { value, problems } = runReader(reader);
   assert.equal(value, undefined);
   assert.equal(problems.length, 1, JSON.stringify(problems));
   assert.ok(problems[0]!.cause.includes(cause), `cause: ${problems[0]!.cause}`);
-  assert.ok(problems[0]!.mend.includes(mend), `mend: ${problems[0]!.mend}`);
+  assert.ok(problems[0]!.hint.includes(hint), `hint: ${problems[0]!.hint}`);
 }
 
 describe("readHostAddress", () => {
   test("accepts an address in non-canonical form", () => {
-    const { value, problems } = run(readHostAddress("x", "2001:0DB8::0:1", "ipv6"));
+    const { value, problems } = runReader(readHostAddress("x", "2001:0DB8::0:1", "ipv6"));
     assert.deepEqual(problems, []);
     assert.equal(formatIp(value!), "2001:db8::1");
   });
   test("leaves a missing address to schema validation", () => {
-    assert.deepEqual(run(readHostAddress("x", undefined, "ipv4")), { value: undefined, problems: [] });
+    assert.deepEqual(runReader(readHostAddress("x", undefined, "ipv4")), { value: undefined, problems: [] });
   });
   test("rejects an address with a prefix length", () =>
-    refused(
+    assertRejected(
       readHostAddress("x", "203.0.113.100/24", "ipv4"),
       "has a prefix length",
       "remove the prefix length: 203.0.113.100",
     ));
   test("rejects an address with surrounding spaces", () =>
-    refused(readHostAddress("x", " 203.0.113.1", "ipv4"), "has spaces around it", "remove the spaces: 203.0.113.1"));
+    assertRejected(
+      readHostAddress("x", " 203.0.113.1", "ipv4"),
+      "has spaces around it",
+      "remove the spaces: 203.0.113.1",
+    ));
   test("rejects an address in brackets", () =>
-    refused(readHostAddress("x", "[2001:db8::1]", "ipv6"), "has brackets or a port", "2001:db8::1"));
+    assertRejected(readHostAddress("x", "[2001:db8::1]", "ipv6"), "has brackets or a port", "2001:db8::1"));
   test("rejects an address with brackets and a port", () =>
-    refused(readHostAddress("x", "[2001:db8::1]:80", "ipv6"), "has brackets or a port", "2001:db8::1"));
+    assertRejected(readHostAddress("x", "[2001:db8::1]:80", "ipv6"), "has brackets or a port", "2001:db8::1"));
   test("rejects an address with a port", () =>
-    refused(readHostAddress("x", "203.0.113.1:80", "ipv4"), "has brackets or a port", "203.0.113.1"));
+    assertRejected(readHostAddress("x", "203.0.113.1:80", "ipv4"), "has brackets or a port", "203.0.113.1"));
   test("rejects an address with leading zeros", () =>
-    refused(
+    assertRejected(
       readHostAddress("x", "203.0.113.010", "ipv4"),
       "has leading zeros",
       "remove the leading zeros: 203.0.113.10",
     ));
   test("rejects an address with a zone ID", () =>
-    refused(readHostAddress("x", "fe80::1%eth0", "ipv6"), 'zone ID ("%eth0")', "without %"));
+    assertRejected(readHostAddress("x", "fe80::1%eth0", "ipv6"), 'zone ID ("%eth0")', "without %"));
   test("rejects an IPv4-mapped address", () =>
-    refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
+    assertRejected(readHostAddress("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
   test("rejects an IPv4-mapped address in hexadecimal", () =>
-    refused(readHostAddress("x", "::ffff:cb00:7109", "ipv6"), "IPv4-mapped", "203.0.113.9"));
+    assertRejected(readHostAddress("x", "::ffff:cb00:7109", "ipv6"), "IPv4-mapped", "203.0.113.9"));
   test("rejects an IPv4-mapped address where IPv4 is expected", () =>
-    refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv4"), "IPv4-mapped", "203.0.113.9"));
+    assertRejected(readHostAddress("x", "::ffff:203.0.113.9", "ipv4"), "IPv4-mapped", "203.0.113.9"));
   test("rejects an address of the wrong IP family", () =>
-    refused(readHostAddress("x", "2001:db8::1", "ipv4"), "is IPv6; expected an IPv4 address", "203.0.113.100"));
+    assertRejected(readHostAddress("x", "2001:db8::1", "ipv4"), "is IPv6; expected an IPv4 address", "203.0.113.100"));
   test("rejects a host name", () =>
-    refused(readHostAddress("x", "gw.example", "ipv4"), "is not a valid IPv4 address", "203.0.113.100"));
+    assertRejected(readHostAddress("x", "gw.example", "ipv4"), "is not a valid IPv4 address", "203.0.113.100"));
   for (const text of ["0.0.0.0", "127.8.8.8", "169.254.0.1", "239.1.1.1", "255.255.255.255"]) {
     test(`${text} cannot be assigned to a host`, () =>
-      refused(readHostAddress("x", text, "ipv4"), text, "routable unicast IPv4 address"));
+      assertRejected(readHostAddress("x", text, "ipv4"), text, "routable unicast IPv4 address"));
   }
   for (const text of ["::", "::1", "fe80::1", "febf::1", "ff02::1"]) {
     test(`${text} cannot be assigned to a host`, () =>
-      refused(readHostAddress("x", text, "ipv6"), text, "routable unicast IPv6 address"));
+      assertRejected(readHostAddress("x", text, "ipv6"), text, "routable unicast IPv6 address"));
   }
 });
 
 describe("readNetwork", () => {
   test("accepts and normalizes a valid network", () => {
-    assert.equal(formatNetwork(run(readNetwork("x", "2001:DB8:0045::/48", "ipv6")).value!), "2001:db8:45::/48");
+    assert.equal(formatNetwork(runReader(readNetwork("x", "2001:DB8:0045::/48", "ipv6")).value!), "2001:db8:45::/48");
   });
   test("rejects a network without a prefix length", () =>
-    refused(readNetwork("x", "203.0.113.0", "ipv4"), "is a single address; expected a network", "add a prefix length"));
+    assertRejected(
+      readNetwork("x", "203.0.113.0", "ipv4"),
+      "is a single address; expected a network",
+      "add a prefix length",
+    ));
   test("rejects a network with host bits set", () =>
-    refused(readNetwork("x", "203.0.113.9/24", "ipv4"), "an address inside 203.0.113.0/24", "use 203.0.113.0/24"));
+    assertRejected(
+      readNetwork("x", "203.0.113.9/24", "ipv4"),
+      "an address inside 203.0.113.0/24",
+      "use 203.0.113.0/24",
+    ));
   test("rejects a prefix length that is too large", () =>
-    refused(readNetwork("x", "203.0.113.0/33", "ipv4"), "invalid prefix length", "0 to 32"));
+    assertRejected(readNetwork("x", "203.0.113.0/33", "ipv4"), "invalid prefix length", "0 to 32"));
   test("rejects a network with two prefix lengths", () =>
-    refused(readNetwork("x", "2001:db8::/32/48", "ipv6"), "invalid prefix length", "0 to 128"));
+    assertRejected(readNetwork("x", "2001:db8::/32/48", "ipv6"), "invalid prefix length", "0 to 128"));
   test("rejects a network of the wrong IP family", () =>
-    refused(readNetwork("x", "203.0.113.0/24", "ipv6"), "is IPv4; expected an IPv6 network", "2001:db8:45::/48"));
+    assertRejected(
+      readNetwork("x", "203.0.113.0/24", "ipv6"),
+      "is IPv4; expected an IPv6 network",
+      "2001:db8:45::/48",
+    ));
   test("rejects a network with a zone ID", () =>
-    refused(readNetwork("x", "fe80::%eth0/64", "ipv6"), "zone ID", "without %"));
+    assertRejected(readNetwork("x", "fe80::%eth0/64", "ipv6"), "zone ID", "without %"));
 });
 
 describe("readRange", () => {
@@ -100,11 +116,11 @@ describe("readRange", () => {
     ["2001:db8::7", "2001:db8::7/128"],
   ] as const) {
     test(`parses ${written} as ${read}`, () => {
-      const { value, problems } = run(readRange("x", written));
+      const { value, problems } = runReader(readRange("x", written));
       assert.deepEqual(problems, []);
       assert.equal(formatNetwork(value!), read);
     });
   }
   test("rejects an IPv4-mapped range", () =>
-    refused(readRange("x", "::ffff:203.0.113.0/120"), "IPv4-mapped", "203.0.113.0"));
+    assertRejected(readRange("x", "::ffff:203.0.113.0/120"), "IPv4-mapped", "203.0.113.0"));
 });

@@ -17,7 +17,7 @@ describe("each invalid stack file reports the problems in its `# expect` lines, 
       assert.ok(expected.length > 0, "the file has no line `# expect: <path> | <part of the message>`");
       for (const { path, fragment } of expected) {
         const found = problems.filter((problem) => problem.path === path);
-        const texts = found.flatMap(({ cause, mend }) => [cause, mend]);
+        const texts = found.flatMap(({ cause, hint }) => [cause, hint]);
         assert.ok(
           texts.some((text) => text.includes(fragment)),
           `no problem at ${path} contains ${JSON.stringify(fragment)}; problems are ${JSON.stringify(problems, null, 2)}`,

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { goodStack } from "./fixtures/bad-stacks";
-import { pathsOf, shortest, specOf } from "./fixtures/stacks";
+import { problemPathsOf, minimalStack, specOf } from "./fixtures/stacks";
 
 // Covers what test/bad-stacks does not: valid input, and errors that must not cause follow-up errors.
 
 describe("VRRP's advert interval", () => {
-  const paths = (advertInterval: unknown) => pathsOf({ ...shortest(), vrrp: { advertInterval } });
+  const paths = (advertInterval: unknown) => problemPathsOf({ ...minimalStack(), vrrp: { advertInterval } });
   for (const good of [0.1, 0.25, 0.29, 0.99, 1, 2, 10])
     test(`${good} is accepted`, () => assert.deepEqual(paths(good), []));
   for (const bad of [0, 0.05, 0.123, 1.5, 11, -1, "1", Number.NaN]) {
@@ -15,14 +15,14 @@ describe("VRRP's advert interval", () => {
 });
 
 describe("virtual router ids", () => {
-  const ids = (vrrp: object) => specOf({ ...shortest(), vrrp }).vrrp.routerIds;
+  const ids = (vrrp: object) => specOf({ ...minimalStack(), vrrp }).vrrp.routerIds;
   test("count up from the first unless they are set", () => {
     assert.deepEqual(ids({}), { ipv4: 51, ipv6: 52, internal: 53 });
     assert.deepEqual(ids({ firstRouterId: 253 }), { ipv4: 253, ipv6: 254, internal: 255 });
     assert.deepEqual(ids({ firstRouterId: 61, routerIds: { ipv6: 52 } }), { ipv4: 61, ipv6: 52, internal: 63 });
   });
   test("are checked for duplicates even if another ID is invalid", () => {
-    const paths = (vrrp: object) => pathsOf({ ...shortest(), vrrp });
+    const paths = (vrrp: object) => problemPathsOf({ ...minimalStack(), vrrp });
     assert.deepEqual(paths({ firstRouterId: 0 }), ["vrrp.firstRouterId"]);
     assert.deepEqual(paths({ firstRouterId: 254 }), ["vrrp.firstRouterId"]);
     assert.deepEqual(paths({ firstRouterId: 0, routerIds: { ipv4: 9, ipv6: 9 } }), [
@@ -35,7 +35,7 @@ describe("virtual router ids", () => {
 
 describe("services", () => {
   const paths = (services: unknown, more: Record<string, unknown> = {}) =>
-    pathsOf({ ...goodStack(), services, ...more });
+    problemPathsOf({ ...goodStack(), services, ...more });
 
   test("may share a port on different VIPs", () => {
     assert.deepEqual(paths({ a: { http: 80, vips: ["www"] }, b: { http: 80, vips: ["mail"] } }), []);
@@ -75,7 +75,7 @@ describe("services", () => {
 });
 
 describe("VIPs", () => {
-  const paths = (vips: unknown) => pathsOf({ ...goodStack(), vips, services: { web: { http: 80 } } });
+  const paths = (vips: unknown) => problemPathsOf({ ...goodStack(), vips, services: { web: { http: 80 } } });
 
   test("a single VIP is primary by default, and cannot be set to non-primary", () => {
     assert.deepEqual(paths({ www: { ipv4: "203.0.113.100" } }), []);
@@ -94,24 +94,26 @@ describe("VIPs", () => {
   });
   test("an invalid range does not cause VIPs to be reported as out of range", () => {
     const external = { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: ["203.0.113.96/99"] };
-    assert.deepEqual(pathsOf({ ...shortest(), external }), ["external.vipRanges[0]"]);
+    assert.deepEqual(problemPathsOf({ ...minimalStack(), external }), ["external.vipRanges[0]"]);
   });
   test("an empty range list is reported once", () => {
     const external = { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: [] };
-    assert.deepEqual(pathsOf({ ...shortest(), external }), ["external.vipRanges"]);
+    assert.deepEqual(problemPathsOf({ ...minimalStack(), external }), ["external.vipRanges"]);
   });
   test("can't be the internal network's or broadcast address", () => {
-    assert.deepEqual(pathsOf({ ...shortest(), internal: { cidr: "198.51.100.0/24", vip: "198.51.100.255" } }), [
-      "internal.vip",
-    ]);
-    assert.deepEqual(pathsOf({ ...shortest(), internal: { cidr: "198.51.100.0/24", vip: "198.51.100.0" } }), [
-      "internal.vip",
-    ]);
+    assert.deepEqual(
+      problemPathsOf({ ...minimalStack(), internal: { cidr: "198.51.100.0/24", vip: "198.51.100.255" } }),
+      ["internal.vip"],
+    );
+    assert.deepEqual(
+      problemPathsOf({ ...minimalStack(), internal: { cidr: "198.51.100.0/24", vip: "198.51.100.0" } }),
+      ["internal.vip"],
+    );
   });
 });
 
 describe("ssh", () => {
   test("with an empty `allowedFrom` is rejected", () => {
-    assert.deepEqual(pathsOf({ ...shortest(), ssh: { allowedFrom: [] } }), ["ssh.allowedFrom"]);
+    assert.deepEqual(problemPathsOf({ ...minimalStack(), ssh: { allowedFrom: [] } }), ["ssh.allowedFrom"]);
   });
 });

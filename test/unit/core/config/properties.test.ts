@@ -12,27 +12,27 @@ const good = goodStack();
 const json = fc.jsonValue({ maxDepth: 4 });
 
 /** Lists the path of every nested value, parents before their children. */
-function places(value: unknown, path: (string | number)[] = []): (string | number)[][] {
+function listPaths(value: unknown, path: (string | number)[] = []): (string | number)[][] {
   if (typeof value !== "object" || value === null || value instanceof Encrypted) return [path];
   const keys = Array.isArray(value) ? value.map((_, index) => index) : Object.keys(value);
-  const inside = keys.flatMap((key) => places((value as Container)[key], [...path, key]));
+  const inside = keys.flatMap((key) => listPaths((value as Container)[key], [...path, key]));
   return path.length === 0 ? inside : [path, ...inside];
 }
 
-function replaced(value: unknown, path: (string | number)[], by: unknown): unknown {
+function replaceAtPath(value: unknown, path: (string | number)[], by: unknown): unknown {
   const [key, ...rest] = path;
   if (key === undefined) return by;
   if (Array.isArray(value))
-    return value.map((item: unknown, index) => (index === key ? replaced(item, rest, by) : item));
-  return { ...(value as Container), [key]: replaced((value as Container)[key], rest, by) };
+    return value.map((item: unknown, index) => (index === key ? replaceAtPath(item, rest, by) : item));
+  return { ...(value as Container), [key]: replaceAtPath((value as Container)[key], rest, by) };
 }
 
 /** Generates the valid stack with arbitrary values at up to three paths. */
 const damaged = fc
   .array(
     fc.tuple(
-      fc.constantFrom(...places(good)),
-      fc.oneof(json, fc.constantFrom(...places(good).map((path) => String(path.at(-1))))),
+      fc.constantFrom(...listPaths(good)),
+      fc.oneof(json, fc.constantFrom(...listPaths(good).map((path) => String(path.at(-1))))),
     ),
     { minLength: 1, maxLength: 3 },
   )
@@ -41,17 +41,17 @@ const damaged = fc
       // An earlier change may have removed this path.
       const holder = path.slice(0, -1).reduce<unknown>((at, key) => (at as Container | null | undefined)?.[key], stack);
       return typeof holder === "object" && holder !== null
-        ? (replaced(stack, path, by) as Record<string, unknown>)
+        ? (replaceAtPath(stack, path, by) as Record<string, unknown>)
         : stack;
     }, good),
   );
 
-function assertSound(raw: unknown): void {
+function assertWellFormedResult(raw: unknown): void {
   const result = validate(raw as Record<string, unknown>, "dev");
   assert.equal(result.spec === undefined, result.problems.length > 0);
-  for (const { path, cause, mend } of result.problems) {
-    assert.ok(path !== "" && cause !== "" && mend !== "", JSON.stringify({ path, cause, mend }));
-    assert.doesNotMatch(`${cause} ${mend}`, /\n|undefined|\[object Object\]/);
+  for (const { path, cause, hint } of result.problems) {
+    assert.ok(path !== "" && cause !== "" && hint !== "", JSON.stringify({ path, cause, hint }));
+    assert.doesNotMatch(`${cause} ${hint}`, /\n|undefined|\[object Object\]/);
   }
   formatProblems(result.problems, "Pulumi.dev.yaml");
 }
@@ -60,14 +60,14 @@ test("validate returns a result for arbitrary JSON", () => {
   fc.assert(
     fc.property(
       fc.oneof(json, fc.dictionary(fc.constantFrom(...Object.keys(good), "__proto__", "vip"), json)),
-      assertSound,
+      assertWellFormedResult,
     ),
     { numRuns: 300 },
   );
 });
 
 test("validate returns a result for any corruption of a valid stack", () => {
-  fc.assert(fc.property(damaged, assertSound), { numRuns: 500 });
+  fc.assert(fc.property(damaged, assertWellFormedResult), { numRuns: 500 });
 });
 
 test("the order of keys in the file changes neither the spec nor the problems", () => {

@@ -12,15 +12,15 @@ import { keyPairFromSeed } from "../../../../core/secrets/openssh";
 import { existingStack, goodStack } from "./fixtures/bad-stacks";
 import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "./fixtures/pem";
 
-function withRoot(rootSecret: unknown): Problem[] {
+function validateRootSecret(rootSecret: unknown): Problem[] {
   return validate({ ...goodStack(), rootSecret }, "dev").problems;
 }
 
-function withPair(certificate: unknown, privateKey: unknown): Problem[] {
+function validateCertificatePair(certificate: unknown, privateKey: unknown): Problem[] {
   return validate({ ...goodStack(), certificates: { www: { certificate, privateKey } } }, "dev").problems;
 }
 
-function refused(problems: Problem[], path: string, cause: RegExp): void {
+function assertRejected(problems: Problem[], path: string, cause: RegExp): void {
   assert.deepEqual(
     problems.map((problem) => problem.path),
     [path],
@@ -34,7 +34,7 @@ describe("the root secret", () => {
     ["hexadecimal", randomBytes(24).toString("hex")],
     ["words", "battery staple horse correct lake"],
   ] as const) {
-    test(`of ${what} is accepted`, () => assert.deepEqual(withRoot(good), []));
+    test(`of ${what} is accepted`, () => assert.deepEqual(validateRootSecret(good), []));
   }
   for (const [what, weak] of [
     ["one character", "x".repeat(40)],
@@ -43,12 +43,17 @@ describe("the root secret", () => {
     ["few characters", "abacabadabacabaeabacabadabacabaf"],
     ["the alphabet", "abcdefghijklmnopqrstuvwxyz0123456789"],
   ] as const) {
-    test(`of ${what} is refused`, () => refused(withRoot(weak), "rootSecret", /is easy to guess/));
+    test(`of ${what} is refused`, () => assertRejected(validateRootSecret(weak), "rootSecret", /is easy to guess/));
   }
   test("of 31 characters is refused", () =>
-    refused(withRoot(randomBytes(32).toString("base64").slice(0, 31)), "rootSecret", /has 31 characters/));
-  test("without value is refused", () => refused(withRoot(""), "rootSecret", /has 0 characters/));
-  test("that is a map is refused", () => refused(withRoot({ secre: "v1:abc" }), "rootSecret", /is a map/));
+    assertRejected(
+      validateRootSecret(randomBytes(32).toString("base64").slice(0, 31)),
+      "rootSecret",
+      /has 31 characters/,
+    ));
+  test("without value is refused", () => assertRejected(validateRootSecret(""), "rootSecret", /has 0 characters/));
+  test("that is a map is refused", () =>
+    assertRejected(validateRootSecret({ secre: "v1:abc" }), "rootSecret", /is a map/));
 });
 
 describe("certificates", () => {
@@ -70,9 +75,9 @@ describe("certificates", () => {
     assert.deepEqual(secrets!.root, UNREADABLE);
   });
   test("with a chain are accepted if the server certificate is first", () => {
-    assert.deepEqual(withPair(CERTIFICATE + OTHER_CERTIFICATE, PRIVATE_KEY), []);
-    refused(
-      withPair(OTHER_CERTIFICATE + CERTIFICATE, PRIVATE_KEY),
+    assert.deepEqual(validateCertificatePair(CERTIFICATE + OTHER_CERTIFICATE, PRIVATE_KEY), []);
+    assertRejected(
+      validateCertificatePair(OTHER_CERTIFICATE + CERTIFICATE, PRIVATE_KEY),
       "certificates.www.privateKey",
       /does not match the first certificate/,
     );
@@ -80,15 +85,23 @@ describe("certificates", () => {
   test("with a mismatched key are rejected", () => {
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
     const pem = privateKey.export({ type: "pkcs8", format: "pem" });
-    refused(withPair(CERTIFICATE, pem), "certificates.www.privateKey", /does not match/);
+    assertRejected(validateCertificatePair(CERTIFICATE, pem), "certificates.www.privateKey", /does not match/);
   });
   test("whose chain is damaged are refused", () => {
     const damaged = CERTIFICATE + OTHER_CERTIFICATE.replace(/\n.{20}/, "\n");
-    refused(withPair(damaged, new Encrypted()), "certificates.www.certificate", /block 2 is not a valid certificate/);
+    assertRejected(
+      validateCertificatePair(damaged, new Encrypted()),
+      "certificates.www.certificate",
+      /block 2 is not a valid certificate/,
+    );
   });
   test("that are truncated are rejected", () => {
     const cut = CERTIFICATE.slice(0, CERTIFICATE.indexOf("-----END"));
-    refused(withPair(cut, new Encrypted()), "certificates.www.certificate", /block 1 is missing the line -----END/);
+    assertRejected(
+      validateCertificatePair(cut, new Encrypted()),
+      "certificates.www.certificate",
+      /block 1 is missing the line -----END/,
+    );
   });
   test("whose key has a passphrase are refused", () => {
     const key = createPrivateKey(PRIVATE_KEY).export({
@@ -97,10 +110,18 @@ describe("certificates", () => {
       cipher: "aes-256-cbc",
       passphrase: "x",
     });
-    refused(withPair(CERTIFICATE, key), "certificates.www.privateKey", /is protected by a passphrase/);
+    assertRejected(
+      validateCertificatePair(CERTIFICATE, key),
+      "certificates.www.privateKey",
+      /is protected by a passphrase/,
+    );
   });
   test("with an invalid key are rejected", () => {
-    refused(withPair(CERTIFICATE, "/etc/ssl/www.key"), "certificates.www.privateKey", /is not a private key/);
+    assertRejected(
+      validateCertificatePair(CERTIFICATE, "/etc/ssl/www.key"),
+      "certificates.www.privateKey",
+      /is not a private key/,
+    );
   });
 });
 
@@ -126,19 +147,19 @@ describe("the private key for existing hosts", () => {
     test(`${what} is accepted`, () => assert.deepEqual(withKey(key), []));
   }
   test("with a passphrase is refused, in either form", () => {
-    refused(withKey(pem("pkcs8", "x")), "machines.privateKey", /is protected by a passphrase/);
+    assertRejected(withKey(pem("pkcs8", "x")), "machines.privateKey", /is protected by a passphrase/);
     const folder = mkdtempSync(join(tmpdir(), "ha-cluster-"));
     try {
       execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "passphrase", "-f", join(folder, "key")]);
       const key = readFileSync(join(folder, "key"), "utf8");
-      refused(withKey(key), "machines.privateKey", /is protected by a passphrase/);
+      assertRejected(withKey(key), "machines.privateKey", /is protected by a passphrase/);
     } finally {
       rmSync(folder, { recursive: true });
     }
   });
   test("that is not a key is rejected", () => {
     for (const text of ["/root/.ssh/id_ed25519", "", seeded.slice(0, 120)])
-      refused(withKey(text), "machines.privateKey", /is not a private key/);
+      assertRejected(withKey(text), "machines.privateKey", /is not a private key/);
   });
 });
 
@@ -149,8 +170,9 @@ describe("the VRRP password", () => {
     for (const good of ["hunter2", "hunter2\n", "12345678"]) assert.deepEqual(withPassword(good), []);
   });
   test("that is too long or has characters special to keepalived is rejected", () => {
-    refused(withPassword("123456789"), "vrrp.password", /has 9 characters/);
-    for (const bad of ["", "a b", "a#b", "a{b", 'a"b']) refused(withPassword(bad), "vrrp.password", /is empty, or/);
+    assertRejected(withPassword("123456789"), "vrrp.password", /has 9 characters/);
+    for (const bad of ["", "a b", "a#b", "a{b", 'a"b'])
+      assertRejected(withPassword(bad), "vrrp.password", /is empty, or/);
   });
 });
 

@@ -3,12 +3,12 @@ import { describe, test } from "node:test";
 import { Encrypted } from "../../../../core/base/encrypted";
 import { validate } from "../../../../core/config/validate";
 import { goodStack } from "./fixtures/bad-stacks";
-import { existing } from "../../../support/specs";
-import { pathsOf, shortest, specOf } from "./fixtures/stacks";
+import { stackOnExistingHosts } from "../../../support/specs";
+import { problemPathsOf, minimalStack, specOf } from "./fixtures/stacks";
 
 test("omitted optional keys get their defaults", () => {
   const small = { dc1: "m1.small", dc2: "m1.small", dc3: "m1.small" };
-  assert.deepEqual(specOf(shortest()), {
+  assert.deepEqual(specOf(minimalStack()), {
     customer: "dev",
     clusterName: "dev",
     machines: { source: "openstack" },
@@ -43,12 +43,12 @@ test("omitted optional keys get their defaults", () => {
     appServers: [
       {
         name: "app",
-        serversNamed: "app",
+        serverNamePrefix: "app",
         workers: [],
         environment: [],
         secrets: [],
         runtime: "python",
-        capacity: { processes: 2, threads: 12, fitted: true },
+        capacity: { processes: 2, threads: 12, isAutoSized: true },
         port: 8080,
         count: { dc1: 1, dc2: 1, dc3: 1 },
         slots: [1],
@@ -81,7 +81,7 @@ test("omitted optional keys get their defaults", () => {
 
 test("the advertisement interval defaults to one second with VRRPv2", () => {
   for (const vrrp of [{ version: 2 }, { password: new Encrypted() }]) {
-    assert.deepEqual(specOf({ ...shortest(), vrrp }).vrrp, {
+    assert.deepEqual(specOf({ ...minimalStack(), vrrp }).vrrp, {
       advertInterval: 1,
       routerIds: { ipv4: 51, ipv6: 52, internal: 53 },
       version: 2,
@@ -89,19 +89,19 @@ test("the advertisement interval defaults to one second with VRRPv2", () => {
       transport: "unicast",
     });
   }
-  assert.equal(specOf(existing()).vrrp.advertInterval, 1);
+  assert.equal(specOf(stackOnExistingHosts()).vrrp.advertInterval, 1);
 });
 
 test("validate does not modify its input", () => {
-  const raw = shortest();
+  const raw = minimalStack();
   validate(raw, "dev");
-  assert.deepEqual(raw, shortest());
+  assert.deepEqual(raw, minimalStack());
 });
 
 describe("canonical form", () => {
   test("addresses and networks are normalised", () => {
     const spec = specOf({
-      ...shortest(),
+      ...minimalStack(),
       external: {
         ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" },
         ipv6: { prefix: "2001:0DB8:0045::/48", gateway: "2001:DB8:45:0:0:0:0:1" },
@@ -116,7 +116,7 @@ describe("canonical form", () => {
 
   test("unordered lists are sorted, with the primary VIP first", () => {
     const spec = specOf({
-      ...shortest(),
+      ...minimalStack(),
       datacenters: { ghi: {}, abc: {}, def: {} },
       vips: { b: { ipv4: "203.0.113.98" }, z: { ipv4: "203.0.113.97", primary: true }, a: { ipv4: "203.0.113.99" } },
       services: { web: { http: 80, vips: ["z", "a", "z"] }, api: { tcp: 9000 } },
@@ -140,7 +140,7 @@ describe("canonical form", () => {
 
   test("a single value applies to every datacenter, and a per-datacenter map is kept", () => {
     const spec = specOf({
-      ...shortest(),
+      ...minimalStack(),
       appServers: { app: { perDatacenter: { dc3: 3, dc1: 1, dc2: 2 }, flavor: "big" } },
     });
     assert.deepEqual(spec.appServers[0]!.count, { dc1: 1, dc2: 2, dc3: 3 });
@@ -148,14 +148,14 @@ describe("canonical form", () => {
   });
 
   test("a service may name one VIP without a list", () => {
-    assert.deepEqual(specOf({ ...shortest(), services: { web: { http: 80, vips: "www" } } }).services[0]!.vips, [
+    assert.deepEqual(specOf({ ...minimalStack(), services: { web: { http: 80, vips: "www" } } }).services[0]!.vips, [
       "www",
     ]);
   });
 });
 
 describe("two datacenters", () => {
-  const two = (quorumRisk: unknown) => ({ ...shortest(), datacenters: { dc1: {}, dc2: {} }, quorumRisk });
+  const two = (quorumRisk: unknown) => ({ ...minimalStack(), datacenters: { dc1: {}, dc2: {} }, quorumRisk });
 
   test("are accepted with the customer's acceptance", () => {
     const risk = { acceptedBy: "J. Doe, Acme BV", on: "2026-11-22" };
@@ -169,17 +169,17 @@ describe("two datacenters", () => {
 
   for (const on of ["2026-02-30", "2026-13-01", "22/11/2026", "yesterday", "2026-11-22T10:00:00Z"]) {
     test(`${on} is not a valid date`, () =>
-      assert.deepEqual(pathsOf(two({ acceptedBy: "J. Doe", on })), ["quorumRisk.on"]));
+      assert.deepEqual(problemPathsOf(two({ acceptedBy: "J. Doe", on })), ["quorumRisk.on"]));
   }
 });
 
 describe("the customer's name", () => {
   test("defaults to the stack name", () => {
-    assert.equal(specOf(shortest(), "acme").customer, "acme");
-    assert.equal(specOf({ ...shortest(), customer: "acme" }, "My_Stack").customer, "acme");
+    assert.equal(specOf(minimalStack(), "acme").customer, "acme");
+    assert.equal(specOf({ ...minimalStack(), customer: "acme" }, "My_Stack").customer, "acme");
   });
   test("is required if the stack name is not a valid customer name", () => {
-    const { problems } = validate(shortest(), "My_Stack");
+    const { problems } = validate(minimalStack(), "My_Stack");
     assert.deepEqual(
       problems.map(({ path }) => path),
       ["customer"],
@@ -187,22 +187,22 @@ describe("the customer's name", () => {
     assert.match(problems[0]!.cause, /"My_Stack", is not a valid customer name/);
   });
   test("does not fall back to the stack name if it is invalid", () => {
-    assert.deepEqual(pathsOf({ ...shortest(), customer: ["acme"] }, "My_Stack"), ["customer"]);
+    assert.deepEqual(problemPathsOf({ ...minimalStack(), customer: ["acme"] }, "My_Stack"), ["customer"]);
   });
   test("is rejected if it makes host names too long", () => {
     const raw = {
-      ...shortest(),
+      ...minimalStack(),
       datacenters: { "datacenter-east": {}, b: {}, c: {} },
       appServers: { "application-one": {} },
     };
-    assert.deepEqual(pathsOf({ ...raw, customer: "a".repeat(31) }), ["appServers.application-one"]);
-    assert.deepEqual(pathsOf({ ...raw, customer: "a".repeat(29) }), []);
+    assert.deepEqual(problemPathsOf({ ...raw, customer: "a".repeat(31) }), ["appServers.application-one"]);
+    assert.deepEqual(problemPathsOf({ ...raw, customer: "a".repeat(29) }), []);
   });
 });
 
 describe("schema validation", () => {
   test("reports every missing key with its expected value", () => {
-    assert.deepEqual(pathsOf({}), [
+    assert.deepEqual(problemPathsOf({}), [
       "appServers",
       "datacenters",
       "external",
@@ -223,36 +223,36 @@ describe("schema validation", () => {
       ...fields.map((key) => ({ ...goodStack(), [key]: value })),
       nested(value),
     ]);
-    for (const { cause, mend } of stacks.flatMap((raw) => validate(raw, "dev").problems)) {
+    for (const { cause, hint } of stacks.flatMap((raw) => validate(raw, "dev").problems)) {
       assert.doesNotMatch(
-        `${cause} ${mend}`,
+        `${cause} ${hint}`,
         /Invalid|Too small|Too big|: expected|received|undefined|\[object|NaN|Unrecognized/,
       );
     }
   });
   test("rejects a line break in a string", () => {
-    assert.deepEqual(pathsOf({ ...shortest(), image: "debian\n12", database: { flavor: "a\u2028b" } }), [
+    assert.deepEqual(problemPathsOf({ ...minimalStack(), image: "debian\n12", database: { flavor: "a\u2028b" } }), [
       "database.flavor",
       "image",
     ]);
   });
   test("rejects an encrypted value for a key that is not a secret", () => {
-    const { problems } = validate({ ...shortest(), image: new Encrypted() }, "dev");
+    const { problems } = validate({ ...minimalStack(), image: new Encrypted() }, "dev");
     assert.deepEqual(
       problems.map(({ path }) => path),
       ["image"],
     );
-    assert.match(problems[0]!.mend, /this key is not a secret; set it again without --secret/);
+    assert.match(problems[0]!.hint, /this key is not a secret; set it again without --secret/);
   });
   test("rejects `__proto__` as a key", () => {
     const raw = {
-      ...shortest(),
+      ...minimalStack(),
       vips: JSON.parse('{"www": {"ipv4": "203.0.113.100"}, "__proto__": {"ipv4": "203.0.113.101"}}') as unknown,
     };
-    assert.deepEqual(pathsOf(raw), ["vips.__proto__"]);
+    assert.deepEqual(problemPathsOf(raw), ["vips.__proto__"]);
   });
   test("reports a misspelled key once, not also as missing", () => {
-    const { rootSecret, ...rest } = shortest();
-    assert.deepEqual(pathsOf({ ...rest, rootSecert: rootSecret }), ["rootSecert"]);
+    const { rootSecret, ...rest } = minimalStack();
+    assert.deepEqual(problemPathsOf({ ...rest, rootSecert: rootSecret }), ["rootSecert"]);
   });
 });

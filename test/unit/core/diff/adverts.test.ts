@@ -11,23 +11,23 @@ import { renderBundles } from "../../../../core/diff/files";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { bundleFiles } from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
-import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { renderTransitionFiles } from "../../../../core/diff/transitions";
 
-const planned = (raw: Raw): Plan => createPlan(specOf(raw));
-const wanted = (raw: Raw): AdvertsByInstance => plannedAdverts(planned(raw).loadBalancers[0]!.syncGroup);
-const pushed = (raw: Raw): AdvertsByInstance => {
-  const { loadBalancers } = planned(raw);
-  return parseAdverts(renderBundles(planned(raw), SAMPLES)[loadBalancers[0]!.id]!);
+const planFor = (raw: RawStack): Plan => createPlan(specOf(raw));
+const advertsFromPlan = (raw: RawStack): AdvertsByInstance => plannedAdverts(planFor(raw).loadBalancers[0]!.syncGroup);
+const advertsFromBundle = (raw: RawStack): AdvertsByInstance => {
+  const { loadBalancers } = planFor(raw);
+  return parseAdverts(renderBundles(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!);
 };
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
 
 /** Whether two load balancers share a VRRP instance with the same router ID, transport and addresses. */
-function hears(one: AdvertsByInstance, other: AdvertsByInstance): boolean {
+function shareVrrpInstance(one: AdvertsByInstance, other: AdvertsByInstance): boolean {
   return Object.entries(one).some(([name, { routerId, addresses, transport }]) => {
     const said = other[name];
     return (
@@ -42,11 +42,14 @@ describe("VRRP advert compatibility between load balancers", () => {
     "VRRP version 2, with a password": ipv4Only({ vrrp: { advertInterval: 1 } }),
   }))
     test(`adverts parsed from keepalived.conf match the plan: ${what}`, () =>
-      assert.deepEqual(pushed(raw), wanted(raw)));
+      assert.deepEqual(advertsFromBundle(raw), advertsFromPlan(raw)));
 
   test("unicast and multicast are incompatible, so one instance keeps its transport during a switch", () => {
-    const vrrp = (transport: string): Raw => ({ vrrp: { transport } });
-    const way = findTransitionAdverts([pushed(ipv4Only(vrrp("unicast")))], wanted(ipv4Only(vrrp("multicast"))))!;
+    const vrrp = (transport: string): RawStack => ({ vrrp: { transport } });
+    const way = findTransitionAdverts(
+      [advertsFromBundle(ipv4Only(vrrp("unicast")))],
+      advertsFromPlan(ipv4Only(vrrp("multicast"))),
+    )!;
     assert.deepEqual(
       Object.entries(way).map(([name, { transport }]) => [name, transport]),
       [
@@ -55,30 +58,33 @@ describe("VRRP advert compatibility between load balancers", () => {
       ],
     );
     // EXTERN6 is always unicast.
-    const both = wanted(dualStack(vrrp("multicast")));
-    assert.deepEqual(findTransitionAdverts([pushed(dualStack(vrrp("unicast")))], both), both);
+    const both = advertsFromPlan(dualStack(vrrp("multicast")));
+    assert.deepEqual(findTransitionAdverts([advertsFromBundle(dualStack(vrrp("unicast")))], both), both);
   });
 
   test("IPv6 adverts with hop limit 64 are incompatible with a release that requires 255", () => {
-    const { EXTERN6, ...ipv4 } = pushed(dualStack());
-    const before = { ...ipv4, EXTERN6: { ...EXTERN6!, near: false } };
-    const next = wanted(dualStack({ vrrp: { routerIds: { ipv4: 61, internal: 63 } } }));
-    assert.deepEqual(findTransitionAdverts([pushed(dualStack())], next), next);
+    const { EXTERN6, ...ipv4 } = advertsFromBundle(dualStack());
+    const before = { ...ipv4, EXTERN6: { ...EXTERN6!, requiresHopLimit: false } };
+    const next = advertsFromPlan(dualStack({ vrrp: { routerIds: { ipv4: 61, internal: 63 } } }));
+    assert.deepEqual(findTransitionAdverts([advertsFromBundle(dualStack())], next), next);
     const { EXTERN, INTERN } = findTransitionAdverts([before], next)!;
     assert.equal([EXTERN!.routerId === 61, INTERN!.routerId === 63].filter(Boolean).length, 1);
   });
 
   test("multicast adverts stay compatible when all load balancers change address", () => {
-    const raw = (internal: number, cidr: string, gateway: string): Raw =>
+    const raw = (internal: number, cidr: string, gateway: string): RawStack =>
       ipv4Only({
         external: { ipv4: { cidr, gateway, former: "203.0.113.0/24" }, vipRanges: ["203.0.113.96/28"] },
         vrrp: { transport: "multicast", routerIds: { internal } },
       });
-    const next = wanted(raw(63, "192.0.2.0/24", "192.0.2.1"));
-    assert.deepEqual(findTransitionAdverts([pushed(ipv4Only({ vrrp: { transport: "multicast" } }))], next), next);
-    const byEach = pushed(ipv4Only());
-    const between = findTransitionAdverts([byEach], wanted(raw(63, "192.0.2.0/24", "192.0.2.1")))!;
-    assert.ok(hears(between, byEach) && hears(between, next));
+    const next = advertsFromPlan(raw(63, "192.0.2.0/24", "192.0.2.1"));
+    assert.deepEqual(
+      findTransitionAdverts([advertsFromBundle(ipv4Only({ vrrp: { transport: "multicast" } }))], next),
+      next,
+    );
+    const byEach = advertsFromBundle(ipv4Only());
+    const between = findTransitionAdverts([byEach], advertsFromPlan(raw(63, "192.0.2.0/24", "192.0.2.1")))!;
+    assert.ok(shareVrrpInstance(between, byEach) && shareVrrpInstance(between, next));
   });
 
   test("the transitional configuration keeps INTERN's previous transport and unicast peers", () => {
@@ -86,15 +92,15 @@ describe("VRRP advert compatibility between load balancers", () => {
       ["unicast", "multicast"],
       ["multicast", "unicast"],
     ] as const) {
-      const raw = (transport: string): Raw => ipv4Only({ vrrp: { transport } });
-      const { moves } = computeChange(planned(raw(now)), parseDeployedState(stateOf(planned(raw(before)))));
-      for (const node of planned(raw(now)).loadBalancers) {
+      const raw = (transport: string): RawStack => ipv4Only({ vrrp: { transport } });
+      const { transitions } = computeChange(planFor(raw(now)), parseDeployedState(stateOf(planFor(raw(before)))));
+      for (const node of planFor(raw(now)).loadBalancers) {
         const between = parseAdverts(
-          bundleFiles(renderTransitionFiles(planned(raw(now)), node, moves[node.id]!, SAMPLES)),
+          bundleFiles(renderTransitionFiles(planFor(raw(now)), node, transitions[node.id]!, SAMPLES)),
         );
         const { transport, members } = between["INTERN"]!;
         assert.deepEqual([between["EXTERN"]!.transport, transport], [now, before]);
-        const own = planned(raw(now)).loadBalancers.map(({ internal }) => internal);
+        const own = planFor(raw(now)).loadBalancers.map(({ internal }) => internal);
         assert.deepEqual(members, before === "unicast" ? own.sort() : [node.internal]);
       }
     }
@@ -107,7 +113,7 @@ describe("VRRP advert compatibility between load balancers", () => {
         for (const internal of [53, 63])
           for (const [primary, other] of [VIPS, [...VIPS].reverse()]) {
             const vips = { www: { ipv4: primary, primary: true }, api: { ipv4: other } };
-            settings.push(wanted(ipv4Only({ vips, vrrp: { transport, routerIds: { ipv4, internal } } })));
+            settings.push(advertsFromPlan(ipv4Only({ vips, vrrp: { transport, routerIds: { ipv4, internal } } })));
           }
     const setting = fc.constantFrom(...settings);
     const run = fc.record({ setting, cut: fc.option(fc.nat(6), { nil: undefined }) });
@@ -122,7 +128,7 @@ describe("VRRP advert compatibility between load balancers", () => {
           const steps = [way, way, way, next, next, next];
           for (const [index, step] of steps.slice(0, cut).entries()) {
             machines = machines.map((each, at) => (at === index % 3 ? step : each));
-            for (const each of machines) assert.ok(machines.every((other) => hears(each, other)));
+            for (const each of machines) assert.ok(machines.every((other) => shareVrrpInstance(each, other)));
           }
         }
       }),
@@ -131,12 +137,12 @@ describe("VRRP advert compatibility between load balancers", () => {
 
   test("VRRP version 2 instances with different advert intervals are incompatible", () => {
     // INTERN uses version 3, so it keeps the load balancers in contact as long as its router ID is unchanged.
-    const vrrp = (advertInterval: number, internal: number): Raw =>
+    const vrrp = (advertInterval: number, internal: number): RawStack =>
       ipv4Only({ vrrp: { version: 2, advertInterval, routerIds: { ipv4: 51, internal } } });
-    const now = pushed(vrrp(1, 53));
-    assert.deepEqual(findTransitionAdverts([now], wanted(vrrp(2, 53))), wanted(vrrp(2, 53)));
-    const way = findTransitionAdverts([now], wanted(vrrp(2, 63)))!;
+    const now = advertsFromBundle(vrrp(1, 53));
+    assert.deepEqual(findTransitionAdverts([now], advertsFromPlan(vrrp(2, 53))), advertsFromPlan(vrrp(2, 53)));
+    const way = findTransitionAdverts([now], advertsFromPlan(vrrp(2, 63)))!;
     assert.deepEqual([way["EXTERN"]!.protocol, way["INTERN"]!.routerId], ["2, every 2 s, with a password", 53]);
-    assert.deepEqual(findTransitionAdverts([now], wanted(vrrp(1, 63))), wanted(vrrp(1, 63)));
+    assert.deepEqual(findTransitionAdverts([now], advertsFromPlan(vrrp(1, 63))), advertsFromPlan(vrrp(1, 63)));
   });
 });

@@ -3,86 +3,95 @@ import { describe, test } from "node:test";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
-import { type Case, found, RISK, withoutPort } from "../../../support/changes";
+import { type ChangeCase, findChangeProblems, ACCEPTED_QUORUM_RISK, withoutPort } from "../../../support/changes";
 import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-function allows(title: string, changed: Case): void {
-  test(title, () => assert.deepEqual(found(changed), []));
+function testAllowedChange(title: string, changed: ChangeCase): void {
+  test(title, () => assert.deepEqual(findChangeProblems(changed), []));
 }
 
 describe("allowed changes to a running cluster", () => {
-  allows("an unchanged stack file", { now: dualStack() });
-  allows("adding a group whose name sorts first", { now: dualStack({ appServers: { api: {}, app: {} } }) });
-  allows("changing two router IDs at once", {
+  testAllowedChange("an unchanged stack file", { now: dualStack() });
+  testAllowedChange("adding a group whose name sorts first", { now: dualStack({ appServers: { api: {}, app: {} } }) });
+  testAllowedChange("changing two router IDs at once", {
     now: dualStack({ vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 53 } } }),
   });
   for (const port of ["lb-dc1-external", "lb-dc1-internal", "db-dc1-internal", "app-dc1-1-internal"])
-    allows(`an unchanged stack file while the port ${port} is missing`, { now: dualStack(), state: withoutPort(port) });
-  allows("changing a group's port", { now: dualStack({ appServers: { app: { port: 9000 } } }) });
-  allows("changing a flavor", { now: dualStack({ loadBalancers: { flavor: "m1.medium" } }) });
-  allows("renaming the stack", { now: dualStack(), stack: "prod" });
-  allows("renaming the customer, with the original name in clusterName", {
+    testAllowedChange(`an unchanged stack file while the port ${port} is missing`, {
+      now: dualStack(),
+      state: withoutPort(port),
+    });
+  testAllowedChange("changing a group's port", { now: dualStack({ appServers: { app: { port: 9000 } } }) });
+  testAllowedChange("changing a flavor", { now: dualStack({ loadBalancers: { flavor: "m1.medium" } }) });
+  testAllowedChange("renaming the stack", { now: dualStack(), stack: "prod" });
+  testAllowedChange("renaming the customer, with the original name in clusterName", {
     now: dualStack({ customer: "acme", clusterName: "dev" }),
   });
-  allows("adding a third datacenter whose name sorts first", {
-    before: dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }),
+  testAllowedChange("adding a third datacenter whose name sorts first", {
+    before: dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK }),
     now: dualStack({ datacenters: { ams: {}, dc1: {}, dc2: {} } }),
   });
-  allows("removing the first datacenter, with its database listed in mayDelete", {
-    now: dualStack({ datacenters: { dc2: {}, dc3: {} }, quorumRisk: RISK, mayDelete: ["db-dc1"] }),
+  testAllowedChange("removing the first datacenter, with its database listed in mayDelete", {
+    now: dualStack({ datacenters: { dc2: {}, dc3: {} }, quorumRisk: ACCEPTED_QUORUM_RISK, mayDelete: ["db-dc1"] }),
   });
-  allows("adding a group together with a service that uses it", {
+  testAllowedChange("adding a group together with a service that uses it", {
     now: dualStack({
       appServers: { app: {}, api: {} },
       services: { web: { http: 80, servers: "app" }, queue: { tcp: 5000, servers: "api" } },
     }),
   });
-  allows("renaming a group, with the original name in serversNamed", {
-    now: dualStack({ appServers: { web: { serversNamed: "app" } }, services: { web: { http: 80, servers: "web" } } }),
+  testAllowedChange("renaming a group, with the original name in serversNamed", {
+    now: dualStack({
+      appServers: { web: { serverNamePrefix: "app" } },
+      services: { web: { http: 80, servers: "web" } },
+    }),
   });
   for (const [what, changes] of [
     ["changing the database port", { database: { port: 3307 } }],
     ["changing the internal VIP", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
     ["changing all router IDs at once", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
   ] as const)
-    allows(what, { now: dualStack(changes) });
-  allows("changing the primary VIP", {
+    testAllowedChange(what, { now: dualStack(changes) });
+  testAllowedChange("changing the primary VIP", {
     before: dualStack({ vips: twoVips("www") }),
     now: dualStack({ vips: twoVips("api") }),
   });
-  allows("enabling IPv6", {
+  testAllowedChange("enabling IPv6", {
     before: dualStack({ ...withoutIpv6() }),
     now: dualStack(),
   });
-  allows("a larger internal network with the same first address", {
+  testAllowedChange("a larger internal network with the same first address", {
     now: dualStack({ internal: { cidr: "198.51.100.0/23", vip: "198.51.100.1" } }),
   });
-  allows("a larger internal network that starts at a lower address", {
+  testAllowedChange("a larger internal network that starts at a lower address", {
     before: dualStack({ internal: { cidr: "198.51.100.128/25", vip: "198.51.100.129" } }),
     now: dualStack({ internal: { cidr: "198.51.96.0/20", vip: "198.51.100.129" } }),
   });
-  allows("shrinking the internal network back while the removed range is unused", {
+  testAllowedChange("shrinking the internal network back while the removed range is unused", {
     before: dualStack({ internal: { cidr: "198.51.100.0/23", builtAs: "198.51.100.0/24", vip: "198.51.100.1" } }),
     now: dualStack(),
   });
-  allows("any change before the first deployment", { now: dualStack({ customer: "other" }), state: () => [] });
-  allows("changing the database port before any application server exists", {
+  testAllowedChange("any change before the first deployment", {
+    now: dualStack({ customer: "other" }),
+    state: () => [],
+  });
+  testAllowedChange("changing the database port before any application server exists", {
     now: dualStack({ database: { port: 3307 } }),
     state: (all) => all.filter(({ urn }) => !urn.includes("app-")),
   });
 });
 
-function twoVips(primary: string): Raw {
+function twoVips(primary: string): RawStack {
   return {
     www: { ipv4: "203.0.113.100", ...(primary === "www" && { primary: true }) },
     api: { ipv4: "203.0.113.101", ...(primary === "api" && { primary: true }) },
   };
 }
 
-function withoutIpv6(): Raw {
+function withoutIpv6(): RawStack {
   return {
     external: { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: ["203.0.113.96/28"] },
     vips: { www: { ipv4: "203.0.113.100" } },
@@ -92,7 +101,7 @@ function withoutIpv6(): Raw {
 test("a server that never received a push may change its address, because it serves no traffic", () => {
   const nothing = (all: StateResource[]): StateResource[] =>
     all.filter(({ type }) => type !== "command:remote:Command");
-  assert.deepEqual(found({ now: dualStack({ appServers: { app: { slots: [2] } } }), state: nothing }), []);
+  assert.deepEqual(findChangeProblems({ now: dualStack({ appServers: { app: { slots: [2] } } }), state: nothing }), []);
 });
 
 test("a server with missing ports keeps its addresses, even as its group's only server in a datacenter", () => {

@@ -7,15 +7,15 @@ import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const GROUP = { perDatacenter: 1 };
-const hyphens = dualStack({
+const stackWithHyphenatedDatacenter = dualStack({
   services: { web: { http: 80, servers: "app" } },
   datacenters: { dc1: {}, "b-dc1": { availabilityZone: "dc2" }, dc3: {} },
   appServers: { app: GROUP, web: GROUP },
 });
 
 describe("bootstrapped groups, whose new servers copy the release from their peers", () => {
-  const groups = (state: StateResource[]): string[] => parseDeployedState(state).foundedGroups;
-  const all = stateOf(createPlan(specOf(hyphens)));
+  const groups = (state: StateResource[]): string[] => parseDeployedState(state).bootstrappedGroups;
+  const all = stateOf(createPlan(specOf(stackWithHyphenatedDatacenter)));
   const config = (id: string): StateResource => all.find(({ urn }) => urn.endsWith(`::${id}-config`))!;
   /** A server's push resource, with a URN nested under its parent component as in a real state. */
   const pushed = (id: string, component = "AppServer"): StateResource => ({

@@ -7,23 +7,23 @@ import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { Encrypted } from "../../../../core/base/encrypted";
 import { createPlan } from "../../../../core/plan/plan";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { dualStack, existing, type Raw, specOf } from "../../../support/specs";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
 import { stateOf, stateOfHosts } from "../../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** A date by which all test certificates have expired. */
-const LATER = new Date("2200-01-01T00:00:00Z");
+const AFTER_EXPIRY = new Date("2200-01-01T00:00:00Z");
 
-function withCertificate(certificate: string): Raw {
+function withCertificate(certificate: string): RawStack {
   return dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
 }
 const FIRST = withCertificate(CERTIFICATE);
 const SECOND = withCertificate(OTHER_CERTIFICATE);
 
 /** The deployed state after a finished or interrupted run with this stack file. */
-function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
+function stateAfterRun(raw: RawStack, before: Deployed, ended: boolean): Deployed {
   const planned = createPlan(specOf(raw));
   const rollout = createRolloutRecord(planned, computeChange(planned, before), before, SAMPLES);
   const component = (name: string, noted: unknown): StateResource => ({
@@ -37,8 +37,8 @@ function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
 }
 
 /** Validates after the certificates have expired. Returns whether that is an error or a warning, and the messages. */
-function said(raw: Raw, standing: Deployed): [string, string[]] {
-  const { problems, warnings } = validateAndPlan(raw, "dev", LATER, deployedLayout(standing));
+function validateAfterExpiry(raw: RawStack, standing: Deployed): [string, string[]] {
+  const { problems, warnings } = validateAndPlan(raw, "dev", AFTER_EXPIRY, deployedLayout(standing));
   return problems.length > 0
     ? ["refused", problems.map(({ cause }) => cause)]
     : ["warned of", warnings.map(({ cause }) => cause)];
@@ -47,34 +47,37 @@ const EXPIRED = ["expired on 2126-10-29"];
 
 describe("an expired certificate", () => {
   const nothing = parseDeployedState([]);
-  const built = after(FIRST, nothing, true);
+  const built = stateAfterRun(FIRST, nothing, true);
 
   test("is refused for a new cluster, or if a different certificate is deployed", () => {
-    assert.deepEqual(said(FIRST, nothing), ["refused", EXPIRED]);
-    assert.deepEqual(said(SECOND, built), ["refused", EXPIRED]);
-    assert.deepEqual(said(FIRST, after(SECOND, built, true)), ["refused", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(FIRST, nothing), ["refused", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(SECOND, built), ["refused", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(FIRST, stateAfterRun(SECOND, built, true)), ["refused", EXPIRED]);
   });
 
   test("causes only a warning if it is already deployed", () => {
-    assert.deepEqual(said(FIRST, built), ["warned of", EXPIRED]);
-    assert.deepEqual(said(FIRST, after(FIRST, built, true)), ["warned of", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(FIRST, built), ["warned of", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(FIRST, stateAfterRun(FIRST, built, true)), ["warned of", EXPIRED]);
   });
 
   test("causes only a warning if it may be deployed after an interrupted certificate change", () => {
-    const cut = after(SECOND, built, false);
-    assert.deepEqual(said(FIRST, cut), ["warned of", EXPIRED]);
-    assert.deepEqual(said(SECOND, cut), ["warned of", EXPIRED]);
+    const cut = stateAfterRun(SECOND, built, false);
+    assert.deepEqual(validateAfterExpiry(FIRST, cut), ["warned of", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(SECOND, cut), ["warned of", EXPIRED]);
   });
 
   test("causes only a warning if an older release deployed the cluster without recording certificates", () => {
-    assert.deepEqual(said(FIRST, parseDeployedState(stateOf(createPlan(specOf(FIRST))))), ["warned of", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(FIRST, parseDeployedState(stateOf(createPlan(specOf(FIRST))))), [
+      "warned of",
+      EXPIRED,
+    ]);
   });
 
   test("causes only a warning if it is already deployed on existing hosts", () => {
-    const hosts = existing("debian-12", {
+    const hosts = stackOnExistingHosts("debian-12", {
       certificates: { www: { certificate: CERTIFICATE, privateKey: new Encrypted() } },
     });
-    assert.deepEqual(said(hosts, nothing), ["refused", EXPIRED]);
-    assert.deepEqual(said(hosts, after(hosts, nothing, true)), ["warned of", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(hosts, nothing), ["refused", EXPIRED]);
+    assert.deepEqual(validateAfterExpiry(hosts, stateAfterRun(hosts, nothing, true)), ["warned of", EXPIRED]);
   });
 });

@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { describeClientImpact } from "../../../../core/diff/clientImpact";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
-function deploy(web: Raw, clients: Raw): ReturnType<typeof parseDeployedState> {
+function deploy(web: RawStack, clients: RawStack): ReturnType<typeof parseDeployedState> {
   const keys = { services: { web: { http: 80, ...web } }, clients, appServers: { app: { runtime: "java" } } };
   return parseDeployedState(stateOf(createPlan(specOf(dualStack(keys)))));
 }

@@ -5,19 +5,19 @@ import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
-import { found, refuses, RISK, SECRETS } from "../../../support/changes";
-import { dualStack, existing, specOf } from "../../../support/specs";
+import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, SECRETS } from "../../../support/changes";
+import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** A Nova scheduling error, as the OpenStack provider formats it. */
-const NOVAS = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:
+const NOVA_SCHEDULING_ERROR = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:
 \t* No valid host was found.
 
 `;
 
 describe("refused changes to a running cluster", () => {
-  refuses(
+  testRefusedChange(
     "renaming a service and its group at once",
     {
       now: dualStack({
@@ -29,59 +29,59 @@ describe("refused changes to a running cluster", () => {
     /every server behind `store` would be new/,
     /serversNamed: app/,
   );
-  refuses(
+  testRefusedChange(
     "changing environment variables and the application port in the same run",
     { now: dualStack({ appServers: { app: { port: 8081, environment: { MODE: "new" } } } }) },
     "appServers.app",
     /changes variables or workers in the same run as/,
     /use two runs/,
   );
-  refuses(
+  testRefusedChange(
     "renaming the customer",
     { now: dualStack({ customer: "acme" }) },
     "customer",
     /created as dev\. Renaming it to acme would replace all server groups/,
     /add `ha-cluster:clusterName: dev`/,
   );
-  refuses(
+  testRefusedChange(
     "changing clusterName",
     { now: dualStack({ customer: "dev", clusterName: "acme" }) },
     "clusterName",
     /created as dev/,
     /ha-cluster:clusterName: dev/,
   );
-  refuses(
+  testRefusedChange(
     "changing a datacenter's slot",
     {
-      before: dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }),
-      now: dualStack({ datacenters: { dc1: { slot: 3 }, dc2: {} }, quorumRisk: RISK }),
+      before: dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK }),
+      now: dualStack({ datacenters: { dc1: { slot: 3 }, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK }),
     },
     "datacenters.dc1.slot",
     /would move \S+-dc1(-1)? from 198\.51\.100\.\d+ to 198\.51\.100\.\d+/,
     /remove the setting/,
   );
-  refuses(
+  testRefusedChange(
     "changing a group's slot",
     { now: dualStack({ appServers: { app: { slots: [2] } } }) },
     "appServers.app.slots",
     /would move app-dc\d-1 from 198\.51\.100\.3\d to 198\.51\.100\.6\d/,
     /remove the setting/,
   );
-  refuses(
+  testRefusedChange(
     "an internal network that does not contain the deployed one",
     { now: dualStack({ internal: { cidr: "198.51.100.0/25", vip: "198.51.100.1" } }) },
     "internal.cidr",
     /is deployed in 198\.51\.100\.0\/24/,
     /use 198\.51\.100\.0\/24 or a network that contains it/,
   );
-  refuses(
+  testRefusedChange(
     "an internal.builtAs that differs from the original network",
     { now: dualStack({ internal: { cidr: "198.51.100.0/23", builtAs: "198.51.101.0/24", vip: "198.51.100.1" } }) },
     "internal.builtAs",
     /is 198\.51\.101\.0\/24, but the network was created as 198\.51\.100\.0\/24/,
     /remove the setting/,
   );
-  refuses(
+  testRefusedChange(
     "shrinking the internal network in the same run that deletes servers in the removed range",
     {
       before: dualStack({
@@ -94,21 +94,21 @@ describe("refused changes to a running cluster", () => {
     /more-dc1-1 has 198\.51\.100\.153, which is outside/,
     /remove `more-dc1-1`, `more-dc2-1` and `more-dc3-1` and run `pulumi up` before/,
   );
-  refuses(
+  testRefusedChange(
     "renaming a datacenter",
     { now: dualStack({ datacenters: { dc1: {}, dc2: {}, ams: {} } }) },
     "datacenters.ams",
     /`dc3` would be deleted in the same run/,
     /keep the old name/,
   );
-  refuses(
+  testRefusedChange(
     "removing a datacenter without listing its database in mayDelete",
-    { now: dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK }) },
+    { now: dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: ACCEPTED_QUORUM_RISK }) },
     "datacenters.dc2",
     /dev-db-dc2 would be deleted with its copy of the data/,
     /ha-cluster:mayDelete: \[db-dc2\]/,
   );
-  refuses(
+  testRefusedChange(
     "a service whose servers would all be new",
     {
       now: dualStack({
@@ -120,20 +120,22 @@ describe("refused changes to a running cluster", () => {
     /every server behind `web` would be new/,
     /^if you renamed the group `app`, add `appServers\.web\.serversNamed: app` to keep its servers\. Otherwise, use two runs/,
   );
-  refuses(
+  testRefusedChange(
     "keeping a server that Nova failed to create",
     {
       now: dualStack(),
       state: (all) =>
         all
           .filter(({ urn }) => !urn.endsWith("::app-dc2-1-config"))
-          .map((each) => (each.urn.endsWith("Instance::app-dc2-1") ? { ...each, initErrors: [NOVAS] } : each)),
+          .map((each) =>
+            each.urn.endsWith("Instance::app-dc2-1") ? { ...each, initErrors: [NOVA_SCHEDULING_ERROR] } : each,
+          ),
     },
     "appServers.app",
     /dev-app-dc2-1 could not be created: No valid host was found\.$/m,
     /\*\*:Instance::app-dc2-1/,
   );
-  refuses(
+  testRefusedChange(
     "resizing servers whose installed scripts cannot hand over first",
     {
       now: dualStack({ database: { flavor: "m1.medium" } }),
@@ -143,12 +145,12 @@ describe("refused changes to a running cluster", () => {
     /`db-dc1`, `db-dc2` and `db-dc3` would be stopped, but the installed scripts cannot hand over first/,
     /first run `pulumi up` without this change/,
   );
-  refuses(
+  testRefusedChange(
     "changing a flavor while removing a datacenter",
     {
       now: dualStack({
         datacenters: { dc1: {}, dc3: {} },
-        quorumRisk: RISK,
+        quorumRisk: ACCEPTED_QUORUM_RISK,
         mayDelete: ["db-dc2"],
         database: { flavor: "m1.medium" },
       }),
@@ -168,7 +170,7 @@ describe("refused changes to a running cluster", () => {
       { urn: `urn:pulumi:dev::ha-cluster::${CLUSTER}$${KEY_PAIR}::keypair`, type: KEY_PAIR, outputs: another },
     ],
   }))
-    refuses(
+    testRefusedChange(
       title,
       { now: dualStack(), state: (all) => [...all, ...noted] },
       "rootSecret",
@@ -176,7 +178,7 @@ describe("refused changes to a running cluster", () => {
       /restore the previous value/,
     );
   test("renaming all datacenters", () => {
-    const problems = found({ now: dualStack({ datacenters: { a: {}, b: {}, c: {} } }) });
+    const problems = findChangeProblems({ now: dualStack({ datacenters: { a: {}, b: {}, c: {} } }) });
     assert.deepEqual(problems.map(({ path }) => path).sort(), [
       "datacenters.a",
       "datacenters.b",
@@ -186,7 +188,7 @@ describe("refused changes to a running cluster", () => {
   });
   test("switching an OpenStack cluster to existing hosts", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
-    const planned = createPlan(specOf(existing()));
+    const planned = createPlan(specOf(stackOnExistingHosts()));
     const problems = checkDiff(planned, { mayDelete: [] }, SECRETS, standing, computeChange(planned, standing));
     assert.deepEqual(
       problems.map(({ path }) => path),
@@ -195,7 +197,7 @@ describe("refused changes to a running cluster", () => {
   });
 });
 
-refuses(
+testRefusedChange(
   "changing the runtime of a deployed group is refused",
   { now: dualStack({ appServers: { app: { runtime: "php" } } }) },
   "appServers.app.runtime",

@@ -12,35 +12,36 @@ const ANN: RunAuthor = {
   changed: true,
 };
 const BOB = { who: "bob@admin2" };
-const NOTHING = { commit: false, file: false };
-const LAST = { number: 14, by: ANN, note: formatRunNote(14, ANN) };
+const NOTHING_MISSING = { commit: false, file: false };
+const LAST_RUN = { number: 14, by: ANN, note: formatRunNote(14, ANN) };
 
-const paths = (...args: Parameters<typeof checkOverwrite>): string[] => checkOverwrite(...args).map(({ path }) => path);
+const problemPaths = (...args: Parameters<typeof checkOverwrite>): string[] =>
+  checkOverwrite(...args).map(({ path }) => path);
 
 describe("a run that would overwrite newer deployed changes", () => {
   test("is refused with the last run's author, time and commit, and the override command", () => {
-    const [checkout, file] = checkOverwrite(LAST, BOB, { commit: true, file: true }, [], undefined);
+    const [checkout, file] = checkOverwrite(LAST_RUN, BOB, { commit: true, file: true }, [], undefined);
     assert.deepEqual([checkout?.path, file?.path], ["(checkout)", "(stack file)"]);
     assert.match(
       checkout!.cause,
       /up 14, ann@admin1 \(Ann\) at 2026-12-17 23:50:11 UTC, commit 1a2b3c4d5e with changes$/,
     );
-    assert.match(checkout!.mend, /HA_CLUSTER_OVERWRITE_RUN=14 pulumi up/);
+    assert.match(checkout!.hint, /HA_CLUSTER_OVERWRITE_RUN=14 pulumi up/);
   });
 
   test("is allowed only if the override names the last run", () => {
     const lacking = { commit: true, file: true };
-    assert.deepEqual(paths(LAST, BOB, lacking, [], "14"), []);
-    assert.equal(paths({ ...LAST, number: 15 }, BOB, lacking, [], "14").length, 2);
+    assert.deepEqual(problemPaths(LAST_RUN, BOB, lacking, [], "14"), []);
+    assert.equal(problemPaths({ ...LAST_RUN, number: 15 }, BOB, lacking, [], "14").length, 2);
   });
 
   test("for the same author, an older checkout is refused, but an amended commit or older stack file is allowed", () => {
     const [last, lacking] = [
-      { ...LAST, by: { ...ANN, committed: 100 } },
+      { ...LAST_RUN, by: { ...ANN, committed: 100 } },
       { commit: true, file: true },
     ];
     const from = (me: Pick<RunAuthor, "who">, committed: number, allowed?: string) =>
-      paths(last, { ...me, committed }, lacking, [], allowed);
+      problemPaths(last, { ...me, committed }, lacking, [], allowed);
     assert.deepEqual(
       [from(ANN, 99), from(ANN, 100), from(ANN, 101), from(ANN, 99, "14")],
       [["(checkout)"], ["(checkout)"], [], []],
@@ -49,43 +50,50 @@ describe("a run that would overwrite newer deployed changes", () => {
   });
 
   test("is allowed if an older release made the last run and recorded no author", () => {
-    assert.deepEqual(paths({ number: 14 }, BOB, { commit: true, file: true }, [LAST.note], undefined), []);
+    assert.deepEqual(problemPaths({ number: 14 }, BOB, { commit: true, file: true }, [LAST_RUN.note], undefined), []);
   });
 
   test("is allowed if the checkout contains the deployed changes", () =>
-    assert.deepEqual(paths(LAST, BOB, NOTHING, [LAST.note], undefined), []));
+    assert.deepEqual(problemPaths(LAST_RUN, BOB, NOTHING_MISSING, [LAST_RUN.note], undefined), []));
 });
 
 describe("an outdated Pulumi state that lacks the last run", () => {
   const other = formatRunNote(15, { ...ANN, at: "2026-12-18T00:00:00Z" });
 
   test("is detected from the run notes stored in the cloud", () => {
-    assert.deepEqual(paths(LAST, BOB, NOTHING, [other], undefined), ["(state)"]);
+    assert.deepEqual(problemPaths(LAST_RUN, BOB, NOTHING_MISSING, [other], undefined), ["(state)"]);
     // Two copies of the state number their runs independently, so a higher number does not mean newer.
-    assert.deepEqual(paths({ ...LAST, number: 99, note: formatRunNote(99, ANN) }, BOB, NOTHING, [other], undefined), [
-      "(state)",
-    ]);
-    assert.deepEqual(paths(LAST, BOB, { commit: true, file: true }, [other], "15"), []);
+    assert.deepEqual(
+      problemPaths({ ...LAST_RUN, number: 99, note: formatRunNote(99, ANN) }, BOB, NOTHING_MISSING, [other], undefined),
+      ["(state)"],
+    );
+    assert.deepEqual(problemPaths(LAST_RUN, BOB, { commit: true, file: true }, [other], "15"), []);
   });
 
   test("is also detected for the same author, except for one run that may have been interrupted at its start", () => {
-    assert.deepEqual(paths(LAST, ANN, NOTHING, [formatRunNote(16, ANN)], undefined), ["(state)"]);
-    assert.deepEqual(paths(LAST, ANN, NOTHING, [formatRunNote(16, ANN)], "16"), []);
-    assert.deepEqual(paths(LAST, ANN, NOTHING, [other], undefined), []);
+    assert.deepEqual(problemPaths(LAST_RUN, ANN, NOTHING_MISSING, [formatRunNote(16, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(problemPaths(LAST_RUN, ANN, NOTHING_MISSING, [formatRunNote(16, ANN)], "16"), []);
+    assert.deepEqual(problemPaths(LAST_RUN, ANN, NOTHING_MISSING, [other], undefined), []);
   });
 
   test("is detected by run number if the state has no run note because no server existed yet", () => {
     const first = { number: 1, by: ANN };
-    assert.deepEqual(paths(first, BOB, NOTHING, [formatRunNote(2, ANN)], undefined), ["(state)"]);
-    assert.deepEqual(paths({ ...first, number: 2 }, BOB, NOTHING, [formatRunNote(2, ANN)], undefined), []);
+    assert.deepEqual(problemPaths(first, BOB, NOTHING_MISSING, [formatRunNote(2, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(
+      problemPaths({ ...first, number: 2 }, BOB, NOTHING_MISSING, [formatRunNote(2, ANN)], undefined),
+      [],
+    );
   });
 
   test("is not reported if one server has the matching note, even if others have stale or unrelated notes", () =>
-    assert.deepEqual(paths(LAST, BOB, NOTHING, [other, LAST.note, "the old one"], undefined), []));
+    assert.deepEqual(
+      problemPaths(LAST_RUN, BOB, NOTHING_MISSING, [other, LAST_RUN.note, "the old one"], undefined),
+      [],
+    ));
 });
 
 test("the recorded author of a server's configuration changes only when its files change", () => {
-  const before = { bundles: { a: "1", b: "1", c: "1" }, signed: { a: "bob@admin2" } };
+  const before = { bundles: { a: "1", b: "1", c: "1" }, bundleAuthors: { a: "bob@admin2" } };
   assert.deepEqual(configAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
     a: "bob@admin2",
     c: "ann_o_k@admin1:1a2b3c4d5e+",

@@ -6,8 +6,8 @@ import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
-import { found, refuses, RISK, withoutPort } from "../../../support/changes";
-import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, withoutPort } from "../../../support/changes";
+import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
@@ -20,21 +20,21 @@ const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64", "2001:db8:46:67bb::/
 const WWW = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1", primary: true };
 
 /** A stack file that moves to the new IPv6 prefix, with VIPs in both the old and the new prefix. */
-const moved = (changes: Raw = {}): Raw =>
+const stackWithNewPrefix = (changes: RawStack = {}): RawStack =>
   dualStack({
     external: { ipv4: V4, ipv6: { ...NEW, former: OLD.prefix }, vipRanges: RANGES },
     vips: { www: WWW, there: { ipv6: "2001:db8:46:67bb::1" } },
     ...changes,
   });
 
-const planned = (raw: Raw): Plan => createPlan(specOf(raw));
+const planFor = (raw: RawStack): Plan => createPlan(specOf(raw));
 
 describe("changing the external network", () => {
   test("is allowed together with new VIPs in that network and with other two-step changes", () => {
-    assert.deepEqual(found({ now: moved() }), []);
-    assert.deepEqual(found({ now: moved({ database: { port: 3307 } }) }), []);
+    assert.deepEqual(findChangeProblems({ now: stackWithNewPrefix() }), []);
+    assert.deepEqual(findChangeProblems({ now: stackWithNewPrefix({ database: { port: 3307 } }) }), []);
     assert.deepEqual(
-      found({
+      findChangeProblems({
         before: ipv4Only(),
         now: ipv4Only({
           external: { ipv4: { ...NEW4, former: V4.cidr }, vipRanges: ["203.0.113.96/28"] },
@@ -45,8 +45,8 @@ describe("changing the external network", () => {
   });
 
   test("the summary shows each load balancer's transitional configuration", () => {
-    const now = planned(moved());
-    const standing = parseDeployedState(stateOf(planned(dualStack())));
+    const now = planFor(stackWithNewPrefix());
+    const standing = parseDeployedState(stateOf(planFor(dualStack())));
     const said = summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES));
     assert.match(
       said.join("\n"),
@@ -62,11 +62,11 @@ describe("changing the external network", () => {
     ): string | undefined =>
       parseDeployedState(
         change(
-          stateOf(planned(dualStack())).map((each) =>
+          stateOf(planFor(dualStack())).map((each) =>
             each.urn.endsWith("::lb-dc1-external") ? { ...each, outputs: { ...each.outputs, allFixedIps } } : each,
           ),
         ),
-      ).servers.find(({ id }) => id === "lb-dc1")!.way;
+      ).servers.find(({ id }) => id === "lb-dc1")!.sshAddress;
     for (const both of [
       ["192.0.2.11", "203.0.113.11", "2001:db8:45:b::1"],
       ["203.0.113.11", "2001:db8:45:b::1", "203.0.113.99"],
@@ -75,32 +75,35 @@ describe("changing the external network", () => {
     assert.equal(reached(["192.0.2.11", "203.0.113.11"], withoutPort("lb-dc1-external")), undefined);
   });
 
-  refuses(
+  testRefusedChange(
     "refuses a new prefix while a load balancer's external port is missing",
-    { now: moved(), state: withoutPort("lb-dc1-external") },
+    { now: stackWithNewPrefix(), state: withoutPort("lb-dc1-external") },
     "external.ipv6.prefix",
     /cannot be changed while `lb-dc1` has no external port/,
     /ha-cluster verify --repair/,
   );
 
   test("enabling or disabling IPv6 needs no transitional configuration", () => {
-    const [with6, without] = [dualStack(), ipv4Only()].map(planned) as [Plan, Plan];
-    assert.deepEqual(computeChange(without, parseDeployedState(stateOf(with6))).moves, {});
-    assert.deepEqual(computeChange(with6, parseDeployedState(stateOf(without))).moves, {});
+    const [with6, without] = [dualStack(), ipv4Only()].map(planFor) as [Plan, Plan];
+    assert.deepEqual(computeChange(without, parseDeployedState(stateOf(with6))).transitions, {});
+    assert.deepEqual(computeChange(with6, parseDeployedState(stateOf(without))).transitions, {});
   });
 
   test("a VRRP instance whose source addresses change is not relied on during the transition", () => {
-    const adverts = (raw: Raw) => plannedAdverts(planned(raw).loadBalancers[0]!.syncGroup);
+    const adverts = (raw: RawStack) => plannedAdverts(planFor(raw).loadBalancers[0]!.syncGroup);
     const ids = { vrrp: { routerIds: { ipv4: 61, ipv6: 52, internal: 63 } } };
     // Only EXTERN6 keeps its router ID, but its source addresses change. So INTERN must stay unchanged at first.
-    const way = findTransitionAdverts([adverts(dualStack())], adverts(moved({ ...ids, vips: { www: WWW } })))!;
+    const way = findTransitionAdverts(
+      [adverts(dualStack())],
+      adverts(stackWithNewPrefix({ ...ids, vips: { www: WWW } })),
+    )!;
     assert.deepEqual([way["EXTERN"]!.routerId, way["INTERN"]!.routerId], [61, 53]);
   });
 
-  refuses(
+  testRefusedChange(
     "refuses adding a certificate in the same run",
     {
-      now: moved({
+      now: stackWithNewPrefix({
         certificates: { ...(dualStack().certificates as object), api: certificate() },
         services: { ...(dualStack().services as object), api: { https: 8443, certificate: "api", servers: "app" } },
       }),
@@ -109,10 +112,10 @@ describe("changing the external network", () => {
     /^cannot be changed in the same run that adds `certificates\.api`/,
     /use two runs/,
   );
-  refuses(
+  testRefusedChange(
     "refuses a VIP that is still a load balancer's address",
     {
-      now: moved({
+      now: stackWithNewPrefix({
         external: { ipv4: V4, ipv6: { ...NEW, former: OLD.prefix }, vipRanges: [...RANGES, "2001:db8:45:b::/64"] },
         vips: { www: WWW, there: { ipv6: "2001:db8:45:b::1" } },
       }),
@@ -121,7 +124,7 @@ describe("changing the external network", () => {
     /^2001:db8:45:b::1 is still the address of lb-dc1 until the end of this run$/,
     /change the load balancer addresses first/,
   );
-  refuses(
+  testRefusedChange(
     "refuses a network that gives a load balancer the address of a current VIP",
     {
       before: dualStack({
@@ -142,21 +145,21 @@ describe("changing the external network", () => {
     /remove that VIP and run/,
   );
 
-  const given = (loadBalancers: string[], changes: Raw = {}): Raw =>
+  const stackWithBalancerAddresses = (loadBalancers: string[], changes: RawStack = {}): RawStack =>
     dualStack({ external: { ipv4: { ...V4, loadBalancers }, ipv6: OLD, vipRanges: RANGES.slice(0, 2) }, ...changes });
 
   test("allows moving load balancers to unused addresses in the same network", () => {
-    assert.deepEqual(found({ now: given(["203.0.113.14-203.0.113.16"]) }), []);
-    assert.deepEqual(found({ now: given(["203.0.113.11-203.0.113.13"]) }), []);
+    assert.deepEqual(findChangeProblems({ now: stackWithBalancerAddresses(["203.0.113.14-203.0.113.16"]) }), []);
+    assert.deepEqual(findChangeProblems({ now: stackWithBalancerAddresses(["203.0.113.11-203.0.113.13"]) }), []);
   });
-  refuses(
+  testRefusedChange(
     "refuses an address that another load balancer still uses",
-    { now: given(["203.0.113.12", "203.0.113.20-203.0.113.21"]) },
+    { now: stackWithBalancerAddresses(["203.0.113.12", "203.0.113.20-203.0.113.21"]) },
     "external.ipv4.loadBalancers",
     /^gives lb-dc1 the address 203\.0\.113\.12, which belongs to lb-dc2 until the end of this run$/,
     /use two runs: move the load balancers to unused addresses/,
   );
-  refuses(
+  testRefusedChange(
     "refuses a /64 that another load balancer still uses",
     {
       now: dualStack({
@@ -167,12 +170,12 @@ describe("changing the external network", () => {
     /^gives lb-dc2 the address 2001:db8:45:d::1, which belongs to lb-dc3 until the end of this run$/,
     /use two runs/,
   );
-  refuses(
+  testRefusedChange(
     "refuses reusing the address of a load balancer that is removed in the same run",
     {
-      now: given(["203.0.113.20", "203.0.113.11", "203.0.113.21"], {
+      now: stackWithBalancerAddresses(["203.0.113.20", "203.0.113.11", "203.0.113.21"], {
         datacenters: { dc2: {}, dc3: {} },
-        quorumRisk: RISK,
+        quorumRisk: ACCEPTED_QUORUM_RISK,
         mayDelete: ["db-dc1"],
       }),
     },
@@ -180,12 +183,12 @@ describe("changing the external network", () => {
     /^gives lb-dc2 the address 203\.0\.113\.11, which belongs to lb-dc1 until the end of this run$/,
     /use two runs/,
   );
-  refuses(
+  testRefusedChange(
     "refuses a VIP at the address of a load balancer that is removed in the same run",
     {
       now: dualStack({
         datacenters: { dc2: {}, dc3: {} },
-        quorumRisk: RISK,
+        quorumRisk: ACCEPTED_QUORUM_RISK,
         mayDelete: ["db-dc1"],
         external: { ipv4: V4, ipv6: OLD, vipRanges: [...RANGES.slice(0, 2), "203.0.113.11"] },
         vips: { www: WWW, there: { ipv4: "203.0.113.11" } },
@@ -195,21 +198,21 @@ describe("changing the external network", () => {
     /^203\.0\.113\.11 is still the address of lb-dc1 until the end of this run$/,
     /change the load balancer addresses first/,
   );
-  refuses(
+  testRefusedChange(
     "refuses a new load balancer at the address of a VIP that is removed in the same run",
     {
-      before: given(["203.0.113.20-203.0.113.21"], {
+      before: stackWithBalancerAddresses(["203.0.113.20-203.0.113.21"], {
         datacenters: { dc2: {}, dc3: {} },
-        quorumRisk: RISK,
+        quorumRisk: ACCEPTED_QUORUM_RISK,
         vips: { www: WWW, there: { ipv4: "203.0.113.105" } },
       }),
-      now: given(["203.0.113.20-203.0.113.21", "203.0.113.105"]),
+      now: stackWithBalancerAddresses(["203.0.113.20-203.0.113.21", "203.0.113.105"]),
     },
     "external.ipv4.loadBalancers",
     /^gives lb-dc1 the address 203\.0\.113\.105, which is still a VIP until the end of this run$/,
     /remove that VIP and run/,
   );
-  refuses(
+  testRefusedChange(
     "refuses a new prefix length while a load balancer's external port is missing",
     {
       before: dualStack({
@@ -230,10 +233,10 @@ describe("changing the external network", () => {
     /cannot be changed while/,
     /ha-cluster verify --repair/,
   );
-  refuses(
+  testRefusedChange(
     "refuses an explicit load balancer address that is still a VIP",
     {
-      now: given(["203.0.113.14", "203.0.113.100", "203.0.113.16"], {
+      now: stackWithBalancerAddresses(["203.0.113.14", "203.0.113.100", "203.0.113.16"], {
         vips: { www: { ipv4: "203.0.113.101", ipv6: WWW.ipv6 } },
       }),
     },
@@ -241,9 +244,9 @@ describe("changing the external network", () => {
     /^gives lb-dc2 the address 203\.0\.113\.100, which is still a VIP until the end of this run$/,
     /remove that VIP and run/,
   );
-  refuses(
+  testRefusedChange(
     "refuses new load balancer addresses while an external port is missing",
-    { now: given(["203.0.113.14-203.0.113.16"]), state: withoutPort("lb-dc1-external") },
+    { now: stackWithBalancerAddresses(["203.0.113.14-203.0.113.16"]), state: withoutPort("lb-dc1-external") },
     "external.ipv4.loadBalancers",
     /cannot be changed while `lb-dc1` has no external port/,
     /ha-cluster verify --repair/,

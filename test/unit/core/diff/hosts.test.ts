@@ -6,65 +6,77 @@ import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../core/plan/plan";
 import { withReleases } from "../../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../../support/changes";
-import { appHost, existing, existingHosts, type Raw, specOf } from "../../../support/specs";
+import {
+  appHost,
+  stackOnExistingHosts,
+  stackWithExistingAppHosts,
+  type RawStack,
+  specOf,
+} from "../../../support/specs";
 import { stateOfHosts } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** The problems with changing the stack file from `before` to `now`, each with its suggested fix. */
-function refused(before: Raw, now: Raw): string[] {
+function describeProblems(before: RawStack, now: RawStack): string[] {
   const standing = parseDeployedState(stateOfHosts(createPlan(specOf(before))));
   const planned = createPlan(specOf(now));
   const change = computeChange(planned, standing);
   return checkDiff(planned, { mayDelete: [] }, ALL_SECRETS, standing, change).map(
-    ({ path, cause, mend }) => `${path} ${cause} → ${mend}`,
+    ({ path, cause, hint }) => `${path} ${cause} → ${hint}`,
   );
 }
 
-const group = (name: string, hosts: Raw, changes: Raw = {}): Raw =>
-  existing("debian-12", { appServers: { [name]: { hosts, ...changes } } });
+const group = (name: string, hosts: RawStack, changes: RawStack = {}): RawStack =>
+  stackOnExistingHosts("debian-12", { appServers: { [name]: { hosts, ...changes } } });
 
 describe("applications on existing hosts", () => {
   test("hosts can be added and removed, and a group can switch to `hosts` and back", () => {
-    const servers = existing();
+    const servers = stackOnExistingHosts();
     for (const [before, now] of [
-      [existingHosts(), existingHosts()],
-      [servers, existingHosts()],
-      [existingHosts(), servers],
-      [existingHosts(), group("app", { web1: appHost(31), web4: appHost(34) })],
+      [stackWithExistingAppHosts(), stackWithExistingAppHosts()],
+      [servers, stackWithExistingAppHosts()],
+      [stackWithExistingAppHosts(), servers],
+      [stackWithExistingAppHosts(), group("app", { web1: appHost(31), web4: appHost(34) })],
     ] as const) {
-      assert.deepEqual(refused(before, now), []);
+      assert.deepEqual(describeProblems(before, now), []);
     }
   });
 
   test("changing the address, port or runtime of a deployed host is refused", () => {
-    const [moved, ...others] = refused(group("app", { web1: appHost(31) }), group("app", { web1: appHost(41) }));
+    const [moved, ...others] = describeProblems(
+      group("app", { web1: appHost(31) }),
+      group("app", { web1: appHost(41) }),
+    );
     assert.match(moved!, /^appServers\.app\.hosts\.web1\.internal is 198\.51\.100\.41, .* at 198\.51\.100\.31/);
     assert.deepEqual(others, []);
     assert.match(
-      refused(existingHosts(), existingHosts({ port: 9000 }))[0]!,
+      describeProblems(stackWithExistingAppHosts(), stackWithExistingAppHosts({ port: 9000 }))[0]!,
       /^appServers\.app\.port .* → set it back to 8080\. /,
     );
-    assert.match(refused(existingHosts(), existingHosts({ runtime: "php" }))[0]!, /^appServers\.app\.runtime /);
+    assert.match(
+      describeProblems(stackWithExistingAppHosts(), stackWithExistingAppHosts({ runtime: "php" }))[0]!,
+      /^appServers\.app\.runtime /,
+    );
   });
 
   test("a rename that would adopt and release the same host in one run is refused", () => {
     const [before, hosts] = [group("app", { web1: appHost(31) }), { web1: appHost(31) }];
     const services = { web: { http: 80, servers: "shop" } };
-    const [renamed] = refused(before, { ...group("shop", hosts), services });
+    const [renamed] = describeProblems(before, { ...group("shop", hosts), services });
     assert.match(
       renamed!,
       /^appServers\.shop\.hosts\.web1 is deployed as app-web1.* add `appServers\.shop\.serversNamed: app`/,
     );
-    assert.deepEqual(refused(before, { ...group("shop", hosts, { serversNamed: "app" }), services }), []);
+    assert.deepEqual(describeProblems(before, { ...group("shop", hosts, { serverNamePrefix: "app" }), services }), []);
     assert.match(
-      refused(before, group("app", { www1: appHost(31) }))[0]!,
+      describeProblems(before, group("app", { www1: appHost(31) }))[0]!,
       /is deployed as app-web1 .* → remove the host/,
     );
   });
 
   test("a group is bootstrapped once, and a release is uploaded once to each host", () => {
     const release = "releases/shop-0123456789ab";
-    const planned = withReleases(createPlan(specOf(existingHosts())), {
+    const planned = withReleases(createPlan(specOf(stackWithExistingAppHosts())), {
       app: { from: "shop", path: release, files: "" },
     });
     const brought = (id: string, hostKey: string): StateResource => ({
@@ -82,7 +94,7 @@ describe("applications on existing hosts", () => {
       brought("app-web1", host!.login.hostKey),
       brought("app-web2", "ssh-ed25519 of another machine"),
     ]);
-    assert.deepEqual(standing.foundedGroups, ["app"]);
-    assert.deepEqual(computeChange(planned, standing).supplied, ["app-web1"]);
+    assert.deepEqual(standing.bootstrappedGroups, ["app"]);
+    assert.deepEqual(computeChange(planned, standing).serversWithRelease, ["app-web1"]);
   });
 });

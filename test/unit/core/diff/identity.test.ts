@@ -10,14 +10,14 @@ import { formatProblems } from "../../../../core/config/problems";
 import type { Spec } from "../../../../core/config/spec";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { pinSlots } from "../../../../core/diff/pinSlots";
-import { draws, fc } from "../../../support/randomCases";
-import { dualStack, type Raw } from "../../../support/specs";
+import { scaledRunCount, fc } from "../../../support/randomCases";
+import { dualStack, type RawStack } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** The stack file sections that the random edits change. */
-interface File {
+interface StackSections {
   datacenters: Record<string, object>;
   appServers: Record<string, { perDatacenter: number | Record<string, number>; slots?: number[] }>;
   vips: Record<string, object>;
@@ -41,16 +41,19 @@ const NAMES = {
 };
 
 /** Adds, removes or resizes an entry. Keeps at least two datacenters, one group, one VIP and one service. */
-function changed(file: File, { kind, name, amount }: Step): File {
+function applyEdit(file: StackSections, { kind, name, amount }: Step): StackSections {
   switch (kind) {
     case "datacenter": {
-      const datacenters = toggled(file.datacenters, NAMES.datacenter[name]!, {}, { least: 2, most: 3 });
+      const datacenters = toggleEntry(file.datacenters, NAMES.datacenter[name]!, {}, { least: 2, most: 3 });
       return { ...file, datacenters };
     }
     case "group": {
       const group = NAMES.group[name]!;
       if (group === "app") return file;
-      return { ...file, appServers: toggled(file.appServers, group, { perDatacenter: amount }, { least: 1, most: 6 }) };
+      return {
+        ...file,
+        appServers: toggleEntry(file.appServers, group, { perDatacenter: amount }, { least: 1, most: 6 }),
+      };
     }
     case "grow": {
       const groups = Object.keys(file.appServers).sort();
@@ -64,31 +67,36 @@ function changed(file: File, { kind, name, amount }: Step): File {
       const vip = NAMES.vip[name]!;
       if (vip === "www") return file;
       const addresses = { ipv4: `203.0.113.${100 + name}`, ipv6: `2001:db8:45:67bb::${name + 1}` };
-      return { ...file, vips: toggled(file.vips, vip, addresses, { least: 1, most: 6 }) };
+      return { ...file, vips: toggleEntry(file.vips, vip, addresses, { least: 1, most: 6 }) };
     }
     case "service": {
       const service = NAMES.service[name]!;
       if (service === "web") return file;
       const port = { tcp: 5000 + name, vips: ["www"], servers: "app" };
-      return { ...file, services: toggled(file.services, service, port, { least: 1, most: 6 }) };
+      return { ...file, services: toggleEntry(file.services, service, port, { least: 1, most: 6 }) };
     }
   }
 }
 
-function toggled<T>(map: Record<string, T>, name: string, value: T, { least, most }: { least: number; most: number }) {
+function toggleEntry<T>(
+  map: Record<string, T>,
+  name: string,
+  value: T,
+  { least, most }: { least: number; most: number },
+) {
   const count = Object.keys(map).length;
   if (!(name in map)) return count < most ? { ...map, [name]: value } : map;
   return count > least ? Object.fromEntries(Object.entries(map).filter(([key]) => key !== name)) : map;
 }
 
-const FIRST: File = {
+const INITIAL_SECTIONS: StackSections = {
   datacenters: { dc1: {}, dc2: {}, dc3: {} },
   appServers: { app: { perDatacenter: 1 } },
   vips: { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1", primary: true } },
   services: { web: { http: 80, vips: ["www"], servers: "app" } },
 };
 
-function rawOf(file: File): Raw {
+function rawOf(file: StackSections): RawStack {
   const risk = { acceptedBy: "J. Doe", on: "2026-11-22" };
   return dualStack({
     ...file,
@@ -102,7 +110,7 @@ function rawOf(file: File): Raw {
   });
 }
 
-function specOf(file: File, standing: DeployedLayout): Spec | undefined {
+function specOf(file: StackSections, standing: DeployedLayout): Spec | undefined {
   const { spec, problems } = validate(rawOf(file), "dev", standing);
   // Skip cases that validation refuses because two servers would get the same name.
   if (!spec && problems.every(({ cause }) => /but .* already uses that name/.test(cause))) return undefined;
@@ -130,7 +138,7 @@ function identities(planned: Plan): Map<string, string> {
   );
 }
 
-function assertStays(before: Plan, after: Plan): void {
+function assertIdentitiesUnchanged(before: Plan, after: Plan): void {
   const [old, now] = [identities(before), identities(after)];
   for (const [id, identity] of old) if (now.has(id)) assert.equal(now.get(id), identity, id);
   const addresses = managedServers(after).map(({ internal }) => internal);
@@ -150,7 +158,7 @@ function assertStays(before: Plan, after: Plan): void {
 }
 
 /** The names, addresses and relay identifiers of the added and removed servers, longest first. */
-function tokens(before: Plan, after: Plan): string[] {
+function changedServerIdentifiers(before: Plan, after: Plan): string[] {
   const [old, now] = [managedServers(before), managedServers(after)];
   const others = [
     ...old.filter(({ id }) => !now.some((node) => node.id === id)),
@@ -177,8 +185,8 @@ function tokens(before: Plan, after: Plan): string[] {
  * stripped from lists before comparing. Two expected differences are ignored: the databases' `backup` flag, which
  * changes when the writer is removed, and the per-client limit, which depends on the number of servers.
  */
-function strangeLines(text: string, other: string, words: string[]): string[] {
-  const named = new RegExp(`(?<![0-9a-z.:-])(${words.map(escaped).join("|")})(?![0-9a-z.:])`, "g");
+function findUnexpectedLines(text: string, other: string, words: string[]): string[] {
+  const named = new RegExp(`(?<![0-9a-z.:-])(${words.map(escapeRegExp).join("|")})(?![0-9a-z.:])`, "g");
   const bare = (line: string): string =>
     line
       .replaceAll(named, "")
@@ -192,38 +200,40 @@ function strangeLines(text: string, other: string, words: string[]): string[] {
   });
 }
 
-function escaped(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
 
 /** The stack file as `ha-cluster plan --pin` rewrites it. */
-function pinned(file: File, spec: Spec): File {
+function withPinnedSlots(file: StackSections, spec: Spec): StackSections {
   const keys = ["datacenters", "appServers", "vips", "services"] as const;
   const config = Object.fromEntries(keys.map((key) => [`ha-cluster:${key}`, file[key]]));
   const written = parse(pinSlots(new Document({ config }), spec).toString()) as { config: Record<string, unknown> };
-  return Object.fromEntries(keys.map((key) => [key, written.config[`ha-cluster:${key}`]])) as unknown as File;
+  return Object.fromEntries(keys.map((key) => [key, written.config[`ha-cluster:${key}`]])) as unknown as StackSections;
 }
 
 const steps = fc.array(step, { minLength: 1, maxLength: 12 });
 
 describe("adding, removing or resizing datacenters, groups, VIPs and services never moves other servers", () => {
-  const through = (next: (file: File, spec: Spec, planned: Plan) => { file: File; standing: DeployedLayout }): void =>
+  const through = (
+    next: (file: StackSections, spec: Spec, planned: Plan) => { file: StackSections; standing: DeployedLayout },
+  ): void =>
     fc.assert(
       fc.property(steps, (all) => {
-        let { file, standing } = { file: FIRST, standing: NOTHING_DEPLOYED };
+        let { file, standing } = { file: INITIAL_SECTIONS, standing: NOTHING_DEPLOYED };
         let spec = specOf(file, standing)!;
         let before = createPlan(spec);
         for (const each of all) {
           ({ file, standing } = next(file, spec, before));
-          const target = changed(file, each);
+          const target = applyEdit(file, each);
           const now = specOf(target, standing);
           if (!now) continue;
           const after = createPlan(now);
-          assertStays(before, after);
+          assertIdentitiesUnchanged(before, after);
           [file, spec, before] = [target, now, after];
         }
       }),
-      { numRuns: draws(20) },
+      { numRuns: scaledRunCount(20) },
     );
 
   test("with slots read from the deployed state", () => {
@@ -231,40 +241,40 @@ describe("adding, removing or resizing datacenters, groups, VIPs and services ne
   });
 
   test("with slots pinned in the stack file, and no state", () => {
-    through((file, spec) => ({ file: pinned(file, spec), standing: NOTHING_DEPLOYED }));
+    through((file, spec) => ({ file: withPinnedSlots(file, spec), standing: NOTHING_DEPLOYED }));
   });
 });
 
 test("the files of remaining servers change only in lines that mention added or removed servers", () => {
   fc.assert(
     fc.property(steps, (all) => {
-      let file = FIRST;
+      let file = INITIAL_SECTIONS;
       let before = createPlan(specOf(file, NOTHING_DEPLOYED)!);
       for (const each of all.filter(({ kind }) => ["datacenter", "group", "grow"].includes(kind))) {
-        const target = changed(file, each);
+        const target = applyEdit(file, each);
         const spec = specOf(target, deployedLayout(parseDeployedState(stateOf(before))));
         if (!spec) continue;
         const after = createPlan(spec);
-        const names = tokens(before, after);
+        const names = changedServerIdentifiers(before, after);
         const [old, now] = [renderBundles(before, SAMPLES), renderBundles(after, SAMPLES)];
         const stay = Object.keys(old).filter((id) => id in now);
         for (const id of names.length === 0 ? [] : stay) {
-          assert.deepEqual(strangeLines(now[id]!, old[id]!, names), [], id);
-          assert.deepEqual(strangeLines(old[id]!, now[id]!, names), [], id);
+          assert.deepEqual(findUnexpectedLines(now[id]!, old[id]!, names), [], id);
+          assert.deepEqual(findUnexpectedLines(old[id]!, now[id]!, names), [], id);
         }
         [file, before] = [target, after];
       }
     }),
-    { numRuns: draws(15) },
+    { numRuns: scaledRunCount(15) },
   );
 });
 
 test("renaming a group with serversNamed changes no server", () => {
-  const groups = (name: string, more: object = {}): Raw => ({
+  const groups = (name: string, more: object = {}): RawStack => ({
     appServers: { [name]: { perDatacenter: 12, ...more }, other: {} },
     services: { web: { http: 80, https: 443, certificate: "www", servers: name, healthCheck: "/healthz" } },
   });
-  const specOfRaw = (raw: Raw, standing = NOTHING_DEPLOYED): Spec => {
+  const specOfRaw = (raw: RawStack, standing = NOTHING_DEPLOYED): Spec => {
     const { spec, problems } = validate(raw, "dev", standing);
     if (!spec) throw new Error(formatProblems(problems, "test"));
     return spec;
@@ -272,7 +282,7 @@ test("renaming a group with serversNamed changes no server", () => {
   const built = createPlan(specOfRaw(dualStack(groups("app"))));
   const standing = deployedLayout(parseDeployedState(stateOf(built)));
   // `web` sorts after `other`, but must not take that group's slot.
-  const spec = specOfRaw(dualStack(groups("web", { serversNamed: "app" })), standing);
+  const spec = specOfRaw(dualStack(groups("web", { serverNamePrefix: "app" })), standing);
   const renamed = createPlan(spec);
   assert.deepEqual(renderBundles(renamed, SAMPLES), renderBundles(built, SAMPLES));
   const byUrn = (planned: Plan): Map<string, unknown> => new Map(stateOf(planned).map((each) => [each.urn, each]));
@@ -287,7 +297,7 @@ test("renaming a group with serversNamed changes no server", () => {
 });
 
 test("a new group does not reuse the addresses of a group that is removed in the same run", () => {
-  const groups = (...names: string[]): Raw =>
+  const groups = (...names: string[]): RawStack =>
     dualStack({ appServers: Object.fromEntries(names.map((name) => [name, {}])) });
   const addresses = ({ appServers }: Plan, group: string): string[] =>
     appServers.filter((each) => each.group === group).map(({ internal }) => internal);

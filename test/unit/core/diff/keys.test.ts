@@ -13,7 +13,7 @@ import { HOST_KEY_METADATA_KEY } from "../../../../core/plan/serverMetadata";
 import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import type { KeyKind } from "../../../../core/secrets/openssh";
-import { draws, fc } from "../../../support/randomCases";
+import { scaledRunCount, fc } from "../../../support/randomCases";
 import { SECRETS } from "../../../support/changes";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
@@ -22,18 +22,20 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const withKeys = (secretVersions: { sshKey?: number; hostKeys?: number }, user = "debian") =>
   createPlan(specOf(dualStack({ ssh: { user }, secretVersions })));
-const BUILT = withKeys({});
-const IDS = [...BUILT.loadBalancers, ...BUILT.databases, ...BUILT.appServers].map(({ id }) => id);
+const DEPLOYED_PLAN = withKeys({});
+const IDS = [...DEPLOYED_PLAN.loadBalancers, ...DEPLOYED_PLAN.databases, ...DEPLOYED_PLAN.appServers].map(
+  ({ id }) => id,
+);
 
 const ROOTS = [
   "fGh2-of-the-tests-9xQ7-32-long-Lm4P",
   "kT5w-another-of-the-tests-2Rz8-Yb6N",
   "qV3d-a-third-of-the-tests-7Hs1-Jc9X",
 ];
-const FIRST = DerivedSecrets.of({ root: ROOTS[0]! }, BUILT);
+const INITIAL_SECRETS = DerivedSecrets.of({ root: ROOTS[0]! }, DEPLOYED_PLAN);
 
 /** The stack file settings that affect SSH keys. */
-interface File {
+interface KeySettings {
   sshKey: number;
   hostKeys: number;
   user: string;
@@ -57,27 +59,30 @@ interface Step {
 }
 
 /** Simulates each server's authorized keys and host keys, and the Pulumi state that records them. */
-class World {
+class KeyRotationSimulator {
   readonly servers = new Map(
     IDS.map((id): [string, Server] => {
-      const { kind, publicKey } = FIRST.hostKey(id);
-      return [id, { letsIn: new Set([`debian ${FIRST.clientKey().publicKey}`]), shows: new Map([[kind, publicKey]]) }];
+      const { kind, publicKey } = INITIAL_SECRETS.hostKey(id);
+      return [
+        id,
+        { letsIn: new Set([`debian ${INITIAL_SECRETS.clientKey().publicKey}`]), shows: new Map([[kind, publicKey]]) },
+      ];
     }),
   );
-  private readonly said = new Map<string, string>();
+  private readonly storedCommands = new Map<string, string>();
   private begun: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
   private ended = 1;
 
   standing() {
-    const state = stateOf(BUILT).map((each): StateResource => {
-      const text = this.said.get(each.urn.slice(each.urn.lastIndexOf("::") + 2));
+    const state = stateOf(DEPLOYED_PLAN).map((each): StateResource => {
+      const text = this.storedCommands.get(each.urn.slice(each.urn.lastIndexOf("::") + 2));
       return text === undefined ? each : { ...each, inputs: { ...each.inputs, create: text } };
     });
-    const others = [...this.said].filter(([name]) => !name.endsWith("-scripts"));
+    const others = [...this.storedCommands].filter(([name]) => !name.endsWith("-scripts"));
     const components = Object.entries({ Cluster: this.begun, Protection: this.ended }).map(([name, rollout]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
       type: `ha-cluster:index:${name}`,
-      outputs: { rollout, publicKey: FIRST.clientKey().publicKey },
+      outputs: { rollout, publicKey: INITIAL_SECRETS.clientKey().publicKey },
     }));
     const commands = others.map(([name, create]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${name}`,
@@ -88,7 +93,7 @@ class World {
   }
 
   /** Simulates `pulumi up` for `steps` steps. The last step is saved in the state only if `isLastStepSaved`. */
-  up({ root, former, user, ...versions }: File, steps: number, known: boolean): boolean {
+  up({ root, former, user, ...versions }: KeySettings, steps: number, isLastStepSaved: boolean): boolean {
     const standing = this.standing();
     const secrets = { ...SECRETS, root: ROOTS[root]!, ...(former !== undefined && { formerRoot: ROOTS[former]! }) };
     const now = withSecretVersions(withKeys(versions, user), secrets, standing);
@@ -102,23 +107,33 @@ class World {
       return `${name} ${derived.clientKey(sshKey).publicKey}`;
     };
     const all: Step[] = IDS.flatMap((id) => [
-      ...told(id, "login", change.logins[id], ({ letsIn }) => letsIn.add(who(login))),
-      ...told(id, "host-key", change.hostKeys[id], ({ shows }) => {
+      ...stepIfDue(id, "login", change.logins[id], ({ letsIn }) => letsIn.add(who(login))),
+      ...stepIfDue(id, "host-key", change.hostKeys[id], ({ shows }) => {
         const { kind, publicKey } = derived.hostKey(id);
         shows.set(kind, publicKey);
       }),
       { name: `${id}-scripts`, id, by: login, text: `sh # as ${login}` },
     ]);
     for (const id of IDS) {
-      const [forgetting, hiding] = [change.forgetting[id], change.hiding[id]];
+      const [clientKeyRemovals, hostKeyRemovals] = [change.clientKeyRemovals[id], change.hostKeyRemovals[id]];
       all.push(
-        ...told(id, "old-key", forgetting && { ...forgetting, by: login }, ({ letsIn }) => {
-          const old = forgetting!.versions.map((version) => derived.clientKey(version).publicKey);
-          for (const each of letsIn) if (old.some((key) => each.endsWith(` ${key}`))) letsIn.delete(each);
-        }),
-        ...told(id, "old-host-key", hiding && { ...hiding, by: login }, ({ shows }) => {
-          for (const kind of shows.keys()) if (kind !== derived.hostKey(id).kind) shows.delete(kind);
-        }),
+        ...stepIfDue(
+          id,
+          "old-key",
+          clientKeyRemovals && { ...clientKeyRemovals, previousLogin: login },
+          ({ letsIn }) => {
+            const old = clientKeyRemovals!.versions.map((version) => derived.clientKey(version).publicKey);
+            for (const each of letsIn) if (old.some((key) => each.endsWith(` ${key}`))) letsIn.delete(each);
+          },
+        ),
+        ...stepIfDue(
+          id,
+          "old-host-key",
+          hostKeyRemovals && { ...hostKeyRemovals, previousLogin: login },
+          ({ shows }) => {
+            for (const kind of shows.keys()) if (kind !== derived.hostKey(id).kind) shows.delete(kind);
+          },
+        ),
       );
     }
     all.slice(0, steps).forEach(({ name, id, by, text, does }, index) => {
@@ -126,18 +141,19 @@ class World {
       const { kind, publicKey } = derived.hostKey(id, decodeLogin(by).hostKeys);
       assert.ok(letsIn.has(who(by)), `${name}: the server rejects the login ${by}`);
       assert.equal(shows.get(kind), publicKey, `${name}: the host key does not match the one expected for ${by}`);
-      if (does) assert.notEqual(text, this.said.get(name), "the command must change, or Pulumi would skip it");
+      if (does)
+        assert.notEqual(text, this.storedCommands.get(name), "the command must change, or Pulumi would skip it");
       does?.({ letsIn, shows });
-      if (known || index + 1 < steps) this.said.set(name, text);
+      if (isLastStepSaved || index + 1 < steps) this.storedCommands.set(name, text);
     });
     if (steps > all.length) this.ended = this.begun.number;
     return true;
   }
 
   /** Reaches the settings in several runs. Each run allows two root secrets, and new host keys must differ in type. */
-  settle(file: File): void {
+  settle(file: KeySettings): void {
     const roots = [0, 1, 2];
-    const done = (wanted: Partial<File>): boolean => this.up({ ...file, ...wanted }, Infinity, true);
+    const done = (wanted: Partial<KeySettings>): boolean => this.up({ ...file, ...wanted }, Infinity, true);
     const withAny = (root: number): boolean =>
       roots.some((former) => [1, 2, 3, 4].some((hostKeys) => done({ root, former, hostKeys })));
     assert.ok(roots.some(withAny) && withAny(file.root), "some sequence of runs must reach the target root secret");
@@ -145,8 +161,10 @@ class World {
   }
 }
 
-function told(id: string, what: string, found: LoginStep | undefined, does: (server: Server) => void): Step[] {
-  return found?.due === true ? [{ name: `${id}-${what}`, id, by: found.by, text: `sh # ${found.words}`, does }] : [];
+function stepIfDue(id: string, what: string, found: LoginStep | undefined, does: (server: Server) => void): Step[] {
+  return found?.isDue === true
+    ? [{ name: `${id}-${what}`, id, by: found.previousLogin, text: `sh # ${found.label}`, does }]
+    : [];
 }
 
 test("interrupted key rotations never lose SSH access, and only the new keys remain at the end", () => {
@@ -161,7 +179,7 @@ test("interrupted key rotations never lose SSH access, and only the new keys rem
   const run = fc.record({ file, steps: fc.integer({ min: 0, max: 50 }), known: fc.boolean() });
   fc.assert(
     fc.property(fc.array(run, { maxLength: 6 }), file, (runs, last) => {
-      const world = new World();
+      const world = new KeyRotationSimulator();
       for (const { file: each, steps, known } of runs) world.up(each, steps, known);
       world.settle(last);
       const derived = new DerivedSecrets(ROOTS[last.root]!, { ...INITIAL_SECRET_VERSIONS, ...last });
@@ -171,7 +189,7 @@ test("interrupted key rotations never lose SSH access, and only the new keys rem
         assert.deepEqual([...shows.values()], [derived.hostKey(id).publicKey]);
       }
     }),
-    { numRuns: draws(8) },
+    { numRuns: scaledRunCount(8) },
   );
 });
 
@@ -179,7 +197,7 @@ test("a server that missed a key rotation while it was due for removal also has 
   const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2] };
   const last = { number: 7, left: {}, steps: [], made: [], versions };
   const standing = parseDeployedState([
-    ...stateOf(BUILT).map((each): StateResource => {
+    ...stateOf(DEPLOYED_PLAN).map((each): StateResource => {
       const isTold = each.urn.endsWith("-scripts") && !each.urn.endsWith("::db-dc3-scripts");
       return isTold ? { ...each, inputs: { ...each.inputs, create: "sh # as debian/2" } } : each;
     }),
@@ -191,7 +209,7 @@ test("a server that missed a key rotation while it was due for removal also has 
   ]);
   const now = withKeys({ sshKey: 2 });
   const change = computeChange(now, standing);
-  assert.deepEqual(change.forgetting["db-dc3"], { versions: [1], words: "without key 1", due: true });
+  assert.deepEqual(change.clientKeyRemovals["db-dc3"], { versions: [1], label: "without key 1", isDue: true });
   assert.deepEqual(
     createRolloutRecord(now, change, standing, SAMPLES).versions?.sshKey,
     [1, 2],
@@ -200,11 +218,11 @@ test("a server that missed a key rotation while it was due for removal also has 
 });
 
 test("the summary describes an SSH key rotation", () => {
-  const standing = new World().standing();
+  const standing = new KeyRotationSimulator().standing();
   const lines = summarizeDiff(
     computeChange(withKeys({ sshKey: 2 }), standing),
     standing,
-    renderBundles(BUILT, SAMPLES),
+    renderBundles(DEPLOYED_PLAN, SAMPLES),
   );
   assert.equal(lines[0], "dc1  app-dc1-1: the new SSH user or key is authorized; nothing stops");
   assert.deepEqual(lines.slice(-2), [
@@ -214,9 +232,9 @@ test("the summary describes an SSH key rotation", () => {
 });
 
 test("the summary describes a host key rotation, and rotating to the same key type is refused", () => {
-  const standing = new World().standing();
+  const standing = new KeyRotationSimulator().standing();
   const now = withKeys({ hostKeys: 2 });
-  const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+  const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
   assert.equal(lines[0], "dc1  app-dc1-1: the new SSH host key is added; nothing stops");
   assert.deepEqual(lines.slice(-2), [
     "ssh: host key version 1 is removed once all servers have the new host key",
@@ -228,7 +246,7 @@ test("the summary describes a host key rotation, and rotating to the same key ty
   };
   assert.deepEqual([1, 2, 4].flatMap(refused), []);
   const [problem, ...others] = refused(3);
-  assert.deepEqual([problem?.path, problem?.mend, others], ["secretVersions.hostKeys", "set it to 2", []]);
+  assert.deepEqual([problem?.path, problem?.hint, others], ["secretVersions.hostKeys", "set it to 2", []]);
 });
 
 test("a server kept after an interrupted deletion loses the SSH and host keys that were rotated meanwhile", () => {
@@ -239,29 +257,29 @@ test("a server kept after an interrupted deletion loses the SSH and host keys th
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
-  const { forgetting, hiding } = computeChange(
+  const { clientKeyRemovals, hostKeyRemovals } = computeChange(
     withKeys({ sshKey: 2, hostKeys: 2 }),
-    parseDeployedState([...stateOf(BUILT), ...notes]),
+    parseDeployedState([...stateOf(DEPLOYED_PLAN), ...notes]),
   );
-  assert.deepEqual(forgetting["db-dc1"], { versions: [1], words: "without key 1", due: true });
-  assert.deepEqual(hiding["db-dc1"], { versions: [1], words: "without host key 1", due: true });
+  assert.deepEqual(clientKeyRemovals["db-dc1"], { versions: [1], label: "without key 1", isDue: true });
+  assert.deepEqual(hostKeyRemovals["db-dc1"], { versions: [1], label: "without host key 1", isDue: true });
 });
 
 test("the host key from user data is trusted only before the first login or after a rebuild", () => {
   const some = fc.subarray(IDS);
   const property = fc.property(some, some, some, (have, fresh, rebuilt) => {
-    const state = stateOf(BUILT).map((each): StateResource => {
+    const state = stateOf(DEPLOYED_PLAN).map((each): StateResource => {
       const id = each.urn.split("::").at(-1)!;
       if (!have.includes(id)) return each;
       const outputs = { ...each.outputs, allMetadata: { [HOST_KEY_METADATA_KEY]: `of ${id}` } };
       return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
     });
-    const { firstHostKeys } = computeChange(BUILT, parseDeployedState(state), {
+    const { firstHostKeys } = computeChange(DEPLOYED_PLAN, parseDeployedState(state), {
       ...NO_INTENT,
       rebuilt: rebuilt.map((id) => `dev-${id}`),
     });
     const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));
     assert.deepEqual(firstHostKeys, Object.fromEntries(believed.map((id) => [id, `of ${id}`])));
   });
-  fc.assert(property, { numRuns: draws(20) });
+  fc.assert(property, { numRuns: scaledRunCount(20) });
 });

@@ -22,10 +22,10 @@ import { validate } from "../../../../core/config/validate";
 import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../../../core/plan/addresses";
 import { checkPlan } from "../../../../core/plan/lint/check";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
-import { draws, fc } from "../../../support/randomCases";
-import { dualStack, type Raw } from "../../../support/specs";
+import { scaledRunCount, fc } from "../../../support/randomCases";
+import { dualStack, type RawStack } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { NOW } from "../plan/break";
+import { NOW } from "../plan/planMutations";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
@@ -36,7 +36,7 @@ interface Internal {
 }
 
 /** Adds one group per slot, with ten servers per datacenter. Deployed groups must get their slot from the state. */
-function file(internal: Internal, slots: readonly number[], { groups: known }: DeployedLayout): Raw {
+function stackWithSlots(internal: Internal, slots: readonly number[], { groups: known }: DeployedLayout): RawStack {
   const groups = slots.map((slot) => {
     const name = `more${slot}`;
     return [name, { perDatacenter: 10, ...(name in known ? {} : { slots: [slot] }) }];
@@ -45,13 +45,13 @@ function file(internal: Internal, slots: readonly number[], { groups: known }: D
 }
 
 function specOf(internal: Internal, slots: readonly number[], standing: DeployedLayout = NOTHING_DEPLOYED): Spec {
-  const { spec, problems } = validate(file(internal, slots, standing), "dev", standing);
+  const { spec, problems } = validate(stackWithSlots(internal, slots, standing), "dev", standing);
   if (!spec) throw new Error(formatProblems(problems, "test"));
   return spec;
 }
 
 /** How many of the slots, taken in order, fit into the internal network. */
-function room(internal: Internal, slots: readonly number[], standing: DeployedLayout): number {
+function countFittingSlots(internal: Internal, slots: readonly number[], standing: DeployedLayout): number {
   const fits = (count: number): boolean => {
     const spec = specOf(internal, slots.slice(0, count), standing);
     return checkPlan(spec, createPlan(spec), NOW).length === 0;
@@ -64,7 +64,7 @@ const addresses = (planned: Plan): Map<string, string> =>
   new Map(managedServers(planned).map(({ id, internal }) => [id, internal]));
 
 /** Generates a sequence of growing networks, and group slots to fill as space allows. */
-const story = fc
+const growthScenario = fc
   .record({
     first: fc.integer({ min: 0, max: 255 }),
     length: fc.integer({ min: 20, max: 25 }),
@@ -78,21 +78,21 @@ const story = fc
   });
 
 /** The sources of the original network for the next run: the deployed state, or `builtAs` in the stack file. */
-interface Known {
+interface NetworkHistory {
   standing: DeployedLayout;
   builtAs?: string;
 }
 
 describe("repeatedly enlarging the internal network never changes server addresses", () => {
-  const through = (next: (spec: Spec) => Known): void =>
+  const through = (next: (spec: Spec) => NetworkHistory): void =>
     fc.assert(
-      fc.property(story, ({ cidrs: [first, ...larger], slots }) => {
+      fc.property(growthScenario, ({ cidrs: [first, ...larger], slots }) => {
         const vip = formatIp(nthIp(parseNetworkOrThrow(first!), 1n));
-        let known: Known = { standing: NOTHING_DEPLOYED };
+        let known: NetworkHistory = { standing: NOTHING_DEPLOYED };
         let before: Plan | undefined;
         for (const cidr of [first!, ...larger]) {
           const internal = { cidr, vip, ...(known.builtAs !== undefined && { builtAs: known.builtAs }) };
-          const placed = slots.slice(0, room(internal, slots, known.standing));
+          const placed = slots.slice(0, countFittingSlots(internal, slots, known.standing));
           const spec = specOf(internal, placed, known.standing);
           const after = createPlan(spec);
           const now = addresses(after);
@@ -105,7 +105,7 @@ describe("repeatedly enlarging the internal network never changes server address
           before = after;
         }
       }),
-      { numRuns: draws(15) },
+      { numRuns: scaledRunCount(15) },
     );
 
   test("with the original network read from the deployed state", () => {
@@ -113,12 +113,12 @@ describe("repeatedly enlarging the internal network never changes server address
   });
 
   test("with the original network in internal.builtAs, and no state", () => {
-    through((spec) => ({ standing: NOTHING_DEPLOYED, builtAs: pinned(spec) }));
+    through((spec) => ({ standing: NOTHING_DEPLOYED, builtAs: pinnedOriginalNetwork(spec) }));
   });
 });
 
 /** The `internal.builtAs` value that `ha-cluster plan --pin` writes. */
-function pinned(spec: Spec): string {
+function pinnedOriginalNetwork(spec: Spec): string {
   const { cidr, vip } = spec.internal;
   const written = pinSlots(new Document({ config: { "ha-cluster:internal": { cidr, vip } } }), spec).toString();
   return (parse(written) as { config: { "ha-cluster:internal": Internal } }).config["ha-cluster:internal"].builtAs!;
@@ -163,17 +163,17 @@ describe("a larger internal network", () => {
       ]);
     }
     assert.deepEqual(
-      computeChange(grown, standing).otherLength,
+      computeChange(grown, standing).outdatedPrefixLength,
       managedServers(grown).map(({ id }) => id),
     );
-    assert.deepEqual(computeChange(built, standing).otherLength, []);
+    assert.deepEqual(computeChange(built, standing).outdatedPrefixLength, []);
   });
 
   test("counts as not yet applied on a server whose push was interrupted", () => {
     const brings = { "lb-dc1": [renderBundles(built, SAMPLES)["lb-dc1"]!] };
     const bundles = renderBundles(grown, SAMPLES);
-    const half = { ...standing, bundles, rollout: { number: 2, ended: false, brings } };
-    assert.deepEqual(computeChange(grown, half).otherLength, ["lb-dc1"]);
+    const half = { ...standing, bundles, rollout: { number: 2, isComplete: false, possibleBundles: brings } };
+    assert.deepEqual(computeChange(grown, half).outdatedPrefixLength, ["lb-dc1"]);
   });
 
   test("refuses a VIP at a subnet's broadcast address, with or without internal.builtAs", () => {

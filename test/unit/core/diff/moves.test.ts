@@ -1,95 +1,104 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { draws, fc } from "../../../support/randomCases";
-import { BUILT, planned, type Setting } from "../../../support/setting";
-import { type Cut, World } from "../../../support/rolloutSimulation";
+import { scaledRunCount, fc } from "../../../support/randomCases";
+import { INITIAL_SETTINGS, planForSettings, type RolloutSettings } from "../../../support/rolloutSettings";
+import { type InterruptionTiming, SimulatedCluster } from "../../../support/rolloutSimulation";
 
-const onPort = (port: number): Setting => ({ ...BUILT, port });
+const onPort = (port: number): RolloutSettings => ({ ...INITIAL_SETTINGS, port });
 
 describe("changing an application's port", () => {
   test("one run updates the applications, the load balancers, and the applications again", () => {
-    const world = new World(planned(BUILT));
-    const change = world.change(planned(onPort(9000)));
-    assert.deepEqual(change.moves["app-dc1-1"], {
-      former: [8080],
-      words: "port 8080 to 9000",
-      due: true,
+    const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
+    const change = world.change(planForSettings(onPort(9000)));
+    assert.deepEqual(change.transitions["app-dc1-1"], {
+      previousPorts: [8080],
+      label: "port 8080 to 9000",
+      isDue: true,
       open: true,
     });
-    assert.equal(change.after["app-dc1-1"], "port 8080 to 9000");
-    assert.deepEqual(change.pause, { words: "port 8080 to 9000", due: true });
-    assert.equal(change.after["lb-dc1"], undefined);
+    assert.equal(change.pushTriggers["app-dc1-1"], "port 8080 to 9000");
+    assert.deepEqual(change.pause, { label: "port 8080 to 9000", isDue: true });
+    assert.equal(change.pushTriggers["lb-dc1"], undefined);
     assert.equal(world.up(onPort(9000)), 3 + 3 + 1 + 3);
-    world.settledOn(onPort(9000));
+    world.assertConvergedOn(onPort(9000));
     assert.equal(world.up(onPort(9000)), 0);
   });
 
   test("an unchanged port needs no transition", () => {
-    const { moves, pause } = new World(planned(BUILT)).change(planned(BUILT));
-    assert.deepEqual([moves, pause], [{}, undefined]);
+    const { transitions, pause } = new SimulatedCluster(planForSettings(INITIAL_SETTINGS)).change(
+      planForSettings(INITIAL_SETTINGS),
+    );
+    assert.deepEqual([transitions, pause], [{}, undefined]);
   });
 
   test("the port can be changed back and forth repeatedly", () => {
-    const world = new World(planned(BUILT));
+    const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
     for (const port of [9000, 8080, 9000, 9001]) {
       assert.equal(world.up(onPort(port)), 10);
-      world.settledOn(onPort(port));
+      world.assertConvergedOn(onPort(port));
       assert.equal(world.up(onPort(port)), 0);
     }
   });
 
-  everywhere("changing the port", onPort(9000), { onwards: onPort(9000), back: BUILT, elsewhere: onPort(9001) });
+  testInterruptionAtEveryStep("changing the port", onPort(9000), {
+    onwards: onPort(9000),
+    back: INITIAL_SETTINGS,
+    elsewhere: onPort(9001),
+  });
 });
 
 describe("changing an application's concurrent request limit", () => {
-  const more = { ...BUILT, processes: 8 };
+  const more = { ...INITIAL_SETTINGS, processes: 8 };
 
   test("an increase updates the applications before the load balancers", () => {
-    const world = new World(planned(BUILT));
-    const change = world.change(planned(more));
-    assert.equal(change.moves["app-dc1-1"]?.words, "24 to 96 requests at a time");
-    assert.equal(change.moves["lb-dc1"], undefined);
+    const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
+    const change = world.change(planForSettings(more));
+    assert.equal(change.transitions["app-dc1-1"]?.label, "24 to 96 requests at a time");
+    assert.equal(change.transitions["lb-dc1"], undefined);
     assert.equal(world.up(more), 3 + 3 + 1 + 3);
-    world.settledOn(more);
+    world.assertConvergedOn(more);
     assert.equal(world.up(more), 0);
   });
 
   test("a decrease updates the load balancers, pauses, and then updates the applications", () => {
-    const world = new World(planned(more));
-    const change = world.change(planned(BUILT));
-    assert.deepEqual([change.moves, change.pause], [{}, { words: "96 to 24 requests at a time", due: true }]);
-    assert.equal(world.up(BUILT), 3 + 1 + 3);
-    world.settledOn(BUILT);
-    assert.equal(world.up(BUILT), 0);
+    const world = new SimulatedCluster(planForSettings(more));
+    const change = world.change(planForSettings(INITIAL_SETTINGS));
+    assert.deepEqual([change.transitions, change.pause], [{}, { label: "96 to 24 requests at a time", isDue: true }]);
+    assert.equal(world.up(INITIAL_SETTINGS), 3 + 1 + 3);
+    world.assertConvergedOn(INITIAL_SETTINGS);
+    assert.equal(world.up(INITIAL_SETTINGS), 0);
   });
 
   test("load balancers never exceed the applications' capacity, for any settings and interrupted runs", () => {
     const setting = fc
       .record({ processes: fc.integer({ min: 1, max: 40 }), threads: fc.integer({ min: 6, max: 40 }) })
-      .map((capacity): Setting => ({ ...BUILT, ...capacity }));
-    const cut = fc.constantFrom<Cut | undefined>(undefined, "late", "early");
+      .map((capacity): RolloutSettings => ({ ...INITIAL_SETTINGS, ...capacity }));
+    const cut = fc.constantFrom<InterruptionTiming | undefined>(undefined, "late", "early");
     const ended = fc.record({ setting, steps: fc.integer({ min: 1, max: 10 }), cut });
     fc.assert(
       fc.property(fc.array(ended, { minLength: 1, maxLength: 4 }), setting, (runs, last) => {
-        const world = new World(planned(BUILT));
+        const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
         for (const { setting: next, steps, cut } of runs)
           assert.notEqual(world.up(next, { steps, ...(cut && { cut }) }), undefined);
-        converges(world, last, "final run");
+        assertConverges(world, last, "final run");
       }),
-      { numRuns: draws(20) },
+      { numRuns: scaledRunCount(20) },
     );
   });
 
-  everywhere("raising the limit", more, { back: BUILT, elsewhere: { ...BUILT, processes: 1 } });
-  everywhere("lowering the limit", { ...BUILT, processes: 1 }, { back: BUILT });
+  testInterruptionAtEveryStep("raising the limit", more, {
+    back: INITIAL_SETTINGS,
+    elsewhere: { ...INITIAL_SETTINGS, processes: 1 },
+  });
+  testInterruptionAtEveryStep("lowering the limit", { ...INITIAL_SETTINGS, processes: 1 }, { back: INITIAL_SETTINGS });
 });
 
 describe("changing settings that load balancers and backend servers share", () => {
-  const port = { ...BUILT, databasePort: 3307 };
-  const vip = { ...BUILT, internalVip: "198.51.100.2" };
-  const ids = { ...BUILT, routerIds: { ipv4: 61, ipv6: 62, internal: 63 } };
-  const primary: Setting = { ...BUILT, primary: "api" };
-  const all: Setting = {
+  const port = { ...INITIAL_SETTINGS, databasePort: 3307 };
+  const vip = { ...INITIAL_SETTINGS, internalVip: "198.51.100.2" };
+  const ids = { ...INITIAL_SETTINGS, routerIds: { ipv4: 61, ipv6: 62, internal: 63 } };
+  const primary: RolloutSettings = { ...INITIAL_SETTINGS, primary: "api" };
+  const all: RolloutSettings = {
     ...port,
     ...vip,
     databasePort: 3307,
@@ -99,7 +108,7 @@ describe("changing settings that load balancers and backend servers share", () =
     port: 9000,
     processes: 8,
   };
-  const networks: Setting = { ...BUILT, network4: "203.0.113.0", network6: "2001:db8:46" };
+  const networks: RolloutSettings = { ...INITIAL_SETTINGS, network4: "203.0.113.0", network6: "2001:db8:46" };
   const [balancers, databases, apps] = [3, 3, 3];
 
   for (const [title, setting, steps, words] of [
@@ -124,7 +133,7 @@ describe("changing settings that load balancers and backend servers share", () =
     ],
     [
       "a port for readers",
-      { ...BUILT, readPort: 3316 },
+      { ...INITIAL_SETTINGS, readPort: 3316 },
       balancers + apps + balancers + 1 + apps,
       { "lb-dc1": "readers at 198.51.100.1:3316", "app-dc1-1": "readers at 198.51.100.1:3316" },
     ],
@@ -132,90 +141,94 @@ describe("changing settings that load balancers and backend servers share", () =
     ["the primary VIP", primary, balancers, {}],
     [
       "the IPv6 prefix",
-      { ...BUILT, network6: "2001:db8:46" },
+      { ...INITIAL_SETTINGS, network6: "2001:db8:46" },
       balancers + balancers + balancers,
       { "lb-dc1": "2001:db8:45:b::1 as well" },
     ],
     [
       "the external IPv4 network",
-      { ...BUILT, network4: "203.0.113.0" },
+      { ...INITIAL_SETTINGS, network4: "203.0.113.0" },
       balancers + balancers + balancers,
       { "lb-dc1": "203.0.113.139 as well" },
     ],
     [
       "load balancer addresses within the same networks",
-      { ...BUILT, given: 20 },
+      { ...INITIAL_SETTINGS, given: 20 },
       balancers + balancers + balancers,
       { "lb-dc1": "203.0.113.139 and 2001:db8:45:b::1 as well" },
     ],
   ] as const) {
     test(`${title}: changing and reverting each take one run`, () => {
-      const world = new World(planned(BUILT));
-      const { moves } = world.change(planned(setting));
-      for (const [id, said] of Object.entries(words)) assert.equal(moves[id]?.words, said);
+      const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
+      const { transitions } = world.change(planForSettings(setting));
+      for (const [id, said] of Object.entries(words)) assert.equal(transitions[id]?.label, said);
       assert.equal(
-        Object.keys(moves).filter((id) => id.endsWith("dc1") || id.endsWith("dc1-1")).length,
+        Object.keys(transitions).filter((id) => id.endsWith("dc1") || id.endsWith("dc1-1")).length,
         Object.keys(words).length,
       );
-      for (const each of [setting, BUILT, setting]) {
+      for (const each of [setting, INITIAL_SETTINGS, setting]) {
         assert.equal(world.up(each), steps);
-        world.settledOn(each);
+        world.assertConvergedOn(each);
         assert.equal(world.up(each), 0);
       }
     });
   }
 
   test("the read port may become the write port, but the write port cannot become the read port in one run", () => {
-    const world = new World(planned({ ...BUILT, readPort: 3316 }));
-    assert.equal(world.up({ ...BUILT, databasePort: 3316, readPort: 3306 }), undefined);
-    converges(world, { ...BUILT, databasePort: 3316 }, "without readers");
-    converges(world, { ...BUILT, databasePort: 3316, readPort: 3306 }, "in two runs");
+    const world = new SimulatedCluster(planForSettings({ ...INITIAL_SETTINGS, readPort: 3316 }));
+    assert.equal(world.up({ ...INITIAL_SETTINGS, databasePort: 3316, readPort: 3306 }), undefined);
+    assertConverges(world, { ...INITIAL_SETTINGS, databasePort: 3316 }, "without readers");
+    assertConverges(world, { ...INITIAL_SETTINGS, databasePort: 3316, readPort: 3306 }, "in two runs");
   });
 
-  everywhere("changing several shared settings at once", all, {
+  testInterruptionAtEveryStep("changing several shared settings at once", all, {
     onwards: all,
-    back: BUILT,
+    back: INITIAL_SETTINGS,
     elsewhere: { ...all, databasePort: 3308, readPort: 3317, routerIds: { ipv4: 71, ipv6: 62, internal: 73 } },
   });
-  everywhere("changing both external networks", networks, {
+  testInterruptionAtEveryStep("changing both external networks", networks, {
     onwards: networks,
-    back: BUILT,
+    back: INITIAL_SETTINGS,
     elsewhere: { ...networks, network6: "2001:db8:47" },
     "elsewhere with new router IDs": { ...networks, ...ids, network4: "203.0.113.0", network6: "2001:db8:47" },
   });
-  const given: Setting = { ...BUILT, given: 20 };
-  everywhere("changing load balancer addresses in both networks", given, {
-    back: BUILT,
+  const given: RolloutSettings = { ...INITIAL_SETTINGS, given: 20 };
+  testInterruptionAtEveryStep("changing load balancer addresses in both networks", given, {
+    back: INITIAL_SETTINGS,
     elsewhere: { ...given, given: 30, network6: "2001:db8:46" },
   });
 });
 
 describe("upgrading the server scripts", () => {
-  const newer: Setting = { ...BUILT, release: 2 };
+  const newer: RolloutSettings = { ...INITIAL_SETTINGS, release: 2 };
 
   test("each server gets the scripts once, before its configuration files", () => {
-    const world = new World(planned(BUILT));
-    for (const each of [newer, BUILT]) {
+    const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
+    for (const each of [newer, INITIAL_SETTINGS]) {
       assert.equal(world.up(each), 3 + 3 + 3);
-      world.settledOn(each);
+      world.assertConvergedOn(each);
       assert.equal(world.up(each), 0);
     }
   });
 
-  everywhere("an upgrade", newer, { onwards: newer, back: BUILT });
-  everywhere("an upgrade with a port change", { ...onPort(9000), release: 2 }, { back: BUILT });
+  testInterruptionAtEveryStep("an upgrade", newer, { onwards: newer, back: INITIAL_SETTINGS });
+  testInterruptionAtEveryStep(
+    "an upgrade with a port change",
+    { ...onPort(9000), release: 2 },
+    { back: INITIAL_SETTINGS },
+  );
 });
 
 /** Interrupts the change at every step, and tests that a following run converges on each of the next settings. */
-function everywhere(what: string, to: Setting, ways: Record<string, Setting>): void {
+function testInterruptionAtEveryStep(what: string, to: RolloutSettings, ways: Record<string, RolloutSettings>): void {
   for (const [way, next] of Object.entries(ways)) {
     test(`${what}: after an interruption at any step, the next run converges without downtime (direction: ${way})`, () => {
       for (const cut of [undefined, "late", "early"] as const) {
-        const whole = new World(planned(BUILT)).up(to)!;
+        const whole = new SimulatedCluster(planForSettings(INITIAL_SETTINGS)).up(to)!;
         for (let steps = 1; steps <= whole; steps++) {
-          const world = new World(planned(BUILT));
+          const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
           world.up(to, { steps, ...(cut && { cut }) });
-          converges(world, next, `${cut ?? "ended"} in step ${steps}`);
+          assertConverges(world, next, `${cut ?? "ended"} in step ${steps}`);
         }
       }
     });
@@ -241,24 +254,24 @@ test("the cluster converges after any sequence of interrupted runs and stack fil
     given: fc.constantFrom(undefined, 20, 30),
     release: fc.constantFrom(1, 2, 3),
   });
-  const cut = fc.constantFrom<Cut | undefined>(undefined, "late", "early");
+  const cut = fc.constantFrom<InterruptionTiming | undefined>(undefined, "late", "early");
   const ended = fc.record({ setting, steps: fc.integer({ min: 1, max: 33 }), cut });
   fc.assert(
     fc.property(fc.array(ended, { minLength: 1, maxLength: 4 }), setting, (runs, last) => {
-      const world = new World(planned(BUILT));
-      let before = BUILT;
+      const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
+      let before = INITIAL_SETTINGS;
       for (const { setting: next, steps, cut } of runs)
         if (world.up(next, { steps, ...(cut && { cut }) }) !== undefined) before = next;
       // If the run is refused, follow the error's advice: first finish the interrupted run with its stack file.
-      if (world.up(last) === undefined) converges(world, before, "with the previous stack file");
-      converges(world, last, "final run");
+      if (world.up(last) === undefined) assertConverges(world, before, "with the previous stack file");
+      assertConverges(world, last, "final run");
     }),
-    { numRuns: draws(20) },
+    { numRuns: scaledRunCount(20) },
   );
 });
 
-function converges(world: World, setting: Setting, when: string): void {
+function assertConverges(world: SimulatedCluster, setting: RolloutSettings, when: string): void {
   assert.notEqual(world.up(setting), undefined, `${when}: the run must not be refused`);
-  world.settledOn(setting);
+  world.assertConvergedOn(setting);
   assert.equal(world.up(setting), 0, `${when}: a repeated run must change nothing`);
 }

@@ -10,15 +10,15 @@ import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
 import { type Plan, createPlan } from "../../../../core/plan/plan";
 import { withReleases } from "../../../../core/tiers/app/release";
-import { draws, fc } from "../../../support/randomCases";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { scaledRunCount, fc } from "../../../support/randomCases";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const APPS = ["app-dc3-1", "app-dc2-1", "app-dc1-1"];
 
-function told(release: string | undefined, changes: Raw = {}): Plan {
+function planWithRelease(release: string | undefined, changes: RawStack = {}): Plan {
   const planned = createPlan(specOf(dualStack(changes)));
   return release === undefined
     ? planned
@@ -26,33 +26,40 @@ function told(release: string | undefined, changes: Raw = {}): Plan {
 }
 
 test("a release counts as uploaded only for the same release and the same server instance", () => {
-  const standing = parseDeployedState(stateOf(told("one")));
-  assert.deepEqual(computeChange(told("one"), standing).supplied, APPS);
-  assert.deepEqual(computeChange(told("two"), standing).supplied, []);
-  assert.deepEqual(computeChange(told(undefined), standing).supplied, []);
-  const grown = told("one", { appServers: { app: { perDatacenter: 2 } } });
-  assert.deepEqual(computeChange(grown, standing).supplied, APPS);
+  const standing = parseDeployedState(stateOf(planWithRelease("one")));
+  assert.deepEqual(computeChange(planWithRelease("one"), standing).serversWithRelease, APPS);
+  assert.deepEqual(computeChange(planWithRelease("two"), standing).serversWithRelease, []);
+  assert.deepEqual(computeChange(planWithRelease(undefined), standing).serversWithRelease, []);
+  const grown = planWithRelease("one", { appServers: { app: { perDatacenter: 2 } } });
+  assert.deepEqual(computeChange(grown, standing).serversWithRelease, APPS);
 
   const repaired = { ...NO_INTENT, mayRepair: ["dev-app-dc2-1"] };
-  assert.deepEqual(computeChange(told("one"), standing, repaired).supplied, ["app-dc3-1", "app-dc1-1"]);
+  assert.deepEqual(computeChange(planWithRelease("one"), standing, repaired).serversWithRelease, [
+    "app-dc3-1",
+    "app-dc1-1",
+  ]);
   const replaced = { ...NO_INTENT, mayReplace: ["app-dc3-1"] };
-  const newer = told("one", { image: "debian-13" });
-  assert.deepEqual(computeChange(newer, standing, replaced).supplied, ["app-dc2-1", "app-dc1-1"]);
+  const newer = planWithRelease("one", { image: "debian-13" });
+  assert.deepEqual(computeChange(newer, standing, replaced).serversWithRelease, ["app-dc2-1", "app-dc1-1"]);
 });
 
 test("a failed release upload is retried", () => {
   const cut = (all: StateResource[]): StateResource[] =>
     all.map((each) => (each.urn.endsWith("::app-dc1-1-release") ? { ...each, initErrors: ["no room"] } : each));
-  assert.deepEqual(computeChange(told("one"), parseDeployedState(cut(stateOf(told("one"))))).supplied, [
-    "app-dc3-1",
-    "app-dc2-1",
-  ]);
+  assert.deepEqual(
+    computeChange(planWithRelease("one"), parseDeployedState(cut(stateOf(planWithRelease("one"))))).serversWithRelease,
+    ["app-dc3-1", "app-dc2-1"],
+  );
 });
 
 test("the summary describes a release change", () => {
   const lines = (before: string | undefined, now: string | undefined): string[] => {
-    const standing = parseDeployedState(stateOf(told(before)));
-    return summarizeDiff(computeChange(told(now), standing), standing, renderBundles(told(now), SAMPLES));
+    const standing = parseDeployedState(stateOf(planWithRelease(before)));
+    return summarizeDiff(
+      computeChange(planWithRelease(now), standing),
+      standing,
+      renderBundles(planWithRelease(now), SAMPLES),
+    );
   };
   const runs = "app-dc1-1: release changed; it drains before switching to the new release";
   assert.equal(lines("one", "two")[0], `dc1  ${runs}`);
@@ -66,8 +73,8 @@ test("exactly one server runs the migration, before any other server of its grou
   const sizes = fc.record({ dc1: size, dc2: size, dc3: size });
   /** Each step has the group sizes, and whether the previous migration server is missing from the state. */
   const steps = fc.array(fc.tuple(sizes, fc.boolean()), { minLength: 2, maxLength: 4 });
-  const of = (perDatacenter: Raw): Plan =>
-    told("one", {
+  const of = (perDatacenter: RawStack): Plan =>
+    planWithRelease("one", {
       appServers: {
         app: { perDatacenter, release: "shop", migrate: "bin/migrate" },
         api: { release: "api", migrate: "true" },
@@ -108,13 +115,13 @@ test("exactly one server runs the migration, before any other server of its grou
         state = stateOf(now);
       }
     }),
-    { numRuns: draws(20), includeErrorInReport: true },
+    { numRuns: scaledRunCount(20), includeErrorInReport: true },
   );
 });
 
 test("changing keepReleases updates every server of the group, and stops none", () => {
-  const standing = parseDeployedState(stateOf(told("one")));
-  const now = told("one", { appServers: { app: { keepReleases: 9 } } });
+  const standing = parseDeployedState(stateOf(planWithRelease("one")));
+  const now = planWithRelease("one", { appServers: { app: { keepReleases: 9 } } });
   const bundles = renderBundles(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
   const [first] = summarizeDiff(computeChange(now, standing, NO_INTENT), standing, bundles);

@@ -5,22 +5,22 @@ import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { fc } from "../../../support/randomCases";
-import { ALL, ids, look, moved } from "../../../support/replacements";
-import { dualStack, type Raw } from "../../../support/specs";
+import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements";
+import { dualStack, type RawStack } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 
-const NEWER = "debian-12-next";
+const NEWER_IMAGE = "debian-12-next";
 
 /** Cloud facts in which Glance has a newer build of `debian-12` than the servers were created from. */
-const REBUILT: CloudFacts = { images: { "debian-12": "id-of-a-newer-build" }, zones: {} };
+const CLOUD_WITH_NEWER_BUILD: CloudFacts = { images: { "debian-12": "id-of-a-newer-build" }, zones: {} };
 
 describe("changing the image", () => {
   test("recreates only the servers listed in mayReplace", () => {
     fc.assert(
-      fc.property(fc.subarray(ALL), fc.constantFrom("debian-12", NEWER), (named, image) => {
-        const { change, problems } = look(dualStack({ image, mayReplace: named }));
-        assert.deepEqual(ids(change).sort(), image === NEWER ? [...named].sort() : []);
-        assert.deepEqual(Object.keys(change.farewells).sort(), ids(change).sort());
+      fc.property(fc.subarray(ALL_SERVER_IDS), fc.constantFrom("debian-12", NEWER_IMAGE), (named, image) => {
+        const { change, problems } = diffAgainstDefault(dualStack({ image, mayReplace: named }));
+        assert.deepEqual(replacedServerIds(change).sort(), image === NEWER_IMAGE ? [...named].sort() : []);
+        assert.deepEqual(Object.keys(change.decommissionReasons).sort(), replacedServerIds(change).sort());
         assert.deepEqual(problems, []);
       }),
     );
@@ -28,46 +28,56 @@ describe("changing the image", () => {
 
   test("a new image with the same name is detected by its Glance ID", () => {
     const now = dualStack({ mayReplace: ["db-dc2"] });
-    assert.deepEqual(ids(look(now, REBUILT).change), ["db-dc2"]);
-    assert.deepEqual(ids(look(now, { images: { "debian-12": "id-of-debian-12" }, zones: {} }).change), []);
-    assert.deepEqual(ids(look(dualStack(), REBUILT).change), []);
+    assert.deepEqual(replacedServerIds(diffAgainstDefault(now, CLOUD_WITH_NEWER_BUILD).change), ["db-dc2"]);
+    assert.deepEqual(
+      replacedServerIds(diffAgainstDefault(now, { images: { "debian-12": "id-of-debian-12" }, zones: {} }).change),
+      [],
+    );
+    assert.deepEqual(replacedServerIds(diffAgainstDefault(dualStack(), CLOUD_WITH_NEWER_BUILD).change), []);
   });
 
   test("the image can be changed for a single role", () => {
     const named = ["lb-dc1", "db-dc1", "app-dc1-1"];
-    const only = (now: Raw): string[] => ids(look(dualStack({ ...now, mayReplace: named })).change);
-    assert.deepEqual(only({ loadBalancers: { image: NEWER } }), ["lb-dc1"]);
-    assert.deepEqual(only({ database: { image: NEWER } }), ["db-dc1"]);
-    assert.deepEqual(only({ appServers: { app: { image: NEWER } } }), ["app-dc1-1"]);
-    assert.deepEqual(only({ image: NEWER, database: { image: "debian-12" } }), ["lb-dc1", "app-dc1-1"]);
+    const only = (now: RawStack): string[] =>
+      replacedServerIds(diffAgainstDefault(dualStack({ ...now, mayReplace: named })).change);
+    assert.deepEqual(only({ loadBalancers: { image: NEWER_IMAGE } }), ["lb-dc1"]);
+    assert.deepEqual(only({ database: { image: NEWER_IMAGE } }), ["db-dc1"]);
+    assert.deepEqual(only({ appServers: { app: { image: NEWER_IMAGE } } }), ["app-dc1-1"]);
+    assert.deepEqual(only({ image: NEWER_IMAGE, database: { image: "debian-12" } }), ["lb-dc1", "app-dc1-1"]);
   });
 
   test("a recreated server gets its new flavor without being resized first", () => {
-    const { change } = look(
-      dualStack({ image: NEWER, mayReplace: ["lb-dc1"], loadBalancers: { flavor: "m1.medium" } }),
+    const { change } = diffAgainstDefault(
+      dualStack({ image: NEWER_IMAGE, mayReplace: ["lb-dc1"], loadBalancers: { flavor: "m1.medium" } }),
     );
-    assert.deepEqual(ids(change), ["lb-dc1"]);
+    assert.deepEqual(replacedServerIds(change), ["lb-dc1"]);
     assert.deepEqual(
       change.resized.map(({ planned }) => planned.id),
       ["lb-dc3", "lb-dc2"],
     );
-    assert.equal(change.farewells["lb-dc1"], `image debian-12 (id-of-de) to ${NEWER}`);
+    assert.equal(change.decommissionReasons["lb-dc1"], `image debian-12 (id-of-de) to ${NEWER_IMAGE}`);
   });
 
   test("is refused if the decommission script is not installed, or a datacenter is removed in the same run", () => {
     const old = (all: StateResource[]): StateResource[] => all.filter(({ urn }) => !urn.endsWith("-scripts"));
-    const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), NO_CLOUD_FACTS, old);
+    const { problems } = diffAgainstDefault(
+      dualStack({ image: NEWER_IMAGE, mayReplace: ["lb-dc1"] }),
+      NO_CLOUD_FACTS,
+      old,
+    );
     assert.deepEqual(
-      problems.map(({ path, mend }) => [path, mend]),
+      problems.map(({ path, hint }) => [path, hint]),
       [["mayReplace", "first run `pulumi up` without this change, then make the change"]],
     );
     const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
-    const both = look(dualStack({ ...two, mayReplace: ["lb-dc1"], image: NEWER })).problems;
+    const both = diffAgainstDefault(dualStack({ ...two, mayReplace: ["lb-dc1"], image: NEWER_IMAGE })).problems;
     assert.ok(both.some(({ path, cause }) => path === "mayReplace" && /removes a datacenter/.test(cause)));
   });
 
   test("is refused in the same run as an application port change", () => {
-    const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"], appServers: { app: { port: 8081 } } }));
+    const { problems } = diffAgainstDefault(
+      dualStack({ image: NEWER_IMAGE, mayReplace: ["lb-dc1"], appServers: { app: { port: 8081 } } }),
+    );
     assert.deepEqual(
       problems.map(({ path, cause }) => [path, cause]),
       [
@@ -80,14 +90,16 @@ describe("changing the image", () => {
   });
 
   test("the summary lists the recreated servers with the reason, and the servers that keep the old image", () => {
-    const { change, standing, planned } = look(dualStack({ image: NEWER, mayReplace: ["db-dc2", "app-dc1-1"] }));
+    const { change, standing, planned } = diffAgainstDefault(
+      dualStack({ image: NEWER_IMAGE, mayReplace: ["db-dc2", "app-dc1-1"] }),
+    );
     assert.deepEqual(summarizeDiff(change, standing, renderBundles(planned, SAMPLES)), [
-      `dc1  app-dc1-1: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER}; it drains first, and afterwards runs its group's current release; one server at a time`,
-      `dc2  db-dc2: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER}; it waits until the other nodes are synced, and afterwards copies all data from one of them; one server at a time`,
+      `dc1  app-dc1-1: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER_IMAGE}; it drains first, and afterwards runs its group's current release; one server at a time`,
+      `dc2  db-dc2: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER_IMAGE}; it waits until the other nodes are synced, and afterwards copies all data from one of them; one server at a time`,
       "image: lb-dc3, lb-dc2, lb-dc1, db-dc3, db-dc1, app-dc3-1, app-dc2-1 do not run the configured image; to recreate them with that image, add them to `mayReplace`",
       "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);
-    const kept = look(dualStack({ database: { image: NEWER } }));
+    const kept = diffAgainstDefault(dualStack({ database: { image: NEWER_IMAGE } }));
     assert.deepEqual(summarizeDiff(kept.change, kept.standing, renderBundles(kept.planned, SAMPLES)), [
       "image: db-dc3, db-dc2, db-dc1 do not run the configured image; to recreate them with that image, add them to `mayReplace`",
     ]);
@@ -101,20 +113,20 @@ describe("while a server is missing or its setup is unfinished", () => {
       all.filter(({ urn }) => !patterns.some((each) => each.test(urn)));
   const lost = (id: string) => without(new RegExp(`Instance::${id}$`), new RegExp(`Command::${id}-`));
   const unfinished = (id: string) => without(new RegExp(`Command::${id}-config$`));
-  const now = (more: Raw = {}): Raw => dualStack({ image: NEWER, mayReplace: ALL, ...more });
+  const now = (more: RawStack = {}): RawStack => dualStack({ image: NEWER_IMAGE, mayReplace: ALL_SERVER_IDS, ...more });
 
   test("no other server is recreated or resized", () => {
     fc.assert(
-      fc.property(fc.constantFrom(...ALL), fc.boolean(), (id, gone) => {
-        const { change } = look(
+      fc.property(fc.constantFrom(...ALL_SERVER_IDS), fc.boolean(), (id, gone) => {
+        const { change } = diffAgainstDefault(
           now({ database: { flavor: "m1.medium" } }),
           NO_CLOUD_FACTS,
           gone ? lost(id) : unfinished(id),
         );
-        assert.deepEqual([ids(change), change.resized, change.farewells], [[], [], {}]);
+        assert.deepEqual([replacedServerIds(change), change.resized, change.decommissionReasons], [[], [], {}]);
         assert.deepEqual(
-          change.waiting.map(({ planned }) => planned.id).sort(),
-          ALL.filter((each) => each !== id).sort(),
+          change.postponed.map(({ planned }) => planned.id).sort(),
+          ALL_SERVER_IDS.filter((each) => each !== id).sort(),
         );
         assert.deepEqual(change.leftoverMayReplace, []);
       }),
@@ -122,31 +134,33 @@ describe("while a server is missing or its setup is unfinished", () => {
   });
 
   test("adding a new server does not postpone replacements", () => {
-    const { change } = look(
+    const { change } = diffAgainstDefault(
       dualStack({
-        image: NEWER,
+        image: NEWER_IMAGE,
         mayReplace: ["lb-dc1"],
         appServers: { app: { perDatacenter: { dc1: 2, dc2: 1, dc3: 1 } } },
       }),
     );
-    assert.deepEqual(ids(change), ["lb-dc1"]);
-    assert.deepEqual(change.waiting, []);
+    assert.deepEqual(replacedServerIds(change), ["lb-dc1"]);
+    assert.deepEqual(change.postponed, []);
   });
 
   test("the summary shows the postponed changes and what happens to the unfinished server", () => {
-    const told = (raw: Raw, state: (all: StateResource[]) => StateResource[]): string[] => {
-      const { change, standing, planned } = look(raw, NO_CLOUD_FACTS, state);
+    const told = (raw: RawStack, state: (all: StateResource[]) => StateResource[]): string[] => {
+      const { change, standing, planned } = diffAgainstDefault(raw, NO_CLOUD_FACTS, state);
       return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
     };
-    const lines = told(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), unfinished("lb-dc3"));
+    const lines = told(dualStack({ image: NEWER_IMAGE, mayReplace: ["lb-dc1"] }), unfinished("lb-dc3"));
     assert.ok(
       lines.includes(
-        `dc1  lb-dc1: change postponed (image debian-12 (id-of-de) to ${NEWER}) until lb-dc3 can serve traffic; then run \`pulumi up\` again`,
+        `dc1  lb-dc1: change postponed (image debian-12 (id-of-de) to ${NEWER_IMAGE}) until lb-dc3 can serve traffic; then run \`pulumi up\` again`,
       ),
       lines.join("\n"),
     );
     assert.ok(
-      lines.includes(`dc3  lb-dc3: recreated, image debian-12 (id-of-de) to ${NEWER}; it has not served traffic yet`),
+      lines.includes(
+        `dc3  lb-dc3: recreated, image debian-12 (id-of-de) to ${NEWER_IMAGE}; it has not served traffic yet`,
+      ),
     );
     assert.ok(
       told(dualStack(), unfinished("lb-dc3")).includes(
@@ -156,25 +170,25 @@ describe("while a server is missing or its setup is unfinished", () => {
   });
 
   test("an unfinished server is recreated for a new image or zone, but not for a newer build of the same image", () => {
-    const remade = (raw: Raw, cloud: CloudFacts = NO_CLOUD_FACTS): string[] =>
-      look(raw, cloud, unfinished("db-dc3")).change.recreatedUnfinished.map(({ planned }) => planned.id);
-    assert.deepEqual(remade(dualStack({ image: NEWER })), ["db-dc3"]);
-    assert.deepEqual(remade(moved({ dc3: "dc4" }, [])), ["db-dc3"]);
-    assert.deepEqual(remade(dualStack(), REBUILT), []);
+    const remade = (raw: RawStack, cloud: CloudFacts = NO_CLOUD_FACTS): string[] =>
+      diffAgainstDefault(raw, cloud, unfinished("db-dc3")).change.recreatedUnfinished.map(({ planned }) => planned.id);
+    assert.deepEqual(remade(dualStack({ image: NEWER_IMAGE })), ["db-dc3"]);
+    assert.deepEqual(remade(stackWithZones({ dc3: "dc4" }, [])), ["db-dc3"]);
+    assert.deepEqual(remade(dualStack(), CLOUD_WITH_NEWER_BUILD), []);
     assert.deepEqual(remade(dualStack()), []);
-    const renamed = { images: { [NEWER]: "id-of-debian-12" }, zones: {} };
-    assert.deepEqual(remade(dualStack({ image: NEWER }), renamed), [], "the same image under another name");
+    const renamed = { images: { [NEWER_IMAGE]: "id-of-debian-12" }, zones: {} };
+    assert.deepEqual(remade(dualStack({ image: NEWER_IMAGE }), renamed), [], "the same image under another name");
   });
 });
 
 test("the summary advises removing mayReplace entries that are no longer needed", () => {
-  const told = (now: Raw): string[] => {
-    const { change, standing, planned } = look(now);
+  const told = (now: RawStack): string[] => {
+    const { change, standing, planned } = diffAgainstDefault(now);
     return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
   };
   assert.deepEqual(told(dualStack({ mayReplace: ["lb-dc1", "lb-dc2"] })), [
     "mayReplace: lb-dc2, lb-dc1 already match the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild",
   ]);
-  const half = told(dualStack({ loadBalancers: { image: NEWER }, mayReplace: ["lb-dc1", "db-dc1"] }));
+  const half = told(dualStack({ loadBalancers: { image: NEWER_IMAGE }, mayReplace: ["lb-dc1", "db-dc1"] }));
   assert.ok(half.some((line) => line.startsWith("mayReplace: db-dc1 already matches the stack file;")));
 });

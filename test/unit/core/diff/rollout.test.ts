@@ -9,16 +9,16 @@ import type * as pulumi from "@pulumi/pulumi";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, existing, specOf } from "../../../support/specs";
+import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf, stateOfHosts } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-const BUILT = createPlan(specOf(dualStack()));
-const CHANGED = createPlan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));
-const HOSTS = createPlan(specOf(existing()));
+const DEPLOYED_PLAN = createPlan(specOf(dualStack()));
+const CHANGED_PLAN = createPlan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));
+const HOSTS = createPlan(specOf(stackOnExistingHosts()));
 
-function noted(begun: RolloutRecord, ended: number): StateResource[] {
+function rolloutResources(begun: RolloutRecord, ended: number): StateResource[] {
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
@@ -26,34 +26,37 @@ function noted(begun: RolloutRecord, ended: number): StateResource[] {
   }));
 }
 
-const NOTHING: RolloutRecord = { number: 7, left: {}, steps: [], made: [] };
+const EMPTY_ROLLOUT: RolloutRecord = { number: 7, left: {}, steps: [], made: [] };
 
 describe("an interrupted run", () => {
   for (const [who, planned, state] of [
-    ["OpenStack servers", BUILT, stateOf(BUILT)],
+    ["OpenStack servers", DEPLOYED_PLAN, stateOf(DEPLOYED_PLAN)],
     ["existing hosts", HOSTS, stateOfHosts(HOSTS)],
   ] as const) {
     test(`causes exactly one extra push to all ${who}`, () => {
       const ids = Object.keys(renderBundles(planned, SAMPLES));
-      const cut = parseDeployedState([...state, ...noted(NOTHING, 6)]);
+      const cut = parseDeployedState([...state, ...rolloutResources(EMPTY_ROLLOUT, 6)]);
       const change = computeChange(planned, cut);
-      const { adoption, ...others } = change.othersAfter;
-      for (const after of [change.after, ...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
+      const { adoption, ...others } = change.preliminaryPushTriggers;
+      for (const after of [change.pushTriggers, ...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
         assert.deepEqual(after, Object.fromEntries(ids.map((id) => [id, "rollout 7 was cut"])));
       assert.match(
         summarizeDiff(change, cut, renderBundles(planned, SAMPLES)).join("\n"),
         /^rollout 7 was interrupted: scripts and files are pushed to every server/,
       );
 
-      const mended = state.map((each) => {
+      const repaired = state.map((each) => {
         const create = each.urn.endsWith("-scripts")
           ? "sh # after: rollout 7 was cut # as debian"
           : "push # after: rollout 7 was cut";
         return each.type.startsWith("command:") ? { ...each, inputs: { ...each.inputs, create } } : each;
       });
-      const through = parseDeployedState([...mended, ...noted({ ...NOTHING, number: 8 }, 8)]);
+      const through = parseDeployedState([...repaired, ...rolloutResources({ ...EMPTY_ROLLOUT, number: 8 }, 8)]);
       const next = computeChange(planned, through);
-      assert.deepEqual([next.after, next.othersAfter], [change.after, change.othersAfter]);
+      assert.deepEqual(
+        [next.pushTriggers, next.preliminaryPushTriggers],
+        [change.pushTriggers, change.preliminaryPushTriggers],
+      );
       assert.deepEqual(
         summarizeDiff(next, through, renderBundles(planned, SAMPLES)).filter((line) => line.includes("rollout")),
         [],
@@ -62,20 +65,20 @@ describe("an interrupted run", () => {
   }
 
   test("causes the scripts to be pushed again to a server whose setup is unfinished", () => {
-    const state = stateOf(BUILT).filter(({ urn }) => !urn.endsWith("::app-dc1-1-config"));
-    const change = computeChange(BUILT, parseDeployedState([...state, ...noted(NOTHING, 6)]));
+    const state = stateOf(DEPLOYED_PLAN).filter(({ urn }) => !urn.endsWith("::app-dc1-1-config"));
+    const change = computeChange(DEPLOYED_PLAN, parseDeployedState([...state, ...rolloutResources(EMPTY_ROLLOUT, 6)]));
     assert.deepEqual(
       change.unfinished.map(({ planned: { id } }) => id),
       ["app-dc1-1"],
     );
-    assert.equal(change.othersAfter.scripts["app-dc1-1"], "rollout 7 was cut");
-    assert.equal(change.after["app-dc1-1"], undefined);
+    assert.equal(change.preliminaryPushTriggers.scripts["app-dc1-1"], "rollout 7 was cut");
+    assert.equal(change.pushTriggers["app-dc1-1"], undefined);
   });
 
   test("adds a caveat to the customer impact of an otherwise harmless change", () => {
     const now = createPlan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
     const told = (ended: number): string => {
-      const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, ended)]);
+      const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, ended)]);
       return summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES)).at(-1)!;
     };
     assert.equal(told(7), "customers: no impact");
@@ -83,27 +86,29 @@ describe("an interrupted run", () => {
   });
 
   test("changes the push trigger, so that Pulumi runs the push again", () => {
-    assert.equal(computePushTrigger("leaves", ["leaves"], true, { number: 7, ended: true }), "leaves; again");
-    assert.equal(computePushTrigger("leaves", ["leaves"], false, { number: 7, ended: true }), "leaves");
+    assert.equal(computePushTrigger("leaves", ["leaves"], true, { number: 7, isComplete: true }), "leaves; again");
+    assert.equal(computePushTrigger("leaves", ["leaves"], false, { number: 7, isComplete: true }), "leaves");
     assert.equal(
-      computePushTrigger("leaves", ["leaves"], false, { number: 7, ended: false }),
+      computePushTrigger("leaves", ["leaves"], false, { number: 7, isComplete: false }),
       "leaves; rollout 7 was cut",
     );
   });
 
   test("may have applied the step in progress, but no step that depends on it", () => {
-    const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, 7)]);
-    assert.deepEqual(standing.rollout, { number: 7, ended: true, brings: {} });
-    const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
+    const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, 7)]);
+    assert.deepEqual(standing.rollout, { number: 7, isComplete: true, possibleBundles: {} });
+    const begun = createRolloutRecord(CHANGED_PLAN, computeChange(CHANGED_PLAN, standing), standing, SAMPLES);
     assert.equal(begun.number, 8);
     const first = begun.steps[0]!;
-    const { rollout } = parseDeployedState([...stateOf(BUILT), ...noted(begun, 7)]);
-    assert.deepEqual(rollout, { number: 8, ended: false, brings: { [first.id]: [first.text] } });
-    assert.deepEqual(first.between, computeChange(CHANGED, standing).moves[first.id]!.words);
+    const { rollout } = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(begun, 7)]);
+    assert.deepEqual(rollout, { number: 8, isComplete: false, possibleBundles: { [first.id]: [first.text] } });
+    assert.deepEqual(first.between, computeChange(CHANGED_PLAN, standing).transitions[first.id]!.label);
   });
 
   test("a compact rollout record stores only differences, and parses to the same result", () => {
-    const [before, after] = [BUILT, CHANGED].map((planned) => Object.values(renderBundles(planned, SAMPLES)));
+    const [before, after] = [DEPLOYED_PLAN, CHANGED_PLAN].map((planned) =>
+      Object.values(renderBundles(planned, SAMPLES)),
+    );
     for (const old of before!) {
       for (const text of after!) {
         const changes = diffBundles(old, text);
@@ -115,44 +120,45 @@ describe("an interrupted run", () => {
         );
       }
     }
-    const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, 7)]);
-    const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
+    const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, 7)]);
+    const begun = createRolloutRecord(CHANGED_PLAN, computeChange(CHANGED_PLAN, standing), standing, SAMPLES);
     const short = compactRolloutRecord(begun, standing);
     assert.ok(JSON.stringify(short).length < JSON.stringify(begun).length / 3);
-    for (const state of [stateOf(BUILT), stateOf(CHANGED)]) {
-      const read = (rollout: RolloutRecord): unknown => parseDeployedState([...state, ...noted(rollout, 7)]).rollout;
+    for (const state of [stateOf(DEPLOYED_PLAN), stateOf(CHANGED_PLAN)]) {
+      const read = (rollout: RolloutRecord): unknown =>
+        parseDeployedState([...state, ...rolloutResources(rollout, 7)]).rollout;
       assert.deepEqual(read(short), read(begun));
     }
   });
 
   test("the last pushes of an interrupted revert count as uncertain, even if their files match the state", () => {
-    const built = stateOf(BUILT);
-    const move = computeChange(CHANGED, parseDeployedState(built)).moves["app-dc1-1"]!;
+    const built = stateOf(DEPLOYED_PLAN);
+    const move = computeChange(CHANGED_PLAN, parseDeployedState(built)).transitions["app-dc1-1"]!;
     const between = built
       .filter(({ urn }) => urn.endsWith("::app-dc1-1-config"))
       .map((each) => ({
         ...each,
         urn: each.urn.replace("-config", "-between"),
-        inputs: { create: `push # ${move.words}`, stdin: "between" },
+        inputs: { create: `push # ${move.label}`, stdin: "between" },
       }));
-    const half = parseDeployedState([...built, ...between, ...noted(NOTHING, 6)]);
-    const change = computeChange(BUILT, half);
-    const { steps, ...begun } = createRolloutRecord(BUILT, change, half, SAMPLES);
+    const half = parseDeployedState([...built, ...between, ...rolloutResources(EMPTY_ROLLOUT, 6)]);
+    const change = computeChange(DEPLOYED_PLAN, half);
+    const { steps, ...begun } = createRolloutRecord(DEPLOYED_PLAN, change, half, SAMPLES);
     const last = steps.filter(({ id, between: words }) => id === "app-dc1-1" && words === undefined);
-    const [text] = [renderBundles(BUILT, SAMPLES)["app-dc1-1"]!];
+    const [text] = [renderBundles(DEPLOYED_PLAN, SAMPLES)["app-dc1-1"]!];
     assert.deepEqual(
       last.map((step) => [step.text, step.after]),
-      [[text, change.after["app-dc1-1"]]],
+      [[text, change.pushTriggers["app-dc1-1"]]],
     );
-    const cut = parseDeployedState([...built, ...between, ...noted({ ...begun, steps: last }, 7)]);
-    assert.deepEqual(cut.rollout.brings["app-dc1-1"], [text]);
+    const cut = parseDeployedState([...built, ...between, ...rolloutResources({ ...begun, steps: last }, 7)]);
+    assert.deepEqual(cut.rollout.possibleBundles["app-dc1-1"], [text]);
   });
 
   test("the rollout record lists servers in the order in which they are updated", () => {
     for (const away of ["dc1", "dc2", "dc3", "lost"]) {
       const lost = (urn: string): boolean => urn.endsWith("::lb-dc3") || urn.includes("::lb-dc3-");
       const state = [
-        ...stateOf(BUILT).filter(({ urn }) => away !== "lost" || !lost(urn)),
+        ...stateOf(DEPLOYED_PLAN).filter(({ urn }) => away !== "lost" || !lost(urn)),
         ...(away === "lost" ? [] : ["lb", "db"]).map((kind) => ({
           urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${kind}-${away}-farewell`,
           type: "command:remote:Command",
@@ -183,53 +189,59 @@ describe("an interrupted run", () => {
   });
 
   test("uncertain pushes are cleared once a run finishes", () => {
-    const standing = parseDeployedState([...stateOf(BUILT), ...noted({ ...NOTHING, left: { "lb-dc1": ["one"] } }, 7)]);
-    assert.deepEqual(createRolloutRecord(BUILT, computeChange(BUILT, standing), standing, SAMPLES).left, {});
+    const standing = parseDeployedState([
+      ...stateOf(DEPLOYED_PLAN),
+      ...rolloutResources({ ...EMPTY_ROLLOUT, left: { "lb-dc1": ["one"] } }, 7),
+    ]);
+    assert.deepEqual(
+      createRolloutRecord(DEPLOYED_PLAN, computeChange(DEPLOYED_PLAN, standing), standing, SAMPLES).left,
+      {},
+    );
   });
 
   test("repeated interruptions at the same step record no duplicates", () => {
-    let state = [...stateOf(BUILT), ...noted(NOTHING, 7)];
+    let state = [...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, 7)];
     const sizes = [1, 2, 3].map(() => {
       const standing = parseDeployedState(state);
-      const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
-      state = [...stateOf(BUILT), ...noted(begun, 7)];
-      return Object.values(parseDeployedState(state).rollout.brings).flat().length;
+      const begun = createRolloutRecord(CHANGED_PLAN, computeChange(CHANGED_PLAN, standing), standing, SAMPLES);
+      state = [...stateOf(DEPLOYED_PLAN), ...rolloutResources(begun, 7)];
+      return Object.values(parseDeployedState(state).rollout.possibleBundles).flat().length;
     });
     assert.deepEqual(sizes, [1, 1, 1]);
   });
 
   test("uncertain pushes from earlier runs are kept, except for servers updated since", () => {
     const left = { "lb-dc1": ["one"], "lb-dc2": ["two"], "db-dc1": ["three"] };
-    const bundles = renderBundles(BUILT, SAMPLES);
+    const bundles = renderBundles(DEPLOYED_PLAN, SAMPLES);
     const steps: RolloutRecord["steps"] = [
       { id: "lb-dc2", chain: [1, "load-balancer"], text: bundles["lb-dc2"]! },
       { id: "lb-dc1", chain: [1, "load-balancer"], text: "four" },
       { id: "lb-dc3", chain: [1, "load-balancer"], text: "five" },
     ];
-    const state = stateOf(BUILT).map((each) =>
+    const state = stateOf(DEPLOYED_PLAN).map((each) =>
       each.urn.endsWith("::db-dc1-config")
         ? { ...each, inputs: { ...each.inputs, create: "push # after: leaves; rollout 7 was cut" } }
         : each,
     );
     const { rollout } = parseDeployedState([
       ...state,
-      ...noted({ number: 8, left, steps, made: ["app-dc1-1", "app-dc9-1"] }, 7),
+      ...rolloutResources({ number: 8, left, steps, made: ["app-dc1-1", "app-dc9-1"] }, 7),
     ]);
-    assert.deepEqual(rollout.brings, { "lb-dc1": ["one", "four"], "app-dc9-1": [] });
+    assert.deepEqual(rollout.possibleBundles, { "lb-dc1": ["one", "four"], "app-dc9-1": [] });
   });
 
   test("is detected from Pulumi's pending operations if an older release wrote no rollout record", () => {
-    const state = stateOf(BUILT);
+    const state = stateOf(DEPLOYED_PLAN);
     const pending = (name: string, type: string): PendingOperation[] =>
       state.filter(({ urn }) => urn.endsWith(name)).map((resource) => ({ type, resource }));
-    assert.deepEqual(parseDeployedState(state).rollout, { number: 0, ended: true, brings: {} });
+    assert.deepEqual(parseDeployedState(state).rollout, { number: 0, isComplete: true, possibleBundles: {} });
     // The resource exists, so the pending create is a leftover that stays until a refresh.
-    assert.equal(parseDeployedState(state, pending("::lb-dc1-config", "creating")).rollout.ended, true);
+    assert.equal(parseDeployedState(state, pending("::lb-dc1-config", "creating")).rollout.isComplete, true);
     const { rollout } = parseDeployedState(state, pending("::lb-dc1-config", "updating"));
     assert.deepEqual(rollout, {
       number: 0,
-      ended: false,
-      brings: { "lb-dc1": [renderBundles(BUILT, SAMPLES)["lb-dc1"]] },
+      isComplete: false,
+      possibleBundles: { "lb-dc1": [renderBundles(DEPLOYED_PLAN, SAMPLES)["lb-dc1"]] },
     });
   });
 });

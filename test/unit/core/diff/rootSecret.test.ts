@@ -9,13 +9,13 @@ import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootS
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths";
 import { createPlan } from "../../../../core/plan/plan";
-import { draws, fc } from "../../../support/randomCases";
-import { dualStack, existing, specOf } from "../../../support/specs";
+import { scaledRunCount, fc } from "../../../support/randomCases";
+import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** Decrypts Pulumi's `v1:nonce:text` format: PBKDF2 and AES-256-GCM (sdk/go/common/resource/config/crypt.go). */
-function rootOfDev(): string {
+function decryptDevRootSecret(): string {
   const text = readFileSync(join(ROOT, "Pulumi.dev.yaml"), "utf8");
   const [, salt] = /^encryptionsalt: v1:([^:]+):/m.exec(text)!;
   const [, nonce, encrypted] = /rootSecret:\n +secure: v1:([^:]+):(\S+)/.exec(text)!;
@@ -27,7 +27,7 @@ function rootOfDev(): string {
 }
 
 describe("the root secret of a new cluster", () => {
-  const [made, theirs] = [createPlan(specOf(dualStack())), createPlan(specOf(existing()))];
+  const [made, theirs] = [createPlan(specOf(dualStack())), createPlan(specOf(stackOnExistingHosts()))];
   const refused = (root: string, planned = made, standing = parseDeployedState([])): string[] =>
     checkDiff(planned, NO_INTENT, { root, certificateKeys: {} }, standing, computeChange(planned, standing)).map(
       ({ path, cause }) => `${path} ${cause}`,
@@ -52,7 +52,7 @@ describe("the root secret of a new cluster", () => {
   });
 
   test("must have the v2 prefix and differ from the dev stack's secret, except on documentation networks", () => {
-    const root = rootOfDev();
+    const root = decryptDevRootSecret();
     assert.deepEqual(refused(root), []);
     const elsewhere = {
       ...made,
@@ -84,7 +84,7 @@ describe("the root secret of a new cluster", () => {
           assert.deepEqual(refused(write(bytes)), []);
         },
       ),
-      { numRuns: draws(100) },
+      { numRuns: scaledRunCount(100) },
     );
   });
 });

@@ -8,25 +8,25 @@ import { selectScripts, computeScriptsVersion } from "../../../../core/render/sc
 import { dualStack, specOf } from "../../../support/specs";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-const ALL = readNodeFiles();
+const NODE_FILES = readNodeFiles();
 const PLAN = createPlan(specOf(dualStack()));
-const NEWEST = computeScriptsVersion(selectScripts(ALL, "load-balancer"));
+const NEWEST = computeScriptsVersion(selectScripts(NODE_FILES, "load-balancer"));
 
 const command = (id: string, inputs: Record<string, unknown>): StateResource => ({
   urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-scripts`,
   type: "command:remote:Command",
   inputs,
 });
-const installs = (id: string, version: string, more = ""): StateResource =>
+const scriptInstallResource = (id: string, version: string, more = ""): StateResource =>
   command(id, { create: `sudo -n timeout -k 300 900 sh .ha-cluster-scripts database ${version}${more} # as debian` });
 
 test("the upgrade summary shows the number of servers and their old and new script versions", () => {
   const standing = parseDeployedState([
-    installs("lb-dc1", NEWEST),
-    installs("lb-dc2", "bbbbbbbbbbbb", " # after: rollout 7 was cut"),
+    scriptInstallResource("lb-dc1", NEWEST),
+    scriptInstallResource("lb-dc2", "bbbbbbbbbbbb", " # after: rollout 7 was cut"),
     command("lb-dc3", { create: "sudo -n sh # as debian", stdin: "install_script farewell.sh" }),
   ]);
-  const [line, ...more] = describeScriptUpgrade(ALL, PLAN, standing);
+  const [line, ...more] = describeScriptUpgrade(NODE_FILES, PLAN, standing);
   assert.deepEqual(more, []);
   assert.match(
     line!,
@@ -37,18 +37,21 @@ test("the upgrade summary shows the number of servers and their old and new scri
 });
 
 test("no script upgrade is reported for a new or up-to-date cluster", () => {
-  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, parseDeployedState([])), []);
-  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, parseDeployedState([installs("lb-dc1", NEWEST)])), []);
+  assert.deepEqual(describeScriptUpgrade(NODE_FILES, PLAN, parseDeployedState([])), []);
+  assert.deepEqual(
+    describeScriptUpgrade(NODE_FILES, PLAN, parseDeployedState([scriptInstallResource("lb-dc1", NEWEST)])),
+    [],
+  );
 });
 
 test("a changed script affects only the tiers that run it", () => {
   const standing = parseDeployedState(
     listServers(PLAN).map((node) =>
-      installs(node.id, computeScriptsVersion(selectScripts(ALL, node.role, tierOf(PLAN, node)))),
+      scriptInstallResource(node.id, computeScriptsVersion(selectScripts(NODE_FILES, node.role, tierOf(PLAN, node)))),
     ),
   );
   const concerned = (name: string): string[] =>
-    describeScriptUpgrade({ ...ALL, scripts: { ...ALL.scripts, [name]: "another" } }, PLAN, standing).map(
+    describeScriptUpgrade({ ...NODE_FILES, scripts: { ...NODE_FILES.scripts, [name]: "another" } }, PLAN, standing).map(
       (line) => line.split(" ")[0]!,
     );
   assert.deepEqual(["runtime-php.sh", "engine-postgresql.sh", "kind-redis.sh"].flatMap(concerned), []);

@@ -20,7 +20,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const ROOT = "a root secret of the tests, 32 long";
 const OTHER_ROOT = "another root secret of the tests, 32 long";
-const FILE: Secrets = {
+const STACK_SECRETS: Secrets = {
   root: ROOT,
   certificateKeys: {},
   vrrpPassword: "hidden01",
@@ -29,20 +29,20 @@ const FILE: Secrets = {
   environments: { app: { API_KEY: "hidden02", SMTP: "hidden03" } },
 };
 
-function planned(certificate = CERTIFICATE): ReturnType<typeof createPlan> {
+function planWithCertificate(certificate = CERTIFICATE): ReturnType<typeof createPlan> {
   return createPlan(specOf(dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } })));
 }
 
-function derived({ root, formerRoot }: Secrets): DerivedSecrets {
+function deriveSecrets({ root, formerRoot }: Secrets): DerivedSecrets {
   return new DerivedSecrets(root, undefined, "", formerRoot);
 }
 
 /** The deployed state after a run with these secrets. */
-function after(secrets?: Secrets): Deployed {
+function stateAfterRun(secrets?: Secrets): Deployed {
   const nothing = parseDeployedState([]);
   const begun: RolloutRecord = {
-    ...createRolloutRecord(planned(), computeChange(planned(), nothing), nothing, SAMPLES),
-    ...(secrets && { secrets: fingerprintSecrets(planned(), secrets, derived(secrets)) }),
+    ...createRolloutRecord(planWithCertificate(), computeChange(planWithCertificate(), nothing), nothing, SAMPLES),
+    ...(secrets && { secrets: fingerprintSecrets(planWithCertificate(), secrets, deriveSecrets(secrets)) }),
   };
   assert.ok(!JSON.stringify(begun).includes("hidden"));
   const noted = Object.entries({ Cluster: begun, Protection: begun.number }).map(([name, rollout]) => ({
@@ -50,13 +50,13 @@ function after(secrets?: Secrets): Deployed {
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
-  return parseDeployedState([...stateOf(planned()), ...noted]);
+  return parseDeployedState([...stateOf(planWithCertificate()), ...noted]);
 }
 
 describe("the summary reports changed secrets without revealing them", () => {
-  const said = (now: Partial<Secrets>, before: Secrets | undefined = FILE): string[] => {
-    const secrets = { ...FILE, ...now };
-    const lines = describeSecretChanges(secrets, derived(secrets), after(before));
+  const said = (now: Partial<Secrets>, before: Secrets | undefined = STACK_SECRETS): string[] => {
+    const secrets = { ...STACK_SECRETS, ...now };
+    const lines = describeSecretChanges(secrets, deriveSecrets(secrets), stateAfterRun(before));
     assert.ok(!lines.join().includes("hidden"));
     return lines.map((line) => line.split(";")[0]!);
   };
@@ -71,22 +71,22 @@ describe("the summary reports changed secrets without revealing them", () => {
     assert.deepEqual(said({ environments: { app: { API_KEY: "hidden03", SMTP: "hidden02" } } }), [
       "appServers.app.secrets: API_KEY is changed, SMTP is changed",
     ]);
-    const secrets = { ...FILE, environments };
+    const secrets = { ...STACK_SECRETS, environments };
     assert.match(
-      describeSecretChanges(secrets, derived(secrets), after(FILE))[0]!,
+      describeSecretChanges(secrets, deriveSecrets(secrets), stateAfterRun(STACK_SECRETS))[0]!,
       /; its applications restart one at a time/,
     );
   });
 
   test("reports a changed or newly set VRRP password", () => {
     assert.deepEqual(said({ vrrpPassword: "hidden05" }), ["vrrp.password: changed"]);
-    const { root, certificateKeys, environments } = FILE;
+    const { root, certificateKeys, environments } = STACK_SECRETS;
     assert.deepEqual(said({}, { root, certificateKeys, environments: environments! }), ["vrrp.password: changed"]);
   });
 
   test("reports a changed backup password or private key", () => {
     for (const key of ["password", "privateKey"])
-      assert.deepEqual(said({ backup: { ...FILE.backup!, [key]: "hidden08" } }), [`backup.${key}: changed`]);
+      assert.deepEqual(said({ backup: { ...STACK_SECRETS.backup!, [key]: "hidden08" } }), [`backup.${key}: changed`]);
   });
 
   test("reports a changed password only for an existing database user", () => {
@@ -104,18 +104,18 @@ describe("the summary reports changed secrets without revealing them", () => {
   });
 
   test("reports nothing if an older release recorded no fingerprints", () => {
-    assert.deepEqual(describeSecretChanges(FILE, derived(FILE), after()), []);
+    assert.deepEqual(describeSecretChanges(STACK_SECRETS, deriveSecrets(STACK_SECRETS), stateAfterRun()), []);
   });
 });
 
 test("the summary reports a changed certificate with its expiry date", () => {
-  assert.deepEqual(describeCertificateChanges(planned(), after()), []);
+  assert.deepEqual(describeCertificateChanges(planWithCertificate(), stateAfterRun()), []);
   assert.match(
-    describeCertificateChanges(planned(OTHER_CERTIFICATE), after()).join(),
+    describeCertificateChanges(planWithCertificate(OTHER_CERTIFICATE), stateAfterRun()).join(),
     /^certificates\.www: changed, valid until \d{4}-\d\d-\d\d; the load balancers are updated one at a time, .*; nothing stops$/,
   );
   assert.deepEqual(
-    describeCertificateChanges(planned(), parseDeployedState([])),
+    describeCertificateChanges(planWithCertificate(), parseDeployedState([])),
     [],
     "a new cluster has no certificate changes",
   );

@@ -12,44 +12,51 @@ import { createPlan } from "../../../../core/plan/plan";
 import type { SecretVersion } from "../../../../core/plan/versions";
 import { SECRETS } from "../../../support/changes";
 import { fc } from "../../../support/randomCases";
-import { dualStack, existing, existingIpv4, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import {
+  dualStack,
+  stackOnExistingHosts,
+  ipv4StackOnExistingHosts,
+  ipv4Only,
+  type RawStack,
+  specOf,
+} from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-const BUILT = createPlan(specOf(dualStack()));
-const MACHINES = stateOf(BUILT);
+const DEPLOYED_PLAN = createPlan(specOf(dualStack()));
+const MACHINES = stateOf(DEPLOYED_PLAN);
 const withPassword = (databasePassword: number) =>
   createPlan(specOf(dualStack({ secretVersions: { databasePassword } })));
 
-const noted = (begun: RolloutRecord, ended: number): StateResource[] =>
+const rolloutResources = (begun: RolloutRecord, ended: number): StateResource[] =>
   Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
 
-const NOTHING: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
+const EMPTY_ROLLOUT: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
 
 /** Simulates the password versions on databases and applications, and the Pulumi state that records them. */
-class World {
+class PasswordRotationSimulator {
   accepted: SecretVersion[] = [1];
   readonly applications = [1, 1, 1];
-  private begun = NOTHING;
+  private begun = EMPTY_ROLLOUT;
   private ended = 1;
-  private readonly said: Record<string, string> = {};
+  private readonly storedCommands: Record<string, string> = {};
 
   private standing() {
-    const commands = Object.entries(this.said).map(([name, text]) => ({
+    const commands = Object.entries(this.storedCommands).map(([name, text]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${name}`,
       type: "command:remote:Command",
       inputs: { create: `sh # ${text}` },
     }));
-    return parseDeployedState([...MACHINES, ...commands, ...noted(this.begun, this.ended)]);
+    return parseDeployedState([...MACHINES, ...commands, ...rolloutResources(this.begun, this.ended)]);
   }
 
   /** Simulates `pulumi up` for `steps` steps. The last step is saved in the state only if `isLastStepSaved`. */
-  up(version: number, steps: number, known: boolean): void {
+  up(version: number, steps: number, isLastStepSaved: boolean): void {
     const now = withPassword(version);
     const standing = this.standing();
     const change = computeChange(now, standing);
@@ -57,20 +64,20 @@ class World {
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const { password } = change;
     const tell = (step: "database-passwords" | "database-password", accepted: SecretVersion[]): void => {
-      if (password!.words[step] === this.said[step]) throw new Error(`Pulumi would not run ${step}`);
+      if (password!.labels[step] === this.storedCommands[step]) throw new Error(`Pulumi would not run ${step}`);
       this.accepted = accepted;
     };
     const all: { does: () => void; knows?: () => void }[] = this.applications.map((_, index) => ({
       does: () => (this.applications[index] = version),
     }));
-    if (password?.due === true) {
+    if (password?.isDue === true) {
       for (const [step, versions] of [
         ["database-passwords", password.versions],
         ["database-password", password.versions.slice(-1)],
       ] as const) {
         const told = {
           does: () => tell(step, versions),
-          knows: () => (this.said[step] = password.words[step]),
+          knows: () => (this.storedCommands[step] = password.labels[step]),
         };
         if (step === "database-passwords") all.unshift(told);
         else all.push(told);
@@ -78,7 +85,7 @@ class World {
     }
     all.slice(0, steps).forEach(({ does, knows }, index) => {
       does();
-      if (known || index + 1 < steps) knows?.();
+      if (isLastStepSaved || index + 1 < steps) knows?.();
       for (const each of this.applications)
         assert.ok(this.accepted.includes(each), `the database rejects password version ${each}`);
     });
@@ -96,7 +103,7 @@ describe("rotating the database password", () => {
   test("interrupted runs never lock an application out, and only the last version remains at the end", () => {
     fc.assert(
       fc.property(fc.array(run, { maxLength: 6 }), fc.integer({ min: 1, max: 3 }), (runs, last) => {
-        const world = new World();
+        const world = new PasswordRotationSimulator();
         for (const { version, steps, known } of runs) world.up(version, steps, known);
         // Try each version, because a third one is refused while two are in use. See checks/secrets.ts.
         for (const version of [1, 2, 3, last]) world.up(version, Infinity, true);
@@ -107,11 +114,11 @@ describe("rotating the database password", () => {
 
   const cutAt = (versions: number[]) => {
     const both = {
-      ...NOTHING,
+      ...EMPTY_ROLLOUT,
       number: 2,
       versions: { databasePassword: versions, vrrpPassword: [1], sshKey: [1], hostKeys: [1] },
     };
-    return parseDeployedState([...MACHINES, ...noted(both, 1)]);
+    return parseDeployedState([...MACHINES, ...rolloutResources(both, 1)]);
   };
 
   test("a third version is refused while two are in use", () => {
@@ -125,11 +132,11 @@ describe("rotating the database password", () => {
 
   test("runs on an available database server, through an available load balancer", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
-    const told = (mayRepair: string[], off: string[]): (string | undefined)[] => {
+    const told = (mayRepair: string[], stoppedServers: string[]): (string | undefined)[] => {
       const found = findPasswordRotationTarget(
-        computeChange(now, standing, { ...NO_INTENT, mayRepair }, { ...NO_CLOUD_FACTS, off }),
+        computeChange(now, standing, { ...NO_INTENT, mayRepair }, { ...NO_CLOUD_FACTS, stoppedServers }),
       );
-      return [found?.database.id, found?.way.id];
+      return [found?.database.id, found?.jumpHost.id];
     };
     assert.deepEqual(told([], []), ["db-dc3", "lb-dc3"]);
     assert.deepEqual(told(["dev-db-dc3"], []), ["db-dc2", "lb-dc2"]);
@@ -138,9 +145,12 @@ describe("rotating the database password", () => {
 
   test("is refused while no database is reachable, because applications would get an invalid password", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
-    const refused = (version: number, resources: StateResource[], off: string[] = []): string[] =>
+    const refused = (version: number, resources: StateResource[], stoppedServers: string[] = []): string[] =>
       checkPasswordRotation(
-        computeChange(withPassword(version), parseDeployedState(resources), NO_INTENT, { ...NO_CLOUD_FACTS, off }),
+        computeChange(withPassword(version), parseDeployedState(resources), NO_INTENT, {
+          ...NO_CLOUD_FACTS,
+          stoppedServers,
+        }),
       ).map(({ path }) => path);
     const why = ["secretVersions.databasePassword"];
     assert.deepEqual(
@@ -160,14 +170,14 @@ describe("rotating the database password", () => {
       ...built,
       appServers: built.appServers.map((node) => ({ ...node, readsPasswordFile: true as const })),
     };
-    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
     assert.match(lines[0]!, /the application reads it from its file$/);
     assert.equal(lines.at(-1), "customers: no impact");
   });
 
   test("the summary describes the database password rotation", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
-    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
     assert.deepEqual(lines, [
       "dc1  app-dc1-1: gets the new database password; the application restarts",
       "dc2  app-dc2-1: gets the new database password; the application restarts",
@@ -181,7 +191,7 @@ describe("rotating the database password", () => {
 });
 
 describe("rotating the VRRP password", () => {
-  const refused = (raw: Raw, beside: Raw = {}): string[] => {
+  const refused = (raw: RawStack, beside: RawStack = {}): string[] => {
     const before = createPlan(specOf(raw));
     const now = createPlan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
     const made = Object.entries(renderBundles(before, SAMPLES)).map(([id, stdin]) => ({
@@ -196,8 +206,8 @@ describe("rotating the VRRP password", () => {
   test("is refused if every VRRP instance uses the password", () => {
     assert.deepEqual(refused(dualStack({ vrrp: { advertInterval: 1 } })), []);
     assert.deepEqual(refused(ipv4Only({ vrrp: { advertInterval: 1 } })), []);
-    assert.deepEqual(refused(existing()), []);
-    assert.deepEqual(refused(existingIpv4()), ["secretVersions.vrrpPassword"]);
+    assert.deepEqual(refused(stackOnExistingHosts()), []);
+    assert.deepEqual(refused(ipv4StackOnExistingHosts()), ["secretVersions.vrrpPassword"]);
   });
 
   test("is refused if the only instance without a password changes in the same run", () => {
@@ -214,7 +224,7 @@ describe("rotating the VRRP password", () => {
   test("the summary describes the VRRP password rotation", () => {
     const now = createPlan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
     const standing = parseDeployedState(MACHINES);
-    const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+    const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
     assert.equal(first, "dc1  lb-dc1: gets a new VRRP password; if active, it hands over the VIPs and drains first");
   });
 });

@@ -7,16 +7,16 @@ import { renderBundles, changedFiles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
-function told(
-  now: Raw,
-  before: Raw = dualStack(),
+function summarizeStackChange(
+  now: RawStack,
+  before: RawStack = dualStack(),
   state: (all: StateResource[]) => StateResource[] = (all) => all,
 ): string[] {
   const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
@@ -25,7 +25,7 @@ function told(
 }
 
 describe("the change summary", () => {
-  test("is empty if nothing changes", () => assert.deepEqual(told(dualStack()), []));
+  test("is empty if nothing changes", () => assert.deepEqual(summarizeStackChange(dualStack()), []));
 
   test("a changed sample application restarts only runtimes that cannot reload", () => {
     const older = (all: StateResource[]) =>
@@ -34,7 +34,7 @@ describe("the change summary", () => {
       ) as StateResource[];
     const of = (runtime: string): string => {
       const raw = dualStack({ appServers: { app: { runtime } } });
-      return told(raw, raw, older).join("\n");
+      return summarizeStackChange(raw, raw, older).join("\n");
     };
     assert.match(of("php"), /app-dc1-1: .* the application restarts/);
     assert.match(of("python"), /app-dc1-1: .* nothing stops/);
@@ -42,7 +42,7 @@ describe("the change summary", () => {
 
   test("adding an operator's SSH key updates every server and stops nothing", () => {
     const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
-    const lines = told(dualStack({ ssh: { authorizedKeys: { ann: key } } }));
+    const lines = summarizeStackChange(dualStack({ ssh: { authorizedKeys: { ann: key } } }));
     assert.equal(
       lines[0],
       "dc1  app-dc1-1: authorized_keys.debian, sshd_config.d/10-ha-cluster.conf changed; nothing stops",
@@ -52,7 +52,7 @@ describe("the change summary", () => {
   });
 
   test("exposing metrics updates only the load balancers", () => {
-    const lines = told(dualStack({ monitoring: { from: ["203.0.113.9"] } }));
+    const lines = summarizeStackChange(dualStack({ monitoring: { from: ["203.0.113.9"] } }));
     assert.equal(
       lines[0],
       "dc1  lb-dc1: listeners, haproxy.cfg, nftables.conf changed; if active, it hands over the VIPs and drains first",
@@ -61,25 +61,25 @@ describe("the change summary", () => {
   });
 
   test("a firewall change stops nothing", () => {
-    const lines = told(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } }));
+    const lines = summarizeStackChange(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } }));
     assert.equal(lines[0], "dc1  lb-dc1: nftables.conf changed; nothing stops");
   });
 
   test("a first deployment lists the servers as created", () => {
-    const lines = told(dualStack(), dualStack(), () => []);
+    const lines = summarizeStackChange(dualStack(), dualStack(), () => []);
     assert.deepEqual(lines.slice(0, 3), ["dc1  app-dc1-1: created", "     db-dc1: created", "     lb-dc1: created"]);
     assert.equal(lines.at(-1), "customers: no impact, because the cluster is new");
   });
 
   test("enabling IPv6 updates only the load balancers", () => {
-    const lines = told(dualStack(), ipv4Only());
+    const lines = summarizeStackChange(dualStack(), ipv4Only());
     assert.match(lines[0]!, /^dc1 {2}lb-dc1: .* changed; if active, it hands over the VIPs and drains first$/);
     assert.equal(lines.length, 4);
     assert.equal(lines.at(-1), "customers: no impact");
   });
 
   test("a two-step change shows its transitional configuration", () => {
-    const lines = told(
+    const lines = summarizeStackChange(
       dualStack({ database: { port: 3307 }, vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }),
     );
     assert.deepEqual(lines.slice(0, 2), [
@@ -95,14 +95,14 @@ describe("the change summary", () => {
 
   test("a changed request limit shows whether load balancers or applications are updated first", () => {
     const more = dualStack({ appServers: { app: { processes: 8 } } });
-    const lines = told(more);
+    const lines = summarizeStackChange(more);
     assert.equal(lines[0], "dc1  app-dc1-1: gunicorn.conf.py changed; the application restarts");
     assert.equal(
       lines.at(-2),
       "app: 24 to 96 requests at a time: the load balancers raise their limit after all servers of the group are updated",
     );
     assert.equal(
-      told(dualStack(), more).at(-2),
+      summarizeStackChange(dualStack(), more).at(-2),
       "app: 96 to 24 requests at a time: the load balancers lower their limit before the group's servers restart",
     );
   });
@@ -111,7 +111,7 @@ describe("the change summary", () => {
     const pushed = (all: StateResource[]): StateResource[] => {
       const before = createPlan(specOf(dualStack()));
       const planned = createPlan(specOf(dualStack({ database: { port: 3307 } })));
-      const moves = computeChange(planned, parseDeployedState(all)).moves;
+      const moves = computeChange(planned, parseDeployedState(all)).transitions;
       assert.deepEqual(Object.keys(moves).length, before.loadBalancers.length + before.appServers.length);
       const urn = all
         .find((each) => each.urn.endsWith("::lb-dc3-config"))!
@@ -119,10 +119,10 @@ describe("the change summary", () => {
       const stdin = renderBundles(before, SAMPLES)["lb-dc3"]!;
       return [
         ...all,
-        { urn, type: "command:remote:Command", inputs: { create: `push # ${moves["lb-dc3"]!.words}`, stdin } },
+        { urn, type: "command:remote:Command", inputs: { create: `push # ${moves["lb-dc3"]!.label}`, stdin } },
       ];
     };
-    assert.deepEqual(told(dualStack(), dualStack(), pushed), [
+    assert.deepEqual(summarizeStackChange(dualStack(), dualStack(), pushed), [
       "dc3  lb-dc3: its files are pushed again to finish an interrupted change (the database also at 198.51.100.1:3306); if active, it hands over the VIPs and drains first",
       "customers: no impact",
     ]);
@@ -131,7 +131,7 @@ describe("the change summary", () => {
   test("a missing port is listed with the repair command", () => {
     const without = (all: StateResource[]): StateResource[] =>
       all.filter(({ urn }) => !urn.endsWith("Port::db-dc2-internal"));
-    assert.deepEqual(told(dualStack(), dualStack(), without), [
+    assert.deepEqual(summarizeStackChange(dualStack(), dualStack(), without), [
       "dc2  db-dc2: its internal port is recreated; the server is disconnected from that network until `ha-cluster verify --repair` attaches the port",
       "customers: no impact",
     ]);
@@ -139,7 +139,7 @@ describe("the change summary", () => {
 
   test("a flavor change shows which server is stopped", () => {
     assert.deepEqual(
-      told(dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } })),
+      summarizeStackChange(dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } })),
       [
         "dc2  db-dc2: STOPPED and started again, m1.small → m1.medium; one server at a time",
         "customers: servers are briefly unavailable one at a time, while the others keep serving",
@@ -148,7 +148,9 @@ describe("the change summary", () => {
   });
 
   test("removing a datacenter warns that its copy of the data is deleted", () => {
-    const lines = told(dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK, mayDelete: ["db-dc2"] }));
+    const lines = summarizeStackChange(
+      dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK, mayDelete: ["db-dc2"] }),
+    );
     assert.ok(lines.some((line) => line.endsWith("db-dc2: DELETED at the end, with its copy of the data")));
     assert.ok(lines.some((line) => line.endsWith("lb-dc2: DELETED at the end")));
     assert.ok(
@@ -159,16 +161,20 @@ describe("the change summary", () => {
 
   test("dropping headers with underscores is reported once", () => {
     const underscores = { http: 80, https: 443, certificate: "www", underscoresInHeaders: true };
-    const lines = told(dualStack(), dualStack({ services: { web: underscores } }));
+    const lines = summarizeStackChange(dualStack(), dualStack({ services: { web: underscores } }));
     assert.equal(lines.filter((line) => line.startsWith("headers: names with an underscore")).length, 1);
     assert.deepEqual(
-      told(dualStack({ services: { web: underscores } })).filter((line) => line.startsWith("headers: ")),
+      summarizeStackChange(dualStack({ services: { web: underscores } })).filter((line) =>
+        line.startsWith("headers: "),
+      ),
       [],
     );
   });
 
   test("adding a server updates its peers without customer impact", () => {
-    const lines = told(dualStack({ appServers: { app: { perDatacenter: { dc1: 1, dc2: 2, dc3: 1 } } } }));
+    const lines = summarizeStackChange(
+      dualStack({ appServers: { app: { perDatacenter: { dc1: 1, dc2: 2, dc3: 1 } } } }),
+    );
     assert.ok(lines.includes("dc2  app-dc2-1: neighbours, nftables.conf changed; nothing stops"));
     assert.ok(lines.includes("     app-dc2-2: created"));
     assert.equal(lines.at(-1), "customers: no impact");
@@ -192,28 +198,30 @@ describe("the decommission step", () => {
       inputs: { create: `sudo -n timeout -k 10 300 /opt/ha-cluster/farewell.sh database # ${why}` },
     },
   ];
-  const farewells = (
-    now: Raw,
+  const decommissionReasons = (
+    now: RawStack,
     state: (all: StateResource[]) => StateResource[] = (all) => all,
   ): Record<string, string> => {
     const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
-    return computeChange(createPlan(specOf(now)), standing).farewells;
+    return computeChange(createPlan(specOf(now)), standing).decommissionReasons;
   };
 
   test("runs only on servers that will be stopped", () => {
-    assert.deepEqual(farewells(resized), { "db-dc2": "m1.small to m1.medium" });
-    assert.deepEqual(farewells(dualStack()), {});
+    assert.deepEqual(decommissionReasons(resized), { "db-dc2": "m1.small to m1.medium" });
+    assert.deepEqual(decommissionReasons(dualStack()), {});
   });
 
   test("keeps its trigger afterwards, so that it does not run again", () => {
-    assert.deepEqual(farewells(dualStack(), said("m1.large to m1.small")), { "db-dc2": "m1.large to m1.small" });
+    assert.deepEqual(decommissionReasons(dualStack(), said("m1.large to m1.small")), {
+      "db-dc2": "m1.large to m1.small",
+    });
   });
 
   test("runs on a removed server, and again if the removal is canceled and later repeated", () => {
     const two = dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK });
-    assert.equal(farewells(two)["db-dc2"], "leaves");
-    assert.deepEqual(farewells(dualStack(), said("leaves")), { "db-dc2": "leaves" });
-    assert.equal(farewells(two, said("leaves"))["db-dc2"], "leaves, again");
+    assert.equal(decommissionReasons(two)["db-dc2"], "leaves");
+    assert.deepEqual(decommissionReasons(dualStack(), said("leaves")), { "db-dc2": "leaves" });
+    assert.equal(decommissionReasons(two, said("leaves"))["db-dc2"], "leaves, again");
   });
 
   test("is not repeated on a decommissioned server once a peer's firewall may block it", () => {
@@ -222,8 +230,8 @@ describe("the decommission step", () => {
       each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
     const forgets = (id: string) => pushed(id, { stdin: renderBundles(two, SAMPLES)[id] });
     const next = (state: StateResource[]): unknown[] => {
-      const { forgotten, farewells } = computeChange(two, parseDeployedState(state));
-      return [forgotten, farewells["db-dc2"]];
+      const { removedByPeers, decommissionReasons } = computeChange(two, parseDeployedState(state));
+      return [removedByPeers, decommissionReasons["db-dc2"]];
     };
     const built = stateOf(createPlan(specOf(dualStack())));
     const left = said("leaves")(built);
@@ -236,7 +244,9 @@ describe("the decommission step", () => {
 
   test("runs again when a resize is retried", () => {
     const once = said("m1.small to m1.medium");
-    assert.deepEqual(farewells(resized, once), { "db-dc2": "m1.small to m1.medium, again" });
-    assert.deepEqual(farewells(resized, said("m1.small to m1.medium, again")), { "db-dc2": "m1.small to m1.medium" });
+    assert.deepEqual(decommissionReasons(resized, once), { "db-dc2": "m1.small to m1.medium, again" });
+    assert.deepEqual(decommissionReasons(resized, said("m1.small to m1.medium, again")), {
+      "db-dc2": "m1.small to m1.medium",
+    });
   });
 });

@@ -5,12 +5,12 @@ import { renderBundles } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { Encrypted } from "../../../../core/base/encrypted";
 import { createPlan } from "../../../../core/plan/plan";
-import { refuses, SECRETS } from "../../../support/changes";
-import { CERTIFICATE, dualStack, existing, ipv4Only, specOf } from "../../../support/specs";
+import { testRefusedChange, SECRETS } from "../../../support/changes";
+import { CERTIFICATE, dualStack, stackOnExistingHosts, ipv4Only, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
-const withOther = {
+const withSecondCertificate = {
   certificates: {
     ...(dualStack()["certificates"] as object),
     api: { certificate: CERTIFICATE, privateKey: new Encrypted() },
@@ -29,7 +29,7 @@ describe("restrictions on two-step changes", () => {
     ["changing the router IDs", "vrrp.routerIds", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
   ] as const) {
     const one = { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1", primary: true } };
-    refuses(
+    testRefusedChange(
       `refuses ${what} while adding a VIP`,
       {
         before: dualStack({ vips: one }),
@@ -39,7 +39,7 @@ describe("restrictions on two-step changes", () => {
       /^cannot be changed in the same run that adds `203\.0\.113\.101`: the load balancers would need/,
       /use two runs/,
     );
-    refuses(
+    testRefusedChange(
       `refuses ${what} while enabling IPv6`,
       {
         before: ipv4Only(),
@@ -49,16 +49,16 @@ describe("restrictions on two-step changes", () => {
       /same run that adds `2001:db8:45:67bb::1` and `external\.ipv6`:/,
       /use two runs/,
     );
-    refuses(
+    testRefusedChange(
       `refuses ${what} while adding a certificate`,
       {
-        now: dualStack({ ...changes, ...withOther }),
+        now: dualStack({ ...changes, ...withSecondCertificate }),
       },
       key,
       /same run that adds `certificates\.api`:/,
       /use two runs/,
     );
-    refuses(
+    testRefusedChange(
       `refuses ${what} in a run that stops servers`,
       { now: dualStack({ ...changes, loadBalancers: { flavor: "m1.large" } }) },
       "loadBalancers.flavor",
@@ -66,24 +66,24 @@ describe("restrictions on two-step changes", () => {
       /use two runs/,
     );
   }
-  refuses(
+  testRefusedChange(
     "refuses a read port that applications still write to",
     { now: dualStack({ database: { port: 3307, readPort: 3306 } }) },
     "database.readPort",
     /^3306 is the port that applications write to until/,
     /use two runs: first change `database.port`/,
   );
-  refuses(
+  testRefusedChange(
     "refuses changing the VRRP transport while adding a certificate",
     {
       before: ipv4Only(),
-      now: ipv4Only({ ...withOther, vrrp: { transport: "multicast" } }),
+      now: ipv4Only({ ...withSecondCertificate, vrrp: { transport: "multicast" } }),
     },
     "vrrp.transport",
     /same run that adds `certificates\.api`:/,
     /use two runs/,
   );
-  refuses(
+  testRefusedChange(
     "refuses changing the database port while an application server's setup is unfinished",
     {
       now: dualStack({ database: { port: 3307 } }),
@@ -95,7 +95,7 @@ describe("restrictions on two-step changes", () => {
     /cannot be changed while the setup of `app-dc1-1` is unfinished: it may already be running/,
     /first run `pulumi up` with the previous stack file/,
   );
-  refuses(
+  testRefusedChange(
     "refuses new router IDs after an interrupted run left the load balancers with different ones",
     {
       before: ipv4Only(),
@@ -129,17 +129,19 @@ describe("restrictions on two-step changes", () => {
     ],
   ] as const) {
     test(`on existing hosts, changing ${title} is ${refused ? "refused" : "allowed"}`, () => {
-      const built = createPlan(specOf(existing()));
+      const built = createPlan(specOf(stackOnExistingHosts()));
       const state = Object.entries(renderBundles(built, SAMPLES)).map(([id, stdin]) => ({
         urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
         type: "command:remote:Command",
         inputs: { stdin: release(stdin) },
       }));
-      const planned = createPlan(specOf(existing("debian-12", { vrrp: { routerIds, transport: "multicast" } })));
+      const planned = createPlan(
+        specOf(stackOnExistingHosts("debian-12", { vrrp: { routerIds, transport: "multicast" } })),
+      );
       const standing = parseDeployedState(state);
       const problems = checkDiff(planned, NO_INTENT, SECRETS, standing, computeChange(planned, standing));
       assert.deepEqual(
-        problems.map(({ path, mend }) => [path, mend]),
+        problems.map(({ path, hint }) => [path, hint]),
         refused
           ? [
               [

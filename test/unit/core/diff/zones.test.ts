@@ -5,17 +5,19 @@ import { renderBundles } from "../../../../core/diff/files";
 import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { fc } from "../../../support/randomCases";
-import { ALL, ids, look, moved } from "../../../support/replacements";
+import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements";
 import { SAMPLES } from "../../../support/samples";
 
 /** Each server's zone according to the state, for use as Nova's response. */
-const asStated = (change: Pick<Change, "kept">): Record<string, string> =>
+const zonesFromState = (change: Pick<Change, "kept">): Record<string, string> =>
   Object.fromEntries(change.kept.map(({ planned, current: standing }) => [planned.id, standing.zone]));
 
 function refusedMoves(zones: Record<string, string>, mayReplace: string[]): Record<string, string> {
-  const now = moved(zones, mayReplace);
-  const cloud = { images: {}, zones: asStated(look(now).change) };
-  return Object.fromEntries(look(now, cloud).problems.map(({ path, cause, mend }) => [path, `${cause} → ${mend}`]));
+  const now = stackWithZones(zones, mayReplace);
+  const cloud = { images: {}, zones: zonesFromState(diffAgainstDefault(now).change) };
+  return Object.fromEntries(
+    diffAgainstDefault(now, cloud).problems.map(({ path, cause, hint }) => [path, `${cause} → ${hint}`]),
+  );
 }
 
 describe("changing a datacenter's availability zone", () => {
@@ -23,10 +25,10 @@ describe("changing a datacenter's availability zone", () => {
 
   test("moves the servers listed in mayReplace to an unused zone", () => {
     assert.deepEqual(refusedMoves({ dc3: "dc4" }, dc3), {});
-    const now = moved({ dc3: "dc4" }, dc3);
-    const { change } = look(now, { images: {}, zones: asStated(look(now).change) });
-    assert.deepEqual(ids(change), ["lb-dc3", "db-dc3", "app-dc3-1"]);
-    assert.equal(change.farewells["lb-dc3"], "zone dc3 to dc4");
+    const now = stackWithZones({ dc3: "dc4" }, dc3);
+    const { change } = diffAgainstDefault(now, { images: {}, zones: zonesFromState(diffAgainstDefault(now).change) });
+    assert.deepEqual(replacedServerIds(change), ["lb-dc3", "db-dc3", "app-dc3-1"]);
+    assert.equal(change.decommissionReasons["lb-dc3"], "zone dc3 to dc4");
   });
 
   test("is refused unless mayReplace lists all affected servers, and the error names them", () => {
@@ -38,32 +40,42 @@ describe("changing a datacenter's availability zone", () => {
   });
 
   test("moves nothing if Nova reports that the servers are already in the new zone", () => {
-    const now = moved({ dc3: "ams-3" }, dc3);
+    const now = stackWithZones({ dc3: "ams-3" }, dc3);
     const zones = Object.fromEntries(dc3.map((id) => [id, "ams-3"]));
-    const { change, problems } = look(now, { images: {}, zones });
-    assert.deepEqual(ids(change), []);
-    assert.deepEqual(change.farewells, {});
+    const { change, problems } = diffAgainstDefault(now, { images: {}, zones });
+    assert.deepEqual(replacedServerIds(change), []);
+    assert.deepEqual(change.decommissionReasons, {});
     assert.deepEqual(problems, []);
   });
 
   const both = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];
 
-  function exchange(rooms: ZoneCapacity) {
-    const now = moved({ dc1: "dc2", dc2: "dc1" }, both);
-    return look(now, { images: {}, zones: asStated(look(now).change), rooms });
+  function exchange(zoneCapacity: ZoneCapacity) {
+    const now = stackWithZones({ dc1: "dc2", dc2: "dc1" }, both);
+    return diffAgainstDefault(now, { images: {}, zones: zonesFromState(diffAgainstDefault(now).change), zoneCapacity });
   }
 
   test("moves servers to the unused zone first, and then into each vacated zone", () => {
     const all = [...both, ...dc3];
-    const now = moved({ dc1: "dc2", dc2: "dc3", dc3: "dc4" }, all);
+    const now = stackWithZones({ dc1: "dc2", dc2: "dc3", dc3: "dc4" }, all);
     for (const zones of [
       { dc1: "dc2", dc2: "dc3", dc3: "dc4" },
       { dc1: "dc4", dc2: "dc1", dc3: "dc2" },
     ])
       assert.deepEqual(refusedMoves(zones, all), {});
-    const { change, planned, standing } = look(now, { images: {}, zones: asStated(look(now).change) });
-    assert.deepEqual(ids(change).slice(0, 6), ["lb-dc3", "lb-dc2", "lb-dc1", "db-dc3", "db-dc2", "db-dc1"]);
-    assert.deepEqual(change.route.unasked, []);
+    const { change, planned, standing } = diffAgainstDefault(now, {
+      images: {},
+      zones: zonesFromState(diffAgainstDefault(now).change),
+    });
+    assert.deepEqual(replacedServerIds(change).slice(0, 6), [
+      "lb-dc3",
+      "lb-dc2",
+      "lb-dc1",
+      "db-dc3",
+      "db-dc2",
+      "db-dc1",
+    ]);
+    assert.deepEqual(change.zoneMoves.unprobed, []);
     assert.ok(
       summarizeDiff(change, standing, renderBundles(planned, SAMPLES)).includes(
         "zones: lb-dc3 to dc4, then lb-dc2 to dc3, then lb-dc1 to dc2, then db-dc3 to dc4, then db-dc2 to dc3, then db-dc1 to dc2",
@@ -72,10 +84,10 @@ describe("changing a datacenter's availability zone", () => {
   });
 
   test("swapping two zones is refused if neither has spare capacity", () => {
-    const rooms = Object.fromEntries(
+    const zoneCapacity = Object.fromEntries(
       ["load-balancer dc1", "load-balancer dc2", "database dc1", "database dc2"].map((each) => [each, false]),
     );
-    const said = exchange(rooms).problems.map(({ path, cause, mend }) => `${path}: ${cause} → ${mend}`);
+    const said = exchange(zoneCapacity).problems.map(({ path, cause, hint }) => `${path}: ${cause} → ${hint}`);
     assert.match(
       said[0]!,
       /^datacenters\.dc2\.availabilityZone: would move lb-dc2 to dc1 alongside `lb-dc1`: .* Nova has no capacity for another one in that zone → move through an unused zone/,
@@ -89,19 +101,19 @@ describe("changing a datacenter's availability zone", () => {
       "database dc1": true,
     });
     assert.deepEqual(problems, []);
-    assert.deepEqual(ids(change), ["lb-dc1", "lb-dc2", "db-dc2", "db-dc1", "app-dc2-1", "app-dc1-1"]);
-    assert.deepEqual(change.route.unasked, []);
+    assert.deepEqual(replacedServerIds(change), ["lb-dc1", "lb-dc2", "db-dc2", "db-dc1", "app-dc2-1", "app-dc1-1"]);
+    assert.deepEqual(change.zoneMoves.unprobed, []);
   });
 
   test("the preview announces the capacity probe, and zones are probed in turn until one has capacity", () => {
     const { change, problems, planned, standing } = exchange({});
     assert.deepEqual(problems, []);
-    assert.equal(change.route.unasked.length, 2);
+    assert.equal(change.zoneMoves.unprobed.length, 2);
     const lines = summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
     assert.ok(lines.some((line) => /^zones: `pulumi up` first checks the capacity of dc1 by creating/.test(line)));
-    const next = exchange({ "load-balancer dc1": false, "database dc1": true }).change.route.unasked;
+    const next = exchange({ "load-balancer dc1": false, "database dc1": true }).change.zoneMoves.unprobed;
     assert.deepEqual(
-      next.map(({ planned: { id, availabilityZone }, beside }) => [id, availabilityZone, beside]),
+      next.map(({ planned: { id, availabilityZone }, peersInZone }) => [id, availabilityZone, peersInZone]),
       [["lb-dc1", "dc2", ["lb-dc2"]]],
     );
   });
@@ -112,13 +124,17 @@ describe("changing a datacenter's availability zone", () => {
     fc.assert(
       fc.property(fc.uniqueArray(zone, { minLength: 3, maxLength: 3 }), second, ([a, b, c], wide) => {
         const wanted: Record<string, string> = { dc1: a!, dc2: b!, dc3: c! };
-        const now = moved(wanted, ALL);
-        const rooms = Object.fromEntries(
+        const now = stackWithZones(wanted, ALL_SERVER_IDS);
+        const zoneCapacity = Object.fromEntries(
           ["dc1", "dc2", "dc3"].flatMap((each) =>
             ["load-balancer", "database"].map((role) => [`${role} ${each}`, wide.includes(each)]),
           ),
         );
-        const { change, problems } = look(now, { images: {}, zones: asStated(look(now).change), rooms });
+        const { change, problems } = diffAgainstDefault(now, {
+          images: {},
+          zones: zonesFromState(diffAgainstDefault(now).change),
+          zoneCapacity,
+        });
         // A cycle of moves needs spare capacity in at least one of its zones.
         const closed = Object.keys(wanted).filter((start) => {
           let at = wanted[start]!;

@@ -3,15 +3,15 @@ import { test } from "node:test";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { createPlan } from "../../../../core/plan/plan";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { NOW } from "./break";
+import { NOW } from "./planMutations";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];
 
 /** A stack with `count` dual-stack VIPs. `vipRanges` defaults to the provider's ranges. */
-function withVips(count: number, vipRanges?: string[]): Raw {
+function withVips(count: number, vipRanges?: string[]): RawStack {
   const all = Array.from({ length: count }, (_, index) => ({
     ipv4: `203.0.113.${97 + index}`,
     ipv6: `2001:db8:45:67bb::${index + 1}`,
@@ -24,7 +24,7 @@ function withVips(count: number, vipRanges?: string[]): Raw {
   });
 }
 
-const pairsOf = (raw: Raw): string[] => createPlan(specOf(raw)).loadBalancers[0]!.externalPairs;
+const pairsOf = (raw: RawStack): string[] => createPlan(specOf(raw)).loadBalancers[0]!.externalPairs;
 
 test("each VIP has its own address pair while they fit Neutron's limit", () => {
   const pairs = pairsOf(withVips(5));

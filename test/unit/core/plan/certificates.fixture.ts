@@ -46,7 +46,7 @@ Csn2Qvgd1H/oE7zrkfAKcE79aGFfgaIj
 `;
 
 /** Without subjectAltName. */
-export const NAMELESS = `-----BEGIN CERTIFICATE-----
+export const WITHOUT_ALT_NAME = `-----BEGIN CERTIFICATE-----
 MIIBlDCCATqgAwIBAgIURqe/NLW96r5JbEevRwHaEwD0QqswCgYIKoZIzj0EAwIw
 HzEdMBsGA1UEAwwURXhhbXBsZSBJbnRlcm1lZGlhdGUwIBcNMjYxMTIyMjIzMTQ1
 WhgPMjEyNjEwMjkyMjMxNDVaMBoxGDAWBgNVBAMMD3d3dy5leGFtcGxlLmNvbTBZ
@@ -60,7 +60,7 @@ ETSOqowQSHgaw3bKlJvR8zgHNQIz/7Zl
 `;
 
 /** Its only extended key usage is clientAuth. */
-export const CLIENT = `-----BEGIN CERTIFICATE-----
+export const CLIENT_ONLY = `-----BEGIN CERTIFICATE-----
 MIIBsTCCAVagAwIBAgIURqe/NLW96r5JbEevRwHaEwD0QqwwCgYIKoZIzj0EAwIw
 HzEdMBsGA1UEAwwURXhhbXBsZSBJbnRlcm1lZGlhdGUwIBcNMjYxMTIyMjIzMTQ1
 WhgPMjEyNjEwMjkyMjMxNDVaMBoxGDAWBgNVBAMMD3d3dy5leGFtcGxlLmNvbTBZ
@@ -75,7 +75,7 @@ zNsTGGA=
 `;
 
 /** With an RSA key of 1024 bits. */
-export const SHORT = `-----BEGIN CERTIFICATE-----
+export const SHORT_KEY = `-----BEGIN CERTIFICATE-----
 MIIB5DCCAYqgAwIBAgIBATAKBggqhkjOPQQDAjAfMR0wGwYDVQQDDBRFeGFtcGxl
 IEludGVybWVkaWF0ZTAgFw0yNjExMjIwMDAwMDBaGA8yMTI2MTAyOTAwMDAwMFow
 GjEYMBYGA1UEAwwPd3d3LmV4YW1wbGUuY29tMIGfMA0GCSqGSIb3DQEBAQUAA4GN
@@ -105,7 +105,7 @@ gv+yaPuxtmlDTsyzVqOdqcY782P6fHc1j15sM+GugNg=
 `;
 
 /** Contains the URL of its issuer's certificate (Authority Information Access). */
-export const OFFERED = `-----BEGIN CERTIFICATE-----
+export const WITH_ISSUER_URL = `-----BEGIN CERTIFICATE-----
 MIIBxDCCAWqgAwIBAgIBAzAKBggqhkjOPQQDAjAfMR0wGwYDVQQDDBRFeGFtcGxl
 IEludGVybWVkaWF0ZTAgFw0yNjExMjIwMDAwMDBaGA8yMTI2MTAyOTAwMDAwMFow
 GjEYMBYGA1UEAwwPd3d3LmV4YW1wbGUuY29tMFkwEwYHKoZIzj0CAQYIKoZIzj0D

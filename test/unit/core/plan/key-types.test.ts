@@ -19,7 +19,7 @@ for (const type of ["secp256k1", "secp224r1", "brainpoolP256r1", "sect283k1", "E
       const [problem, ...others] = loadWith(certificate, deployed).problems;
       assert.equal(problem?.path, "certificates.www.certificate");
       assert.ok(problem.cause.includes(type), problem.cause);
-      assert.match(problem.mend, /P-256/);
+      assert.match(problem.hint, /P-256/);
       assert.deepEqual(others, []);
     }
   });

@@ -4,12 +4,12 @@ import { plannedAdverts } from "../../../../core/diff/adverts";
 import { warnSlowFailover } from "../../../../core/plan/lint/timers";
 import { createPlan } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
-import { existing, specOf } from "../../../support/specs";
+import { stackOnExistingHosts, specOf } from "../../../support/specs";
 import { OS_RELEASES } from "../../../../core/config/hosts";
 
-const BEFORE_2 = ["ubuntu-16.04", "ubuntu-18.04"];
+const KEEPALIVED_1_RELEASES = ["ubuntu-16.04", "ubuntu-18.04"];
 
-for (const release of [...BEFORE_2, "ubuntu-20.04"])
+for (const release of [...KEEPALIVED_1_RELEASES, "ubuntu-20.04"])
   test(`${release}: adverts stay the same, whichever VIPs have IPv6`, () => {
     const names = ["www", "api", "mail"];
     const groupWith = (dual: readonly string[]) => {
@@ -21,7 +21,8 @@ for (const release of [...BEFORE_2, "ubuntu-20.04"])
           ...(dual.includes(name) && { ipv6: `2001:db8:45:67bb::${index + 1}` }),
         },
       ]);
-      return createPlan(specOf(existing(release, { vips: Object.fromEntries(vips) }))).loadBalancers[0]!.syncGroup;
+      return createPlan(specOf(stackOnExistingHosts(release, { vips: Object.fromEntries(vips) }))).loadBalancers[0]!
+        .syncGroup;
     };
     const all = plannedAdverts(groupWith(names));
     fc.assert(
@@ -34,10 +35,10 @@ for (const release of [...BEFORE_2, "ubuntu-20.04"])
   });
 
 test("releases with a gap in the handover cause a warning", () => {
-  const warnings = (release: string) => [...warnSlowFailover(createPlan(specOf(existing(release))))];
+  const warnings = (release: string) => [...warnSlowFailover(createPlan(specOf(stackOnExistingHosts(release))))];
   assert.deepEqual(
     OS_RELEASES.filter((release) => warnings(release).length > 0),
-    BEFORE_2,
+    KEEPALIVED_1_RELEASES,
   );
   const [warning] = warnings("ubuntu-16.04");
   assert.equal(warning!.path, "machines.loadBalancers.dc3.release");

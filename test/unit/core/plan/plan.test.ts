@@ -3,7 +3,14 @@ import { describe, test } from "node:test";
 import { checkPlan } from "../../../../core/plan/lint/check";
 import { describePlan } from "../../../../core/plan/describe";
 import { type Plan, createPlan } from "../../../../core/plan/plan";
-import { dualStack, elaborate, existingElaborate, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import {
+  dualStack,
+  fullFeaturedStack,
+  fullFeaturedExistingStack,
+  ipv4Only,
+  type RawStack,
+  specOf,
+} from "../../../support/specs";
 
 describe("plan", () => {
   test("the same spec gives the same plan, byte for byte, whatever the order of its keys", () => {
@@ -13,7 +20,7 @@ describe("plan", () => {
   });
 
   test("one load balancer and one database server per datacenter, in its zone", () => {
-    const planned = createPlan(specOf(elaborate()));
+    const planned = createPlan(specOf(fullFeaturedStack()));
     for (const nodes of [planned.loadBalancers, planned.databases]) {
       assert.deepEqual(nodes.map((node) => `${node.datacenter} ${node.availabilityZone}`).sort(), [
         "ams ams-1",
@@ -29,7 +36,7 @@ describe("plan", () => {
 
   test("only the first database server bootstraps the cluster", () => {
     assert.deepEqual(
-      createPlan(specOf(dualStack())).databases.map((node) => node.founder),
+      createPlan(specOf(dualStack())).databases.map((node) => node.isBootstrapNode),
       [true, false, false],
     );
   });
@@ -50,7 +57,7 @@ test("the quorum risk of two datacenters lists only the consequences that apply 
   const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
   const said = (changes: object) => describePlan(createPlan(specOf(dualStack({ ...changes })))).quorumRisk;
   assert.equal(said({}), undefined);
-  assert.match(said(two)!, /both sides have the VIPs; .*recover -- database\)\. Accepted by J\. Doe on 2026-11-22$/);
+  assert.match(said(two)!, /both sides hold the VIPs; .*recover database`\. Accepted by J\. Doe on 2026-11-22$/);
   assert.match(
     said({ ...two, stores: { redis: {} } })!,
     /database`; Redis may stop until .* \(docs\/redis\.md\)\. Accepted/,
@@ -63,7 +70,7 @@ describe("connections", () => {
     ["ubuntu-18.04", 5333],
   ] as const)
     test(`public frontends leave a fifth of the connections for the database and the metrics: ${release}`, () => {
-      const [node] = createPlan(specOf(existingElaborate(release))).loadBalancers;
+      const [node] = createPlan(specOf(fullFeaturedExistingStack(release))).loadBalancers;
       const totals = node!.haproxy.frontends.map(({ limits }) => limits!.total);
       assert.deepEqual(totals, [each, each, each]);
     });
@@ -82,12 +89,12 @@ describe("connections", () => {
     assert.deepEqual(room(createPlan(specOf(dualStack({ clients })))), { unlimited: ["192.0.2.1/32"] });
     const services = { web: { http: 80, maxUploadsPerClient: 16 } };
     assert.deepEqual(room(createPlan(specOf(dualStack({ services })))), { perClient: 16, unlimited: [] });
-    assert.equal(room(createPlan(specOf(existingElaborate("debian-12")))), undefined);
+    assert.equal(room(createPlan(specOf(fullFeaturedExistingStack("debian-12")))), undefined);
   });
 });
 
 describe("VRRP", () => {
-  const [node] = createPlan(specOf(elaborate())).loadBalancers.slice(-1);
+  const [node] = createPlan(specOf(fullFeaturedStack())).loadBalancers.slice(-1);
 
   test("both families and the gateway are one sync group", () => {
     assert.deepEqual(
@@ -127,7 +134,7 @@ describe("VRRP", () => {
   });
 
   test("during a rollout, at least one instance of the sync group receives the master's adverts, whatever the timers", () => {
-    for (const raw of [dualStack(), ipv4Only(), elaborate(), ipv4Only({ vrrp: { advertInterval: 2 } })]) {
+    for (const raw of [dualStack(), ipv4Only(), fullFeaturedStack(), ipv4Only({ vrrp: { advertInterval: 2 } })]) {
       for (const { syncGroup } of createPlan(specOf(raw)).loadBalancers) {
         assert.ok(syncGroup.instances.some(({ version, authentication }) => version === 3 && !authentication));
       }
@@ -155,7 +162,7 @@ describe("VRRP", () => {
 });
 
 describe("firewall", () => {
-  const { flows, cloudFlows } = createPlan(specOf(elaborate())).firewall;
+  const { flows, cloudFlows } = createPlan(specOf(fullFeaturedStack())).firewall;
 
   test("VRRP is allowed only from load balancers, in both address families", () => {
     for (const flow of [...flows["lb-external"], ...flows["lb-internal"]].filter((each) => each.protocol === "vrrp")) {
@@ -188,11 +195,11 @@ describe("firewall", () => {
   });
 
   test("external metrics are served only to the networks in the stack file, on addresses of their family", () => {
-    const open = (raw: Raw): [string, string[]][] =>
+    const open = (raw: RawStack): [string, string[]][] =>
       createPlan(specOf(raw))
         .firewall.flows["lb-external"].filter((each) => each.port === 8404)
         .map((each) => [each.family, each.from]);
-    const bound = (raw: Raw): string[] =>
+    const bound = (raw: RawStack): string[] =>
       createPlan(specOf(raw)).loadBalancers.find(({ id }) => id === "lb-dc1")!.haproxy.metrics.external;
     const both = { monitoring: { from: ["203.0.113.9", "2001:db8:ffff::/48"] } };
     const [ipv4, ipv6] = [

@@ -8,9 +8,9 @@ import { renderServerFiles } from "../../../../core/render/files";
 import { checkRendered } from "../../../../core/render/lint/lint";
 import { SAMPLES } from "../../../support/samples";
 import { fc } from "../../../support/randomCases";
-import { dualStack, ipv4Only, specOf, type Raw } from "../../../support/specs";
+import { dualStack, ipv4Only, specOf, type RawStack } from "../../../support/specs";
 import { existingStack } from "../config/fixtures/bad-stacks";
-import { NOW } from "./break";
+import { NOW } from "./planMutations";
 
 test("the plan for existing load balancers has no errors", () => {
   const spec = specOf(existingStack());
@@ -45,7 +45,7 @@ function vips(hasIpv6: boolean): fc.Arbitrary<Record<string, object>> {
 }
 
 /** The hosts and paths that distinguish four services when they share ports 80 and 443. */
-const APART = [
+const DISTINCT_ROUTES = [
   {},
   { hosts: ["b.example.com"] },
   { hosts: ["*.c.example.com", "c.org"], paths: ["/c"] },
@@ -70,7 +70,7 @@ function services(names: string[], groups: string[]): fc.Arbitrary<Record<string
             ? { https: share ? 443 : 443 + 1000 * index, certificate: "www" }
             : {}),
           ...(kind === "redirect" ? { redirect: true } : {}),
-          ...(share && kind !== "tcp" ? APART[index] : {}),
+          ...(share && kind !== "tcp" ? DISTINCT_ROUTES[index] : {}),
           ...(given ? { vips: given } : {}),
           servers,
         },
@@ -79,7 +79,7 @@ function services(names: string[], groups: string[]): fc.Arbitrary<Record<string
   );
 }
 
-const stack: fc.Arbitrary<Raw> = fc
+const stack: fc.Arbitrary<RawStack> = fc
   .record({
     hasIpv6: fc.boolean(),
     two: fc.boolean(),

@@ -13,7 +13,7 @@ import {
 } from "../../../../core/plan/routing";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
-import { frontend, NOW } from "./break";
+import { findFrontend, NOW } from "./planMutations";
 
 const match: fc.Arbitrary<RequestMatch> = fc.record(
   {
@@ -24,7 +24,7 @@ const match: fc.Arbitrary<RequestMatch> = fc.record(
 );
 const below: fc.Arbitrary<RequestMatch> = fc
   .tuple(match, fc.constantFrom(".a.org", ".b.a.org"))
-  .map(([{ path }, suffix]) => ({ below: suffix, ...(path !== undefined && { path }) }));
+  .map(([{ path }, suffix]) => ({ domainSuffix: suffix, ...(path !== undefined && { path }) }));
 
 test("the most specific match comes first, across all services", () => {
   fc.assert(
@@ -41,12 +41,12 @@ test("the most specific match comes first, across all services", () => {
   assert.deepEqual(
     listRequestMatches({ hosts: ["*.a.org", "a.org", "b.org"], paths: ["/x", "/y"] })
       .toSorted(compareBySpecificity)
-      .map(({ names, below: suffix, path }) => `${names?.join() ?? suffix!}${path!}`),
+      .map(({ names, domainSuffix: suffix, path }) => `${names?.join() ?? suffix!}${path!}`),
     ["a.org,b.org/x", "a.org,b.org/y", ".a.org/x", ".a.org/y"],
   );
 });
 
-const shared = (hosts = ["shop.example.com"]): Spec =>
+const specWithSharedPort = (hosts = ["shop.example.com"]): Spec =>
   specOf(
     dualStack({
       services: {
@@ -57,10 +57,10 @@ const shared = (hosts = ["shop.example.com"]): Spec =>
   );
 
 test("lint finds a rule that gives one service's requests to another", () => {
-  const spec = shared();
+  const spec = specWithSharedPort();
   const planned = createPlan(spec);
   assert.deepEqual(checkPlan(spec, planned, NOW), []);
-  frontend(planned, "lb-dc1", "https-in").rules.reverse();
+  findFrontend(planned, "lb-dc1", "https-in").rules.reverse();
   const [problem] = checkPlan(spec, planned, NOW);
   assert.equal(problem!.path, "services.shop.https");
   assert.match(problem!.cause, /lb-dc1: is routed to the backend web rather than to the backend shop/);
@@ -68,7 +68,7 @@ test("lint finds a rule that gives one service's requests to another", () => {
 
 test("a certificate that does not cover a service's hosts causes a warning", () => {
   const causes = (hosts: string[]): string[] => {
-    const spec = shared(hosts);
+    const spec = specWithSharedPort(hosts);
     return listPlanWarnings(spec, createPlan(spec), NOW, NOTHING_DEPLOYED)
       .filter(({ path }) => path === "services.shop.hosts")
       .map(({ cause }) => cause);

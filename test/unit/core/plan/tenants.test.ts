@@ -10,12 +10,12 @@ import { checkTenants, type NetworkUsage, NO_NETWORK_USAGE } from "../../../../c
 import { type Tenant, planTenants } from "../../../../core/plan/tenants";
 import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
-import { dualStack, existing, type Raw, specOf } from "../../../support/specs";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** The addresses that the provider has allocated to one customer. */
-interface Given {
+interface Allocation {
   name: string;
   /** The last octet of the first of three load balancer addresses in 203.0.113.0/24. */
   own: number;
@@ -25,7 +25,7 @@ interface Given {
   vip6: string;
 }
 
-const given = (number: number): Given => ({
+const allocate = (number: number): Allocation => ({
   name: `customer${number}`,
   own: 20 + 10 * number,
   vip: 110 + number,
@@ -33,7 +33,7 @@ const given = (number: number): Given => ({
   vip6: `2001:db8:45:a${number}::1`,
 });
 
-function rawOf({ own, vip, first, vip6 }: Given): Raw {
+function stackConfigFor({ own, vip, first, vip6 }: Allocation): RawStack {
   return dualStack({
     external: {
       ipv4: {
@@ -52,41 +52,44 @@ function rawOf({ own, vip, first, vip6 }: Given): Raw {
   });
 }
 
-function tenant(raw: Raw, name: string, cloud = "provider"): Tenant {
+function tenant(raw: RawStack, name: string, cloud = "provider"): Tenant {
   const spec = specOf(raw, name);
   return { file: `Pulumi.${name}.yaml`, cloud, spec, plan: createPlan(spec) };
 }
 
 /** Returns the conflicts between two stacks. By default, `own` is treated as not yet deployed. */
-const refused = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USAGE): Problem[] => {
+const findConflicts = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USAGE): Problem[] => {
   const found = checkTenants(own, [other], held);
-  if (!held.built) assert.deepEqual(found.warnings, []);
+  if (!held.isDeployed) assert.deepEqual(found.warnings, []);
   return found.problems;
 };
 
-const of = (each: Given): Tenant => tenant(rawOf(each), each.name);
+const tenantFor = (each: Allocation): Tenant => tenant(stackConfigFor(each), each.name);
 
 /** For each kind of conflict: how to cause it, and the key that is reported in each of the two stack files. */
-const SHARED: Record<string, { given: (other: Given) => Partial<Given>; here: string; there: string }> = {
-  "a VIP": { given: ({ vip }) => ({ vip }), here: "vips.www.ipv4", there: "vips.www.ipv4" },
-  "an IPv6 VIP": { given: ({ vip6 }) => ({ vip6 }), here: "vips.www.ipv6", there: "vips.www.ipv6" },
+const CONFLICT_CASES: Record<
+  string,
+  { allocate: (other: Allocation) => Partial<Allocation>; here: string; there: string }
+> = {
+  "a VIP": { allocate: ({ vip }) => ({ vip }), here: "vips.www.ipv4", there: "vips.www.ipv4" },
+  "an IPv6 VIP": { allocate: ({ vip6 }) => ({ vip6 }), here: "vips.www.ipv6", there: "vips.www.ipv6" },
   "a load balancer address": {
-    given: ({ own }) => ({ own: own + 2 }),
+    allocate: ({ own }) => ({ own: own + 2 }),
     here: "external.ipv4.loadBalancers",
     there: "external.ipv4.loadBalancers",
   },
   "an address that one uses for a load balancer and the other as a VIP": {
-    given: ({ vip }) => ({ own: vip - 1 }),
+    allocate: ({ vip }) => ({ own: vip - 1 }),
     here: "external.ipv4.loadBalancers",
     there: "vips.www.ipv4",
   },
   "a /64": {
-    given: ({ first }) => ({ first: first + 0x16 }),
+    allocate: ({ first }) => ({ first: first + 0x16 }),
     here: "external.ipv6.firstSubnet",
     there: "external.ipv6.firstSubnet",
   },
   "a /64 that contains a VIP": {
-    given: ({ first }) => ({ vip6: `2001:db8:45:${first.toString(16)}::99` }),
+    allocate: ({ first }) => ({ vip6: `2001:db8:45:${first.toString(16)}::99` }),
     here: "vips.www.ipv6",
     there: "external.ipv6.firstSubnet",
   },
@@ -98,25 +101,25 @@ describe("stack files of customers on one network", () => {
   test("stacks with separate addresses do not conflict", () => {
     fc.assert(
       fc.property(two, ([a, b]) => {
-        const [own, other] = [of(given(a!)), of(given(b!))];
-        assert.deepEqual(refused(own, other), []);
+        const [own, other] = [tenantFor(allocate(a!)), tenantFor(allocate(b!))];
+        assert.deepEqual(findConflicts(own, other), []);
       }),
       { numRuns: 30 },
     );
   });
 
-  for (const [what, { given: taken, here, there }] of Object.entries(SHARED)) {
+  for (const [what, { allocate: taken, here, there }] of Object.entries(CONFLICT_CASES)) {
     test(`if two stacks share ${what}, each reports the keys of both files`, () => {
       fc.assert(
         fc.property(two, ([a, b]) => {
-          const theirs = given(b!);
-          const own = of({ ...given(a!), ...taken(theirs) });
-          const other = of(theirs);
+          const theirs = allocate(b!);
+          const own = tenantFor({ ...allocate(a!), ...taken(theirs) });
+          const other = tenantFor(theirs);
           for (const [one, another, path, key] of [
             [own, other, here, there],
             [other, own, there, here],
           ] as const) {
-            const found = refused(one, another).filter(
+            const found = findConflicts(one, another).filter(
               (problem) => problem.path !== "external.vipRanges[0]" && problem.path !== "external.vipRanges[1]",
             );
             assert.ok(found.length > 0);
@@ -133,7 +136,7 @@ describe("stack files of customers on one network", () => {
 
   test("if two stacks use the default addresses, each address is reported, and the /64s once", () => {
     const [own, other] = [tenant(dualStack(), "one"), tenant(dualStack(), "two")];
-    const problems = refused(own, other);
+    const problems = findConflicts(own, other);
     assert.deepEqual(problems.map(({ path }) => path).sort(), [
       "external.ipv4.loadBalancers",
       "external.ipv4.loadBalancers",
@@ -156,16 +159,16 @@ describe("stack files of customers on one network", () => {
   });
 
   test("a conflict is a warning if the stack already uses the address, and an error otherwise", () => {
-    const [own, other] = [of(given(1)), of({ ...given(1), name: "copy" })];
-    const all = refused(own, other);
+    const [own, other] = [tenantFor(allocate(1)), tenantFor({ ...allocate(1), name: "copy" })];
+    const all = findConflicts(own, other);
     const held = addressesInUse(parseDeployedState(stateOf(own.plan)));
     assert.deepEqual(checkTenants(own, [other], held), { problems: [], warnings: all });
 
     // Introduce one new conflict at a time into the deployed stack.
-    for (const [what, { given: taken, here }] of Object.entries(SHARED)) {
-      const theirs = given(2);
-      const now = of({ ...given(1), ...taken(theirs) });
-      const paths = checkTenants(now, [of(theirs)], held).problems.map(({ path }) => path);
+    for (const [what, { allocate: taken, here }] of Object.entries(CONFLICT_CASES)) {
+      const theirs = allocate(2);
+      const now = tenantFor({ ...allocate(1), ...taken(theirs) });
+      const paths = checkTenants(now, [tenantFor(theirs)], held).problems.map(({ path }) => path);
       assert.deepEqual([...new Set(paths)], [here], what);
     }
   });
@@ -173,73 +176,85 @@ describe("stack files of customers on one network", () => {
   test("stacks are not compared if their networks have different names, or only one uses the lab cloud", () => {
     const raw = dualStack();
     const elsewhere = { ...raw, external: { ...(raw.external as object), network: "public" } };
-    assert.deepEqual(refused(tenant(raw, "one"), tenant(elsewhere, "two")), []);
-    assert.deepEqual(refused(tenant(raw, "one"), tenant(raw, "two", "lab-dev")), []);
-    assert.notDeepEqual(refused(tenant(raw, "one", "lab-x"), tenant(raw, "two", "lab-dev")), []);
+    assert.deepEqual(findConflicts(tenant(raw, "one"), tenant(elsewhere, "two")), []);
+    assert.deepEqual(findConflicts(tenant(raw, "one"), tenant(raw, "two", "lab-dev")), []);
+    assert.notDeepEqual(findConflicts(tenant(raw, "one", "lab-x"), tenant(raw, "two", "lab-dev")), []);
   });
 
   test("stacks need different names only within one project", () => {
     const named = (number: number, name: string, cloud?: string): Tenant =>
-      tenant({ ...rawOf(given(number)), customer: "acme" }, name, cloud);
-    const [problem, ...others] = refused(named(1, "one"), named(2, "two"));
+      tenant({ ...stackConfigFor(allocate(number)), customer: "acme" }, name, cloud);
+    const [problem, ...others] = findConflicts(named(1, "one"), named(2, "two"));
     assert.deepEqual([problem!.path, others], ["customer", []]);
     assert.match(problem!.cause, /^is also acme in Pulumi\.two\.yaml, which uses the same project/);
     const renamed = (number: number, clusterName: string): Tenant =>
-      tenant({ ...rawOf(given(number)), customer: "acme", clusterName }, clusterName);
+      tenant({ ...stackConfigFor(allocate(number)), customer: "acme", clusterName }, clusterName);
     const alike = checkTenants(renamed(1, "web"), [renamed(2, "shop")], NO_NETWORK_USAGE);
     assert.deepEqual([alike.problems, alike.warnings.map(({ path }) => path)], [[], ["customer"]]);
-    assert.deepEqual(refused(named(1, "one"), named(2, "two", "another")), []);
-    const first = tenant({ ...rawOf(given(2)), customer: "b", clusterName: "acme" }, "two");
+    assert.deepEqual(findConflicts(named(1, "one"), named(2, "two", "another")), []);
+    const first = tenant({ ...stackConfigFor(allocate(2)), customer: "b", clusterName: "acme" }, "two");
     assert.deepEqual(
-      refused(tenant({ ...rawOf(given(1)), customer: "a", clusterName: "acme" }, "one"), first).map(({ path }) => path),
+      findConflicts(tenant({ ...stackConfigFor(allocate(1)), customer: "a", clusterName: "acme" }, "one"), first).map(
+        ({ path }) => path,
+      ),
       ["clusterName"],
     );
   });
 
   test("stacks need different router ids if one of them uses multicast", () => {
-    const hosts = (number: number, raw: Raw): Tenant => {
+    const hosts = (number: number, raw: RawStack): Tenant => {
       const host = (index: number): object => ({
-        ...(existing().machines as { loadBalancers: Record<string, object> }).loadBalancers[`dc${index}`],
+        ...(stackOnExistingHosts().machines as { loadBalancers: Record<string, object> }).loadBalancers[`dc${index}`],
         external: { ipv4: `203.0.113.${200 + 10 * number + index}`, ipv6: `2001:db8:45:${number}0${index}::1` },
       });
-      const { external, vips } = rawOf(given(number)) as { external: { ipv4: object; ipv6: object }; vips: object };
+      const { external, vips } = stackConfigFor(allocate(number)) as {
+        external: { ipv4: object; ipv6: object };
+        vips: object;
+      };
       const { ipv4, ipv6 } = dualStack().external as { ipv4: object; ipv6: object };
       return tenant(
-        existing("debian-12", {
+        stackOnExistingHosts("debian-12", {
           external: { ...external, ipv4, ipv6 },
           vips,
-          machines: { ...(existing().machines as object), loadBalancers: { dc1: host(1), dc2: host(2), dc3: host(3) } },
+          machines: {
+            ...(stackOnExistingHosts().machines as object),
+            loadBalancers: { dc1: host(1), dc2: host(2), dc3: host(3) },
+          },
           ...raw,
         }),
         `hosts${number}`,
       );
     };
-    const speaking = (transport: string, ipv4: number): Raw => ({
+    const speaking = (transport: string, ipv4: number): RawStack => ({
       vrrp: { transport, routerIds: { ipv4, ipv6: 14, internal: 13 } },
     });
-    const paths = (a: Raw, b: Raw): string[] => refused(hosts(1, a), hosts(2, b)).map(({ path }) => path);
+    const paths = (a: RawStack, b: RawStack): string[] =>
+      findConflicts(hosts(1, a), hosts(2, b)).map(({ path }) => path);
     assert.deepEqual(paths(speaking("multicast", 12), speaking("unicast", 12)), ["vrrp.routerIds.ipv4"]);
     assert.deepEqual(paths(speaking("unicast", 12), speaking("multicast", 12)), ["vrrp.routerIds.ipv4"]);
     assert.deepEqual(paths(speaking("unicast", 12), speaking("unicast", 12)), []);
     assert.deepEqual(paths(speaking("multicast", 12), speaking("multicast", 22)), []);
-    const elsewhere: Raw = {
+    const elsewhere: RawStack = {
       ...speaking("multicast", 12),
       external: { ipv4: { cidr: "192.0.2.0/24", gateway: "192.0.2.1" }, vipRanges: ["192.0.2.96/28"] },
       vips: { www: { ipv4: "192.0.2.100" } },
       machines: {
-        ...(existing().machines as object),
+        ...(stackOnExistingHosts().machines as object),
         loadBalancers: Object.fromEntries(
-          Object.entries((existing().machines as { loadBalancers: Record<string, object> }).loadBalancers).map(
-            ([name, host], index) => [name, { ...host, external: { ipv4: `192.0.2.1${index}` } }],
-          ),
+          Object.entries(
+            (stackOnExistingHosts().machines as { loadBalancers: Record<string, object> }).loadBalancers,
+          ).map(([name, host], index) => [name, { ...host, external: { ipv4: `192.0.2.1${index}` } }]),
         ),
       },
     };
     assert.deepEqual(paths(speaking("multicast", 12), elsewhere), []);
-    const raw = rawOf({ ...given(0), own: 211, first: 0x900 });
+    const raw = stackConfigFor({ ...allocate(0), own: 211, first: 0x900 });
     const made = tenant({ ...raw, external: { ...(raw.external as object), network: "public" } }, "made");
     assert.deepEqual(
-      refused(made, hosts(1, speaking("unicast", 12))).map(({ path, cause }) => [path, /`[^`]+`/.exec(cause)![0]]),
+      findConflicts(made, hosts(1, speaking("unicast", 12))).map(({ path, cause }) => [
+        path,
+        /`[^`]+`/.exec(cause)![0],
+      ]),
       [
         ["external.ipv4.loadBalancers", "`machines.loadBalancers.dc3.external.ipv4`"],
         ["external.ipv4.loadBalancers", "`machines.loadBalancers.dc2.external.ipv4`"],
@@ -253,7 +268,7 @@ test("the other stack files in a folder are read even if one is invalid", () => 
   const folder = temporaryFolder();
   try {
     const write = (name: string, text: string): void => writeFileSync(join(folder.path, name), text);
-    const good = Object.entries(rawOf(given(1)))
+    const good = Object.entries(stackConfigFor(allocate(1)))
       .filter(([key]) => !["certificates", "rootSecret", "services"].includes(key))
       .map(([key, value]) => `  ha-cluster:${key}: ${JSON.stringify(value)}\n`)
       .join("");
@@ -273,7 +288,7 @@ test("the other stack files in a folder are read even if one is invalid", () => 
       [["Pulumi.good.yaml", "theirs", "good"]],
     );
     assert.deepEqual(
-      warnings.map(({ path, mend }) => [path, mend]),
+      warnings.map(({ path, hint }) => [path, hint]),
       ["bad", "folder", "tab"].map((name) => [
         `(Pulumi.${name}.yaml)`,
         `run \`ha-cluster plan --stack ${name} --file-only\` to list them`,

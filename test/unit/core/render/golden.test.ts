@@ -3,7 +3,7 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { bundleFiles } from "../../../../core/render/bundle";
-import { EXPECTED, goldenCases } from "../../../golden/cases";
+import { EXPECTED_FOLDER, goldenCases } from "../../../golden/cases";
 
 /** `UPDATE_GOLDEN=1` regenerates the golden files. Review the result with `git diff`. */
 const update = process.env.UPDATE_GOLDEN === "1";
@@ -13,7 +13,7 @@ describe("golden files", () => {
 
   for (const { name, files } of cases) {
     test(name, () => {
-      const path = join(EXPECTED, `${name}.txt`);
+      const path = join(EXPECTED_FOLDER, `${name}.txt`);
       const text = bundleFiles(files);
       if (update) writeFileSync(path, text);
       assert.equal(text, readFileSync(path, "utf8"));
@@ -21,6 +21,6 @@ describe("golden files", () => {
   }
 
   test("no golden file is unused", () => {
-    assert.deepEqual(readdirSync(EXPECTED).sort(), cases.map(({ name }) => `${name}.txt`).sort());
+    assert.deepEqual(readdirSync(EXPECTED_FOLDER).sort(), cases.map(({ name }) => `${name}.txt`).sort());
   });
 });

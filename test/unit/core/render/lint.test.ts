@@ -8,22 +8,31 @@ import { checkRendered } from "../../../../core/render/lint/lint";
 import { fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
 import {
-  AT_RISK,
+  WITH_QUORUM_RISK,
   dualStack,
-  elaborate,
-  existing,
-  existingHosts,
+  fullFeaturedStack,
+  stackOnExistingHosts,
+  stackWithExistingAppHosts,
   ipv4Only,
-  routed,
+  stackWithRouting,
   specOf,
   WITH_WITNESS,
 } from "../../../support/specs";
 
 const PLANS = [
-  ...[dualStack(), ipv4Only(), elaborate(), routed(), existingHosts(), dualStack(AT_RISK)],
+  ...[
+    dualStack(),
+    ipv4Only(),
+    fullFeaturedStack(),
+    stackWithRouting(),
+    stackWithExistingAppHosts(),
+    dualStack(WITH_QUORUM_RISK),
+  ],
   dualStack({ ...WITH_WITNESS, database: { engine: "postgresql", readPort: 5433 }, stores: { redis: {} } }),
-  existing("debian-12", { vrrp: { routerIds: { ipv4: 12, ipv6: 14, internal: 13 }, transport: "multicast" } }),
-  ...OS_RELEASES.map((release) => existing(release)),
+  stackOnExistingHosts("debian-12", {
+    vrrp: { routerIds: { ipv4: 12, ipv6: 14, internal: 13 }, transport: "multicast" },
+  }),
+  ...OS_RELEASES.map((release) => stackOnExistingHosts(release)),
 ].map((raw) => createPlan(specOf(raw)));
 
 function problemsWith(planned: Plan, edit: (text: string) => string): Problem[] {
@@ -78,6 +87,6 @@ for (const [before, after, cause] of [
   test(`replacing ${String(before).trim()} with "${after}" is reported as a renderer bug, with the affected setting`, () => {
     const problems = problemsWith(PLANS[0]!, (text) => text.replace(before, after));
     assert.match(problems.map((problem) => problem.cause).join("\n"), cause);
-    for (const { mend } of problems) assert.match(mend, /not in the stack file: fix core\/render\/\w+\.ts/);
+    for (const { hint } of problems) assert.match(hint, /not in the stack file: fix core\/render\/\w+\.ts/);
   });
 }

@@ -7,7 +7,7 @@ import { exec } from "../../../../clients/exec";
 import { ROOT } from "../../../../clients/lab/paths";
 import { temporaryFolder } from "../../../support/folder";
 
-const ask = async (...args: (string | number)[]): Promise<[code: number, said: string]> => {
+const runSocketClient = async (...args: (string | number)[]): Promise<[code: number, said: string]> => {
   const { code, stdout, stderr } = await exec("sh", [join(ROOT, "core/scripts/push/ask.sh"), ...args.map(String)]);
   return [code, (stdout + stderr).trim()];
 };
@@ -38,36 +38,54 @@ describe("the socket client ask.sh", () => {
 
   test("unix: prints the response or the connection error", async () => {
     const path = join(folder.path, "socket");
-    assert.deepEqual(await ask("unix", path, "show info"), [1, `cannot connect to ${path}: No such file or directory`]);
+    assert.deepEqual(await runSocketClient("unix", path, "show info"), [
+      1,
+      `cannot connect to ${path}: No such file or directory`,
+    ]);
     await listening({ path }, (socket) => socket.once("data", (line) => socket.end(`was asked: ${line.toString()}`)));
-    assert.deepEqual(await ask("unix", path, "show info", 30), [0, "was asked: show info"]);
+    assert.deepEqual(await runSocketClient("unix", path, "show info", 30), [0, "was asked: show info"]);
   });
 
   test("http: prints the body for an address or a host name, and fails unless the status is 200", async () => {
     const port = await listening(LOOPBACK, answer("200 OK"));
     for (const host of ["127.0.0.1", "localhost"])
-      assert.deepEqual(await ask("http", host, port, "/a", 30), [0, `127.0.0.1 GET /a HTTP/1.0 Host: ${host}:${port}`]);
-    const [code, said] = await ask("http", "127.0.0.1", await listening(LOOPBACK, answer("503 Away")), "/", 30);
+      assert.deepEqual(await runSocketClient("http", host, port, "/a", 30), [
+        0,
+        `127.0.0.1 GET /a HTTP/1.0 Host: ${host}:${port}`,
+      ]);
+    const [code, said] = await runSocketClient(
+      "http",
+      "127.0.0.1",
+      await listening(LOOPBACK, answer("503 Away")),
+      "/",
+      30,
+    );
     assert.deepEqual([code, said.slice(0, 17)], [1, "HTTP/1.0 503 Away"]);
   });
 
   test("status: connects from the given source address, and fails if that address is unavailable", async () => {
     const from: unknown[] = [];
     const port = await listening(LOOPBACK, (socket) => from.push(socket.remoteAddress, answer("404 No")(socket)));
-    assert.deepEqual(await ask("status", "127.0.0.1", port, "/", 30, "127.0.0.9"), [0, "404"]);
+    assert.deepEqual(await runSocketClient("status", "127.0.0.1", port, "/", 30, "127.0.0.9"), [0, "404"]);
     assert.equal(from[0], "127.0.0.9");
     for (const source of ["198.51.100.254", "::1"])
-      assert.match((await ask("status", "127.0.0.1", port, "/", 30, source)).join(" "), /^1 none: cannot connect/);
+      assert.match(
+        (await runSocketClient("status", "127.0.0.1", port, "/", 30, source)).join(" "),
+        /^1 none: cannot connect/,
+      );
   });
 
   test("tcp distinguishes open from closed ports, and greets detects whether the server sends a greeting", async () => {
     const [mute, greeting] = [await listening(LOOPBACK, () => 0), await listening(LOOPBACK, (s) => s.end("hello"))];
-    assert.deepEqual(await ask("tcp", "127.0.0.1", mute, 30), [0, "open"]);
-    assert.deepEqual(await ask("greets", "127.0.0.1", greeting, 30), [0, ""]);
-    assert.deepEqual(await ask("greets", "127.0.0.1", mute, 1), [1, ""]);
-    assert.match((await ask("http", "127.0.0.1", mute, "/", 1)).join(" "), /^1 no answer from .* within 1 s$/);
+    assert.deepEqual(await runSocketClient("tcp", "127.0.0.1", mute, 30), [0, "open"]);
+    assert.deepEqual(await runSocketClient("greets", "127.0.0.1", greeting, 30), [0, ""]);
+    assert.deepEqual(await runSocketClient("greets", "127.0.0.1", mute, 1), [1, ""]);
+    assert.match(
+      (await runSocketClient("http", "127.0.0.1", mute, "/", 1)).join(" "),
+      /^1 no answer from .* within 1 s$/,
+    );
     servers.pop()!.close();
-    assert.deepEqual(await ask("tcp", "127.0.0.1", greeting, 30), [0, "closed"]);
-    assert.match((await ask("http", "127.0.0.1", greeting, "/", 30))[1], /: Connection refused$/);
+    assert.deepEqual(await runSocketClient("tcp", "127.0.0.1", greeting, 30), [0, "closed"]);
+    assert.match((await runSocketClient("http", "127.0.0.1", greeting, "/", 30))[1], /: Connection refused$/);
   });
 });

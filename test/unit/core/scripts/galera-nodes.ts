@@ -12,7 +12,7 @@ export const NODES = ["198.51.100.21", "198.51.100.22", "198.51.100.23"] as cons
 type Address = (typeof NODES)[number] | "198.51.100.24" | "198.51.100.25";
 
 /** Stubs for the server's commands. MariaDB counts as running if the file `says`, its status output, exists. */
-export const PROGRAMS = {
+export const COMMAND_STUBS = {
   systemctl: "if [ -e $ROOT/says ]; then echo 4711; else echo 0; fi",
   galera_recovery: "cat $ROOT/recovered",
   mariadb: `cd $ROOT/var/lib/mysql && mkdir -p ha_cluster
@@ -25,21 +25,21 @@ PATH=$ROOT/bin:$PATH "$ROOT/bin/galera-status.sh" answer </dev/null | sed '1,/^\
 };
 
 /** Exit code of a guard that has polled twice and would keep waiting. */
-const WAITS = 124;
+const STILL_WAITING_EXIT_CODE = 124;
 
 let folder: Folder;
 beforeEach(() => void (folder = temporaryFolder()));
 afterEach(() => folder.remove());
 
 /** A fake database server that runs the real scripts, with all paths redirected into a temporary folder. */
-export class Node {
+export class FakeGaleraNode {
   readonly root: string;
 
   constructor(readonly address: Address) {
     this.root = join(folder.path, address);
-    for (const name of Object.keys(scripts)) this.put(`bin/${name}`, this.script(name));
-    for (const [name, text] of Object.entries(PROGRAMS)) this.put(`bin/${name}`, `#!/bin/sh\n${text}\n`);
-    this.put("etc/ha-cluster/galera", `NODE=${address}\nNODES="${NODES.join(" ")}"\n`);
+    for (const name of Object.keys(scripts)) this.writeFile(`bin/${name}`, this.script(name));
+    for (const [name, text] of Object.entries(COMMAND_STUBS)) this.writeFile(`bin/${name}`, `#!/bin/sh\n${text}\n`);
+    this.writeFile("etc/ha-cluster/galera", `NODE=${address}\nNODES="${NODES.join(" ")}"\n`);
     for (const path of ["run", "var/lib/ha-cluster"]) mkdirSync(join(this.root, path), { recursive: true });
   }
 
@@ -47,14 +47,14 @@ export class Node {
   script(name: string): string {
     return scripts[name]!.replace(/\/(var\/lib|run|etc)\//g, `${this.root}$&`)
       .replace(/^([A-Z_]+_SECONDS)=\d+/gm, "$1=0")
-      .replace(/^ +sleep 1$/m, `[ -z "\${again-}" ] || exit ${WAITS}; again=yes`);
+      .replace(/^ +sleep 1$/m, `[ -z "\${again-}" ] || exit ${STILL_WAITING_EXIT_CODE}; again=yes`);
   }
 
-  put(path: string, text: string): void {
-    const whole = join(this.root, path);
-    mkdirSync(dirname(whole), { recursive: true });
-    writeFileSync(whole, text);
-    if (path.startsWith("bin/")) chmodSync(whole, 0o755);
+  writeFile(path: string, text: string): void {
+    const fullPath = join(this.root, path);
+    mkdirSync(dirname(fullPath), { recursive: true });
+    writeFileSync(fullPath, text);
+    if (path.startsWith("bin/")) chmodSync(fullPath, 0o755);
   }
 
   remove(path: string): void {
@@ -62,22 +62,25 @@ export class Node {
   }
 
   /** Simulates a clean stop. `last` marks the node safe_to_bootstrap. */
-  stopped(seqno: number, { last = false } = {}): this {
+  setStopped(seqno: number, { last = false } = {}): this {
     rmSync(join(this.root, "says"), { force: true });
-    this.put("var/lib/mysql/grastate.dat", `uuid:    ${UUID}\nseqno:   ${seqno}\nsafe_to_bootstrap: ${+last}\n`);
+    this.writeFile("var/lib/mysql/grastate.dat", `uuid:    ${UUID}\nseqno:   ${seqno}\nsafe_to_bootstrap: ${+last}\n`);
     return this;
   }
 
   /** Simulates a crash during ALTER TABLE: grastate.dat has a zero UUID, but InnoDB still has the position. */
-  died(seqno: number): this {
-    this.stopped(-1);
-    this.put("var/lib/mysql/grastate.dat", `uuid:    ${UUID.replace(/\w/g, "0")}\nseqno:   -1\nsafe_to_bootstrap: 1\n`);
-    this.put("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
+  setCrashedDuringAlter(seqno: number): this {
+    this.setStopped(-1);
+    this.writeFile(
+      "var/lib/mysql/grastate.dat",
+      `uuid:    ${UUID.replace(/\w/g, "0")}\nseqno:   -1\nsafe_to_bootstrap: 1\n`,
+    );
+    this.writeFile("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
     return this;
   }
 
-  runs(seqno: number): this {
-    this.stopped(-1);
+  setRunning(seqno: number): this {
+    this.setStopped(-1);
     const values = {
       local_state: 4,
       ready: "ON",
@@ -85,7 +88,7 @@ export class Node {
       cluster_state_uuid: UUID,
       last_committed: seqno,
     };
-    this.put(
+    this.writeFile(
       "says",
       Object.entries(values)
         .map(([name, value]) => `wsrep_${name}\t${value}\n`)
@@ -95,12 +98,12 @@ export class Node {
   }
 
   /** Simulates a power failure in the given view. `starts` is the restart counter in this node's member ID. */
-  lostPower(number: number, members: readonly Node[], starts = 0, seqno = 100): this {
-    const id = (node: Node, times: number): string =>
+  setPowerLost(number: number, members: readonly FakeGaleraNode[], starts = 0, seqno = 100): this {
+    const id = (node: FakeGaleraNode, times: number): string =>
       `${node.address.slice(-2)}d17e79-fdf9-11f1-${8000 + times}-ba473d5fb215`;
-    this.stopped(-1).put("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
+    this.setStopped(-1).writeFile("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
     const lines = members.map((node) => `member: ${id(node, 0)} 0\n`).join("");
-    this.put(
+    this.writeFile(
       "var/lib/mysql/gvwstate.dat",
       `my_uuid: ${id(this, starts)}\n#vwbeg\nview_id: 3 ${id(members[0]!, 0)} ${number}\nbootstrap: 0\n${lines}#vwend\n`,
     );
@@ -108,18 +111,18 @@ export class Node {
   }
 
   /** Whether the guard delays MariaDB's start until the peers' state changes. */
-  waits(): boolean {
-    return this.run("galera-guard.sh start").status === WAITS;
+  isStartDelayed(): boolean {
+    return this.run("galera-guard.sh start").status === STILL_WAITING_EXIT_CODE;
   }
 
   /** Runs the guard. Returns "bootstraps" if it decides to bootstrap, and otherwise its output. */
-  goesOn(): string {
+  tryBootstrap(): string {
     const { status, stdout, stderr } = this.run("galera-guard.sh start");
     return status === 0 && existsSync(join(this.root, "run/ha-cluster-founds")) ? "bootstraps" : stdout + stderr;
   }
 
   /** Recovers the position for the status service, as the guard does after waiting for missing nodes. */
-  saysWhatItHas(): void {
+  recoverPosition(): void {
     this.run(". common.sh; . galera-history.sh; history_recover_position");
   }
 
@@ -129,7 +132,7 @@ export class Node {
   }
 
   /** Copies another node's bootstrap records, as a state transfer would. */
-  getsFoundings(from: Node): void {
+  copyBootstrapRecords(from: FakeGaleraNode): void {
     cpSync(join(from.root, "var/lib/mysql/ha_cluster"), join(this.root, "var/lib/mysql/ha_cluster"), {
       recursive: true,
     });
@@ -139,23 +142,23 @@ export class Node {
   start({ bootstrap = false } = {}): string {
     const guard = this.run("galera-guard.sh start", bootstrap ? { _WSREP_NEW_CLUSTER: "--wsrep-new-cluster" } : {});
     if (guard.status !== 0) return guard.stderr;
-    this.runs(0);
+    this.setRunning(0);
     const started = this.run("galera-started.sh");
     assert.equal(started.status, 0, started.stderr);
     return "starts";
   }
 
   /** Returns "ACTION: REASON" for the decision that the node would make at boot. */
-  decides(): string {
+  decideAtBoot(): string {
     const { stdout, stderr } = this.run(
       ". common.sh; . galera-history.sh; history_decide silent; echo $START_ACTION: $WAIT_REASON",
     );
     return stdout + stderr;
   }
 
-  private run(command: string, more: Record<string, string> = {}): SpawnSyncReturns<string> {
+  private run(command: string, extraEnv: Record<string, string> = {}): SpawnSyncReturns<string> {
     const bin = join(this.root, "bin");
-    const env = { ...process.env, HERE: bin, ROOT: this.root, PATH: `${bin}:${process.env["PATH"]!}`, ...more };
+    const env = { ...process.env, HERE: bin, ROOT: this.root, PATH: `${bin}:${process.env["PATH"]!}`, ...extraEnv };
     return spawnSync("sh", ["-euc", command], { encoding: "utf8", env });
   }
 }

@@ -20,7 +20,7 @@ test("the push, the health check and verify agree on which nodes are synced", ()
         const verdicts = [
           spawnSync("sh", ["-c", `${SHELL}; galera_is_synced "$@"`, "sh", ...words]).status === 0,
           spawnSync("sh", ["-c", `${SHELL}; perl -e "$0" "$GALERA_SYNCED" "$@"`, PERL, ...words]).status === 0,
-          galera.parseStatus(new Map(Object.entries(said)))!.lacks.length === 0,
+          galera.parseStatus(new Map(Object.entries(said)))!.problems.length === 0,
         ];
         assert.deepEqual(verdicts, Array<boolean>(3).fill(words.join() === "Synced,ON,Primary"), words.join());
       }

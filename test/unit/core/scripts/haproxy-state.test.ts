@@ -5,19 +5,19 @@ import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
 import { temporaryFolder } from "../../../support/folder";
-import { sourcedRole } from "../../../support/role";
+import { prepareRoleScripts } from "../../../support/role";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-const NODE = join(ROOT, "core", "scripts");
+const SCRIPTS_FOLDER = join(ROOT, "core", "scripts");
 
 /** The columns of "show servers state": haproxy 2.2's, and what 2.4 added. */
 const COLUMNS =
   "be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_iweight srv_time_since_last_change srv_check_status srv_check_result srv_check_health srv_check_state srv_agent_state bk_f_forced_id srv_f_forced_id srv_fqdn srv_port srvrecord";
 const MORE_COLUMNS = " srv_use_ssl srv_check_port srv_check_addr srv_agent_addr srv_agent_port";
 
-const KNOWN = [
+const SAVED_STATE_LINES = [
   "3 database 1 db1 198.51.100.21 2 0 1 1 9 15 3 3 6 0 0 0 - 3306 -",
   "3 database 2 db2 198.51.100.22 0 0 1 1 9 8 2 0 6 0 0 0 - 3306 -",
   "4 web 1 app1 198.51.100.31 2 0 1 1 9 15 3 3 6 0 0 0 - 8080 -",
@@ -32,13 +32,13 @@ backend web
 `;
 
 function sh(script: string): string {
-  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; . ${join(NODE, "balancer", "haproxy-state.sh")}`;
+  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; . ${join(SCRIPTS_FOLDER, "balancer", "haproxy-state.sh")}`;
   const { stdout, stderr, status } = spawnSync("sh", ["-ec", `${start}; ${script}`], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
   return stdout;
 }
 
-function knownServers(header: string, lines: string[]): string[] {
+function mergeServerState(header: string, lines: string[]): string[] {
   const [state, config] = ["state", "config"].map((name) => join(folder.path, name));
   writeFileSync(state!, `1\n# ${header}\n${lines.join("\n")}\n\n`);
   writeFileSync(config!, CONFIG);
@@ -49,20 +49,20 @@ function knownServers(header: string, lines: string[]): string[] {
 
 describe("HAProxy's server state across a reload", () => {
   const told = [
-    KNOWN[0]!,
-    KNOWN[1]!,
-    KNOWN[2]!.replace("8080", "9000"),
+    SAVED_STATE_LINES[0]!,
+    SAVED_STATE_LINES[1]!,
+    SAVED_STATE_LINES[2]!.replace("8080", "9000"),
     "4 web 2 app2 198.51.100.32 0 0 1 1 9 15 2 0 6 0 0 0 - 9000 -",
   ];
 
   test("a server that is down stays down, and a new server starts as down", () =>
-    assert.deepEqual(knownServers(COLUMNS, KNOWN), told));
+    assert.deepEqual(mergeServerState(COLUMNS, SAVED_STATE_LINES), told));
 
   test("saved check addresses and ports are cleared, so that they do not override the new configuration", () => {
     const more = (line: string, port: number): string => `${line} 0 ${port} 198.51.100.99 198.51.100.99 ${port}`;
-    const known = KNOWN.map((line) => more(line, 9200));
+    const known = SAVED_STATE_LINES.map((line) => more(line, 9200));
     assert.deepEqual(
-      knownServers(COLUMNS + MORE_COLUMNS, known),
+      mergeServerState(COLUMNS + MORE_COLUMNS, known),
       told.map((line) => `${line} 0 0 - - 0`),
     );
   });
@@ -76,8 +76,8 @@ describe("a server drained by an operator", () => {
 
   test("is drained in every configured backend regardless of its saved state, without affecting other servers", () => {
     writeFileSync(notes, "app1 2026-12-22T03:00:00Z ann@admin1 -\ndb2 2026-12-22T03:00:00Z ann@admin1 -\n");
-    assert.deepEqual(knownServers(COLUMNS, KNOWN), [
-      KNOWN[0],
+    assert.deepEqual(mergeServerState(COLUMNS, SAVED_STATE_LINES), [
+      SAVED_STATE_LINES[0],
       "1 database 2 db2 198.51.100.22 2 8 1 1 0 1 0 3 6 0 0 0 - 3306 -",
       app1,
       "4 web 2 app2 198.51.100.32 0 0 1 1 9 15 2 0 6 0 0 0 - 9000 -",
@@ -111,10 +111,10 @@ test("validation uses an empty server state file and leaves the real one unchang
   const judged = join(folder.path, "view", "etc", "haproxy", "haproxy.cfg");
   mkdirSync(dirname(judged), { recursive: true });
   writeFileSync(judged, "global\n    server-state-file /var/lib/ha-cluster/haproxy-servers\n");
-  const known = `1\n# ${COLUMNS}\n${KNOWN.join("\n")}\n`;
+  const known = `1\n# ${COLUMNS}\n${SAVED_STATE_LINES.join("\n")}\n`;
   writeFileSync(remembered, known);
   const stubs = "validate_is_staged() { :; }; original_daemon_supports() { :; }; validate_by() { :; }";
-  sh(`${sourcedRole("load-balancer", folder.path)}; . "$HERE/validate.sh"; ${stubs}; validate_haproxy`);
+  sh(`${prepareRoleScripts("load-balancer", folder.path)}; . "$HERE/validate.sh"; ${stubs}; validate_haproxy`);
   const [, read] = /server-state-file (.*)/.exec(readFileSync(judged, "utf8"))!;
   assert.equal(readFileSync(read!, "utf8"), "1\n");
   assert.equal(readFileSync(remembered, "utf8"), known);

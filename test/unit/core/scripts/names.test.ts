@@ -5,12 +5,12 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 const { scripts } = readNodeFiles();
 
 /** Lists a script and everything it sources, recursively. Expands globs such as `engine-*.sh`. */
-function sourced(name: string, found = new Set<string>()): Set<string> {
+function listSourcedScripts(name: string, found = new Set<string>()): Set<string> {
   if (found.has(name)) return found;
   found.add(name);
   for (const [, pattern] of scripts[name]!.matchAll(/^ *(?:\. |for \w+ in )"\$HERE"?\/([^" ;]+)"?;?/gm)) {
     const matching = new RegExp(`^${pattern!.replace("*", ".*")}$`);
-    for (const each of Object.keys(scripts)) if (matching.test(each)) sourced(each, found);
+    for (const each of Object.keys(scripts)) if (matching.test(each)) listSourcedScripts(each, found);
   }
   return found;
 }
@@ -18,39 +18,39 @@ function sourced(name: string, found = new Set<string>()): Set<string> {
 test("scripts that are sourced together do not define the same function", () => {
   const twice = Object.keys(scripts).flatMap((name) => {
     const places = new Map<string, string[]>();
-    for (const each of sourced(name))
+    for (const each of listSourcedScripts(name))
       for (const [, called] of scripts[each]!.matchAll(/^([a-z_][a-z0-9_]*)\(\)/gm))
         places.set(called!, [...(places.get(called!) ?? []), each]);
     return [...places].flatMap(([called, all]) => (all.length > 1 ? [`${name}: ${called} in ${all.join(", ")}`] : []));
   });
   assert.deepEqual(twice, []);
-  assert.ok(sourced("push.sh").size > 20);
+  assert.ok(listSourcedScripts("push.sh").size > 20);
 });
 
 const FUNCTION = /^(\w+)\(\) \{( .*\}$|$[^]*?^\}$)/gm;
-const SETS =
+const ASSIGNMENT =
   /(?:^ *|(?:[;&|!{]|[^\\]\)|\b(?:if|then|else|do)) )(?:([a-z]\w*)=|for ([a-z]\w*) in )|\bread -r ([\w ]+)/gm;
 
 /** Finds lowercase variables that a function assigns without declaring them local. */
-function leaks(script: string): string[] {
+function findLeakedVariables(script: string): string[] {
   return [...script.replaceAll(/(^| )# .*/gm, "").matchAll(FUNCTION)].flatMap(([, called, body]) => {
     const own = /^ +local (.*)/m.exec(body!)?.[1]!.split(/\W+/) ?? [];
-    const set = [...body!.matchAll(SETS)].flatMap(([, ...names]) => names.join(" ").match(/\b[a-z]\w*/g) ?? []);
+    const set = [...body!.matchAll(ASSIGNMENT)].flatMap(([, ...names]) => names.join(" ").match(/\b[a-z]\w*/g) ?? []);
     return set.filter((name) => !own.includes(name)).map((name) => `${called!}: ${name}`);
   });
 }
 
 test("every variable that a function assigns is local or has an uppercase name", () => {
   const bad = "f() {\n    local a\n    a=1; b=2; C=3\n    for d in 1; do read -r _ e; done\n}\ng() { a=1; }\n";
-  assert.deepEqual(leaks(bad), ["f: b", "f: d", "f: e", "g: a"]);
+  assert.deepEqual(findLeakedVariables(bad), ["f: b", "f: d", "f: e", "g: a"]);
   assert.deepEqual(
-    Object.entries(scripts).flatMap(([name, text]) => (name.endsWith(".sh") ? leaks(text) : [])),
+    Object.entries(scripts).flatMap(([name, text]) => (name.endsWith(".sh") ? findLeakedVariables(text) : [])),
     [],
   );
 });
 
 /** Words that a function name may use instead of a word from its file's name. */
-const ALSO: Record<string, string[]> = { galera: ["mariadb"], postgresql: ["pg", "patroni", "etcd"] };
+const FILE_NAME_SYNONYMS: Record<string, string[]> = { galera: ["mariadb"], postgresql: ["pg", "patroni", "etcd"] };
 const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|settle_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
 
 test("the name of a function called from another file contains a word from its own file's name", () => {
@@ -59,7 +59,7 @@ test("the name of a function called from another file contains a word from its o
   const names = Object.keys(scripts).filter((name) => name.endsWith(".sh"));
   const defined = names.flatMap((file) => found(file, FUNCTION).map((called) => ({ file, called })));
   const calls = new Map(names.map((name) => [name, new Set(found(name, CALLS))]));
-  const together = names.map((name) => [...sourced(name)]);
+  const together = names.map((name) => [...listSourcedScripts(name)]);
   const shared = defined.filter(
     ({ file, called }) =>
       file !== "common.sh" &&
@@ -72,7 +72,7 @@ test("the name of a function called from another file contains a word from its o
     file
       .slice(0, -3)
       .split("-")
-      .flatMap((word) => [word.replace(/s$/, ""), ...(ALSO[word] ?? [])]);
+      .flatMap((word) => [word.replace(/s$/, ""), ...(FILE_NAME_SYNONYMS[word] ?? [])]);
   assert.deepEqual(
     shared.filter(
       ({ file, called }) => !called.split("_").some((part) => wordsOf(file).some((word) => part.startsWith(word))),

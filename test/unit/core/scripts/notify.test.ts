@@ -11,7 +11,7 @@ import { temporaryFolder } from "../../../support/folder";
 const folder = temporaryFolder();
 after(() => folder.remove());
 const run = join(folder.path, "run");
-const order = join(run, "notify-VG_1");
+const orderFile = join(run, "notify-VG_1");
 
 // Copies the real scripts with their paths redirected to the temporary folder. `ip` and `logger` are stubs.
 for (const name of ["notify.sh", "vips.sh"]) {
@@ -29,7 +29,7 @@ beforeEach(() => {
 });
 
 /** Sets whether the `ip` stub reports the VIPs on this server. */
-function hold(held: boolean): void {
+function setVipsHeld(held: boolean): void {
   writeFileSync(join(run, "held"), held ? "2: eth0 inet 203.0.113.100/32\n" : "");
 }
 
@@ -42,48 +42,48 @@ async function notify(state: string): Promise<void> {
 }
 
 /** Reads the recorded VRRP state, and whether the master marker exists. */
-function kept(): [state: string, master: boolean] {
+function readRecordedState(): [state: string, master: boolean] {
   return [readFileSync(join(run, "group-VG_1"), "utf8").trim(), existsSync(join(run, "master"))];
 }
 
 /** Makes the last recorded notification appear to have started after the ones that follow. */
-function startLater(): void {
-  const [ticks, pid] = readFileSync(order, "utf8").trim().split(" ").map(Number);
-  writeFileSync(order, `${ticks! + 1_000_000} ${pid!}\n`);
+function postdateLastNotification(): void {
+  const [ticks, pid] = readFileSync(orderFile, "utf8").trim().split(" ").map(Number);
+  writeFileSync(orderFile, `${ticks! + 1_000_000} ${pid!}\n`);
 }
 
 test("a MASTER notification is ignored if the VIPs have already left, regardless of start order", async () => {
-  hold(false);
+  setVipsHeld(false);
   await notify("BACKUP");
   await notify("MASTER");
-  assert.deepEqual(kept(), ["BACKUP", false]);
-  startLater();
+  assert.deepEqual(readRecordedState(), ["BACKUP", false]);
+  postdateLastNotification();
   await notify("MASTER");
-  assert.deepEqual(kept(), ["BACKUP", false]);
+  assert.deepEqual(readRecordedState(), ["BACKUP", false]);
 });
 
 test("an out-of-order MASTER notification is recorded if the server holds the VIPs", async () => {
-  hold(false);
+  setVipsHeld(false);
   await notify("BACKUP");
-  startLater();
-  hold(true);
+  postdateLastNotification();
+  setVipsHeld(true);
   await notify("MASTER");
-  assert.deepEqual(kept(), ["MASTER", true]);
+  assert.deepEqual(readRecordedState(), ["MASTER", true]);
 });
 
 test("a MASTER notification is recorded if the VIPs arrive shortly afterwards", async () => {
-  hold(false);
+  setVipsHeld(false);
   const told = notify("MASTER");
   await until("notify.sh to check for the VIPs", () => Promise.resolve(existsSync(join(run, "asked"))), Boolean, {
-    every: 10,
+    intervalMs: 10,
   });
-  hold(true);
+  setVipsHeld(true);
   await told;
-  assert.deepEqual(kept(), ["MASTER", true]);
+  assert.deepEqual(readRecordedState(), ["MASTER", true]);
 });
 
 test("the history keeps the last 200 states, and a failure to write it does not block a state change", async () => {
-  hold(false);
+  setVipsHeld(false);
   const history = join(folder.path, "failovers");
   writeFileSync(history, Array.from({ length: 200 }, (_, index) => `${index}\n`).join(""));
   await notify("FAULT");
@@ -93,16 +93,16 @@ test("the history keeps the last 200 states, and a failure to write it does not 
   assert.match(lines.slice(-2).join("\n"), /^\d{4}-\d\d-\d\dT[\d:]{8}Z VG_1 FAULT\n\S+ VG_1 BACKUP$/);
   mkdirSync(`${history}.new`);
   await notify("FAULT");
-  assert.deepEqual(kept(), ["FAULT", false]);
+  assert.deepEqual(readRecordedState(), ["FAULT", false]);
   rmSync(`${history}.new`, { recursive: true });
 });
 
 test("without VIPs, the notification that started last determines the state", async () => {
-  hold(false);
+  setVipsHeld(false);
   await notify("FAULT");
   await notify("BACKUP");
-  assert.deepEqual(kept(), ["BACKUP", false]);
-  startLater();
+  assert.deepEqual(readRecordedState(), ["BACKUP", false]);
+  postdateLastNotification();
   await notify("FAULT");
-  assert.deepEqual(kept(), ["BACKUP", false]);
+  assert.deepEqual(readRecordedState(), ["BACKUP", false]);
 });

@@ -5,10 +5,10 @@ import { basename, join } from "node:path";
 import { describe, test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
 
-const NODE = join(ROOT, "core", "scripts");
+const SCRIPTS_FOLDER = join(ROOT, "core", "scripts");
 
 /** Scripts that run only on servers created by the stack, which have Debian 12 or later. */
-const OURS_ALONE = [
+const CLOUD_ONLY_SCRIPTS = [
   "drain.sh",
   "farewell.sh",
   "patch.sh",
@@ -20,12 +20,12 @@ const OURS_ALONE = [
   "galera-history.sh",
 ];
 
-const scripts = readdirSync(NODE, { recursive: true, encoding: "utf8" })
-  .filter((path) => path.endsWith(".sh") && !OURS_ALONE.includes(basename(path)))
-  .map((path) => ({ path, text: readFileSync(join(NODE, path), "utf8").replace(/^\s*#.*$/gm, "") }));
+const scripts = readdirSync(SCRIPTS_FOLDER, { recursive: true, encoding: "utf8" })
+  .filter((path) => path.endsWith(".sh") && !CLOUD_ONLY_SCRIPTS.includes(basename(path)))
+  .map((path) => ({ path, text: readFileSync(join(SCRIPTS_FOLDER, path), "utf8").replace(/^\s*#.*$/gm, "") }));
 
 /** Features that are missing on hosts as old as Ubuntu 16.04 and 18.04. */
-const UNKNOWN: { what: string; pattern: RegExp; text?: (script: string) => string }[] = [
+const UNPORTABLE_FEATURES: { what: string; pattern: RegExp; text?: (script: string) => string }[] = [
   { what: "ss -H (iproute2 4.3)", pattern: /\bss +-[A-Za-z]*H/ },
   { what: "systemctl show --value (systemd 229)", pattern: /systemctl show[^\n]*--value/ },
   { what: "classes like [[:space:]] in awk (mawk 1.3.3)", pattern: /\[\[:/, text: awkPrograms },
@@ -38,7 +38,7 @@ function awkPrograms(script: string): string {
 }
 
 describe("portability of the scripts that run on existing hosts", () => {
-  for (const { what, pattern, text = (script: string): string => script } of UNKNOWN) {
+  for (const { what, pattern, text = (script: string): string => script } of UNPORTABLE_FEATURES) {
     test(`no script uses ${what}`, () => {
       const users = scripts.filter((script) => pattern.test(text(script.text))).map(({ path }) => path);
       assert.deepEqual(users, []);
@@ -65,7 +65,7 @@ vrrp_instance VI_1 {
     priority 100 # high
 }
 `;
-    const lowered = spawnSync("sh", ["-ec", `. ${join(NODE, "balancer", "theirs.sh")}; lower_priorities`], {
+    const lowered = spawnSync("sh", ["-ec", `. ${join(SCRIPTS_FOLDER, "balancer", "theirs.sh")}; lower_priorities`], {
       encoding: "utf8",
       input: found,
     });

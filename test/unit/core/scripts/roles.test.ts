@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { renderBundles } from "../../../../core/diff/files";
-import { leastOf } from "../../../support/vendors";
+import { minimalStoreConfig } from "../../../support/vendors";
 import { ENGINES } from "../../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { STORES } from "../../../../core/tiers/store/stores";
@@ -18,9 +18,9 @@ import {
 } from "../../../../core/render/scripts";
 import { dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
 
-const ALL = readNodeFiles();
-const KINDS = ROLES.flatMap((role): [Role, string?][] =>
-  role === "load-balancer" ? [[role]] : listScriptTiers(ALL, role).map((tier) => [role, tier]),
+const NODE_FILES = readNodeFiles();
+const ROLE_TIER_PAIRS = ROLES.flatMap((role): [Role, string?][] =>
+  role === "load-balancer" ? [[role]] : listScriptTiers(NODE_FILES, role).map((tier) => [role, tier]),
 );
 
 /** Renders the files bundle of a server with this role and tier. */
@@ -30,15 +30,15 @@ function bundleOf(role: Role, tier = ""): string {
     "load-balancer": { stores: { redis: {} } },
     database,
     witness: { ...WITH_WITNESS, ...database },
-    store: { stores: { [tier]: role === "store" && leastOf(tier) } },
+    store: { stores: { [tier]: role === "store" && minimalStoreConfig(tier) } },
     "app-server": { appServers: { app: { runtime: tier } } },
   }[role];
   const planned = createPlan(specOf(dualStack(keys)));
-  return renderBundles(planned, ALL.samples)[listServers(planned).find((each) => each.role === role)!.id]!;
+  return renderBundles(planned, NODE_FILES.samples)[listServers(planned).find((each) => each.role === role)!.id]!;
 }
 
 test("every tier has scripts of its own", () => {
-  const tiers = new Set(KINDS.flatMap(([, tier]) => tier ?? []));
+  const tiers = new Set(ROLE_TIER_PAIRS.flatMap(([, tier]) => tier ?? []));
   assert.deepEqual(tiers, new Set(Object.keys({ ...ENGINES, ...RUNTIMES, ...STORES })));
 });
 
@@ -46,32 +46,38 @@ test("every tier has scripts of its own", () => {
 const DEFINED = /^ *(?:sub )?([a-z0-9]+_\w+)(?:\(\)| \{)|^([A-Z_]+)=/gm;
 const USED = /\b([a-z0-9]+_\w+)\b|\$\{?([A-Z_]+)/g;
 
-function found(pattern: RegExp, scripts: Scripts): Set<string> {
+function findNames(pattern: RegExp, scripts: Scripts): Set<string> {
   const code = Object.entries(scripts).flatMap(([name, text]) =>
     name.endsWith(".sh") ? text.replaceAll(/(^| )# .*/gm, "") : [],
   );
   return new Set([...code.join("").matchAll(pattern)].map(([, first, second]) => first ?? second!));
 }
 
-for (const [role, tier] of KINDS)
+for (const [role, tier] of ROLE_TIER_PAIRS)
   describe(`the scripts of a ${role} of ${tier ?? "the core"}`, () => {
-    const own = selectScripts(ALL, role, tier);
+    const own = selectScripts(NODE_FILES, role, tier);
     const files = bundleOf(role, tier);
 
     test("use no function or constant that is only installed for another role or tier", () => {
       // systemd units pass variables to their scripts from environment files in the bundle.
-      const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "its bundle.sh": files })];
+      const [anywhere, here] = [
+        findNames(DEFINED, NODE_FILES.scripts),
+        findNames(DEFINED, { ...own, "its bundle.sh": files }),
+      ];
       // Optional hooks are only called if they are defined.
-      for (const name of found(/command -v (\w+)/g, own)) here.add(name);
+      for (const name of findNames(/command -v (\w+)/g, own)) here.add(name);
       assert.ok(anywhere.size > here.size + 50);
       assert.deepEqual(
-        [...found(USED, own)].filter((name) => anywhere.has(name) && !here.has(name)),
+        [...findNames(USED, own)].filter((name) => anywhere.has(name) && !here.has(name)),
         [],
       );
     });
 
     test("include every script that they or the server's files refer to", () => {
-      const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, { ...own, "its bundle.sh": files });
+      const named = findNames(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, {
+        ...own,
+        "its bundle.sh": files,
+      });
       // The Pulumi program and the CLI commands call these scripts directly.
       for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
       assert.ok(named.size > 20);
@@ -82,6 +88,6 @@ for (const [role, tier] of KINDS)
     });
 
     test("can be reconstructed from the manifest in the Pulumi state", () => {
-      assert.deepEqual(selectScripts(parseScriptManifest(createScriptManifest(ALL, SCRIPTS)), role, tier), own);
+      assert.deepEqual(selectScripts(parseScriptManifest(createScriptManifest(NODE_FILES, SCRIPTS)), role, tier), own);
     });
   });

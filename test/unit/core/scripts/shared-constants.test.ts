@@ -35,7 +35,8 @@ test("a store waits for peers that are syncing, and not for peers that are down"
     const facts = "store_fact() { case $1 in STORE) echo elasticsearch ;; PEERS) echo 192.0.2.1 ;; esac; }";
     return (await shell(["role-store.sh"], `${facts}\n${stubs}\nstore_poll_syncing_peers`)).code;
   };
-  const syncing = "elasticsearch_local_state() { :; }; elasticsearch_master() { :; }; elasticsearch_has_allocated_shards() { false; }";
+  const syncing =
+    "elasticsearch_local_state() { :; }; elasticsearch_master() { :; }; elasticsearch_has_allocated_shards() { false; }";
   assert.equal(await verdict(syncing), 1);
   assert.equal(await verdict("elasticsearch_local_state() { false; }"), 2);
   const [, mongodb] = /said\["secondary"\]\):\n +print\("(.*)"\)/.exec(scripts["mongodb.py"]!)!;
@@ -102,10 +103,15 @@ test("`restore` suggests --skip-test-restore when the scratch instance does not 
     "SCRATCH=$WORK/absent; restore_create_scratch_dir",
     "SCRATCH=$WORK; watch_scratch_disk; fail $(cat short)",
   ]) {
-    const writer = { name: "db1", is: ["writer"], ask: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
-    const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
+    const writer = { name: "db1", flags: ["writer"], run: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
+    const options = {
+      skipTestRestore: false,
+      discard: false,
+      log: () => undefined,
+      signal: new AbortController().signal,
+    };
     await assert.rejects(
-      restoreFromBackup({ answered: [writer], silent: [] }, "0123abcd", options),
+      restoreFromBackup({ reachable: [writer], errors: [] }, "0123abcd", options),
       /--skip-test-restore/,
     );
   }

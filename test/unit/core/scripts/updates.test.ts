@@ -56,7 +56,10 @@ test("an update is reported as pending if the package is excluded from unattende
   const waiting = (text: string): string => {
     writeFileSync(join(folder.path, "52ha-cluster"), text);
     const env = { PATH, WORK: folder.path };
-    const { stdout, stderr, status } = spawnSync("sh", ["-euc", `${script}\nlist_pending_updates`], { encoding: "utf8", env });
+    const { stdout, stderr, status } = spawnSync("sh", ["-euc", `${script}\nlist_pending_updates`], {
+      encoding: "utf8",
+      env,
+    });
     assert.equal(status, 0, stderr);
     return stdout;
   };

@@ -7,12 +7,12 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../../../core/render/scripts";
 import { type Folder, temporaryFolder } from "../../../support/folder";
 
-const REAL: Scripts = readNodeFiles().scripts;
+const REAL_SCRIPTS: Scripts = readNodeFiles().scripts;
 
 /** A minimal set of scripts, which keeps each test under a second. */
-const FEW: Scripts = {
-  "upgrade.sh": REAL["upgrade.sh"]!,
-  "exchange.pl": REAL["exchange.pl"]!,
+const MINIMAL_SCRIPTS: Scripts = {
+  "upgrade.sh": REAL_SCRIPTS["upgrade.sh"]!,
+  "exchange.pl": REAL_SCRIPTS["exchange.pl"]!,
   "part.sh": "#!/bin/sh\nPART=1\n",
   "work.sh": '#!/bin/sh\nset -eu\nHERE=$(cd "$(dirname "$0")" && pwd)\n. "$HERE/part.sh"\nexit 3\n',
   "check-own.sh": "#!/bin/sh\nexit 0\n",
@@ -31,19 +31,23 @@ describe("upgrading the scripts on a server", () => {
   });
   afterEach(() => folder.remove());
 
-  const textOf = (scripts: Scripts): string => renderScriptInstaller(scripts, live, join(folder.path, "state"));
-  const bring = (scripts: Scripts, { version = computeScriptsVersion(scripts), text = textOf(scripts) } = {}) =>
+  const renderInstaller = (scripts: Scripts): string =>
+    renderScriptInstaller(scripts, live, join(folder.path, "state"));
+  const runInstaller = (
+    scripts: Scripts,
+    { version = computeScriptsVersion(scripts), text = renderInstaller(scripts) } = {},
+  ) =>
     spawnSync("sh", ["-s", "load-balancer", version], {
       input: text,
       encoding: "utf8",
       env: { PATH: path, KEEPALIVED_CONFIG: join(folder.path, "keepalived.conf") },
     });
-  const done = ({ status, stdout, stderr }: SpawnSyncReturns<string>): string => {
+  const assertSucceeded = ({ status, stdout, stderr }: SpawnSyncReturns<string>): string => {
     assert.equal(status, 0, stderr);
     return stdout;
   };
   /** Asserts that exactly these scripts are installed, and that no temporary directory remains. */
-  const runs = (scripts: Scripts): void => {
+  const assertInstalled = (scripts: Scripts): void => {
     const found = readdirSync(live).map((name): [string, string] => [name, readFileSync(join(live, name), "utf8")]);
     assert.deepEqual(Object.fromEntries(found), scripts);
     for (const name of Object.keys(scripts)) assert.equal(statSync(join(live, name)).mode & 0o777, 0o755);
@@ -62,17 +66,17 @@ describe("upgrading the scripts on a server", () => {
   };
 
   test("a new server receives all scripts, and the next version replaces them", () => {
-    assert.match(done(bring(REAL)), /installed/);
-    runs(REAL);
-    const next: Scripts = { ...REAL, "ask.sh": `${REAL["ask.sh"]!}# new\n`, "more.sh": "#!/bin/sh\n" };
+    assert.match(assertSucceeded(runInstaller(REAL_SCRIPTS)), /installed/);
+    assertInstalled(REAL_SCRIPTS);
+    const next: Scripts = { ...REAL_SCRIPTS, "ask.sh": `${REAL_SCRIPTS["ask.sh"]!}# new\n`, "more.sh": "#!/bin/sh\n" };
     delete next["leave.sh"];
     assert.match(
-      done(bring(next)),
-      new RegExp(`${computeScriptsVersion(next)}: replaced version ${computeScriptsVersion(REAL)}`),
+      assertSucceeded(runInstaller(next)),
+      new RegExp(`${computeScriptsVersion(next)}: replaced version ${computeScriptsVersion(REAL_SCRIPTS)}`),
     );
-    runs(next);
-    assert.match(done(bring(next)), /already up to date/);
-    runs(next);
+    assertInstalled(next);
+    assert.match(assertSucceeded(runInstaller(next)), /already up to date/);
+    assertInstalled(next);
   });
 
   const refusals: Record<string, { change: Scripts; words: RegExp }> = {
@@ -109,7 +113,7 @@ describe("upgrading the scripts on a server", () => {
       words: /part\.sh exits while work\.sh is loading: .*nobody-knows: not found/,
     },
     "a script that exits before sourcing its libraries": {
-      change: { "work.sh": FEW["work.sh"]!.replace("set -eu\n", "exit 1\n") },
+      change: { "work.sh": MINIMAL_SCRIPTS["work.sh"]!.replace("set -eu\n", "exit 1\n") },
       words: /work\.sh exits while work\.sh is loading/,
     },
     "a health check that fails while the installed version passes": {
@@ -121,7 +125,7 @@ describe("upgrading the scripts on a server", () => {
       words: /upgrade\.sh: .*yntax/,
     },
     "every script exits immediately": {
-      change: Object.fromEntries(Object.keys(FEW).map((name) => [name, "#!/bin/sh\nexit 1\n"])),
+      change: Object.fromEntries(Object.keys(MINIMAL_SCRIPTS).map((name) => [name, "#!/bin/sh\nexit 1\n"])),
       words: /upgrade\.sh exited unexpectedly \(exit code 1\)/,
     },
     "an upgrade.sh that does nothing": {
@@ -131,46 +135,46 @@ describe("upgrading the scripts on a server", () => {
   };
   for (const [what, { change, words }] of Object.entries(refusals)) {
     test(`the upgrade is refused without changes, and the error names the script: ${what}`, () => {
-      done(bring(FEW));
-      const { status, stderr } = bring({ ...FEW, ...change });
+      assertSucceeded(runInstaller(MINIMAL_SCRIPTS));
+      const { status, stderr } = runInstaller({ ...MINIMAL_SCRIPTS, ...change });
       assert.notEqual(status, 0);
       assert.match(stderr, words);
       assert.match(stderr, /refused, nothing was touched/);
-      runs(FEW);
+      assertInstalled(MINIMAL_SCRIPTS);
     });
   }
 
   test("scripts that do not match the expected checksum are refused", () => {
-    done(bring(FEW));
-    assert.match(bring(FEW, { version: "0123456789ab" }).stderr, /refused, nothing was touched/);
-    runs(FEW);
+    assertSucceeded(runInstaller(MINIMAL_SCRIPTS));
+    assert.match(runInstaller(MINIMAL_SCRIPTS, { version: "0123456789ab" }).stderr, /refused, nothing was touched/);
+    assertInstalled(MINIMAL_SCRIPTS);
   });
 
   test("a health check that already fails with the installed scripts does not block the upgrade", () => {
-    done(bring({ ...FEW, "check-own.sh": "#!/bin/sh\nexit 1\n" }));
-    const next = { ...FEW, "check-own.sh": "#!/bin/sh\nexit 2\n" };
-    done(bring(next));
-    runs(next);
+    assertSucceeded(runInstaller({ ...MINIMAL_SCRIPTS, "check-own.sh": "#!/bin/sh\nexit 1\n" }));
+    const next = { ...MINIMAL_SCRIPTS, "check-own.sh": "#!/bin/sh\nexit 2\n" };
+    assertSucceeded(runInstaller(next));
+    assertInstalled(next);
   });
 
   for (const [kind, exchanges] of Object.entries({ "with an atomic swap": true, "with a file-by-file swap": false })) {
     test(`scripts that fail after installation are rolled back, ${kind}`, () => {
       if (!exchanges) withoutExchange();
-      const former = { ...FEW, "former.sh": "#!/bin/sh\n" };
-      done(bring(former));
+      const former = { ...MINIMAL_SCRIPTS, "former.sh": "#!/bin/sh\n" };
+      assertSucceeded(runInstaller(former));
       const own = `#!/bin/sh\n[ "\${0%.new/*}" != "$0" ]\n`;
-      const { status, stderr } = bring({ ...FEW, "check-own.sh": own, "new.sh": "#!/bin/sh\n" });
+      const { status, stderr } = runInstaller({ ...MINIMAL_SCRIPTS, "check-own.sh": own, "new.sh": "#!/bin/sh\n" });
       assert.notEqual(status, 0);
       assert.match(
         stderr,
         new RegExp(`check-own\\.sh failed after installation; rolled back to scripts ${computeScriptsVersion(former)}`),
       );
-      runs(former);
+      assertInstalled(former);
     });
 
     test(`keepalived's check scripts stay available throughout an upgrade, ${kind}`, async () => {
       if (!exchanges) withoutExchange();
-      done(bring(FEW));
+      assertSucceeded(runInstaller(MINIMAL_SCRIPTS));
       const before = statSync(live).ino;
       const looks = `while [ ! -e ${folder.path}/stop ]; do ${live}/check-own.sh || echo missed; done; echo looked`;
       const keepalived = spawn("sh", ["-c", looks], { stdio: ["ignore", "pipe", "pipe"] });
@@ -178,7 +182,8 @@ describe("upgrading the scripts on a server", () => {
       for (const stream of [keepalived.stdout, keepalived.stderr]) stream.on("data", (data) => said.push(String(data)));
       const closed = new Promise((resolve) => keepalived.on("close", resolve));
       try {
-        for (let k = 0; k < 5; k++) done(bring({ ...FEW, "part.sh": `#!/bin/sh\nPART=${k}\n` }));
+        for (let k = 0; k < 5; k++)
+          assertSucceeded(runInstaller({ ...MINIMAL_SCRIPTS, "part.sh": `#!/bin/sh\nPART=${k}\n` }));
       } finally {
         writeFileSync(join(folder.path, "stop"), "");
         await closed;
@@ -189,27 +194,31 @@ describe("upgrading the scripts on a server", () => {
   }
 
   test("an upgrade that was interrupted before its checks passed is rolled back by the next one", () => {
-    done(bring(FEW));
+    assertSucceeded(runInstaller(MINIMAL_SCRIPTS));
     renameSync(live, `${live}-former`);
-    const unproved = { ...FEW, "check-own.sh": "#!/bin/sh\nexit 1\n" };
-    done(bring(unproved));
+    const unproved = { ...MINIMAL_SCRIPTS, "check-own.sh": "#!/bin/sh\nexit 1\n" };
+    assertSucceeded(runInstaller(unproved));
     renameSync(`${live}-former`, `${live}.former`);
     writeFileSync(join(live, ".unproved"), "");
     // Without the rollback, the installed check would fail too, and the new one would be accepted.
-    assert.match(bring({ ...unproved, "more.sh": "#!/bin/sh\n" }).stderr, /check-own\.sh fails/);
-    runs(FEW);
+    assert.match(runInstaller({ ...unproved, "more.sh": "#!/bin/sh\n" }).stderr, /check-own\.sh fails/);
+    assertInstalled(MINIMAL_SCRIPTS);
   });
 
   test("a truncated installer installs nothing, wherever it was truncated", () => {
-    const text = textOf(FEW);
+    const text = renderInstaller(MINIMAL_SCRIPTS);
     const complete = text.lastIndexOf("}") + 1;
     for (let length = 1; length < complete; length += 97) {
-      assert.notEqual(bring(FEW, { text: text.slice(0, length) }).status, 0, `truncated after ${length} characters`);
+      assert.notEqual(
+        runInstaller(MINIMAL_SCRIPTS, { text: text.slice(0, length) }).status,
+        0,
+        `truncated after ${length} characters`,
+      );
       assert.deepEqual(readdirSync(folder.path), ["keepalived.conf"]);
     }
   });
 
   test("a script that contains the installer's end marker is refused", () => {
-    assert.throws(() => textOf({ "a.sh": "x\nHA-CLUSTER-END-OF-SCRIPT\n" }), /a\.sh/);
+    assert.throws(() => renderInstaller({ "a.sh": "x\nHA-CLUSTER-END-OF-SCRIPT\n" }), /a\.sh/);
   });
 });

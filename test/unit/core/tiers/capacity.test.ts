@@ -9,7 +9,7 @@ import { compactBundle, bundleFiles } from "../../../../core/render/bundle";
 import { HEALTH_CHECK_SLOTS, concurrentRequestsOf, CONCURRENT_BALANCERS } from "../../../../core/tiers/app/capacity";
 import { RUNTIMES, runtimeFiles } from "../../../../core/tiers/app/runtimes";
 import { fc } from "../../../support/randomCases";
-import { appHost, dualStack, existing, specOf } from "../../../support/specs";
+import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 
 test("connection limits leave a thread free for health checks, however many services share a server", () => {
   fc.assert(
@@ -23,7 +23,7 @@ test("connection limits leave a thread free for health checks, however many serv
         const spec = specOf(dualStack({ services, appServers: { app: { runtime } } }));
         for (const { haproxy } of createPlan(spec).loadBalancers) {
           const servers = haproxy.backends.flatMap((backend) => (backend.hasComputedLimit ? backend.servers : []));
-          const most = servers.filter(({ name }) => name === "dev-app-dc1-1").map((server) => server.most!);
+          const most = servers.filter(({ name }) => name === "dev-app-dc1-1").map((server) => server.maxConnections!);
           assert.equal(most.length, count);
           assert.ok(
             CONCURRENT_BALANCERS * most.reduce((sum, each) => sum + each) + HEALTH_CHECK_SLOTS <=
@@ -72,7 +72,7 @@ test("the process count scales with the server unless `processes` or `threads` i
 
 test("connection errors do not take a group's only server out of rotation", () => {
   const limits = [{ web1: appHost(221) }, { web1: appHost(221), web2: appHost(222) }].map((hosts) => {
-    const { loadBalancers } = createPlan(specOf(existing("debian-12", { appServers: { app: { hosts } } })));
+    const { loadBalancers } = createPlan(specOf(stackOnExistingHosts("debian-12", { appServers: { app: { hosts } } })));
     return loadBalancers[0]!.haproxy.backends[0]!.errorLimit;
   });
   assert.deepEqual(limits, [undefined, 2]);

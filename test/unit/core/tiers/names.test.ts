@@ -6,7 +6,7 @@ import { ENGINES } from "../../../../core/tiers/database/engines";
 import { STORES } from "../../../../core/tiers/store/stores";
 
 /** Paths that may name a specific runtime, engine or store: tests, docs, tooling and example stack files. */
-const MAY_NAME = [
+const EXEMPT_PATHS = [
   "test",
   "docs",
   "bench",
@@ -19,13 +19,13 @@ const MAY_NAME = [
 ];
 
 test("no file outside core/tiers/ names a specific runtime, database engine or store", () => {
-  assert.match(named(), /^core\/tiers\//m);
-  assert.equal(named("core/tiers"), "");
+  assert.match(grepTierNames(), /^core\/tiers\//m);
+  assert.equal(grepTierNames("core/tiers"), "");
 });
 
-function named(...elsewhere: string[]): string {
+function grepTierNames(...elsewhere: string[]): string {
   const names = [...Object.keys(RUNTIMES), ...Object.keys({ ...ENGINES, ...STORES }), "mariadb", "mysql"].join("|");
-  const but = [...MAY_NAME, ...elsewhere].map((path) => `:!${path}`);
+  const but = [...EXEMPT_PATHS, ...elsewhere].map((path) => `:!${path}`);
   const { status, stdout, stderr } = spawnSync(
     "git",
     ["grep", "--untracked", "-inE", `\\b(${names})\\b`, "--", ...but],

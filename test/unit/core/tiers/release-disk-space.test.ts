@@ -14,10 +14,10 @@ for (const name of ["release-room.sh", "common.sh", "take-release.sh"])
   writeFileSync(join(folder.path, name), scripts[name]!);
 mkdirSync(join(folder.path, "bin"));
 
-const SPARE = 102400;
+const RESERVE_KIB = 102400;
 
 /** Returns the disk space error for a 1000 KiB release (400 KiB packed), given the free KiB in $HOME and /srv. */
-function refusal(home: [disk: string, free: number], srv: [disk: string, free: number]): string {
+function diskSpaceError(home: [disk: string, free: number], srv: [disk: string, free: number]): string {
   const line = ([disk, free]: [string, number]): string => `/dev/vda1 9999999 1 ${free} 1% ${disk}`;
   const df = `#!/bin/sh\necho Filesystem\ncase $2 in /srv* | /) echo '${line(srv)}' ;; *) echo '${line(home)}' ;; esac\n`;
   writeFileSync(join(folder.path, "bin", "df"), df, { mode: 0o755 });
@@ -31,8 +31,8 @@ function refusal(home: [disk: string, free: number], srv: [disk: string, free: n
 }
 
 test("a release needs space for its archive, its files and a reserve, and the error names the disk and the shortfall", () => {
-  assert.equal(refusal(["/", SPARE + 1400], ["/", SPARE + 1400]), "");
-  const whole = refusal(["/", SPARE + 1399], ["/", SPARE + 1399]);
+  assert.equal(diskSpaceError(["/", RESERVE_KIB + 1400], ["/", RESERVE_KIB + 1400]), "");
+  const whole = diskSpaceError(["/", RESERVE_KIB + 1399], ["/", RESERVE_KIB + 1399]);
   assert.match(whole, /^not enough disk space for the release: it needs 1000 KiB, plus 400 KiB for its archive/);
   assert.match(
     whole,
@@ -41,13 +41,13 @@ test("a release needs space for its archive, its files and a reserve, and the er
 });
 
 test("the home directory and /srv are checked separately if they are on different disks", () => {
-  assert.equal(refusal(["/home", 400], ["/", SPARE + 1000]), "");
+  assert.equal(diskSpaceError(["/home", 400], ["/", RESERVE_KIB + 1000]), "");
   assert.match(
-    refusal(["/home", 399], ["/", SPARE + 1000]),
+    diskSpaceError(["/home", 399], ["/", RESERVE_KIB + 1000]),
     /^ {4}\/home: needs 1 KiB more than the 399 KiB available\nFree/m,
   );
   assert.match(
-    refusal(["/home", 400], ["/", 5000]),
-    new RegExp(`^ {4}/: needs ${SPARE - 4000} KiB more .*\nFree`, "m"),
+    diskSpaceError(["/home", 400], ["/", 5000]),
+    new RegExp(`^ {4}/: needs ${RESERVE_KIB - 4000} KiB more .*\nFree`, "m"),
   );
 });

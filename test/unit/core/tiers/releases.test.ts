@@ -20,13 +20,13 @@ import { type ReleaseReadResult, readReleases, type DeployedReleases } from "../
 import { describeReleaseChanges, toRecordedReleases } from "../../../../core/tiers/app/release";
 import { dualStack, specOf } from "../../../support/specs";
 
-const NOBODY: DeployedReleases = { servers: [], releases: {}, brought: {} };
+const NOTHING_DEPLOYED: DeployedReleases = { servers: [], releases: {}, uploadedReleases: {} };
 
 let folder: string;
 before(() => (folder = mkdtempSync(join(tmpdir(), "releases-"))));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-function make(name: string, files: Record<string, string>): void {
+function writeFiles(name: string, files: Record<string, string>): void {
   for (const [path, text] of Object.entries(files)) {
     const file = join(folder, name, path);
     mkdirSync(join(file, ".."), { recursive: true });
@@ -34,7 +34,7 @@ function make(name: string, files: Record<string, string>): void {
   }
 }
 
-function read(release: string, standing = NOBODY): Promise<ReleaseReadResult> {
+function read(release: string, standing = NOTHING_DEPLOYED): Promise<ReleaseReadResult> {
   const spec = specOf(dualStack({ appServers: { app: { release } } }));
   return readReleases(spec, createPlan(spec), folder, standing);
 }
@@ -43,8 +43,8 @@ const pathOf = async (release: string): Promise<string> => (await read(release))
 
 test("a release's name depends on its content, not on its location, timestamps or archive format", async () => {
   const files = { "index.php": "<?php", "lib/a.php": "a", "bin/run": "#!/bin/sh" };
-  make("a/shop", files);
-  make("b/shop", { ...files, ".git/HEAD": "ref" });
+  writeFiles("a/shop", files);
+  writeFiles("b/shop", { ...files, ".git/HEAD": "ref" });
   for (const each of ["a", "b"]) chmodSync(join(folder, each, "shop/bin/run"), 0o755);
   chmodSync(join(folder, "b/shop/index.php"), 0o600);
   utimesSync(join(folder, "b/shop/index.php"), 1, 1);
@@ -54,19 +54,19 @@ test("a release's name depends on its content, not on its location, timestamps o
   assert.deepEqual([await pathOf("b/shop/"), await pathOf("./shop.tgz")], [path, path]);
 
   // Servers refuse to copy a release from a peer if its name begins with a dot.
-  make("-.shop", files);
+  writeFiles("-.shop", files);
   assert.match(await pathOf("./-.shop"), /^releases\/shop-[0-9a-f]{12}$/);
 
   chmodSync(join(folder, "b/shop/bin/run"), 0o644);
   const others = [await pathOf("b/shop")];
-  make("b/shop", { "bin/run": "#!/bin/bash" });
+  writeFiles("b/shop", { "bin/run": "#!/bin/bash" });
   others.push(await pathOf("b/shop"));
   symlinkSync("index.php", join(folder, "b/shop/link"));
   others.push(await pathOf("b/shop"));
   assert.equal(new Set([path, ...others]).size, 4);
 });
 
-const [FILE, RUNS, LINK] = [0o100644, 0o100755, 0o120777];
+const [FILE, EXECUTABLE, LINK] = [0o100644, 0o100755, 0o120777];
 type Entry = [path: string, mode: number, text: string];
 
 function zip(name: string, entries: readonly Entry[]): void {
@@ -87,7 +87,7 @@ function unzip(name: string, into: string): void {
 test("a zip release is identified by its unpacked content, regardless of entry order", async () => {
   const entries: Entry[] = [
     ["bin/", 0o40755, ""],
-    ["bin/run", RUNS, "#!/bin/sh"],
+    ["bin/run", EXECUTABLE, "#!/bin/sh"],
     ["run", LINK, "bin/run"],
     ["größe", FILE, "0".repeat(1_000_000)],
   ];
@@ -114,20 +114,23 @@ test("a zip deployed by an earlier ha-cluster version keeps its release name unt
   zip("old.war", [["index.jsp", FILE, "1"]]);
   const sum = hash("sha256", readFileSync(join(folder, "old.war")));
   const path = `releases/old-${hash("sha256", `${sum} old.war\n`).slice(0, 12)}`;
-  const { releases } = await read("old.war", { ...NOBODY, releases: { app: { from: "old.war", path, files: "" } } });
+  const { releases } = await read("old.war", {
+    ...NOTHING_DEPLOYED,
+    releases: { app: { from: "old.war", path, files: "" } },
+  });
   assert.equal(releases["app"]!.path, path);
   zip("old.war", [["index.jsp", FILE, "2"]]);
-  const next = await read("old.war", { ...NOBODY, releases: toRecordedReleases(releases) });
+  const next = await read("old.war", { ...NOTHING_DEPLOYED, releases: toRecordedReleases(releases) });
   assert.match(describeReleaseChanges(next.releases, toRecordedReleases(releases))[0]!, /; changed index\.jsp$/);
 });
 
 test("the summary lists the changed files of a release, or the changed folders of a large one", async () => {
-  make("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
+  writeFiles("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
   const { releases } = await read("site");
   const before = toRecordedReleases(releases);
   assert.deepEqual(describeReleaseChanges(releases, before), []);
   rmSync(join(folder, "site/old.php"));
-  make("site", { "index.php": "2", "new.php": "2" });
+  writeFiles("site", { "index.php": "2", "new.php": "2" });
   const after = (await read("site")).releases;
   assert.deepEqual(describeReleaseChanges(after, before), [
     `app: deploys ${after["app"]!.path}, replacing ${before["app"]!.path}; changed index.php; new new.php; removed old.php`,
@@ -135,10 +138,10 @@ test("the summary lists the changed files of a release, or the changed folders o
   ]);
 
   const many = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`lib/part${at % 7}/${at}.php`, `${at}`]));
-  make("large", { "index.php": "1", ...many });
+  writeFiles("large", { "index.php": "1", ...many });
   const large = (await read("large")).releases;
   assert.ok(large["app"]!.files.split("\n").length < 10, large["app"]!.files);
-  make("large", { "lib/part3/3.php": "other" });
+  writeFiles("large", { "lib/part3/3.php": "other" });
   assert.match(
     describeReleaseChanges((await read("large")).releases, toRecordedReleases(large))[0]!,
     /; changed lib\/part3\/…$/,
@@ -147,7 +150,7 @@ test("the summary lists the changed files of a release, or the changed folders o
 
 test("an invalid release is reported with its stack file key and a hint", async () => {
   mkdirSync(join(folder, "nothing"));
-  make("", { "notes.txt": "x", "broken.tar.gz": "x", "broken.war": "x" });
+  writeFiles("", { "notes.txt": "x", "broken.tar.gz": "x", "broken.war": "x" });
   zip("outside.zip", [["../index.php", FILE, "x"]]);
   zip("windows.zip", [["lib\\a.php", FILE, "x"]]);
   zip("empty.zip", []);
@@ -168,7 +171,7 @@ test("an invalid release is reported with its stack file key and a hint", async 
     assert.deepEqual([problems.length, Object.keys(releases)], [1, []], release);
     assert.equal(problems[0]!.path, "appServers.app.release");
     assert.match(problems[0]!.cause, cause);
-    assert.match(problems[0]!.mend, /give the path of a folder/);
+    assert.match(problems[0]!.hint, /give the path of a folder/);
   }
 });
 
@@ -178,14 +181,14 @@ test("a release that is missing locally is only a warning if every server alread
   const standing: DeployedReleases = {
     servers,
     releases: { app: { from: "../elsewhere", path, files: "" } },
-    brought: { "app-dc1-1": path, "app-dc2-1": path },
+    uploadedReleases: { "app-dc1-1": path, "app-dc2-1": path },
   };
   const kept = await read("../elsewhere", standing);
   assert.deepEqual(kept.problems, []);
   assert.deepEqual(kept.releases, { app: { from: "../elsewhere", path, files: "" } });
   assert.match(kept.warnings[0]!.cause, new RegExp(`the servers keep ${path}`));
 
-  const half = await read("../elsewhere", { ...standing, brought: { "app-dc1-1": path } });
+  const half = await read("../elsewhere", { ...standing, uploadedReleases: { "app-dc1-1": path } });
   assert.match(half.problems[0]!.cause, /does not exist .*, and app-dc2-1 lacks it$/);
   assert.equal((await read("../mistyped", standing)).problems.length, 1);
 });

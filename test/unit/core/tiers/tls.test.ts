@@ -16,29 +16,31 @@ import { databaseTlsFiles } from "../../../../core/render/databaseTls";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { galera } from "../../../../core/tiers/database/galera/galera";
 import { TLS_STEPS } from "../../../../core/tiers/database/tls";
-import { found, refuses } from "../../../support/changes";
-import { draws, fc } from "../../../support/randomCases";
+import { findChangeProblems, testRefusedChange } from "../../../support/changes";
+import { scaledRunCount, fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
 import { SAMPLES } from "../../../support/samples";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
-const at = (tls: string, rest: Raw = {}): Raw => dualStack({ database: { tls }, ...rest });
-const PLANS = TLS_STEPS.map((step) => createPlan(specOf(at(step))));
+const stackWithTls = (tls: string, rest: RawStack = {}): RawStack => dualStack({ database: { tls }, ...rest });
+const PLANS = TLS_STEPS.map((step) => createPlan(specOf(stackWithTls(step))));
 const DERIVED = new DerivedSecrets("of the tests");
 
 describe("database.tls", () => {
   test("may change by only one step per run, and the error names the next step", () => {
     for (const [from, before] of TLS_STEPS.entries())
       for (const [to, now] of TLS_STEPS.entries()) {
-        const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`/.exec(mend)?.[1]);
+        const next = findChangeProblems({ before: stackWithTls(before), now: stackWithTls(now) }).map(
+          ({ hint }) => /`tls: (\w+)`/.exec(hint)?.[1],
+        );
         assert.deepEqual(next, Math.abs(to - from) > 1 ? [TLS_STEPS[to > from ? from + 1 : from - 1]] : []);
         assert.equal(
           describeTlsChange(PLANS[to]!, parseDeployedState(stateOf(PLANS[from]!))).length,
           from === to ? 0 : 1,
         );
       }
-    assert.deepEqual(found({ now: at("required"), state: () => [] }), []);
+    assert.deepEqual(findChangeProblems({ now: stackWithTls("required"), state: () => [] }), []);
   });
 
   test("after an interrupted run, allows only finishing or reverting that step", () => {
@@ -48,40 +50,43 @@ describe("database.tls", () => {
       fc.property(fc.subarray(servers, { minLength: 1, maxLength: 5 }), (done) => {
         const state = (all: StateResource[]) =>
           all.map((each) => (done.some((id) => each.urn.endsWith(`::${id}-config`)) ? pushed.get(each.urn)! : each));
-        const allowed = TLS_STEPS.filter((step) => found({ before: at("offered"), now: at(step), state }).length === 0);
+        const allowed = TLS_STEPS.filter(
+          (step) =>
+            findChangeProblems({ before: stackWithTls("offered"), now: stackWithTls(step), state }).length === 0,
+        );
         assert.deepEqual(allowed, ["offered", "used"]);
       }),
-      { numRuns: draws(10), examples: [[servers.slice(0, 3)], [servers.slice(3)]] },
+      { numRuns: scaledRunCount(10), examples: [[servers.slice(0, 3)], [servers.slice(3)]] },
     );
   });
 
   const password = { secretVersions: { databasePassword: 2 } };
   const vip = { internal: { ...(dualStack().internal as object), vip: "198.51.100.2" } };
-  const anew = { ...password, image: "debian-12-next", mayReplace: ["db-dc1"] };
-  refuses(
+  const recreation = { ...password, image: "debian-12-next", mayReplace: ["db-dc1"] };
+  testRefusedChange(
     "cannot change together with the database password",
-    { now: at("offered", password) },
+    { now: stackWithTls("offered", password) },
     "database.tls",
     /password/,
     /two runs/,
   );
-  refuses(
+  testRefusedChange(
     "cannot change together with the internal VIP",
-    { now: at("offered", vip) },
+    { now: stackWithTls("offered", vip) },
     "database.tls",
     /before secrets/,
     /two runs/,
   );
-  refuses(
+  testRefusedChange(
     "the internal VIP cannot change while TLS is in use",
-    { before: at("used"), now: at("used", vip) },
+    { before: stackWithTls("used"), now: stackWithTls("used", vip) },
     "internal.vip",
     /certificate/,
     /offered/,
   );
-  refuses(
+  testRefusedChange(
     "a database server cannot be recreated during a password rotation while TLS is in use",
-    { before: at("used"), now: at("used", anew) },
+    { before: stackWithTls("used"), now: stackWithTls("used", recreation) },
     "secretVersions.databasePassword",
     /db-dc1.*trust/,
     /two runs/,
@@ -89,16 +94,25 @@ describe("database.tls", () => {
 
   test("the preview reports that a password rotation restarts the databases if TLS is enabled", () => {
     for (const [index, step] of TLS_STEPS.entries()) {
-      const [standing, planned] = [parseDeployedState(stateOf(PLANS[index]!)), createPlan(specOf(at(step, password)))];
+      const [standing, planned] = [
+        parseDeployedState(stateOf(PLANS[index]!)),
+        createPlan(specOf(stackWithTls(step, password))),
+      ];
       const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
       assert.equal(told.filter((line) => /new certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
   });
 
   test("certificates cannot be rotated while a database server is down or not yet created", () => {
-    const [standing, planned] = [parseDeployedState(stateOf(PLANS[2]!)), createPlan(specOf(at("used", password)))];
+    const [standing, planned] = [
+      parseDeployedState(stateOf(PLANS[2]!)),
+      createPlan(specOf(stackWithTls("used", password))),
+    ];
     const change = computeChange(planned, standing);
-    for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
+    for (const how of [
+      { unreachable: ["db-dc2"] },
+      { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") },
+    ])
       assert.match(
         checkTlsChange(planned, standing, { ...change, ...how })[0]!.cause,
         /and `db-dc2` would start with the new ones/,
@@ -106,7 +120,10 @@ describe("database.tls", () => {
   });
 
   test("a database server may be recreated during an interrupted rotation, which could not finish otherwise", () => {
-    const [standing, planned] = [parseDeployedState(stateOf(PLANS[2]!)), createPlan(specOf(at("used", anew)))];
+    const [standing, planned] = [
+      parseDeployedState(stateOf(PLANS[2]!)),
+      createPlan(specOf(stackWithTls("used", recreation))),
+    ];
     standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
     const change = computeChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
     assert.deepEqual([change.replaced.length, checkTlsChange(planned, standing, change)], [1, []]);
@@ -120,8 +137,11 @@ describe("database.tls", () => {
   });
 
   test("allows a VIP change at `offered`, and a password rotation at `required`", () => {
-    assert.deepEqual(found({ before: at("offered"), now: at("offered", vip) }), []);
-    assert.deepEqual(found({ before: at("required"), now: at("required", password) }), []);
+    assert.deepEqual(findChangeProblems({ before: stackWithTls("offered"), now: stackWithTls("offered", vip) }), []);
+    assert.deepEqual(
+      findChangeProblems({ before: stackWithTls("required"), now: stackWithTls("required", password) }),
+      [],
+    );
   });
 
   test("each step renders the documented settings", () => {
@@ -181,7 +201,7 @@ describe("the databases' certificates", () => {
         assert.equal(isGood(text, authority), versions.includes(trusted));
         assert.equal(text.includes(authority), versions.includes(trusted));
       }),
-      { numRuns: draws(20) },
+      { numRuns: scaledRunCount(20) },
     );
     assert.ok(!isGood(secrets.databaseCertificates(VIP), secrets.databaseAuthority(), "198.51.100.2"));
   });

@@ -7,7 +7,7 @@ import { ROOT } from "../../../../clients/lab/paths";
 import { updateExclusionFiles } from "../../../../core/render/updates";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { temporaryFolder } from "../../../support/folder";
-import { sourcedRole } from "../../../support/role";
+import { prepareRoleScripts } from "../../../support/role";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
@@ -19,36 +19,37 @@ function sh(script: string): string[] {
 }
 
 /** Whether unattended-upgrades skips a package. It matches each pattern against the start of the name. */
-function left(name: string, held: readonly string[] = []): boolean {
+function isExcludedFromUpdates(name: string, held: readonly string[] = []): boolean {
   const text = updateExclusionFiles(held).find(({ path }) => path.endsWith("/52ha-cluster"))!.text;
   return [...text.matchAll(/^ +"(.*)";$/gm)].some(([, expression]) => new RegExp(`^(?:${expression!})`).test(name));
 }
 
 /** Dependencies that each runtime's packages install on Debian 12. */
-const BROUGHT: Record<string, string[]> = {
+const RUNTIME_DEPENDENCIES: Record<string, string[]> = {
   java: ["libtomcat10-java", "libeclipse-jdt-core-java", "openjdk-17-jre-headless"],
   php: ["php8.2-fpm", "php8.2-opcache", "apache2-data"],
   python: ["python3.11-minimal", "libpython3.11-stdlib", "python3-gunicorn"],
   rails: ["ruby-rack", "ruby-nio4r", "ruby3.1", "libruby3.1", "rake"],
 };
 /** Packages that may update automatically: data, or code that stays loaded and that `ha-cluster patch` finds stale. */
-const OTHERS = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "media-types"];
+const AUTO_UPDATED_PACKAGES = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "media-types"];
 
 for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
   test(`${name}: the runtime's packages are excluded from automatic updates, but only on servers that use the runtime`, () => {
     const script = join(ROOT, "core", "tiers", "app", name, `runtime-${name}.sh`);
     const needed = sh(`app_database_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(
-      (each) => !OTHERS.includes(each),
+      (each) => !AUTO_UPDATED_PACKAGES.includes(each),
     );
-    for (const each of [...needed, ...BROUGHT[name]!])
-      assert.deepEqual([left(each, held), left(each)], [true, false], each);
-    for (const each of OTHERS) assert.ok(!left(each, held), each);
+    for (const each of [...needed, ...RUNTIME_DEPENDENCIES[name]!])
+      assert.deepEqual([isExcludedFromUpdates(each, held), isExcludedFromUpdates(each)], [true, false], each);
+    for (const each of AUTO_UPDATED_PACKAGES) assert.ok(!isExcludedFromUpdates(each, held), each);
   });
 
 test("application workers count as role daemons, so that patching restarts them", () => {
   for (const name of ["queue", "mail-out"]) writeFileSync(join(folder.path, `app-worker-${name}.service`), "");
-  const role = sourcedRole("app-server", folder.path);
-  const daemons = (prefix: string): string[] => sh(`${role}; WORKER_UNIT_PREFIX=${folder.path}/${prefix}; app_server_daemons`);
+  const role = prepareRoleScripts("app-server", folder.path);
+  const daemons = (prefix: string): string[] =>
+    sh(`${role}; WORKER_UNIT_PREFIX=${folder.path}/${prefix}; app_server_daemons`);
   assert.deepEqual(daemons("app-worker-"), ["app", "app-worker-mail-out", "app-worker-queue"]);
   assert.deepEqual(daemons("none-"), ["app"]);
 });

@@ -15,18 +15,18 @@ import { dualStack, specOf } from "../../../support/specs";
 const password = "hidden-and-long-enough";
 const BLOG = { databases: ["blog"], users: { wp: { password, writes: ["blog"], reads: ["app"] } } };
 
-const read = (database: unknown) => validate(dualStack({ database }), "dev");
-const planned = (database: object) => createPlan(specOf(dualStack({ database })));
-const bundles = (database: object) => renderBundles(planned(database), SAMPLES);
+const validateDatabase = (database: unknown) => validate(dualStack({ database }), "dev");
+const planWithDatabase = (database: object) => createPlan(specOf(dualStack({ database })));
+const bundles = (database: object) => renderBundles(planWithDatabase(database), SAMPLES);
 
 test("only database servers receive the users file, and passwords go in a root-only file tied to that user list", () => {
   const [without, now] = [bundles({}), bundles(BLOG)];
   for (const [id, text] of Object.entries(now))
     assert.deepEqual(changedFiles(without[id]!, text), id.startsWith("db-") ? [DATABASE_USERS_FILE] : []);
   assert.match(now["db-dc1"]!, /^DATABASES="blog"\nUSERS="wp"\nREADS_wp="app blog"\nWRITES_wp="blog"$/m);
-  assert.doesNotMatch(JSON.stringify([planned(BLOG), now]), /hidden-/);
-  const piped = read({ ...BLOG, users: { wp: { ...BLOG.users.wp, password: `${password}\n` } } });
-  const { mode, text } = databaseSecretFiles(planned(BLOG).database!, "", piped.secrets).at(-1)!;
+  assert.doesNotMatch(JSON.stringify([planWithDatabase(BLOG), now]), /hidden-/);
+  const piped = validateDatabase({ ...BLOG, users: { wp: { ...BLOG.users.wp, password: `${password}\n` } } });
+  const { mode, text } = databaseSecretFiles(planWithDatabase(BLOG).database!, "", piped.secrets).at(-1)!;
   const list = /^LIST=(\w+)$/m.exec(now["db-dc1"]!)![1]!;
   assert.deepEqual([mode, text], ["0600", `PASSWORD_wp=${password}\nFOR=${list}\n`]);
   assert.ok(!bundles({ ...BLOG, users: { wp: { password, reads: ["app", "blog"] } } })["db-dc1"]!.includes(list));
@@ -37,7 +37,7 @@ test("names and passwords with shell or SQL metacharacters are refused without r
   fc.assert(
     fc.property(marks, (mark) => {
       const name = `a${mark}b`;
-      const { problems } = read({
+      const { problems } = validateDatabase({
         databases: [name],
         users: { [name]: { password: password + name, reads: ["app"] } },
       });
@@ -52,13 +52,16 @@ test("names and passwords with shell or SQL metacharacters are refused without r
     { wp: { pasword: password } },
     { wp: { password: [password] } },
   ]) {
-    assert.notDeepEqual(read({ users }).problems, []);
-    assert.doesNotMatch(JSON.stringify([read({ users }).problems, read([{ users }]).problems]), /hidden/);
+    assert.notDeepEqual(validateDatabase({ users }).problems, []);
+    assert.doesNotMatch(
+      JSON.stringify([validateDatabase({ users }).problems, validateDatabase([{ users }]).problems]),
+      /hidden/,
+    );
   }
 });
 
 test("reserved database names are refused, and similar names are accepted", () => {
-  const isRefused = (name: string): boolean => read({ databases: [name] }).problems.length > 0;
+  const isRefused = (name: string): boolean => validateDatabase({ databases: [name] }).problems.length > 0;
   for (const name of "root sys template1 pg pg_x ha_cluster a_owner a_reader app_0123abcd".split(" "))
     assert.ok(isRefused(name), name);
   for (const name of ["rooted", "pgx", "owner", "app_cache", "a".repeat(32)]) assert.ok(!isRefused(name), name);
@@ -67,7 +70,7 @@ test("reserved database names are refused, and similar names are accepted", () =
 
 test("a password has 16 to 128 characters", () => {
   const problemsOf = (length: number) =>
-    read({ users: { wp: { password: "x".repeat(length), reads: ["app"] } } }).problems.length;
+    validateDatabase({ users: { wp: { password: "x".repeat(length), reads: ["app"] } } }).problems.length;
   assert.deepEqual([15, 16, 128, 129].map(problemsOf), [1, 0, 0, 1]);
 });
 
@@ -81,9 +84,9 @@ test("an unencrypted password is refused", () => {
 
 test("the preview lists each added, changed or removed user and database once, while any node lacks the change", () => {
   const said = (before: object, now: object) =>
-    describeUserChanges(planned(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
+    describeUserChanges(planWithDatabase(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
   assert.deepEqual(said(BLOG, BLOG), []);
-  assert.deepEqual(describeUserChanges(planned(BLOG), { bundles: {} }), []);
+  assert.deepEqual(describeUserChanges(planWithDatabase(BLOG), { bundles: {} }), []);
   assert.deepEqual(said({}, BLOG), [
     "database.databases: blog is created if it does not exist",
     "database.users.wp: writes blog and reads app; a manually created user of that name, if any, becomes managed",
@@ -99,11 +102,11 @@ test("the preview lists each added, changed or removed user and database once, w
 
 test("a user problem reported by a node counts as drift for every engine", () => {
   for (const engine of Object.values(ENGINES)) {
-    assert.equal(engine.parseStatus(new Map([["users", "wp is locked"]]))?.astray[0]?.found, "wp is locked");
-    assert.equal(engine.parseStatus(new Map([["users", ""]]))?.astray.length, 0);
+    assert.equal(engine.parseStatus(new Map([["users", "wp is locked"]]))?.drift[0]?.found, "wp is locked");
+    assert.equal(engine.parseStatus(new Map([["users", ""]]))?.drift.length, 0);
     const both = engine.parseStatus(new Map(Object.entries({ users: "wp is locked", account: "it is gone" })))!;
     assert.deepEqual(
-      both.astray.map(({ found }) => found),
+      both.drift.map(({ found }) => found),
       ["it is gone", "wp is locked"],
     );
   }

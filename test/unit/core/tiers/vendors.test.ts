@@ -10,26 +10,26 @@ import { createPlan } from "../../../../core/plan/plan";
 import { planWriterWatches } from "../../../../core/plan/writerWatches";
 import { storePasswordVariables } from "../../../../core/render/stores";
 import { mongodb } from "../../../../core/tiers/store/mongodb/mongodb";
-import { type Case, found, refuses, RISK } from "../../../support/changes";
-import { draws, fc } from "../../../support/randomCases";
+import { type ChangeCase, findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK } from "../../../support/changes";
+import { scaledRunCount, fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
-import { AT_RISK, dualStack, type Raw, specOf } from "../../../support/specs";
+import { WITH_QUORUM_RISK, dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { leastOf, PUBLIC_KEY } from "../../../support/vendors";
+import { minimalStoreConfig, PUBLIC_KEY } from "../../../support/vendors";
 
-const having = (name: string, keys: Raw = {}, beside: Raw = {}): Raw =>
-  dualStack({ stores: { [name]: { ...leastOf(name), ...keys } }, ...beside });
+const stackWithStore = (name: string, keys: RawStack = {}, beside: RawStack = {}): RawStack =>
+  dualStack({ stores: { [name]: { ...minimalStoreConfig(name), ...keys } }, ...beside });
 
-function told(before: Raw, now: Raw): string {
+function summarizeChange(before: RawStack, now: RawStack): string {
   const [standing, planned] = [parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(now))];
   return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
 }
 
 for (const name of ["elasticsearch", "mongodb"])
   describe(name, () => {
-    const problems = (raw: Raw) => validateAndPlan(raw, "dev", new Date()).problems;
-    const paths = (raw: Raw): string[] => problems(raw).map(({ path }) => path.replace(`stores.${name}.`, ""));
-    const newer = `${leastOf(name)["version"]!}0`;
+    const problems = (raw: RawStack) => validateAndPlan(raw, "dev", new Date()).problems;
+    const paths = (raw: RawStack): string[] => problems(raw).map(({ path }) => path.replace(`stores.${name}.`, ""));
+    const newer = `${minimalStoreConfig(name)["version"]!}0`;
 
     test("requires a version and a repository key, and the error links to the key", () => {
       const bare = dualStack({ stores: { [name]: {} } });
@@ -50,45 +50,57 @@ for (const name of ["elasticsearch", "mongodb"])
       };
       for (const [key, values] of Object.entries(bad))
         for (const value of values) {
-          assert.deepEqual(paths(having(name, { [key]: value })), [key], String(value));
-          assert.doesNotMatch(formatProblems(problems(having(name, { [key]: value })), "test"), /hunter2|PRIVATE/);
+          assert.deepEqual(paths(stackWithStore(name, { [key]: value })), [key], String(value));
+          assert.doesNotMatch(
+            formatProblems(problems(stackWithStore(name, { [key]: value })), "test"),
+            /hunter2|PRIVATE/,
+          );
         }
     });
 
     test("renders the repository key as one Signed-By field, even with an armor header and Windows line endings", () => {
       const repositoryKey = PUBLIC_KEY.replace("\n", "\nVersion: GnuPG v2\n").replaceAll("\n", "\r\n");
-      const files = renderBundles(createPlan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
+      const files = renderBundles(createPlan(specOf(stackWithStore(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
       assert.match(files, /\nSigned-By:\n -----BEGIN.*\n Version: GnuPG v2\n \.\n( \S+\n)+ -----END.*\n==> /);
     });
 
     test("restarts when the version changes, but not when the repository changes", () => {
-      assert.match(told(having(name), having(name, { version: newer })), /-dc1: packages changed; \w+ restarts/);
       assert.match(
-        told(having(name), having(name, { repository: "http://example.com" })),
+        summarizeChange(stackWithStore(name), stackWithStore(name, { version: newer })),
+        /-dc1: packages changed; \w+ restarts/,
+      );
+      assert.match(
+        summarizeChange(stackWithStore(name), stackWithStore(name, { repository: "http://example.com" })),
         /-dc1: .*sources changed; nothing stops/,
       );
     });
 
     test("the preview reports a restart as an outage if there are only two datacenters", () => {
-      const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
-      assert.match(told(having(name, {}, two), having(name, { version: newer }, two)), /: STOPS while either/);
-      const turned = told(having(name, {}, two), having(name, {}, { ...two, secretVersions: { databasePassword: 2 } }));
+      const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK };
+      assert.match(
+        summarizeChange(stackWithStore(name, {}, two), stackWithStore(name, { version: newer }, two)),
+        /: STOPS while either/,
+      );
+      const turned = summarizeChange(
+        stackWithStore(name, {}, two),
+        stackWithStore(name, {}, { ...two, secretVersions: { databasePassword: 2 } }),
+      );
       assert.match(turned, /gets new passwords/);
       assert.equal(/: STOPS while either/.test(turned), name === "mongodb", turned);
     });
 
     test("refuses a password rotation while a server is being added, is being removed or is missing", () => {
       const turned = { secretVersions: { databasePassword: 2 } };
-      const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
-      const refused = (each: Case): string =>
-        found(each)
+      const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK };
+      const refused = (each: ChangeCase): string =>
+        findChangeProblems(each)
           .map(({ path, cause }) => `${path} ${cause}`)
           .join();
       const said = new RegExp(`^stores.${name} can only rotate its passwords while .*not true of \`${name}-dc3\`$`);
-      const [before, now] = [having(name), having(name, {}, turned)];
+      const [before, now] = [stackWithStore(name), stackWithStore(name, {}, turned)];
       assert.equal(refused({ before, now }), "");
       assert.equal(refused({ before: dualStack(), now }), "");
-      assert.match(refused({ before: having(name, {}, two), now }), said);
+      assert.match(refused({ before: stackWithStore(name, {}, two), now }), said);
       assert.match(refused({ before, now: { ...now, ...two, mayDelete: ["db-dc3"] } }), said);
       assert.match(
         refused({ before, now, state: (all) => all.filter(({ urn }) => !urn.includes(`::${name}-dc3`)) }),
@@ -103,22 +115,22 @@ for (const name of ["elasticsearch", "mongodb"])
         [password]: "abc",
       });
       const appServers = { app: { uses: [name], environment: { [user]: "mine" } } };
-      assert.deepEqual(paths(having(name, {}, { appServers })), [`appServers.app.environment.${user}`]);
+      assert.deepEqual(paths(stackWithStore(name, {}, { appServers })), [`appServers.app.environment.${user}`]);
     });
   });
 
 test("an application that uses Redis may set REDIS_USER", () => {
   const appServers = { app: { uses: ["redis"], environment: { REDIS_USER: "default" } } };
-  assert.deepEqual(validateAndPlan(having("redis", {}, { appServers }), "dev", new Date()).problems, []);
+  assert.deepEqual(validateAndPlan(stackWithStore("redis", {}, { appServers }), "dev", new Date()).problems, []);
 });
 
 test("a password rotation restarts MongoDB but not Elasticsearch, and changing downAfter does not restart MongoDB", () => {
   const turned = (name: string): string =>
-    told(having(name), having(name, {}, { secretVersions: { databasePassword: 2 } }));
+    summarizeChange(stackWithStore(name), stackWithStore(name, {}, { secretVersions: { databasePassword: 2 } }));
   assert.match(turned("mongodb"), /mongodb-dc1: .*MongoDB restarts twice/);
   assert.match(turned("elasticsearch"), /elasticsearch-dc1: .*nothing stops/);
   assert.match(
-    told(having("mongodb"), having("mongodb", { downAfter: 5000 })),
+    summarizeChange(stackWithStore("mongodb"), stackWithStore("mongodb", { downAfter: 5000 })),
     /mongodb-dc1: store, ha-cluster-elected.service changed; nothing stops/,
   );
 });
@@ -128,9 +140,12 @@ test("the length fields of the MongoDB health check message match its size", () 
   assert.deepEqual([message.readInt32LE(0), message.readInt32LE(21)], [message.length, message.length - 21]);
 });
 
-refuses(
+testRefusedChange(
   "downgrading Elasticsearch is refused",
-  { before: having("elasticsearch", { version: "8.19.10" }), now: having("elasticsearch", { version: "8.19.9" }) },
+  {
+    before: stackWithStore("elasticsearch", { version: "8.19.10" }),
+    now: stackWithStore("elasticsearch", { version: "8.19.9" }),
+  },
   "stores.elasticsearch.version",
   /a server has 8.19.10/,
   /set it to 8.19.10 or higher/,
@@ -138,13 +153,14 @@ refuses(
 
 test("Elasticsearch refuses exactly the downgrades, while MongoDB allows patch version changes in both directions", () => {
   const refused = (name: string, from: string, to: string): boolean =>
-    found({ before: having(name, { version: from }), now: having(name, { version: to }) }).length > 0;
+    findChangeProblems({ before: stackWithStore(name, { version: from }), now: stackWithStore(name, { version: to }) })
+      .length > 0;
   fc.assert(
     fc.property(fc.nat(120), fc.nat(120), (from, to) => {
       assert.equal(refused("elasticsearch", `8.19.${from}`, `8.19.${to}`), to < from);
       assert.equal(refused("mongodb", `8.0.${from}`, `8.0.${to}`), false);
     }),
-    { numRuns: draws(12), examples: [[7, 7]] },
+    { numRuns: scaledRunCount(12), examples: [[7, 7]] },
   );
 });
 
@@ -154,11 +170,11 @@ test("Elasticsearch servers disconnect from unreachable peers after a third of d
     [3000, 1],
     [15_000, 5],
   ]) {
-    const planned = createPlan(specOf(having("elasticsearch", { downAfter })));
+    const planned = createPlan(specOf(stackWithStore("elasticsearch", { downAfter })));
     const [first, ...others] = planned.stores;
     const peers = others.map(({ internal }) => internal);
-    assert.deepEqual(planWriterWatches(planned, first!), [{ does: "hang up", port: 9300, peers, seconds }]);
+    assert.deepEqual(planWriterWatches(planned, first!), [{ action: "hang up", port: 9300, peers, seconds }]);
   }
-  const two = createPlan(specOf(having("elasticsearch", {}, AT_RISK)));
+  const two = createPlan(specOf(stackWithStore("elasticsearch", {}, WITH_QUORUM_RISK)));
   assert.deepEqual(planWriterWatches(two, two.stores[0]!), []);
 });

@@ -12,10 +12,10 @@ import { createPlan, listServers } from "../../../../core/plan/plan";
 import { renderServerFiles } from "../../../../core/render/files";
 import { ENGINES } from "../../../../core/tiers/database/engines";
 import { deployedWitness } from "../../../../core/tiers/database/witness";
-import { found, refuses } from "../../../support/changes";
-import { draws, fc } from "../../../support/randomCases";
+import { findChangeProblems, testRefusedChange } from "../../../support/changes";
+import { scaledRunCount, fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
-import { AT_RISK, dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
+import { WITH_QUORUM_RISK, dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
 test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", () => {
@@ -28,9 +28,12 @@ test("adding or removing a witness changes only the database servers' member lis
     ([one, two, name], slots, engine) => {
       const datacenters = { [one!]: { slot: slots[0] }, [two!]: { slot: slots[1] } };
       const rest = { database: { engine }, stores: { redis: {} } };
-      const before = dualStack({ ...rest, ...AT_RISK, datacenters });
+      const before = dualStack({ ...rest, ...WITH_QUORUM_RISK, datacenters });
       const now = dualStack({ ...rest, datacenters: { ...datacenters, [name!]: { witness: true } } });
-      assert.deepEqual([...found({ before, now }), ...found({ before: now, now: before })], []);
+      assert.deepEqual(
+        [...findChangeProblems({ before, now }), ...findChangeProblems({ before: now, now: before })],
+        [],
+      );
 
       const planned = createPlan(specOf(now));
       const [old, bundles] = [renderBundles(createPlan(specOf(before)), SAMPLES), renderBundles(planned, SAMPLES)];
@@ -43,13 +46,13 @@ test("adding or removing a witness changes only the database servers' member lis
           `/etc/ha-cluster/${engine}`,
           "/etc/nftables.conf",
         ]);
-      assert.equal(planned.witness!.internal, planned.database!.places[slots[2]! - 1]);
+      assert.equal(planned.witness!.internal, planned.database!.possiblePeers[slots[2]! - 1]);
       assert.equal(deployedLayout(parseDeployedState(stateOf(planned))).datacenters[name!], slots[2]);
       assert.equal(
         pinSlots(new Document(), specOf(now)).getIn(["config", "ha-cluster:datacenters", name, "slot"]),
         slots[2],
       );
-      assert.notEqual(planned.stores.find(({ founder }) => founder)!.datacenter, name);
+      assert.notEqual(planned.stores.find(({ isBootstrapNode }) => isBootstrapNode)!.datacenter, name);
       assert.deepEqual(checkDecisions(specOf(now), planned), []);
       assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
@@ -58,7 +61,7 @@ test("adding or removing a witness changes only the database servers' member lis
       );
     },
   );
-  fc.assert(property, { numRuns: draws(8) });
+  fc.assert(property, { numRuns: scaledRunCount(8) });
 });
 
 test("a witness needs no external address, and can have its own flavor", () => {
@@ -84,14 +87,14 @@ test("the reported Galera cluster size excludes the witness, which holds no data
 });
 
 const [witnessed, path] = [dualStack(WITH_WITNESS), "datacenters.dc3.witness"];
-refuses(
+testRefusedChange(
   "converting a full datacenter to a witness in one run is refused",
   { now: witnessed },
   path,
   /would swap/,
   /two runs.*mayDelete: \[db-dc3]/,
 );
-refuses(
+testRefusedChange(
   "converting a witness to a full datacenter in one run is refused",
   { before: witnessed, now: dualStack() },
   path,

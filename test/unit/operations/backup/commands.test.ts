@@ -19,14 +19,14 @@ const MACHINES = [
 ];
 
 /** @param answers the result of each "SERVER COMMAND": a string is its output, and a number is its exit code */
-async function fleet(
+async function createFakeNodes(
   answers: Record<string, string | number>,
   store?: string,
 ): Promise<{ nodes: BackupNodes; asked: string[] }> {
   const all: typeof answers = { "db1 part": "writer\n", "db2 part": "taker\n", ...answers };
   const asked: string[] = [];
-  const run = (name: string, script: string, { by = "" } = {}) => {
-    const question = [name, ...script.split(" ").slice(1), ...(by ? ["by", by] : [])].join(" ");
+  const run = (name: string, script: string, { jumpHost = "" } = {}) => {
+    const question = [name, ...script.split(" ").slice(1), ...(jumpHost ? ["jumpHost", jumpHost] : [])].join(" ");
     asked.push(question);
     const answer = all[question] ?? "";
     return Promise.resolve(
@@ -42,13 +42,17 @@ async function fleet(
 
 describe("choosing the server for a backup command", () => {
   test("uses another load balancer if a database server's jump host is unreachable", async () => {
-    const { nodes, asked } = await fleet({ "db2 part": 255, "db2 part by lb1": 255, "db2 part by lb2": "taker" });
-    await requireNodeWithRole("taker", nodes).ask("now");
+    const { nodes, asked } = await createFakeNodes({
+      "db2 part": 255,
+      "db2 part by lb1": 255,
+      "db2 part by lb2": "taker",
+    });
+    await requireNodeWithRole("taker", nodes).run("now");
     assert.deepEqual(asked, ["db2 now by lb2"]);
   });
 
   test("fails if the server with the required role does not respond", async () => {
-    const { nodes } = await fleet({ "db1 part": 1 });
+    const { nodes } = await createFakeNodes({ "db1 part": 1 });
     assert.throws(
       () => requireNodeWithRole("writer", nodes),
       /No reachable database server accepts writes.*\nCannot query db1: simulated error/,
@@ -56,9 +60,9 @@ describe("choosing the server for a backup command", () => {
   });
 
   test("listing backups tries each server, and fails only if all of them fail", async () => {
-    assert.deepEqual(await listBackups((await fleet({ "db1 list": 1, "db2 list": "null" })).nodes), []);
+    assert.deepEqual(await listBackups((await createFakeNodes({ "db1 list": 1, "db2 list": "null" })).nodes), []);
     await assert.rejects(
-      listBackups((await fleet({ "db1 list": 1, "db2 list": 1 })).nodes),
+      listBackups((await createFakeNodes({ "db1 list": 1, "db2 list": 1 })).nodes),
       /db1: simulated error\ndb2: simulated error/,
     );
   });
@@ -71,10 +75,10 @@ describe("a restore", () => {
   const STEPS = ["db2 try x", "db1 shut", "db1 disconnect", "db2 disconnect", "db1 replace x"];
   async function run(
     answers: Record<string, string | number>,
-    { untried = false, discard = false, signal = new AbortController().signal } = {},
+    { skipTestRestore = false, discard = false, signal = new AbortController().signal } = {},
   ) {
-    const { nodes, asked } = await fleet(answers);
-    const said = await restoreFromBackup(nodes, "x", { untried, discard, say: () => undefined, signal }).then(
+    const { nodes, asked } = await createFakeNodes(answers);
+    const said = await restoreFromBackup(nodes, "x", { skipTestRestore, discard, log: () => undefined, signal }).then(
       () => "done",
       String,
     );
@@ -84,7 +88,7 @@ describe("a restore", () => {
   test("tests the backup on another node, locks out clients and closes all sessions before replacing the data", async () => {
     assert.deepEqual(await run({}), { asked: STEPS, said: "done" });
     assert.equal((await run({}, { discard: true })).asked.at(-1), "db1 replace x discard");
-    assert.deepEqual((await run({}, { untried: true })).asked, STEPS.with(0, "db1 read x"));
+    assert.deepEqual((await run({}, { skipTestRestore: true })).asked, STEPS.with(0, "db1 read x"));
   });
 
   test("does not lock out clients if the backup is unreadable, or after Ctrl-C", async () => {
@@ -123,15 +127,15 @@ describe("a restore", () => {
 });
 
 describe("the backup list", () => {
-  const one = (id: string, time: string, data: string, why: string, engine = "galera") => ({
+  const createSnapshot = (id: string, time: string, data: string, why: string, engine = "galera") => ({
     ...{ id: id.repeat(64), time, hostname: "acme" },
     tags: ["ha-cluster", `engine=${engine}`, `data=${data}`, `why=${why}`],
   });
   const snapshots = parseBackups(
     JSON.stringify([
-      one("c", "2026-12-26T05:00:00.123456789Z", "new", "restore"),
-      one("b", "2026-12-26T05:30:00+01:00", "old", "operator", "postgresql"),
-      one("a", "2026-12-25T03:00:00Z", "new", "schedule"),
+      createSnapshot("c", "2026-12-26T05:00:00.123456789Z", "new", "restore"),
+      createSnapshot("b", "2026-12-26T05:30:00+01:00", "old", "operator", "postgresql"),
+      createSnapshot("a", "2026-12-25T03:00:00Z", "new", "schedule"),
     ]),
   );
 
@@ -161,16 +165,16 @@ cluster acme (galera, data new)
 });
 
 describe("restoring a store", () => {
-  async function restored(answers: Record<string, string | number>): Promise<string> {
-    const { nodes, asked } = await fleet({ "r1 part": "writer", "r2 part": "taker", ...answers }, "redis");
-    const how = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
+  async function restoreStore(answers: Record<string, string | number>): Promise<string> {
+    const { nodes, asked } = await createFakeNodes({ "r1 part": "writer", "r2 part": "taker", ...answers }, "redis");
+    const how = { skipTestRestore: false, discard: false, log: () => undefined, signal: new AbortController().signal };
     const said = await restoreFromBackup(nodes, "ID", how).then(() => "done", String);
     return `${asked.join(", ")}: ${said}`;
   }
 
   test("blocks and reopens client access on each server", async () =>
     assert.equal(
-      await restored({}),
+      await restoreStore({}),
       "r2 try ID, r1 shut, r1 disconnect, r2 disconnect, r1 replace ID, r2 follow: done",
     ));
 
@@ -201,10 +205,10 @@ describe("restoring a store", () => {
       /ten minutes after/,
     ],
   ] as const)
-    test(what, async () => assert.match(await restored(answers), words));
+    test(what, async () => assert.match(await restoreStore(answers), words));
 
   test("names the stack key to set if the store has no backups", () =>
-    assert.rejects(fleet({}, "mongodb"), /stores.mongodb.backup: true/));
+    assert.rejects(createFakeNodes({}, "mongodb"), /stores.mongodb.backup: true/));
 
   test("selects a store's latest backup independently of the database engine", () => {
     const all = ["galera", "redis"].map((id) => ({

@@ -12,29 +12,29 @@ import {
 } from "../../../../operations/backup/pointInTime";
 import { scopeToDatabase, type BackupNodes } from "../../../../operations/backup/nodes";
 
-function entry(id: string, second: number, tags: Record<string, string | number>, path = "/dump.sql") {
+function createSnapshot(id: string, second: number, tags: Record<string, string | number>, path = "/dump.sql") {
   const written = Object.entries({ engine: "galera", data: "ours", ...tags }).map(([key, value]) => `${key}=${value}`);
   return { id, time: new Date(second * 1000).toISOString(), hostname: "acme", paths: [path], tags: written };
 }
 
 /** Builds a base backup and one log segment for each end time. */
-function chain(base: string, from: number, ends: number[], tags = {}) {
+function createLogChain(base: string, from: number, ends: number[], tags = {}) {
   const parts = ends.map((until, at) =>
-    entry(`${base}${at + 1}`, until, { why: "logs", base, part: at + 1, from, until, ...tags }),
+    createSnapshot(`${base}${at + 1}`, until, { why: "logs", base, part: at + 1, from, until, ...tags }),
   );
-  return [entry(base, from, { why: "base", ...tags }), ...parts];
+  return [createSnapshot(base, from, { why: "base", ...tags }), ...parts];
 }
 
-const chains = (...all: object[][]) => parseLogChains(JSON.stringify(all.flat()));
+const parseChains = (...all: object[][]) => parseLogChains(JSON.stringify(all.flat()));
 
 test("a point in time is recoverable only if the base backup and all log segments up to it exist", () => {
-  const whole = chain("a", 10, [10, 12, 14, 16]);
+  const whole = createLogChain("a", 10, [10, 12, 14, 16]);
   fc.assert(
     fc.property(fc.shuffledSubarray(whole), (there) => {
       for (let second = 9; second <= 17; second++) {
         const needed = whole.slice(0, 2 + Math.ceil((second - 10) / 2));
         const can = second >= 10 && second <= 16 && needed.every((each) => there.includes(each));
-        const found = findChainCovering(second, chains(there));
+        const found = findChainCovering(second, parseChains(there));
         assert.equal(
           found && formatReplayArguments(found, second),
           can ? [second, ...needed.map(({ id }) => id)].join(" ") : undefined,
@@ -45,8 +45,8 @@ test("a point in time is recoverable only if the base backup and all log segment
 });
 
 test("uses the later of two uploads of a log segment, and the later of two base backups", () => {
-  const again = entry("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
-  const all = chains(chain("b", 15, [20]), [again], chain("a", 10, [10, 12, 16]));
+  const again = createSnapshot("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
+  const all = parseChains(createLogChain("b", 15, [20]), [again], createLogChain("a", 10, [10, 12, 16]));
   assert.deepEqual(
     [14, 15].map((second) => formatReplayArguments(findChainCovering(second, all)!, second)),
     ["14 a a1 again a3", "15 b b1"],
@@ -54,13 +54,13 @@ test("uses the later of two uploads of a log segment, and the later of two base 
 });
 
 test("merges adjacent and overlapping recovery windows of the same data set", () => {
-  const all = chains(
-    chain("a", 10, [20]),
-    chain("b", 21, [30]),
-    chain("c", 22, [25]),
-    chain("d", 32, [40]),
-    chain("without a part", 60, []),
-    chain("e", 12, [50], { data: "theirs" }),
+  const all = parseChains(
+    createLogChain("a", 10, [20]),
+    createLogChain("b", 21, [30]),
+    createLogChain("c", 22, [25]),
+    createLogChain("d", 32, [40]),
+    createLogChain("without a part", 60, []),
+    createLogChain("e", 12, [50], { data: "theirs" }),
   );
   assert.deepEqual(
     describeRecoveryWindows(all).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
@@ -86,15 +86,15 @@ test("a recovery time must be a valid date and time with a time zone", () => {
 
 test("servers upload their latest logs first, and another cluster's logs are used only on request", async () => {
   const list = [
-    chain("a", 10, [20]),
-    chain("b", 15, [20], { data: "$(theirs)" }),
-    chain("c", 1, [20], { data: "third" }),
+    createLogChain("a", 10, [20]),
+    createLogChain("b", 15, [20], { data: "$(theirs)" }),
+    createLogChain("c", 1, [20], { data: "third" }),
   ];
   const asked: string[] = [];
-  const answered = ["writer", "taker"].map((name) => ({
+  const reachable = ["writer", "taker"].map((name) => ({
     name,
-    is: [name],
-    ask: (words: string) => {
+    flags: [name],
+    run: (words: string) => {
       asked.push(`${name} ${words}`);
       return Promise.resolve({
         code: 0,
@@ -104,7 +104,7 @@ test("servers upload their latest logs first, and another cluster's logs are use
     },
   }));
   const at = (second: number, data?: string) =>
-    createPointInTimeBackup({ answered, silent: [] }, second, data, () => undefined);
+    createPointInTimeBackup({ reachable, errors: [] }, second, data, () => undefined);
   assert.equal(await at(12), "0123abcd");
   assert.deepEqual(asked, ["writer send", "taker send", "writer list", "taker data", "taker moment acme ours 12 a a1"]);
   await at(15, "__theirs_");
@@ -115,10 +115,10 @@ test("servers upload their latest logs first, and another cluster's logs are use
 test("selects the latest backup of each database, ignoring logs and backups created by a restore", () => {
   const snapshots = parseBackups(
     JSON.stringify([
-      entry("theirs", 1, { why: "schedule", data: "theirs" }, "/dump-shop.sql"),
-      entry("blog", 2, { why: "schedule" }, "/dump-blog.sql"),
-      ...["schedule", "operator", "restore", "moment"].map((why, at) => entry(why, 3 + at, { why })),
-      ...chain("a", 10, [20]),
+      createSnapshot("theirs", 1, { why: "schedule", data: "theirs" }, "/dump-shop.sql"),
+      createSnapshot("blog", 2, { why: "schedule" }, "/dump-blog.sql"),
+      ...["schedule", "operator", "restore", "moment"].map((why, at) => createSnapshot(why, 3 + at, { why })),
+      ...createLogChain("a", 10, [20]),
     ]),
   );
   assert.deepEqual(
@@ -129,15 +129,15 @@ test("selects the latest backup of each database, ignoring logs and backups crea
 });
 
 test("commands and the lockout status apply only to the selected database", async () => {
-  const ask = (stdout: string) => Promise.resolve({ code: 0, stdout, stderr: "" });
-  const nodes: BackupNodes = { answered: [{ name: "db", is: ["shut", "shut blog"], ask }], silent: [] };
-  const of = (name: string) => scopeToDatabase(name, nodes).answered[0]!;
+  const run = (stdout: string) => Promise.resolve({ code: 0, stdout, stderr: "" });
+  const nodes: BackupNodes = { reachable: [{ name: "db", flags: ["shut", "shut blog"], run }], errors: [] };
+  const of = (name: string) => scopeToDatabase(name, nodes).reachable[0]!;
   assert.deepEqual(
-    ["app", "blog", "shop"].map((name) => of(name).is.includes("shut")),
+    ["app", "blog", "shop"].map((name) => of(name).flags.includes("shut")),
     [true, true, false],
   );
   assert.deepEqual(
-    [(await of("app").ask("open")).stdout, (await of("blog").ask("open")).stdout],
+    [(await of("app").run("open")).stdout, (await of("blog").run("open")).stdout],
     ["open", "--database blog open"],
   );
 });

@@ -5,14 +5,14 @@ import { validate } from "../../../../core/config/validate";
 import { createPlan, listServers } from "../../../../core/plan/plan";
 import { renderRoleSecretFiles } from "../../../../core/render/files";
 import { SAMPLES } from "../../../support/samples";
-import { BACKUP, dualStack, existing, specOf } from "../../../support/specs";
+import { BACKUP, dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { galera } from "../../../../core/tiers/database/galera/galera";
 
-const planned = (keys: object = {}) => createPlan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
+const planWithBackup = (keys: object = {}) => createPlan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
 const SECRETS = { password: "hidden password", privateKey: "hidden key" };
 
-function secretsOf(keys: object = {}): Record<string, string> {
-  const all = planned(keys);
+function renderBackupSecrets(keys: object = {}): Record<string, string> {
+  const all = planWithBackup(keys);
   const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
   const files = listServers(all).flatMap((node) =>
     renderRoleSecretFiles(all, node, passwords).map(
@@ -23,14 +23,17 @@ function secretsOf(keys: object = {}): Record<string, string> {
 }
 
 test("`backup` changes files only on database servers, and only root can read its secrets", () => {
-  const [without, now] = [renderBundles(createPlan(specOf(dualStack())), SAMPLES), renderBundles(planned(), SAMPLES)];
+  const [without, now] = [
+    renderBundles(createPlan(specOf(dualStack())), SAMPLES),
+    renderBundles(planWithBackup(), SAMPLES),
+  ];
   assert.deepEqual(
     Object.keys(now)
       .filter((id) => now[id] !== without[id])
       .sort(),
     ["db-dc1", "db-dc2", "db-dc3"],
   );
-  const secrets = secretsOf();
+  const secrets = renderBackupSecrets();
   for (const name of Object.keys(secrets)) assert.match(name, /^db-dc\d \/etc\/ha-cluster\/secrets\/\S+ 0600$/);
   assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-password 0600"], "PASSWORD=hidden password\n");
   assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-key 0600"], "hidden key\n");
@@ -38,12 +41,15 @@ test("`backup` changes files only on database servers, and only root can read it
 
 test("a mounted repository needs no SSH settings, and a remote one needs all of them", () => {
   const none = { host: undefined, user: undefined, hostKey: undefined, privateKey: undefined, path: "/mnt/acme" };
-  const files = renderBundles(planned(none), SAMPLES)["db-dc1"]!;
+  const files = renderBundles(planWithBackup(none), SAMPLES)["db-dc1"]!;
   assert.match(files, /^FOLDER=\/mnt\/acme$/m);
-  assert.doesNotMatch(files + Object.keys(secretsOf(none)).join(), /^HOST=|backup-(host-)?key/m);
-  assert.throws(() => planned({ ...none, path: "/usr/local/backups" }), /not allowed to write/);
+  assert.doesNotMatch(files + Object.keys(renderBackupSecrets(none)).join(), /^HOST=|backup-(host-)?key/m);
+  assert.throws(() => planWithBackup({ ...none, path: "/usr/local/backups" }), /not allowed to write/);
   for (const key of ["host", "user", "hostKey", "privateKey"])
-    assert.throws(() => planned({ [key]: undefined }), new RegExp(`1 problem.*backup\\.${key}\\s+is missing`, "s"));
+    assert.throws(
+      () => planWithBackup({ [key]: undefined }),
+      new RegExp(`1 problem.*backup\\.${key}\\s+is missing`, "s"),
+    );
 });
 
 test("every backup setting reaches the servers, and only destination settings change the PLACE fingerprint", () => {
@@ -52,9 +58,9 @@ test("every backup setting reaches the servers, and only destination settings ch
   const time = { hour: 4, everyHours: 6, keepDays: 7, logDays: 5 };
   const placeIn = (text: string): string => /^PLACE=\w+$/m.exec(text)![0];
   for (const [key, value] of Object.entries({ ...place, hostKey, ...time })) {
-    const files = renderBundles(planned({ [key]: value }), SAMPLES)["db-dc1"]!;
+    const files = renderBundles(planWithBackup({ [key]: value }), SAMPLES)["db-dc1"]!;
     assert.match(files, new RegExp(`^(\\w+=|backup )${String(value)}$`, "m"), key);
-    const [before, now] = [secretsOf(), secretsOf({ [key]: value })].map((each) =>
+    const [before, now] = [renderBackupSecrets(), renderBackupSecrets({ [key]: value })].map((each) =>
       placeIn(Object.values(each).join("")),
     );
     assert.equal(now, placeIn(files));
@@ -75,7 +81,7 @@ test("the backup password loses its trailing newline and never appears in valida
 });
 
 test("`backup` is refused if ha-cluster does not manage the databases", () => {
-  const { problems } = validate(existing("debian-12", { backup: BACKUP }), "dev");
+  const { problems } = validate(stackOnExistingHosts("debian-12", { backup: BACKUP }), "dev");
   assert.deepEqual(
     problems.map(({ path }) => path),
     ["backup"],
@@ -83,11 +89,9 @@ test("`backup` is refused if ha-cluster does not manage the databases", () => {
 });
 
 test("Galera syncs the binary log on each commit, and restarts only when logDays turns the log on or off", () => {
-  const [none, one, two] = [0, 1, 2].map((logDays) => renderBundles(planned({ logDays }), SAMPLES)["db-dc1"]!) as [
-    string,
-    string,
-    string,
-  ];
+  const [none, one, two] = [0, 1, 2].map(
+    (logDays) => renderBundles(planWithBackup({ logDays }), SAMPLES)["db-dc1"]!,
+  ) as [string, string, string];
   assert.doesNotMatch(none, /^(log_bin |LOG_DAYS)/m);
   assert.match(one, /^log_bin = .*\nlog_slave_updates = ON\nsync_binlog = 1$/m);
   assert.deepEqual(

@@ -3,11 +3,11 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { draws, fc } from "../../../support/randomCases";
+import { scaledRunCount, fc } from "../../../support/randomCases";
 
 const SCRIPT = join(ROOT, "core/tiers/database/node/table-sums.pl");
 
-function sums(dump: string): string | undefined {
+function computeTableChecksums(dump: string): string | undefined {
   const { status, stdout } = spawnSync("perl", [SCRIPT, "whole", "^table (.*)$", "^row (.*)$", "^end$"], {
     input: dump,
     encoding: "utf8",
@@ -25,12 +25,12 @@ test("two dumps have equal checksums exactly if they have the same rows, countin
   );
   fc.assert(
     fc.property(pairs, ([a, b]) => {
-      const [ofA, ofB] = [sums(dumpOf(a)), sums(dumpOf(b))];
+      const [ofA, ofB] = [computeTableChecksums(dumpOf(a)), computeTableChecksums(dumpOf(b))];
       assert.match(ofA!, new RegExp(`^${a.length} [0-9a-f]{16} t\n0 0{16} u\n$`));
       assert.equal(ofA === ofB, JSON.stringify(a.toSorted()) === JSON.stringify(b.toSorted()));
     }),
     {
-      numRuns: draws(40),
+      numRuns: scaledRunCount(40),
       examples: [
         [
           [
@@ -45,5 +45,5 @@ test("two dumps have equal checksums exactly if they have the same rows, countin
 
 test("rejects a dump that does not end with the end marker", () => {
   for (const dump of ["", dumpOf(["a"]).replace(/whole\n$/, ""), `${dumpOf(["a"])}more\n`])
-    assert.equal(sums(dump), undefined);
+    assert.equal(computeTableChecksums(dump), undefined);
 });

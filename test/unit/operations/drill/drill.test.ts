@@ -8,28 +8,28 @@ import { renderTimeline } from "../../../../operations/drill/timeline";
 import { renderTopology } from "../../../../operations/drill/topology";
 import { computeDrillMetrics } from "../../../../operations/measure/figures";
 import { checkGuarantees } from "../../../../operations/measure/guarantees";
-import { ALL, attempts, beats, record, sample, VIPS } from "../measure/record";
+import { VIP_ADDRESSES, createAttempts, repeatSample, createDrillRecord, createSample, VIPS } from "../measure/record";
 
-const EVIL = `</style><script>alert("x")</script>&'`;
-const RECORD = record({
-  fault: { name: "power-off", does: `loses its power ${EVIL}`, kind: "crash" },
-  active: `lb-${EVIL}`,
-  attempts: attempts("http://203.0.113.100/", 10_000, 13_000),
-  lanes: [
-    { machine: `lb-${EVIL}`, samples: beats(8000, 10_000, "MASTER", ALL) },
+const MARKUP_INJECTION = `</style><script>alert("x")</script>&'`;
+const RECORD = createDrillRecord({
+  fault: { name: "power-off", description: `loses its power ${MARKUP_INJECTION}`, kind: "crash" },
+  active: `lb-${MARKUP_INJECTION}`,
+  attempts: createAttempts("http://203.0.113.100/", 10_000, 13_000),
+  balancerSamples: [
+    { machine: `lb-${MARKUP_INJECTION}`, samples: repeatSample(8000, 10_000, "MASTER", VIP_ADDRESSES) },
     {
       machine: "lb-dc2",
       samples: [
-        ...beats(8000, 13_000, "BACKUP"),
-        sample(13_000, "MASTER", ALL),
-        ...beats(14_000, 30_000, "MASTER", ALL),
+        ...repeatSample(8000, 13_000, "BACKUP"),
+        createSample(13_000, "MASTER", VIP_ADDRESSES),
+        ...repeatSample(14_000, 30_000, "MASTER", VIP_ADDRESSES),
       ],
     },
   ],
 });
 const SERVERS = {
-  [`lb-${EVIL}`]: {
-    ...{ id: "lb-dc1", role: "load-balancer", datacenter: `dc1${EVIL}`, internal: "198.51.100.11" },
+  [`lb-${MARKUP_INJECTION}`]: {
+    ...{ id: "lb-dc1", role: "load-balancer", datacenter: `dc1${MARKUP_INJECTION}`, internal: "198.51.100.11" },
     external: { ipv4: "203.0.113.11" },
   },
   "lb-dc2": {
@@ -39,23 +39,26 @@ const SERVERS = {
   "app-dc2-1": { id: "app-dc2-1", role: "app-server", datacenter: "dc2", internal: "198.51.100.32" },
 };
 
-function drawn(): string {
-  const trial = { record: RECORD, after: { active: "lb-dc2", problems: [`lb-${EVIL} can't be reached`] } };
+function renderSampleReport(): string {
+  const result = {
+    record: RECORD,
+    finalHealth: { active: "lb-dc2", problems: [`lb-${MARKUP_INJECTION} can't be reached`] },
+  };
   const figures = computeDrillMetrics(RECORD);
-  const pledges = checkGuarantees(trial, figures, 1, 100);
+  const guarantees = checkGuarantees(result, figures, 1, 100);
   return renderDrillReport({
-    stack: EVIL,
+    stack: MARKUP_INJECTION,
     date: "2026-11-22 22:00 UTC",
     servers: SERVERS,
-    trial,
+    result,
     figures,
-    pledges,
+    guarantees,
     advertInterval: 1,
   });
 }
 
 /** Returns the names of XML elements that are unclosed or closed out of order. */
-function unbalanced(xml: string): string[] {
+function findUnbalancedTags(xml: string): string[] {
   const open: string[] = [];
   for (const [, closing, name, rest] of xml.matchAll(/<(\/?)([a-zA-Z][\w:-]*)((?:"[^"]*"|[^<>"])*)>/g)) {
     if (closing === "/") {
@@ -68,26 +71,30 @@ function unbalanced(xml: string): string[] {
 describe("the drill report and its diagrams", () => {
   for (const [name, svg] of Object.entries({
     timeline: renderTimeline(RECORD),
-    topology: renderTopology(SERVERS, VIPS, { before: `lb-${EVIL}`, after: "lb-dc2", hit: [`lb-${EVIL}`] }),
+    topology: renderTopology(SERVERS, VIPS, {
+      before: `lb-${MARKUP_INJECTION}`,
+      after: "lb-dc2",
+      affectedServers: [`lb-${MARKUP_INJECTION}`],
+    }),
   })) {
     test(`the ${name} is a well-formed standalone SVG with a description for screen readers`, () => {
       assert.match(svg, /^<svg [^>]*xmlns="http:\/\/www\.w3\.org\/2000\/svg"[^>]*role="img" aria-labelledby="[^"]+"/);
-      assert.deepEqual(unbalanced(svg), []);
+      assert.deepEqual(findUnbalancedTags(svg), []);
       assert.match(svg, /<desc id="[^"]+">[^<]*lb-dc2/);
-      assert.ok(!svg.includes("<script>") && !svg.includes(EVIL));
+      assert.ok(!svg.includes("<script>") && !svg.includes(MARKUP_INJECTION));
       assert.ok(!/NaN|undefined|Infinity/.test(svg));
     });
   }
 
   test("the tests' well-formedness check detects unbalanced tags", () => {
-    assert.deepEqual(unbalanced("<svg><g></svg>"), ["svg"]);
-    assert.deepEqual(unbalanced("<svg><g>"), ["svg", "g"]);
+    assert.deepEqual(findUnbalancedTags("<svg><g></svg>"), ["svg"]);
+    assert.deepEqual(findUnbalancedTags("<svg><g>"), ["svg", "g"]);
   });
 
   test("the HTML report has no external resources or scripts, and escapes all names", () => {
-    const html = drawn();
+    const html = renderSampleReport();
     assert.ok(!/<script|<link|<img|<iframe|@import|url\(|src=|href=/i.test(html));
-    assert.ok(!html.includes(EVIL));
+    assert.ok(!html.includes(MARKUP_INJECTION));
     assert.match(html, /<html lang="en">/);
     assert.match(html, /name="viewport"/);
     assert.equal(html.match(/role="region" aria-label="[^"]+" tabindex="0"/g)?.length, 2);
@@ -98,8 +105,11 @@ describe("the drill report and its diagrams", () => {
 
 describe("the drill's text output", () => {
   test("lists events in order, with times relative to the fault", () => {
-    const told = listDrillEvents(RECORD).map(({ when, what }) => `${when} ${what.replace(EVIL, "dc1")}`);
-    assert.deepEqual(told.slice(-2), [`+3.00 s lb-dc2 acquires ${ALL.join(", ")}`, "+10.00 s fault reverted"]);
+    const told = listDrillEvents(RECORD).map(({ when, what }) => `${when} ${what.replace(MARKUP_INJECTION, "dc1")}`);
+    assert.deepEqual(told.slice(-2), [
+      `+3.00 s lb-dc2 acquires ${VIP_ADDRESSES.join(", ")}`,
+      "+10.00 s fault reverted",
+    ]);
     assert.ok(told.includes("+3.00 s lb-dc2 becomes MASTER"));
     assert.ok(told.some((each) => each.endsWith("lb-dc1 stops reporting")));
   });

@@ -12,21 +12,21 @@ import { prepareFaultScript, startFaultScript, stopFaultScript } from "../../../
 import { defineScriptedFault, assignScripts } from "../../../../operations/faults/onMachines";
 import { type Fleet, SSH_FAILED } from "../../../../clients/ssh/fleet";
 
-const CARDS = ["fa:16:3e:00:00:01", "fa:16:3e:00:00:02"];
+const MAC_ADDRESSES = ["fa:16:3e:00:00:01", "fa:16:3e:00:00:02"];
 
 describe("faults", () => {
   test("each fault has a unique name and a description", () => {
     const names = faults.map(({ name }) => name);
     assert.equal(new Set(names).size, names.length);
-    for (const { name, does } of faults) {
+    for (const { name, description } of faults) {
       assert.match(name, /^[a-z][a-z0-9-]+$/);
-      assert.ok(does.length > 20, name);
+      assert.ok(description.length > 20, name);
     }
   });
 
   for (const [name, scripts] of Object.entries({
-    cutOff: partitionScripts(CARDS, ["198.51.100.11"]),
-    dropFrom: dropFramesFromScripts(CARDS),
+    cutOff: partitionScripts(MAC_ADDRESSES, ["198.51.100.11"]),
+    dropFrom: dropFramesFromScripts(MAC_ADDRESSES),
     filtered: packetFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
     linkDown: linkDownScripts("203.0.113.11"),
   })) {
@@ -45,9 +45,9 @@ describe("faults", () => {
 describe("injecting a fault on slow servers", () => {
   const fault = defineScriptedFault({
     name: "cut",
-    does: "",
+    description: "",
     kind: "crash",
-    hits: () => ["a", "b"],
+    listAffectedServers: () => ["a", "b"],
     scripts: () => assignScripts(["a", "b"], { begin: ":", end: ":" }),
   });
 
@@ -55,7 +55,7 @@ describe("injecting a fault on slow servers", () => {
    * Injects the fault on two servers that take 5 s to prepare. `b` sets how server b responds to the start command.
    * The returned `leads` are the seconds between each start command and the fault.
    */
-  function machines(t: TestContext, b = { seconds: 0, code: 0, afterwards: "1 2" }) {
+  function injectOnSlowServers(t: TestContext, b = { seconds: 0, code: 0, afterwards: "1 2" }) {
     t.mock.timers.enable({ apis: ["Date"] });
     const leads: number[] = [];
     const stopped: string[] = [];
@@ -76,23 +76,23 @@ describe("injecting a fault on slow servers", () => {
   }
 
   test("schedules the fault only after all servers are prepared", async (t) => {
-    const { leads, injected } = machines(t);
+    const { leads, injected } = injectOnSlowServers(t);
     await injected;
     assert.deepEqual(leads, [2.5, 2.5]);
   });
 
   test("succeeds if the fault itself drops the response to the start command", async (t) => {
-    const heal = await machines(t, { seconds: 8, code: SSH_FAILED, afterwards: "1 3" }).injected;
-    assert.deepEqual(await heal(), { began: 1, healed: 3 });
+    const heal = await injectOnSlowServers(t, { seconds: 8, code: SSH_FAILED, afterwards: "1 3" }).injected;
+    assert.deepEqual(await heal(), { startedAt: 1, healed: 3 });
   });
 
   test("fails if the start command never reached a server", async (t) => {
-    const heal = await machines(t, { seconds: 8, code: SSH_FAILED, afterwards: "never" }).injected;
+    const heal = await injectOnSlowServers(t, { seconds: 8, code: SSH_FAILED, afterwards: "never" }).injected;
     await assert.rejects(heal(), /never started on b\./);
   });
 
   test("cancels the fault on all servers if one is unreachable before the start time", async (t) => {
-    const { stopped, injected } = machines(t, { seconds: 1, code: SSH_FAILED, afterwards: "never" });
+    const { stopped, injected } = injectOnSlowServers(t, { seconds: 1, code: SSH_FAILED, afterwards: "never" });
     await assert.rejects(injected, /could not be started on b: no route to host/);
     assert.deepEqual(stopped, ["a", "b"]);
   });

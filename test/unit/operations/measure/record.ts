@@ -6,32 +6,32 @@ export const VIPS: DrillRecord["vips"] = [
   { address: "2001:db8:45:67bb::1", kind: "ipv6" },
   { address: "198.51.100.1", kind: "internal" },
 ];
-export const ALL = VIPS.map(({ address }) => address);
+export const VIP_ADDRESSES = VIPS.map(({ address }) => address);
 
 /** Builds the record of a drill whose fault starts at 10 s and is reverted at 20 s. Observation ends at 30 s. */
-export function record(parts: Partial<DrillRecord>): DrillRecord {
+export function createDrillRecord(overrides: Partial<DrillRecord>): DrillRecord {
   return {
-    fault: { name: "power-off", does: "the active load balancer loses its power", kind: "crash" },
-    ...{ active: "lb-dc1", hit: ["lb-dc1"], vips: VIPS },
-    ...{ attempts: [], pings: [], lanes: [], began: 10_000, healed: 20_000, ended: 30_000, lag: 0 },
-    ...parts,
+    fault: { name: "power-off", description: "the active load balancer loses its power", kind: "crash" },
+    ...{ active: "lb-dc1", affectedServers: ["lb-dc1"], vips: VIPS },
+    ...{ attempts: [], pings: [], balancerSamples: [], startedAt: 10_000, healed: 20_000, endedAt: 30_000, lag: 0 },
+    ...overrides,
   };
 }
 
-export function sample(at: number, state: string, holds: string[] = [], haproxy = true): BalancerSample {
-  return { at, state, haproxy, holds };
+export function createSample(at: number, state: string, heldVips: string[] = [], haproxy = true): BalancerSample {
+  return { at, state, haproxy, heldVips };
 }
 
 /** Repeats one sample every second, as the probe holders.pl does. */
-export function beats(from: number, to: number, state: string, holds: string[] = []): BalancerSample[] {
+export function repeatSample(from: number, to: number, state: string, holds: string[] = []): BalancerSample[] {
   const count = Math.ceil((to - from) / 1000);
-  return Array.from({ length: count }, (_, index) => sample(from + 1000 * index, state, holds));
+  return Array.from({ length: count }, (_, index) => createSample(from + 1000 * index, state, holds));
 }
 
 /** Builds one request every 100 ms. The requests between `from` and `to` fail. */
-export function attempts(url: string, from: number, to: number): RequestAttempt[] {
+export function createAttempts(url: string, from: number, to: number): RequestAttempt[] {
   return Array.from({ length: 220 }, (_, index) => {
     const at = 8000 + index * 100;
-    return { url, at, late: 0, milliseconds: 5, ok: at < from || at >= to };
+    return { url, at, sendDelayMs: 0, milliseconds: 5, ok: at < from || at >= to };
   });
 }

@@ -18,11 +18,11 @@ import { until } from "../../../../clients/poll";
 import { createPlan } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
-import { leastOf } from "../../../support/vendors";
-import { record } from "./record";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
+import { minimalStoreConfig } from "../../../support/vendors";
+import { createDrillRecord } from "./record";
 
-const tierOf = (name: string, keys: Raw = {}) => resolveDrilledTier(createPlan(specOf(dualStack(keys))), name);
+const tierOf = (name: string, keys: RawStack = {}) => resolveDrilledTier(createPlan(specOf(dualStack(keys))), name);
 
 describe("choosing the tier and writer for a drill", () => {
   test("derives the failover guarantee from the tier's settings, and makes the fault last longer", () => {
@@ -30,14 +30,14 @@ describe("choosing the tier and writer for a drill", () => {
       tierOf("database", { database: { port: 3310 } }),
       tierOf("database", { database: { engine: "postgresql", leaderTtl: 20 } }),
       tierOf("redis", { stores: { redis: { downAfter: 5500 } } }),
-      ...["mongodb", "elasticsearch"].map((name) => tierOf(name, { stores: { [name]: leastOf(name) } })),
+      ...["mongodb", "elasticsearch"].map((name) => tierOf(name, { stores: { [name]: minimalStoreConfig(name) } })),
     ];
     assert.deepEqual(
       tiers.map((tier) => [
         tier.backend,
         tier.port,
-        tier.promised.seconds,
-        tier.promised.keepsAll,
+        tier.guarantee.seconds,
+        tier.guarantee.keepsAcknowledgedWrites,
         faultDurationSeconds({ tier }),
       ]),
       [
@@ -52,7 +52,7 @@ describe("choosing the tier and writer for a drill", () => {
   });
 
   test("warns only for tiers that may lose acknowledged writes", () => {
-    const planned = createPlan(specOf(dualStack({ stores: { redis: {}, mongodb: leastOf("mongodb") } })));
+    const planned = createPlan(specOf(dualStack({ stores: { redis: {}, mongodb: minimalStoreConfig("mongodb") } })));
     const warned = ["redis", "mongodb", "db"].filter((each) => mayLoseWrites(planned, `dev-${each}-dc2`));
     assert.deepEqual(warned, ["redis"]);
   });
@@ -98,24 +98,26 @@ describe("a drill's test writes", () => {
     );
   });
 
-  function broken(text: string, keepsAll = true): string[] {
-    const seen = record({ writes: { tier: "database", promised: { seconds: 4, keepsAll }, ...parseWrites(text, 0) } });
-    return checkGuarantees({ record: seen, after: { problems: [] } }, computeDrillMetrics(seen), 0.3, 20)
-      .filter(({ held }) => !held)
+  function listFailedGuarantees(text: string, keepsAcknowledgedWrites = true): string[] {
+    const seen = createDrillRecord({
+      writes: { tier: "database", guarantee: { seconds: 4, keepsAcknowledgedWrites }, ...parseWrites(text, 0) },
+    });
+    return checkGuarantees({ record: seen, finalHealth: { problems: [] } }, computeDrillMetrics(seen), 0.3, 20)
+      .filter(({ isMet }) => !isMet)
       .map(({ text }) => text.split(" ")[0]!);
   }
 
   test("the failover guarantee fails if writes are acknowledged too late, never resume, or the probe dies", () => {
-    assert.deepEqual(broken("16000 1 0\n19000 2 1400\nkept 1 2\n"), []);
-    assert.deepEqual(broken("16000 1 0\n19000 2 1401\nkept 1 2\n"), ["Writes"]);
-    assert.deepEqual(broken("19000 1 0\n29000 2 -\nkept 1\n"), ["Writes"]);
-    assert.deepEqual(broken("9000 1 0\nkept 1\n"), ["Writes"]);
+    assert.deepEqual(listFailedGuarantees("16000 1 0\n19000 2 1400\nkept 1 2\n"), []);
+    assert.deepEqual(listFailedGuarantees("16000 1 0\n19000 2 1401\nkept 1 2\n"), ["Writes"]);
+    assert.deepEqual(listFailedGuarantees("19000 1 0\n29000 2 -\nkept 1\n"), ["Writes"]);
+    assert.deepEqual(listFailedGuarantees("9000 1 0\nkept 1\n"), ["Writes"]);
   });
 
   test("the durability guarantee, if the tier has one, fails if a write is missing or none can be read back", () => {
-    assert.deepEqual(broken("19000 1 0\nkept 2\n"), ["Every"]);
-    assert.deepEqual(broken("19000 1 0\n"), ["Every"]);
-    assert.deepEqual(broken("19000 1 0\nkept 2\n", false), []);
+    assert.deepEqual(listFailedGuarantees("19000 1 0\nkept 2\n"), ["Every"]);
+    assert.deepEqual(listFailedGuarantees("19000 1 0\n"), ["Every"]);
+    assert.deepEqual(listFailedGuarantees("19000 1 0\nkept 2\n", false), []);
   });
 
   test("the probe reads back and deletes its writes when it is stopped", async (t) => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { parsePatchFacts } from "../../../../operations/patch/facts";
 import { formatPatchPlan } from "../../../../operations/patch/formatPlan";
 
-const LOOK = `waiting up to 240 s for a lock: Could not get lock
+const STATUS_WITH_UPDATES = `waiting up to 240 s for a lock: Could not get lock
 boot 5d3f
 half man-db half-configured
 update libssl3 3.0.11-1 3.0.14-1 security
@@ -19,20 +19,20 @@ reboot run on files that were replaced: cron
 end
 `;
 
-const NONE = "boot 5d3f\nend\n";
+const STATUS_UP_TO_DATE = "boot 5d3f\nend\n";
 
 test("parses a server's patch status, and rejects truncated output", () => {
-  const facts = parsePatchFacts(LOOK);
+  const facts = parsePatchFacts(STATUS_WITH_UPDATES);
   assert.deepEqual(facts.updates[1], { name: "linux-image-6.1.0-22-amd64", to: "6.1.94-1", security: true });
-  assert.deepEqual([facts.boot, facts.half, facts.stale], ["5d3f", ["man-db"], ["haproxy"]]);
+  assert.deepEqual([facts.boot, facts.partlyInstalled, facts.stale], ["5d3f", ["man-db"], ["haproxy"]]);
   assert.equal(facts.held[1]!.why, "apt keeps it back: apt-get install php says why");
-  assert.throws(() => parsePatchFacts(LOOK.replace(/end\n$/, "")), /truncated/);
+  assert.throws(() => parsePatchFacts(STATUS_WITH_UPDATES.replace(/end\n$/, "")), /truncated/);
 });
 
 test("the patch plan shows the order, updates, held packages, reboots and impact on clients", () => {
   const turns = [
-    { name: "acme-lb-dc2", id: "lb-dc2", role: "load-balancer" as const, facts: parsePatchFacts(NONE) },
-    { name: "acme-lb-dc1", id: "lb-dc1", role: "load-balancer" as const, facts: parsePatchFacts(LOOK) },
+    { name: "acme-lb-dc2", id: "lb-dc2", role: "load-balancer" as const, facts: parsePatchFacts(STATUS_UP_TO_DATE) },
+    { name: "acme-lb-dc1", id: "lb-dc1", role: "load-balancer" as const, facts: parsePatchFacts(STATUS_WITH_UPDATES) },
   ];
   assert.equal(
     formatPatchPlan(turns, "acme-lb-dc1", "needed", false),
@@ -55,7 +55,9 @@ Impact on clients: the active load balancer hands over its VIPs and drains for u
 });
 
 test("a plan with nothing to do omits the impact on clients", () => {
-  const turns = [{ name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parsePatchFacts(NONE) }];
+  const turns = [
+    { name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parsePatchFacts(STATUS_UP_TO_DATE) },
+  ];
   assert.equal(
     formatPatchPlan(turns, undefined, "needed", false),
     "  1  acme-db-dc1: nothing to do, skipped\n\nnothing to do",

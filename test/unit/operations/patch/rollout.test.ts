@@ -11,14 +11,14 @@ import {
 import type { PlannedPatch } from "../../../../operations/patch/formatPlan";
 import { fc } from "../../../support/randomCases";
 
-const NOTHING: PatchFacts = { boot: "first", updates: [], held: [], half: [], stale: [], reboot: [] };
+const UP_TO_DATE: PatchFacts = { boot: "first", updates: [], held: [], partlyInstalled: [], stale: [], reboot: [] };
 const UPDATE = { name: "libssl3", from: "1", to: "2", security: true };
-const LIMITS: PatchTimeouts = {
-  ...{ lost: 0, reboot: 0, well: 0 },
+const TIMEOUTS: PatchTimeouts = {
+  ...{ lost: 0, reboot: 0, clusterHealthy: 0 },
   serve: { "load-balancer": 0, database: 0, witness: 1, store: 1, "app-server": 0 },
 };
 
-function servers(datacenters: number): PatchTarget[] {
+function createPatchTargets(datacenters: number): PatchTarget[] {
   return Array.from({ length: datacenters }, (_, index) => index + 1).flatMap((dc) => [
     { name: `acme-lb-dc${dc}`, id: `lb-dc${dc}`, role: "load-balancer" as const },
     { name: `acme-db-dc${dc}`, id: `db-dc${dc}`, role: "database" as const },
@@ -26,20 +26,20 @@ function servers(datacenters: number): PatchTarget[] {
   ]);
 }
 
-const three = (facts: Partial<PatchFacts> = { updates: [UPDATE] }): PlannedPatch[] =>
-  servers(3).map((server) => ({ ...server, facts: { ...NOTHING, ...facts } }));
+const planThreeDatacenters = (facts: Partial<PatchFacts> = { updates: [UPDATE] }): PlannedPatch[] =>
+  createPatchTargets(3).map((server) => ({ ...server, facts: { ...UP_TO_DATE, ...facts } }));
 
 /** A fake cluster that records which servers were patched. Every step succeeds by default. */
-class Fake {
+class FakeCluster {
   readonly log: string[] = [];
   active: string | undefined = "acme-lb-dc1";
   readonly boots = new Map<string, string>();
   readonly ended = new Map<string, number>();
   problems: string[] = [];
   on: (server: PlannedPatch) => Partial<{ code: number; stdout: string; stderr: string }> = () => ({});
-  away = new Map<string, string>();
+  servingErrors = new Map<string, string>();
 
-  readonly hands: PatchActions = {
+  readonly actions: PatchActions = {
     health: () =>
       Promise.resolve({ problems: this.problems, ...(this.active === undefined ? {} : { active: this.active }) }),
     run: (server, when) => {
@@ -50,26 +50,26 @@ class Fake {
       const ended = this.ended.get(name);
       return Promise.resolve({ boot: this.boots.get(name) ?? "first", ...(ended === undefined ? {} : { ended }) });
     },
-    serves: ({ name }) => Promise.resolve(this.away.get(name)),
-    say: () => undefined,
+    findHealthProblem: ({ name }) => Promise.resolve(this.servingErrors.get(name)),
+    log: () => undefined,
   };
 
-  async roll(
+  async runRollout(
     planned: PlannedPatch[],
     when: RebootPolicy = "needed",
     signal = new AbortController().signal,
   ): Promise<PatchOutcome> {
-    return runPatchRollout(planned, when, await this.hands.health(), this.hands, signal, LIMITS);
+    return runPatchRollout(planned, when, await this.actions.health(), this.actions, signal, TIMEOUTS);
   }
 
-  turns(): string[] {
+  listPatchedIds(): string[] {
     return this.log.map((line) => line.split(" ")[0]!);
   }
 }
 
 describe("patch order", () => {
   test("patches load balancers (the active one last), then databases, then application servers, by datacenter", () => {
-    const ids = sortInPatchOrder(servers(3), "acme-lb-dc3").map(({ id }) => id);
+    const ids = sortInPatchOrder(createPatchTargets(3), "acme-lb-dc3").map(({ id }) => id);
     assert.deepEqual(ids, [
       ...["lb-dc2", "lb-dc1", "lb-dc3", "db-dc3", "db-dc2", "db-dc1"],
       ...["app-dc3-1", "app-dc2-1", "app-dc1-1"],
@@ -80,21 +80,21 @@ describe("patch order", () => {
     const balancers = ["acme-lb-dc1", "acme-lb-dc2", "acme-lb-dc3", undefined];
     await fc.assert(
       fc.asyncProperty(
-        fc.integer({ min: 1, max: 3 }).chain((count) => fc.shuffledSubarray(servers(count))),
+        fc.integer({ min: 1, max: 3 }).chain((count) => fc.shuffledSubarray(createPatchTargets(count))),
         fc.infiniteStream(fc.constantFrom(...balancers)),
         async (some, masters) => {
-          const fake = new Fake();
+          const fake = new FakeCluster();
           fake.on = ({ name, role, id }) => {
-            const waiting = some.filter((each) => each.role === role && !fake.turns().includes(each.id));
+            const waiting = some.filter((each) => each.role === role && !fake.listPatchedIds().includes(each.id));
             if (role === "load-balancer" && waiting.length > 0) assert.notEqual(name, fake.active, id);
             fake.active = masters.next().value as string | undefined;
             return {};
           };
-          const planned = some.map((server) => ({ ...server, facts: { ...NOTHING, updates: [UPDATE] } }));
-          const outcome = await fake.roll(planned);
+          const planned = some.map((server) => ({ ...server, facts: { ...UP_TO_DATE, updates: [UPDATE] } }));
+          const outcome = await fake.runRollout(planned);
           assert.equal(outcome.stopped, undefined);
-          assert.deepEqual([...fake.turns()].sort(), some.map(({ id }) => id).sort());
-          const ranks = fake.turns().map((id) => ["lb", "db", "app"].indexOf(id.split("-")[0]!));
+          assert.deepEqual([...fake.listPatchedIds()].sort(), some.map(({ id }) => id).sort());
+          const ranks = fake.listPatchedIds().map((id) => ["lb", "db", "app"].indexOf(id.split("-")[0]!));
           assert.deepEqual(ranks, [...ranks].sort());
         },
       ),
@@ -103,7 +103,7 @@ describe("patch order", () => {
 
   test("selects servers by name or ID, and reports an unknown one", () => {
     const ids = (only: string[]): unknown => {
-      const some = selectServersByName(servers(2), only);
+      const some = selectServersByName(createPatchTargets(2), only);
       return typeof some === "string" ? some : some.map(({ id }) => id);
     };
     assert.deepEqual(ids(["lb-dc2", "acme-db-dc1"]), ["db-dc1", "lb-dc2"]);
@@ -116,7 +116,11 @@ describe("deciding which servers need patching", () => {
   for (const { what, facts, works } of [
     { what: "no updates", facts: {}, works: ["always"] },
     { what: "an update", facts: { updates: [UPDATE] }, works: ["needed", "always", "never"] },
-    { what: "a partly installed package", facts: { half: ["haproxy"] }, works: ["needed", "always", "never"] },
+    {
+      what: "a partly installed package",
+      facts: { partlyInstalled: ["haproxy"] },
+      works: ["needed", "always", "never"],
+    },
     { what: "a daemon that uses replaced files", facts: { stale: ["haproxy"] }, works: ["needed", "always", "never"] },
     { what: "a reboot that is due", facts: { reboot: reason }, works: ["needed", "always"] },
     {
@@ -127,41 +131,41 @@ describe("deciding which servers need patching", () => {
   ] as { what: string; facts: Partial<PatchFacts>; works: RebootPolicy[] }[]) {
     test(`a server with ${what} is patched with --reboot ${works.join(", ")}`, () => {
       assert.deepEqual(
-        REBOOT_POLICIES.filter((when) => needsPatching({ ...NOTHING, ...facts }, when)),
+        REBOOT_POLICIES.filter((when) => needsPatching({ ...UP_TO_DATE, ...facts }, when)),
         works,
       );
     });
   }
 
   test("skips servers that need no patching, without draining them", async () => {
-    const fake = new Fake();
-    const planned = three({}).map((each) =>
-      each.id === "db-dc2" ? { ...each, facts: { ...NOTHING, updates: [UPDATE] } } : each,
+    const fake = new FakeCluster();
+    const planned = planThreeDatacenters({}).map((each) =>
+      each.id === "db-dc2" ? { ...each, facts: { ...UP_TO_DATE, updates: [UPDATE] } } : each,
     );
-    const { done, alone } = await fake.roll(planned);
+    const { done, upToDate } = await fake.runRollout(planned);
     assert.deepEqual(fake.log, ["db-dc2 needed"]);
     assert.deepEqual(done, ["acme-db-dc2"]);
-    assert.equal(alone.length, 8);
+    assert.equal(upToDate.length, 8);
   });
 });
 
 describe("stopping a patch rollout", () => {
   test("patches no server if the cluster is unhealthy", async () => {
-    const fake = new Fake();
+    const fake = new FakeCluster();
     fake.problems = ["acme-db-dc2 MariaDB: MariaDB does not answer; expected: answers"];
-    const { stopped, left } = await fake.roll(three());
+    const { stopped, remaining } = await fake.runRollout(planThreeDatacenters());
     assert.deepEqual(fake.log, []);
-    assert.equal(left.length, 9);
+    assert.equal(remaining.length, 9);
     assert.match(stopped!.why, /acme-db-dc2 MariaDB/);
     assert.equal(stopped!.server, undefined);
   });
 
   test("any failure stops the rollout at that server, and the outcome names the server", async () => {
-    const ids = sortInPatchOrder(servers(3), "acme-lb-dc1").map(({ id }) => id);
-    const ways: ((fake: Fake, server: PlannedPatch) => ReturnType<Fake["on"]>)[] = [
+    const ids = sortInPatchOrder(createPatchTargets(3), "acme-lb-dc1").map(({ id }) => id);
+    const ways: ((fake: FakeCluster, server: PlannedPatch) => ReturnType<FakeCluster["on"]>)[] = [
       () => ({ code: 1, stderr: "the updates failed" }),
       (fake, { name }) => {
-        fake.away.set(name, "the updates failed: haproxy does not start");
+        fake.servingErrors.set(name, "the updates failed: haproxy does not start");
         return { code: 0 };
       },
       (fake) => {
@@ -177,14 +181,14 @@ describe("stopping a patch rollout", () => {
     ];
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...ids), fc.constantFrom(...ways), async (fails, way) => {
-        const fake = new Fake();
+        const fake = new FakeCluster();
         fake.on = (server) => (server.id === fails ? way(fake, server) : {});
-        const { done, left, stopped } = await fake.roll(three());
-        assert.deepEqual(fake.turns(), ids.slice(0, ids.indexOf(fails) + 1));
+        const { done, remaining, stopped } = await fake.runRollout(planThreeDatacenters());
+        assert.deepEqual(fake.listPatchedIds(), ids.slice(0, ids.indexOf(fails) + 1));
         assert.equal(stopped?.server, `acme-${fails}`);
         assert.equal(done.length, ids.indexOf(fails));
         assert.deepEqual(
-          [...left].sort(),
+          [...remaining].sort(),
           ids
             .slice(ids.indexOf(fails) + 1)
             .map((id) => `acme-${id}`)
@@ -195,57 +199,57 @@ describe("stopping a patch rollout", () => {
   });
 
   test("reports whether the failed server is still serving", async () => {
-    const fake = new Fake();
+    const fake = new FakeCluster();
     fake.on = () => ({ code: 1, stderr: "cannot upgrade" });
-    assert.deepEqual((await fake.roll(three())).stopped, {
-      ...{ why: "cannot upgrade", server: "acme-lb-dc3", serves: true },
+    assert.deepEqual((await fake.runRollout(planThreeDatacenters())).stopped, {
+      ...{ why: "cannot upgrade", server: "acme-lb-dc3", isServing: true },
     });
-    fake.away.set("acme-lb-dc3", "haproxy does not listen");
-    const { stopped } = await fake.roll(three());
-    assert.equal(stopped!.serves, false);
+    fake.servingErrors.set("acme-lb-dc3", "haproxy does not listen");
+    const { stopped } = await fake.runRollout(planThreeDatacenters());
+    assert.equal(stopped!.isServing, false);
     assert.match(stopped!.why, /cannot upgrade\nthe server is not serving: haproxy does not listen/);
   });
 
   test("Ctrl-C finishes the current server and does not start the next one", async () => {
-    const fake = new Fake();
+    const fake = new FakeCluster();
     const interruption = new AbortController();
     fake.on = () => (interruption.abort(), {});
-    const { done, left, stopped } = await fake.roll(three(), "needed", interruption.signal);
-    assert.deepEqual([done.length, left.length, fake.log.length], [1, 8, 1]);
+    const { done, remaining, stopped } = await fake.runRollout(planThreeDatacenters(), "needed", interruption.signal);
+    assert.deepEqual([done.length, remaining.length, fake.log.length], [1, 8, 1]);
     assert.equal(stopped!.server, undefined);
   });
 });
 
 describe("a lost SSH connection during the rollout", () => {
   test("continues if the server recorded a successful result", async () => {
-    const fake = new Fake();
+    const fake = new FakeCluster();
     fake.on = ({ name }) => (fake.ended.set(name, 0), { code: 255 });
-    assert.equal((await fake.roll(three())).stopped, undefined);
+    assert.equal((await fake.runRollout(planThreeDatacenters())).stopped, undefined);
   });
 
   test("detects a reboot from the new boot ID, even if its announcement was lost", async () => {
-    const fake = new Fake();
+    const fake = new FakeCluster();
     fake.on = ({ name }) => (fake.boots.set(name, "second"), { code: 255 });
-    assert.equal((await fake.roll(three())).stopped, undefined);
+    assert.equal((await fake.runRollout(planThreeDatacenters())).stopped, undefined);
   });
 
   test("stops the rollout if the server never reports a result", async () => {
-    const fake = new Fake();
+    const fake = new FakeCluster();
     fake.on = () => ({ code: 255 });
     assert.match(
-      (await fake.roll(three())).stopped!.why,
+      (await fake.runRollout(planThreeDatacenters())).stopped!.why,
       /waited 0 s for acme-lb-dc3 to report the result of patch\.sh/,
     );
   });
 });
 
 test("a reboot is complete only when the server reports a new boot ID", async () => {
-  const fake = new Fake();
+  const fake = new FakeCluster();
   fake.on = () => ({ code: 0, stdout: "reboots now: asked for\n" });
   assert.match(
-    (await fake.roll(three(), "always")).stopped!.why,
+    (await fake.runRollout(planThreeDatacenters(), "always")).stopped!.why,
     /waited 0 s for acme-lb-dc3 to be back from its reboot/,
   );
   fake.on = ({ name }) => (fake.boots.set(name, "second"), { code: 0, stdout: "x\nreboots now: asked for\n" });
-  assert.equal((await fake.roll(three(), "always")).done.length, 9);
+  assert.equal((await fake.runRollout(planThreeDatacenters(), "always")).done.length, 9);
 });

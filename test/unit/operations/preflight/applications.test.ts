@@ -6,7 +6,7 @@ import { parseHostFacts } from "../../../../program/hosts/facts";
 
 const HOST: ExpectedAppHost = { name: "web1", internal: "198.51.100.31", ports: [8080, 9201], release: "debian-12" };
 
-const FRESH = `release debian-12
+const FRESH_HOST_FACTS = `release debian-12
 clock 1000.5
 free / 5000
 address ens3 198.51.100.31/24
@@ -14,16 +14,16 @@ listener 0.0.0.0:22 sshd
 listener 127.0.0.1:8080 other
 `;
 
-const found = (text: string, host = HOST): string[] =>
+const listFindings = (text: string, host = HOST): string[] =>
   checkAppHost({ host, facts: parseHostFacts(text, 1_000_000, 1_001_000) }).map(({ what }) => what);
 
 test("a fresh host may have its own network configuration, and other services", () => {
-  assert.deepEqual(found(FRESH), []);
+  assert.deepEqual(listFindings(FRESH_HOST_FACTS), []);
 });
 
 test("reports everything that the first deployment would refuse", () => {
   assert.deepEqual(
-    found(`${FRESH.replace("debian-12", "debian-11").replace("5000", "100").replace(".31/24", ".32/24")}missing sftp
+    listFindings(`${FRESH_HOST_FACTS.replace("debian-12", "debian-11").replace("5000", "100").replace(".31/24", ".32/24")}missing sftp
 missing python3
 listener *:8080 nginx
 listener 198.51.100.31:9201 exporter
@@ -43,18 +43,21 @@ taken /srv/app
 });
 
 test("an existing cache folder conflicts only with the runtime that writes there", () => {
-  const text = `${FRESH}cache /var/cache/app\ncache /var/cache/apt\n`;
-  assert.deepEqual(found(text), []);
-  assert.deepEqual(found(text, { ...HOST, folder: "/var/cache/app" }), [
+  const text = `${FRESH_HOST_FACTS}cache /var/cache/app\ncache /var/cache/apt\n`;
+  assert.deepEqual(listFindings(text), []);
+  assert.deepEqual(listFindings(text, { ...HOST, folder: "/var/cache/app" }), [
     "already has /var/cache/app, which the deployment would create",
   ]);
 });
 
 test("an adopted host's files and listeners are not conflicts", () => {
-  assert.deepEqual(found(`${FRESH}adopted yes\ntaken /srv/app\nlistener 198.51.100.31:8080 gunicorn\n`), []);
+  assert.deepEqual(
+    listFindings(`${FRESH_HOST_FACTS}adopted yes\ntaken /srv/app\nlistener 198.51.100.31:8080 gunicorn\n`),
+    [],
+  );
 });
 
 test("suggests NOPASSWD for a host on which sudo requires a password", () => {
   const [finding] = checkAppHost({ host: HOST, unreachable: "sudo: a password is required" });
-  assert.match(finding!.mend, /NOPASSWD/);
+  assert.match(finding!.hint, /NOPASSWD/);
 });

@@ -28,9 +28,9 @@ const EXPECTED: HostRequirements = {
   timeouts: { server: 60, tunnel: 3600 },
   backends: [{ address: "198.51.100.40", port: 8000 }],
 };
-const SENT = planTestPackets(EXPECTED);
+const TEST_PACKETS = planTestPackets(EXPECTED);
 
-function text(number: number, more = ""): string {
+function renderFactsOutput(number: number, more = ""): string {
   return `release debian-12
 clock 1000.5
 free / 5000
@@ -49,43 +49,45 @@ ipv6-disabled 0
 ${more}`;
 }
 
-function healthy(number: number, more = ""): HostInspection {
-  const marks = SENT.filter((packet) => packet.to.name === `lb${number}`).flatMap(({ word }) => [
-    `seen eth0 x ${word}`,
-    `passed - x ${word}`,
+function healthyInspection(number: number, more = ""): HostInspection {
+  const marks = TEST_PACKETS.filter((packet) => packet.to.name === `lb${number}`).flatMap(({ tag }) => [
+    `seen eth0 x ${tag}`,
+    `passed - x ${tag}`,
   ]);
   return {
     host: EXPECTED.hosts[number - 1]!,
-    facts: parseHostFacts(text(number, more), 1_000_000, 1_001_000),
-    heard: parseVrrpCapture(["ready", ...marks, "advert eth0 203.0.113.11 51"].join("\n")),
-    silent: [],
+    facts: parseHostFacts(renderFactsOutput(number, more), 1_000_000, 1_001_000),
+    vrrpCapture: parseVrrpCapture(["ready", ...marks, "advert eth0 203.0.113.11 51"].join("\n")),
+    unreachableBackends: [],
   };
 }
 
-function findings(first: HostInspection, second: HostInspection = healthy(2)): string[] {
-  return checkHosts(EXPECTED, [first, second], SENT).map(({ level, host: name, what }) => `${level} ${name}: ${what}`);
+function findings(first: HostInspection, second: HostInspection = healthyInspection(2)): string[] {
+  return checkHosts(EXPECTED, [first, second], TEST_PACKETS).map(
+    ({ level, host: name, what }) => `${level} ${name}: ${what}`,
+  );
 }
 
-function changed(change: Partial<HostFacts>): HostInspection {
-  const look = healthy(1);
+function firstHostWith(change: Partial<HostFacts>): HostInspection {
+  const look = healthyInspection(1);
   return { ...look, facts: { ...look.facts!, ...change } };
 }
 
 /** Returns a healthy host's inspection, except that the test packets matching `lost` did not arrive. */
-function deaf(number: number, lost: (packet: (typeof SENT)[number]) => boolean): HostInspection {
-  const look = healthy(number);
-  const gone = new Set(SENT.filter(lost).map(({ word }) => word));
+function withLostPackets(number: number, lost: (packet: (typeof TEST_PACKETS)[number]) => boolean): HostInspection {
+  const look = healthyInspection(number);
+  const gone = new Set(TEST_PACKETS.filter(lost).map(({ tag }) => tag));
   const left = (words: Set<string>): Set<string> => new Set([...words].filter((word) => !gone.has(word)));
-  const { seen, passed } = look.heard!;
-  return { ...look, heard: { ...look.heard!, seen: left(seen), passed: left(passed) } };
+  const { receivedTags, passed } = look.vrrpCapture!;
+  return { ...look, vrrpCapture: { ...look.vrrpCapture!, receivedTags: left(receivedTags), passed: left(passed) } };
 }
 
 test("healthy hosts have no findings", () => {
-  assert.deepEqual(findings(healthy(1)), []);
+  assert.deepEqual(findings(healthyInspection(1)), []);
 });
 
 test("parses the output of facts.sh", () => {
-  const { facts } = healthy(1, "missing openssl\nread-only /var\nno-interface eth7\nunattended haproxy\n");
+  const { facts } = healthyInspection(1, "missing openssl\nread-only /var\nno-interface eth7\nunattended haproxy\n");
   assert.deepEqual(facts?.unattended, ["haproxy"]);
   assert.deepEqual(facts.missing, ["openssl"]);
   assert.deepEqual(facts.readOnly, ["/var"]);
@@ -96,11 +98,12 @@ test("parses the output of facts.sh", () => {
 });
 
 test("a host whose default route comes from router advertisements must configure it before disabling them", () => {
-  const mends = (more: string): string[] => checkHosts(EXPECTED, [healthy(1, more)], []).map(({ mend }) => mend);
-  assert.deepEqual(mends("obeys-routers eth1\n"), []);
-  assert.match(mends("obeys-routers eth0\n")[0]!, /^echo 'net.ipv6.conf.eth0.accept_ra = 0'/);
+  const listHints = (more: string): string[] =>
+    checkHosts(EXPECTED, [healthyInspection(1, more)], []).map(({ hint }) => hint);
+  assert.deepEqual(listHints("obeys-routers eth1\n"), []);
+  assert.match(listHints("obeys-routers eth0\n")[0]!, /^echo 'net.ipv6.conf.eth0.accept_ra = 0'/);
   assert.match(
-    mends("obeys-routers eth0\nroute-by-router eth0\n")[0]!,
+    listHints("obeys-routers eth0\nroute-by-router eth0\n")[0]!,
     /^its default route comes from them: .* first, then echo/,
   );
 });
@@ -108,8 +111,8 @@ test("a host whose default route comes from router advertisements must configure
 test("one old keepalived causes a warning on every host, because the others cannot check its TTL", () => {
   const [lb1, lb2] = EXPECTED.hosts as [ExpectedLoadBalancer, ExpectedLoadBalancer];
   const hosts = [lb1, { ...lb2, release: "ubuntu-20.04" as const }];
-  const looks = [healthy(1), { ...healthy(2, "release ubuntu-20.04\n"), host: hosts[1]! }];
-  const said = checkHosts({ ...EXPECTED, hosts }, looks, SENT).filter(({ what }) =>
+  const looks = [healthyInspection(1), { ...healthyInspection(2, "release ubuntu-20.04\n"), host: hosts[1]! }];
+  const said = checkHosts({ ...EXPECTED, hosts }, looks, TEST_PACKETS).filter(({ what }) =>
     what.includes("forged source from beyond a router"),
   );
   assert.deepEqual(
@@ -123,19 +126,19 @@ test("one old keepalived causes a warning on every host, because the others cann
 });
 
 test("an unreachable host does not hide the findings of other hosts", () => {
-  const gone: HostInspection = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", silent: [] };
-  assert.deepEqual(findings(gone, changedSecond({ free: { "/var": 3 } })), [
+  const gone: HostInspection = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", unreachableBackends: [] };
+  assert.deepEqual(findings(gone, secondHostWith({ free: { "/var": 3 } })), [
     "problem lb1: cannot be inspected: Connection refused",
     "problem lb2: only 3 MiB are free on /var",
   ]);
 });
 
-function changedSecond(change: Partial<HostFacts>): HostInspection {
-  const look = healthy(2);
+function secondHostWith(change: Partial<HostFacts>): HostInspection {
+  const look = healthyInspection(2);
   return { ...look, facts: { ...look.facts!, ...change } };
 }
 
-const MACHINE: [Partial<HostFacts>, RegExp][] = [
+const HOST_FACT_CASES: [Partial<HostFacts>, RegExp][] = [
   [{ unattended: ["keepalived", "haproxy"] }, /^warning lb1: lets unattended-upgrades update keepalived and haproxy$/],
   [{ release: "ubuntu-16.04" }, /problem lb1: runs ubuntu-16.04, but the stack file specifies debian-12/],
   [{ missing: ["openssl"] }, /warning lb1: openssl is missing/],
@@ -143,7 +146,7 @@ const MACHINE: [Partial<HostFacts>, RegExp][] = [
   [{ missing: ["sftp"] }, /problem lb1: sshd does not offer sftp/],
   [{ readOnly: ["/etc"] }, /problem lb1: \/etc is not writable/],
   [{ missingInterfaces: ["eth1"] }, /problem lb1: has no interface eth1/],
-  [{ obeysRouters: ["eth0"] }, /^warning lb1: accepts router advertisements on eth0/],
+  [{ acceptRaInterfaces: ["eth0"] }, /^warning lb1: accepts router advertisements on eth0/],
   [
     { timeouts: { server: 300, tunnel: 300 } },
     /problem lb1: .* timeout server set to 300 s, but the new configuration would use 60 s/,
@@ -170,42 +173,42 @@ const MACHINE: [Partial<HostFacts>, RegExp][] = [
   ],
 ];
 
-for (const [change, expected] of MACHINE) {
+for (const [change, expected] of HOST_FACT_CASES) {
   test(`reports a host with ${JSON.stringify(change)}`, () => {
-    assert.match(findings(changed(change)).join("\n"), expected);
+    assert.match(findings(firstHostWith(change)).join("\n"), expected);
   });
 }
 
 test("reports an unreachable backend", () => {
-  const look = { ...healthy(1), silent: ["198.51.100.40:8000"] };
+  const look = { ...healthyInspection(1), unreachableBackends: ["198.51.100.40:8000"] };
   assert.deepEqual(findings(look), ["problem lb1: cannot connect to the backend 198.51.100.40:8000"]);
 });
 
 test("VRRP dropped in one direction is reported with both addresses, without follow-up findings", () => {
-  const second = deaf(2, ({ to, path }) => to.name === "lb2" && path === "external IPv6");
-  assert.deepEqual(findings(healthy(1), second), [
+  const second = withLostPackets(2, ({ to, path }) => to.name === "lb2" && path === "external IPv6");
+  assert.deepEqual(findings(healthyInspection(1), second), [
     "problem lb1: VRRP does not reach lb2 on the external IPv6 network (2001:db8:45:1::1 to 2001:db8:45:2::1): both would become master",
   ]);
 });
 
 test("reports a VIP that the hypervisor does not let a host use", () => {
-  const second = deaf(2, ({ source }) => source === "203.0.113.100");
-  assert.deepEqual(findings(healthy(1), second), [
+  const second = withLostPackets(2, ({ source }) => source === "203.0.113.100");
+  assert.deepEqual(findings(healthyInspection(1), second), [
     "problem lb1: is not allowed to send from 203.0.113.100 (external IPv4), so the VIP would not work on this host",
   ]);
 });
 
 test("accepts a firewall that allows VRRP from the hosts but not from VIPs", () => {
-  const second = healthy(2);
-  const vips = new Set(SENT.filter((packet) => packet.vip).map(({ word }) => word));
-  const passed = new Set([...second.heard!.passed].filter((word) => !vips.has(word)));
-  assert.deepEqual(findings(healthy(1), { ...second, heard: { ...second.heard!, passed } }), []);
+  const second = healthyInspection(2);
+  const vips = new Set(TEST_PACKETS.filter((packet) => packet.vip).map(({ tag }) => tag));
+  const passed = new Set([...second.vrrpCapture!.passed].filter((word) => !vips.has(word)));
+  assert.deepEqual(findings(healthyInspection(1), { ...second, vrrpCapture: { ...second.vrrpCapture!, passed } }), []);
 });
 
 test("reports a VRID that a router outside the cluster uses", () => {
-  const look = healthy(1);
-  const heard = { ...look.heard!, adverts: [{ interface: "eth0", source: "203.0.113.77", routerId: 52 }] };
-  assert.deepEqual(findings({ ...look, heard }), [
+  const look = healthyInspection(1);
+  const vrrpCapture = { ...look.vrrpCapture!, adverts: [{ interface: "eth0", source: "203.0.113.77", routerId: 52 }] };
+  assert.deepEqual(findings({ ...look, vrrpCapture }), [
     "problem lb1: VRID 52 is in use on eth0 by 203.0.113.77, which is not one of the cluster's hosts",
   ]);
 });

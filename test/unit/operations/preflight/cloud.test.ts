@@ -12,7 +12,7 @@ async function exitCodeAfter(code: number, severity: string, message: string): P
 }
 
 test("preflight exits with 1 if `up` would be refused, and with 2 if the preview fails for another reason", async () => {
-  const problem = { path: "image", cause: "is unknown", mend: "choose another image" };
+  const problem = { path: "image", cause: "is unknown", hint: "choose another image" };
   assert.equal(await exitCodeAfter(255, "error", formatProblems([problem], "stack acme")), 1);
   assert.equal(await exitCodeAfter(255, "error", formatProblems([problem, problem], "stack acme")), 1);
   assert.equal(await exitCodeAfter(0, "warning", `${REFUSAL_WARNING_PREFIX} reason`), 1);

@@ -12,9 +12,9 @@ after(() => folder.remove());
 
 /** The scripts run locally on files in a temporary folder, in a UTF-8 locale as on most hosts. */
 const env = { ...process.env, LC_ALL: "C.UTF-8" };
-const here: HostScriptRunner = (script, input = "") => execOrThrow("sh", ["-c", script], { input, env });
+const runLocally: HostScriptRunner = (script, input = "") => execOrThrow("sh", ["-c", script], { input, env });
 
-function found(name: string, text: string | Buffer): string {
+function writeExistingFile(name: string, text: string | Buffer): string {
   const path = join(folder.path, name);
   writeFileSync(path, text);
   chmodSync(path, 0o640);
@@ -22,14 +22,14 @@ function found(name: string, text: string | Buffer): string {
 }
 
 test("diffs an existing file, shows a new one, and only names a secret one", async () => {
-  const changed = found("keepalived.conf", "vrrp_instance EXTERN {\n     state EQUAL\n}\n");
-  const pem = found("www.pem", "a key\n");
+  const changed = writeExistingFile("keepalived.conf", "vrrp_instance EXTERN {\n     state EQUAL\n}\n");
+  const pem = writeExistingFile("www.pem", "a key\n");
   const [added, absent] = [join(folder.path, "vips"), join(folder.path, "password.conf")];
   const files = [
     file(changed, "vrrp_instance EXTERN {\n    state BACKUP\n}\n"),
     file(added, "eth0 203.0.113.100/24\n"),
   ];
-  const text = await collectFileDiffs(here, files, [absent, pem]);
+  const text = await collectFileDiffs(runLocally, files, [absent, pem]);
   const [rights, ...rest] = text.split("\n");
   assert.match(rights!, /keepalived\.conf \(existing\): 640 \S+:\S+, becomes 644 root:root$/);
   assert.deepEqual(rest, [
@@ -56,19 +56,19 @@ test("passwords in existing files are never shown", async () => {
     "    # password: hunter2",
   ];
   // Old files may contain Latin-1 bytes, which are invalid in UTF-8.
-  const path = found("old.cfg", Buffer.from(`${lines.join("\n")}\n auth_pass h\xe9 hunter2\n`, "latin1"));
-  const text = await collectFileDiffs(here, [file(path, "")], []);
+  const path = writeExistingFile("old.cfg", Buffer.from(`${lines.join("\n")}\n auth_pass h\xe9 hunter2\n`, "latin1"));
+  const text = await collectFileDiffs(runLocally, [file(path, "")], []);
   assert.equal(text.match(/^-.*\*\*\*$/gm)?.length, lines.length + 1);
   assert.doesNotMatch(text, /hunter2/);
 });
 
 test("a link is reported as a link, and a failed comparison is an error", async () => {
-  const target = found("haproxy-2019.cfg", "global\n");
+  const target = writeExistingFile("haproxy-2019.cfg", "global\n");
   const link = join(folder.path, "haproxy.cfg");
   symlinkSync(target, link);
   assert.equal(
-    await collectFileDiffs(here, [file(link, "global\n")], []),
+    await collectFileDiffs(runLocally, [file(link, "global\n")], []),
     `${link} (existing): a link to ${target}, becomes a file\n`,
   );
-  await assert.rejects(collectFileDiffs(here, [file(folder.path, "global\n")], []), /directory/);
+  await assert.rejects(collectFileDiffs(runLocally, [file(folder.path, "global\n")], []), /directory/);
 });

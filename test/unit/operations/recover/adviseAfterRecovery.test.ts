@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import { adviseAfterRecovery } from "../../../../operations/recover/adviseAfterRecovery";
-import { deployed } from "../verify/fixtures/cluster";
+import { createDeployedCluster } from "../verify/fixtures/cluster";
 
-const CLUSTER = deployed();
+const CLUSTER = createDeployedCluster();
 
 /** Returns the advised commands. Servers are ACTIVE unless `statuses` lists them. */
 async function advise(cluster: DeployedCluster, statuses: Record<string, string | undefined> = {}): Promise<string[]> {

@@ -3,9 +3,9 @@ import { describe, test } from "node:test";
 import { recoverDatabase } from "../../../../operations/recover/database";
 import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
 import { Nova } from "../../../../clients/openstack/nova";
-import { draws, fc } from "../../../support/randomCases";
+import { scaledRunCount, fc } from "../../../support/randomCases";
 
-interface World {
+interface RecoveryScenario {
   /** Each server's response: a string is its output, and a number is its exit code. */
   says: (string | number)[];
   /** Each server's Nova status, or undefined if it was deleted. */
@@ -17,7 +17,14 @@ interface World {
   witness?: number;
 }
 
-async function run({ says, cloud = [], named = [], engine = "galera", agrees = true, witness }: World) {
+async function runRecovery({
+  says,
+  cloud = [],
+  named: lostServers = [],
+  engine = "galera",
+  agrees = true,
+  witness,
+}: RecoveryScenario) {
   const machines = says.map((_, at) => ({
     ...{ id: `db-dc${at}`, name: `acme-db-dc${at}`, role: "database" as const, server: { id: `${at}`, urn: "" } },
     files: [
@@ -43,15 +50,15 @@ async function run({ says, cloud = [], named = [], engine = "galera", agrees = t
     statusOf: (at) =>
       cloud instanceof Error
         ? Promise.reject(cloud)
-        : Promise.resolve(Number(at) in cloud || says[Number(at)] === SILENT ? cloud[Number(at)] : "ACTIVE"),
-    named,
-    say: () => undefined,
-    agreed: () => Promise.resolve(agrees),
+        : Promise.resolve(Number(at) in cloud || says[Number(at)] === SSH_UNREACHABLE ? cloud[Number(at)] : "ACTIVE"),
+    lostServers,
+    log: () => undefined,
+    confirm: () => Promise.resolve(agrees),
   }).catch(String);
   return { said, told };
 }
 
-const SILENT = 255;
+const SSH_UNREACHABLE = 255;
 
 test("a server counts as deleted only if Nova finds neither its ID nor its name, and not after an API error", async () => {
   const statusWhere = (code: number, servers: object[]) => {
@@ -69,15 +76,14 @@ test("a server counts as deleted only if Nova finds neither its ID nor its name,
 describe("recover database", () => {
   test("stops an etcd witness during the recovery, and requires an unreachable one to be off or listed in --lost", async () => {
     const goesOn = "acme-db-dc1 192.0.2.20";
-    assert.deepEqual((await run({ says: [SILENT, "has u", ""], witness: 2, engine: "postgresql" })).told, [
-      "acme-db-dc2 stop votes.service",
-      goesOn,
-      "acme-db-dc2 start --no-block votes.service",
-    ]);
-    assert.deepEqual((await run({ says: [SILENT, "has u", ""], witness: 2 })).told, [goesOn]);
+    assert.deepEqual(
+      (await runRecovery({ says: [SSH_UNREACHABLE, "has u", ""], witness: 2, engine: "postgresql" })).told,
+      ["acme-db-dc2 stop votes.service", goesOn, "acme-db-dc2 start --no-block votes.service"],
+    );
+    assert.deepEqual((await runRecovery({ says: [SSH_UNREACHABLE, "has u", ""], witness: 2 })).told, [goesOn]);
     const silent = (status: string, named: string[] = []) =>
-      run({
-        says: [SILENT, "has u", SILENT],
+      runRecovery({
+        says: [SSH_UNREACHABLE, "has u", SSH_UNREACHABLE],
         cloud: [undefined, "ACTIVE", status],
         witness: 2,
         engine: "postgresql",
@@ -89,17 +95,21 @@ describe("recover database", () => {
 
   test("recovers from the node with the latest bootstrap, then the highest sequence number, then the first in order", async () => {
     for (const [says, told] of [
-      [[SILENT, "has u 0 99", "has u 0 100"], "acme-db-dc2 192.0.2.20"],
+      [[SSH_UNREACHABLE, "has u 0 99", "has u 0 100"], "acme-db-dc2 192.0.2.20"],
       [["has u 0 105", "has u 7 103", "nothing"], "acme-db-dc1 192.0.2.22"],
-      [[SILENT, "has u 0 9", "has u 0 9"], "acme-db-dc1 192.0.2.20"],
-      [[SILENT, "has u 0 9", SILENT], "acme-db-dc1 192.0.2.20 192.0.2.22"],
+      [[SSH_UNREACHABLE, "has u 0 9", "has u 0 9"], "acme-db-dc1 192.0.2.20"],
+      [[SSH_UNREACHABLE, "has u 0 9", SSH_UNREACHABLE], "acme-db-dc1 192.0.2.20 192.0.2.22"],
     ] as const)
-      assert.deepEqual(await run({ says: [...says], cloud: ["SHUTOFF"] }), { said: "goes on", told: [told] });
+      assert.deepEqual(await runRecovery({ says: [...says], cloud: ["SHUTOFF"] }), { said: "goes on", told: [told] });
   });
 
-  const one = [SILENT, "has u 0 9"];
+  const one = [SSH_UNREACHABLE, "has u 0 9"];
   for (const [title, world, words] of [
-    ["a node accepts writes", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 accepts writes, so no recovery is needed/],
+    [
+      "a node accepts writes",
+      { says: [SSH_UNREACHABLE, "serves", 1] },
+      /^acme-db-dc1 accepts writes, so no recovery is needed/,
+    ],
     [
       "an unreachable server is still running",
       { says: one, cloud: ["ACTIVE"] },
@@ -112,7 +122,7 @@ describe("recover database", () => {
     ],
     [
       "the powered-off servers could form a quorum",
-      { says: [SILENT, ...one], cloud: ["SHUTOFF", "SHUTOFF"] },
+      { says: [SSH_UNREACHABLE, ...one], cloud: ["SHUTOFF", "SHUTOFF"] },
       /together they could form a quorum. Delete one/,
     ],
     ["the OpenStack API is unreachable", { says: one, cloud: new Error("no answer") }, /acme-db-dc0: no answer\n/],
@@ -136,11 +146,11 @@ describe("recover database", () => {
       { says: ["has u 0 9", "has v 0 1"] },
       /data from different clusters/,
     ],
-    ["no reachable server has data", { says: [SILENT, "nothing"] }, /no reachable database server has data/],
+    ["no reachable server has data", { says: [SSH_UNREACHABLE, "nothing"] }, /no reachable database server has data/],
     ["the operator does not confirm", { says: one, agrees: false }, /Nothing was changed: .*not confirmed.*--yes/],
-  ] as [string, World, RegExp][])
+  ] as [string, RecoveryScenario, RegExp][])
     test(`changes nothing if ${title}`, async () => {
-      const { said, told } = await run(world);
+      const { said, told } = await runRecovery(world);
       assert.match(said, words);
       assert.deepEqual(told, []);
     });
@@ -150,8 +160,8 @@ describe("recover database", () => {
     const lost = fc.record({ status, name: fc.constantFrom("", "db-dc", "acme-db-dc") });
     await fc.assert(
       fc.asyncProperty(fc.tuple(lost, lost), async (both) => {
-        const { told } = await run({
-          says: [SILENT, SILENT, "has u 0 9"],
+        const { told } = await runRecovery({
+          says: [SSH_UNREACHABLE, SSH_UNREACHABLE, "has u 0 9"],
           cloud: both.map((each) => each.status),
           named: both.flatMap(({ name }, at) => (name ? `${name}${at}` : [])),
         });
@@ -159,7 +169,7 @@ describe("recover database", () => {
         const majority = both.every(({ status, name }) => name === "" && status === "SHUTOFF");
         assert.equal(told.length, Number(off && !majority));
       }),
-      { numRuns: draws(200) },
+      { numRuns: scaledRunCount(200) },
     );
   });
 });

@@ -13,17 +13,17 @@ import {
   type LocalProcesses,
 } from "../../../../operations/recover/lock";
 
-const SAID = `error: the stack is currently locked by 1 lock(s). Either wait for the other process(es) to end or delete the lock file with \`pulumi cancel\`.
+const LOCK_ERROR = `error: the stack is currently locked by 1 lock(s). Either wait for the other process(es) to end or delete the lock file with \`pulumi cancel\`.
   file:///srv/state/.pulumi/locks/organization/ha-cluster/acme/6ab.json?no_tmp_dir=true: created by ann@admin1 (pid 19871) at 2026-11-27T22:16:07Z`;
 
 /** When the lock in the error message above was taken, in Unix seconds. */
-const TAKEN = Date.parse("2026-11-27T22:16:07Z") / 1000;
+const LOCKED_AT = Date.parse("2026-11-27T22:16:07Z") / 1000;
 
-const engine = (...numbers: number[]): LocalProcesses["engines"][number] => ({ numbers, began: TAKEN - 1 });
+const engine = (...numbers: number[]): LocalProcesses["engines"][number] => ({ numbers, startedAt: LOCKED_AT - 1 });
 
 test("parses Pulumi's lock error, and determines whether the lock holder is still running", () => {
   const lock = { user: "ann", host: "admin1", pid: 19871, since: "2026-11-27T22:16:07Z" };
-  assert.deepEqual(parseStackLocks(SAID), [lock]);
+  assert.deepEqual(parseStackLocks(LOCK_ERROR), [lock]);
   assert.deepEqual(parseStackLocks("error: no stack named 'acme' found"), []);
   const here: LocalProcesses = { host: "admin1", user: "ann", all: true, engines: [engine(7, 3), engine(19872)] };
   assert.equal(checkLockHolder(lock, here), "gone");
@@ -32,11 +32,11 @@ test("parses Pulumi's lock error, and determines whether the lock holder is stil
     "works",
     "the PID inside a container also matches",
   );
-  const later = { numbers: [19871], began: TAKEN + 5 };
+  const later = { numbers: [19871], startedAt: LOCKED_AT + 5 };
   assert.equal(checkLockHolder(lock, { ...here, engines: [later] }), "another");
   assert.equal(checkLockHolder(lock, { ...here, engines: [later, engine(31, 19871)] }), "works");
   assert.equal(
-    checkLockHolder(lock, { ...here, engines: [{ ...later, began: NaN }] }),
+    checkLockHolder(lock, { ...here, engines: [{ ...later, startedAt: NaN }] }),
     "works",
     "a process with an unknown start time may hold the lock",
   );

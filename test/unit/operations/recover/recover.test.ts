@@ -15,17 +15,27 @@ import {
   type ExportedResource,
   withAdoptedResources,
 } from "../../../../operations/recover/state";
-import { cutShort, type Fate, idsIn, nothingThere, urnOf, wanted } from "./project";
+import {
+  simulateInterruptedRun,
+  type ResourceOutcome,
+  listInventoryIds,
+  emptyInventory,
+  urnOf,
+  listResourceTemplates,
+} from "./interruptedRun";
 import { fc } from "../../../support/randomCases";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
-const fates = (servers: number, ...of: Fate[]): fc.Arbitrary<Fate[]> =>
-  fc.array(fc.constantFrom(...of), { minLength: wanted(servers).length, maxLength: wanted(servers).length });
+const arbitraryOutcomes = (servers: number, ...of: ResourceOutcome[]): fc.Arbitrary<ResourceOutcome[]> =>
+  fc.array(fc.constantFrom(...of), {
+    minLength: listResourceTemplates(servers).length,
+    maxLength: listResourceTemplates(servers).length,
+  });
 
 /** Asserts what Pulumi requires of a state: unique URNs, and each resource after those that it refers to. */
-function isSound({ resources = [] }: ExportedDeployment): void {
+function assertValidState({ resources = [] }: ExportedDeployment): void {
   const seen = new Set<string>();
   for (const { urn, parent, provider, dependencies = [] } of resources) {
     assert.ok(!seen.has(urn), `${urn} is in the state twice`);
@@ -36,21 +46,21 @@ function isSound({ resources = [] }: ExportedDeployment): void {
 }
 
 function cloudHas(cloud: CloudInventory, urn: string): boolean {
-  return idsIn(cloud).includes(`${urn.split("::").at(-1)!}-id`);
+  return listInventoryIds(cloud).includes(`${urn.split("::").at(-1)!}-id`);
 }
 
-function cloudIds({ resources = [] }: ExportedDeployment): string[] {
+function listCloudIdsInState({ resources = [] }: ExportedDeployment): string[] {
   return resources.flatMap(({ type, id }) => (type in RESOURCE_MATCHERS && id !== undefined ? [id] : [])).sort();
 }
 
 describe("recovering from an interrupted run", () => {
   test("after an interruption at any point, the state has each cloud resource exactly once and nothing is deleted", () => {
     fc.assert(
-      fc.property(fates(3, "done", "made", "asked", "not begun", "remade"), (drawn) => {
-        const { deployment, cloud, ids } = cutShort(3, (_, index) => drawn[index]!);
+      fc.property(arbitraryOutcomes(3, "done", "made", "asked", "not begun", "remade"), (drawn) => {
+        const { deployment, cloud, ids } = simulateInterruptedRun(3, (_, index) => drawn[index]!);
         const { deployment: after, decision } = adoptFromCloud(deployment, cloud);
-        isSound(after);
-        assert.deepEqual(cloudIds(after), idsIn(cloud));
+        assertValidState(after);
+        assert.deepEqual(listCloudIdsInState(after), listInventoryIds(cloud));
         for (const [name, id] of ids)
           assert.equal(
             after
@@ -59,7 +69,7 @@ describe("recovering from an interrupted run", () => {
               .at(-1),
             name,
           );
-        assert.deepEqual([decision.unclear, decision.missing], [[], []]);
+        assert.deepEqual([decision.ambiguous, decision.missing], [[], []]);
         assert.doesNotMatch(JSON.stringify(after), /-before"/);
         assert.deepEqual(reconcileStateWithCloud(after, cloud).adopted, []);
         assert.deepEqual(listUntrackedResources(after, cloud), []);
@@ -69,8 +79,12 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("the summary lists imported, replaced and never-created resources", () => {
-    const fate: Record<string, Fate> = { "app-1-internal": "made", "app-443": "asked", "group-app": "remade" };
-    const { deployment, cloud } = cutShort(1, (name) => fate[name] ?? "done");
+    const fate: Record<string, ResourceOutcome> = {
+      "app-1-internal": "made",
+      "app-443": "asked",
+      "group-app": "remade",
+    };
+    const { deployment, cloud } = simulateInterruptedRun(1, (name) => fate[name] ?? "done");
     assert.deepEqual(describeRecoveryDecision(adoptFromCloud(deployment, cloud).decision), [
       "port app-1-internal: found in the cloud (app-1-internal-id), importing it into the state",
       "server group group-app: group-app-before no longer exists, replacing it with group-app-id in the state",
@@ -79,7 +93,7 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("a server may be deleted only if it is in ERROR, never booted and has the cluster's metadata", () => {
-    const { cloud } = cutShort(1, () => "done");
+    const { cloud } = simulateInterruptedRun(1, () => "done");
     const server = { ...cloud.servers[0]!, status: "ERROR", "OS-SRV-USG:launched_at": null };
     assert.ok(hasNeverBooted(server));
     for (const other of [{ status: "SHUTOFF" }, { "OS-SRV-USG:launched_at": "then" }, { metadata: {} }])
@@ -87,13 +101,13 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("of two servers with the same name, imports the one with the expected ports, or neither if both have none", () => {
-    const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "made" : "done"));
+    const { deployment, cloud } = simulateInterruptedRun(1, (name) => (name === "app-1" ? "made" : "done"));
     const other = { ...cloud.servers[0]!, id: "other" };
     cloud.servers.unshift(other);
     assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "app-1-id");
     cloud.ports[0]!.device_id = "";
-    const { adopted, unclear } = reconcileStateWithCloud(deployment, cloud);
-    assert.deepEqual([adopted, unclear[0]!.ids], [[], ["other", "app-1-id"]]);
+    const { adopted, ambiguous } = reconcileStateWithCloud(deployment, cloud);
+    assert.deepEqual([adopted, ambiguous[0]!.ids], [[], ["other", "app-1-id"]]);
     // A server with another customer's metadata, or with none, does not match.
     for (const metadata of [{ "ha-cluster-customer": "dev (two)" }, {} as Record<string, string>]) {
       cloud.servers[0] = { ...other, metadata };
@@ -107,7 +121,7 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("does not import a resource with a different description, name, network or address", () => {
-    const { deployment, cloud } = cutShort(1, () => "made");
+    const { deployment, cloud } = simulateInterruptedRun(1, () => "made");
     const found = (): string[] => reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id);
     assert.deepEqual(found(), ["internal-id", "app-id", "group-app-id"]);
     for (const description of ["", "made by hand", "ha-cluster dev (two)"]) {
@@ -115,7 +129,7 @@ describe("recovering from an interrupted run", () => {
       cloud.groups[0]!.description = description;
       assert.deepEqual(found(), ["group-app-id"], description);
     }
-    const { deployment: all, cloud: full } = cutShort(1, (name) =>
+    const { deployment: all, cloud: full } = simulateInterruptedRun(1, (name) =>
       /-internal$|^app-(80|443)$/.test(name) ? "made" : "done",
     );
     for (const change of [
@@ -131,7 +145,7 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("does not import a subnet with the same range in a different network", () => {
-    const { deployment, cloud } = cutShort(0, (name) => (name === "internal-ipv4" ? "made" : "done"));
+    const { deployment, cloud } = simulateInterruptedRun(0, (name) => (name === "internal-ipv4" ? "made" : "done"));
     cloud.subnets.unshift({ ...cloud.subnets[0]!, id: "theirs", network_id: "another" });
     assert.deepEqual(
       reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id),
@@ -142,17 +156,17 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("does not import an ID that another resource in the state already has", () => {
-    const { deployment, cloud } = cutShort(1, () => "done");
+    const { deployment, cloud } = simulateInterruptedRun(1, () => "done");
     const server = deployment.resources!.find(({ type }) => type === INSTANCE)!;
     const resource: ExportedResource = { ...server, urn: urnOf(INSTANCE, "web-1") };
     delete resource.id;
     deployment.pending_operations = [{ type: "creating", resource }];
-    const { adopted, forgotten } = reconcileStateWithCloud(deployment, cloud);
-    assert.deepEqual([adopted, forgotten], [[], [resource.urn]]);
+    const { adopted, abandonedCreates } = reconcileStateWithCloud(deployment, cloud);
+    assert.deepEqual([adopted, abandonedCreates], [[], [resource.urn]]);
   });
 
   test("completes an interrupted server replacement, and ignores a server that is pending deletion", () => {
-    const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "remade" : "done"));
+    const { deployment, cloud } = simulateInterruptedRun(1, (name) => (name === "app-1" ? "remade" : "done"));
     const server = deployment.resources!.find(({ type }) => type === INSTANCE)!;
     server.pendingReplacement = true;
     deployment.pending_operations = [{ type: "creating", resource: { ...server } }];
@@ -161,14 +175,14 @@ describe("recovering from an interrupted run", () => {
     const [whole, old] = after.resources!.filter(({ type }) => type === INSTANCE);
     assert.deepEqual([whole!.id, "pendingReplacement" in whole!, old!.id], ["app-1-id", false, "yet-another"]);
     assert.equal(decision.adopted.length, 1);
-    assert.deepEqual([decision.missing, decision.forgotten], [[], []]);
+    assert.deepEqual([decision.missing, decision.abandonedCreates], [[], []]);
     // If the replacement does not exist yet, the state must keep the entry, so that the next run can create it.
     cloud.servers = [];
     assert.deepEqual(adoptFromCloud(deployment, cloud).decision, { ...emptyRecoveryDecision(), adopted: [] });
   });
 
   test("matches security group rules on all fields, however Neutron formats the prefix", () => {
-    const { deployment, cloud } = cutShort(0, (name) => (name === "app-80" ? "made" : "done"));
+    const { deployment, cloud } = simulateInterruptedRun(0, (name) => (name === "app-80" ? "made" : "done"));
     const found = (): string[] => reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id);
     assert.deepEqual(found(), ["app-80-id"]);
     const rule = cloud.rules.find(({ id }) => id === "app-80-id")!;
@@ -196,22 +210,22 @@ describe("recovering from an interrupted run", () => {
       inputs: { name: "dev", publicKey: "ssh-ed25519 AAAA" },
     };
     const deployment = { resources: [], pending_operations: [{ type: "creating", resource }] };
-    const cloud = { ...nothingThere(), keyPairs: [{ name: "dev", public_key: "ssh-ed25519 AAAA\n" }] };
+    const cloud = { ...emptyInventory(), keyPairs: [{ name: "dev", public_key: "ssh-ed25519 AAAA\n" }] };
     assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "dev");
     cloud.keyPairs[0]!.public_key = "ssh-ed25519 BBBB";
     assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
     // Another operator's key pair is invisible to this user, so it must not count as deleted.
     const made = { resources: [{ ...resource, id: "dev" }] };
-    assert.deepEqual(reconcileStateWithCloud(made, nothingThere()), {
+    assert.deepEqual(reconcileStateWithCloud(made, emptyInventory()), {
       adopted: [],
-      unclear: [],
-      forgotten: [],
+      ambiguous: [],
+      abandonedCreates: [],
       missing: [],
     });
   });
 
   test("ignores pending pushes, updates, reads and creates that have since completed", () => {
-    const { deployment, cloud } = cutShort(1, () => "done");
+    const { deployment, cloud } = simulateInterruptedRun(1, () => "done");
     const command: ExportedResource = {
       urn: urnOf("command:remote:Command", "app-1-config"),
       type: "command:remote:Command",
@@ -227,17 +241,17 @@ describe("recovering from an interrupted run", () => {
     deployment.resources = deployment.resources!.filter((each) => each !== server);
     deployment.resources.push(server!);
     cloud.servers.push({ ...cloud.servers[0]!, id: "free" });
-    const { adopted, forgotten } = reconcileStateWithCloud(deployment, cloud);
-    assert.deepEqual([adopted, forgotten], [[], []]);
+    const { adopted, abandonedCreates } = reconcileStateWithCloud(deployment, cloud);
+    assert.deepEqual([adopted, abandonedCreates], [[], []]);
   });
 });
 
 test("the deployed state lists pending creates, except pushes and resources that now exist", () => {
-  const fate: Record<string, Fate> = { "app-1-internal": "made", "group-app": "asked" };
-  const { deployment } = cutShort(1, (name) => fate[name] ?? "done");
+  const fate: Record<string, ResourceOutcome> = { "app-1-internal": "made", "group-app": "asked" };
+  const { deployment } = simulateInterruptedRun(1, (name) => fate[name] ?? "done");
   const pending = deployment.pending_operations!;
   const resources = deployment.resources!;
-  const begun = (): string[] => parseDeployedState(resources, pending).begun;
+  const begun = (): string[] => parseDeployedState(resources, pending).pendingCreates;
   const command: ExportedResource = {
     urn: urnOf("command:remote:Command", "app-1-config"),
     type: "command:remote:Command",
@@ -257,8 +271,8 @@ test("the deployed state lists pending creates, except pushes and resources that
 describe("a state that is older than the cloud", () => {
   test("imports the missing resources that the preview would create, together with their parents", () => {
     fc.assert(
-      fc.property(fates(2, "done", "made"), (drawn) => {
-        const { deployment, cloud, resources } = cutShort(2, (_, index) => drawn[index]!);
+      fc.property(arbitraryOutcomes(2, "done", "made"), (drawn) => {
+        const { deployment, cloud, resources } = simulateInterruptedRun(2, (_, index) => drawn[index]!);
         const component: ExportedResource = {
           urn: urnOf("ha-cluster:index:AppServer", "app"),
           type: "ha-cluster:index:AppServer",
@@ -267,7 +281,7 @@ describe("a state that is older than the cloud", () => {
         let after: ExportedDeployment = { ...deployment, pending_operations: [] };
         const last = after.resources!.at(-1)!;
         // Add a resource that depends on all planned ones, like the final resource of a real stack.
-        const all = resources.filter((_, index) => index < wanted(2).length).map(({ urn }) => urn);
+        const all = resources.filter((_, index) => index < listResourceTemplates(2).length).map(({ urn }) => urn);
         const there = new Set(after.resources!.map(({ urn }) => urn));
         const made = all.filter((urn) => !there.has(urn) && cloudHas(cloud, urn));
         const dependent: ExportedResource = {
@@ -282,14 +296,14 @@ describe("a state that is older than the cloud", () => {
           const { adopted } = reconcileStateWithCloud(after, cloud, planned);
           after = withAdoptedResources(after, adopted, planned);
         }
-        isSound(after);
-        assert.deepEqual(cloudIds(after), idsIn(cloud));
+        assertValidState(after);
+        assert.deepEqual(listCloudIdsInState(after), listInventoryIds(cloud));
       }),
     );
   });
 
   test("keeps the old server ID in the push triggers, so that the recreated server gets a new push", () => {
-    const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "remade" : "done"));
+    const { deployment, cloud } = simulateInterruptedRun(1, (name) => (name === "app-1" ? "remade" : "done"));
     const command: ExportedResource = {
       ...{ urn: urnOf("command:remote:Command", "app-1-config"), type: "command:remote:Command", id: "c" },
       inputs: { triggers: ["app-1-before"] },
@@ -301,7 +315,7 @@ describe("a state that is older than the cloud", () => {
   });
 
   test("reports deleted resources, and resources tagged for this customer that are not in the state", () => {
-    const { deployment, cloud } = cutShort(2, () => "done");
+    const { deployment, cloud } = simulateInterruptedRun(2, () => "done");
     cloud.servers.shift();
     const stranger = { description: "ha-cluster dev", network_id: "n", device_id: "", fixed_ips: [] };
     cloud.ports.push({ id: "p", name: "who-knows", ...stranger });

@@ -10,9 +10,9 @@ import { WrongCloudError } from "../../../../operations/recover/decide";
 import { checkLockHolder } from "../../../../operations/recover/lock";
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
 import { temporaryFolder } from "../../../support/folder";
-import { FakeCloud } from "./cloud";
-import { cutShort, type Fate, idsIn } from "./project";
-import { INSTANCE, State } from "./stack";
+import { FakeCloud } from "./fakeCloud";
+import { simulateInterruptedRun, type ResourceOutcome, listInventoryIds } from "./interruptedRun";
+import { INSTANCE, FakePulumiStack } from "./fakePulumiStack";
 
 /*
  * Tests the order in which a recovery changes the state and the cloud, and what an interrupted recovery leaves behind.
@@ -30,74 +30,80 @@ before(async () => {
 });
 after(() => cloud.stop());
 
-function cut(fateOf: (name: string) => Fate): State {
-  const { deployment, cloud: inventory } = cutShort(2, fateOf);
+function createInterruptedStack(fateOf: (name: string) => ResourceOutcome): FakePulumiStack {
+  const { deployment, cloud: inventory } = simulateInterruptedRun(2, fateOf);
   cloud.inventory = inventory;
-  return new State(deployment, cloud);
+  return new FakePulumiStack(deployment, cloud);
 }
 
-const serversMade = (name: string): Fate => (/^app-\d$/.test(name) ? "made" : "done");
+const onlyServersPending = (name: string): ResourceOutcome => (/^app-\d$/.test(name) ? "made" : "done");
 
-const halves = ({ deployment }: State): number =>
+const countUnrefreshedImports = ({ deployment }: FakePulumiStack): number =>
   deployment.resources!.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED)).length;
 
 beforeEach(() => {
-  cloud.told.length = 0;
-  cloud.becomes = () => undefined;
+  cloud.writeRequests.length = 0;
+  cloud.onServerListed = () => undefined;
 });
 
 test("waits for servers that Nova is building, then imports, refreshes and tags them", async () => {
-  const state = cut(serversMade);
+  const state = createInterruptedStack(onlyServersPending);
   for (const each of cloud.inventory.servers) each.status = "BUILD";
   let asked = 0;
-  cloud.becomes = (server) => {
+  cloud.onServerListed = (server) => {
     if (++asked > 4) server.status = "ACTIVE";
   };
-  const { unclear, older, said } = await state.run();
-  assert.deepEqual([unclear, older], [false, false]);
-  assert.deepEqual(state.ran, ["import", "refresh", "preview"]);
-  assert.deepEqual(cloud.told, ["POST /servers/app-1-id/metadata ACTIVE", "POST /servers/app-2-id/metadata ACTIVE"]);
-  assert.equal(halves(state), 0);
-  assert.equal(said.length, 3);
-  assert.ok(said.includes("Waiting for Nova to build dev-app-1, dev-app-2"));
+  const { needsOperator, wasStateOutdated, messages } = await state.run();
+  assert.deepEqual([needsOperator, wasStateOutdated], [false, false]);
+  assert.deepEqual(state.executedCommands, ["import", "refresh", "preview"]);
+  assert.deepEqual(cloud.writeRequests, [
+    "POST /servers/app-1-id/metadata ACTIVE",
+    "POST /servers/app-2-id/metadata ACTIVE",
+  ]);
+  assert.equal(countUnrefreshedImports(state), 0);
+  assert.equal(messages.length, 3);
+  assert.ok(messages.includes("Waiting for Nova to build dev-app-1, dev-app-2"));
 });
 
-const serversIn = ({ deployment }: State): (string | undefined)[] =>
+const listServerIds = ({ deployment }: FakePulumiStack): (string | undefined)[] =>
   deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id);
 
 test("waits for a server's deletion and removes it from the state, but keeps a server that is only unlisted", async () => {
-  const state = cut(() => "done");
+  const state = createInterruptedStack(() => "done");
   const [leaving, unlisted] = cloud.inventory.servers;
   leaving!["OS-EXT-STS:task_state"] = "deleting";
   const others = { ...leaving!, id: "others", name: "others" };
   cloud.inventory.servers = [leaving!, others];
-  state.unlisted.add(unlisted!.id);
+  state.unlistedServerIds.add(unlisted!.id);
   let asked = 0;
-  cloud.becomes = () => {
+  cloud.onServerListed = () => {
     if (++asked === 3) cloud.inventory.servers = [others];
   };
-  const { said, unclear } = await state.run();
-  assert.deepEqual(serversIn(state), [unlisted!.id]);
-  assert.deepEqual([unclear, state.ran, cloud.told], [false, ["import", "refresh", "preview"], []]);
-  assert.deepEqual(said.slice(0, 2), [
+  const { messages, needsOperator } = await state.run();
+  assert.deepEqual(listServerIds(state), [unlisted!.id]);
+  assert.deepEqual(
+    [needsOperator, state.executedCommands, cloud.writeRequests],
+    [false, ["import", "refresh", "preview"], []],
+  );
+  assert.deepEqual(messages.slice(0, 2), [
     "Waiting for Nova to delete dev-app-1",
     "Removed from the state because they no longer exist in the cloud: app-1. Run `pulumi up` to recreate those that the stack file declares.",
   ]);
 });
 
 test("a server that is stuck deleting does not block the recovery", async (t) => {
-  const state = cut(() => "done");
+  const state = createInterruptedStack(() => "done");
   cloud.inventory.servers[0]!["OS-EXT-STS:task_state"] = "deleting";
   const now = Date.now();
   let minutes = 0;
   t.mock.method(Date, "now", () => now + minutes * 60_000);
-  cloud.becomes = () => {
+  cloud.onServerListed = () => {
     minutes += 3;
   };
-  const { said } = await state.run();
-  assert.match(said[1]!, /^Nova has not finished deleting dev-app-1\. Contact your cloud provider/);
+  const { messages } = await state.run();
+  assert.match(messages[1]!, /^Nova has not finished deleting dev-app-1\. Contact your cloud provider/);
   assert.deepEqual(
-    [serversIn(state), state.ran],
+    [listServerIds(state), state.executedCommands],
     [
       ["app-1-id", "app-2-id"],
       ["import", "preview"],
@@ -106,17 +112,17 @@ test("a server that is stuck deleting does not block the recovery", async (t) =>
 });
 
 test("changes nothing while the stack is locked, and deletes a never-booted server only after unlocking", async () => {
-  const state = cut(serversMade);
+  const state = createInterruptedStack(onlyServersPending);
   Object.assign(cloud.inventory.servers[0]!, { status: "ERROR", "OS-SRV-USG:launched_at": null });
-  state.locked = LOCKED;
+  state.lockError = LOCKED;
   const before = structuredClone(state.deployment);
   await assert.rejects(state.run(), /^Error: ann on elsewhere \(pid 1\) .* cannot be checked from here/);
-  assert.deepEqual([state.deployment, cloud.told], [before, []]);
+  assert.deepEqual([state.deployment, cloud.writeRequests], [before, []]);
 
-  const { said } = await state.run(true);
-  assert.deepEqual(state.ran.slice(1), ["import", "cancel", "import", "refresh", "preview"]);
-  assert.deepEqual(cloud.told, ["DELETE /servers/app-1-id ERROR", "POST /servers/app-2-id/metadata ACTIVE"]);
-  assert.ok(said.includes("server dev-app-1: deleted app-1-id, which was in ERROR and had never booted"));
+  const { messages } = await state.run(true);
+  assert.deepEqual(state.executedCommands.slice(1), ["import", "cancel", "import", "refresh", "preview"]);
+  assert.deepEqual(cloud.writeRequests, ["DELETE /servers/app-1-id ERROR", "POST /servers/app-2-id/metadata ACTIVE"]);
+  assert.ok(messages.includes("server dev-app-1: deleted app-1-id, which was in ERROR and had never booted"));
   assert.deepEqual(
     state.deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id),
     ["app-2-id"],
@@ -124,20 +130,20 @@ test("changes nothing while the stack is locked, and deletes a never-booted serv
 });
 
 test("a second concurrent recovery fails before it can remove the first one's lock", async () => {
-  const state = cut(serversMade);
-  state.locked = LOCKED;
+  const state = createInterruptedStack(onlyServersPending);
+  state.lockError = LOCKED;
   const [first, second] = await Promise.allSettled([state.run(true), state.run(true)]);
   assert.equal(first.status, "fulfilled");
   assert.match(
     String((second as PromiseRejectedResult).reason),
     /Another `ha-cluster recover` is running for stack dev/,
   );
-  assert.equal(state.ran.filter((each) => each === "cancel").length, 1);
+  assert.equal(state.executedCommands.filter((each) => each === "cancel").length, 1);
   await state.run();
 });
 
 test("--unlock keeps the lock of a running process, and a concurrently changed state is not overwritten", async () => {
-  const state = cut(serversMade);
+  const state = createInterruptedStack(onlyServersPending);
   const folder = temporaryFolder();
   const engine = join(folder.path, "pulumi");
   copyFileSync("/bin/sleep", engine);
@@ -149,93 +155,93 @@ test("--unlock keeps the lock of a running process, and a concurrently changed s
       () => Promise.resolve(checkLockHolder(lock)),
       (holder) => holder === "works",
     );
-    state.locked = lockedBy(`${lock.user}@${lock.host}`, lock.pid);
+    state.lockError = lockedBy(`${lock.user}@${lock.host}`, lock.pid);
     await assert.rejects(state.run(true), /is still running\. Wait for it to finish/);
   } finally {
     child.kill("SIGKILL");
     folder.remove();
   }
-  state.locked = undefined;
-  state.ran.length = 0;
-  state.quiet = 1;
+  state.lockError = undefined;
+  state.executedCommands.length = 0;
+  state.exportsBeforeChange = 1;
   await assert.rejects(state.run(), /state changed during the recovery/);
-  assert.deepEqual([state.ran, cloud.told], [[], []]);
+  assert.deepEqual([state.executedCommands, cloud.writeRequests], [[], []]);
 });
 
 test("keeps the pending operations if a match is ambiguous", async () => {
-  const state = cut(serversMade);
+  const state = createInterruptedStack(onlyServersPending);
   for (const port of cloud.inventory.ports) port.device_id = "";
   cloud.inventory.servers.push({ ...cloud.inventory.servers[0]!, id: "other" });
   const before = structuredClone(state.deployment);
-  const { unclear, said } = await state.run();
-  assert.deepEqual([unclear, state.deployment, state.ran], [true, before, []]);
-  assert.match(said.join("\n"), /^server app-1: several cloud resources match \(app-1-id, other\)/m);
+  const { needsOperator, messages } = await state.run();
+  assert.deepEqual([needsOperator, state.deployment, state.executedCommands], [true, before, []]);
+  assert.match(messages.join("\n"), /^server app-1: several cloud resources match \(app-1-id, other\)/m);
 });
 
 test("a recovery that failed before refreshing the imported resources completes on the next run", async () => {
-  const state = cut(serversMade);
-  state.refreshes = false;
+  const state = createInterruptedStack(onlyServersPending);
+  state.canRefresh = false;
   await assert.rejects(state.run(), /does not answer/);
-  assert.equal(halves(state), 2);
-  state.refreshes = true;
+  assert.equal(countUnrefreshedImports(state), 2);
+  state.canRefresh = true;
   await state.run();
-  assert.equal(halves(state), 0);
+  assert.equal(countUnrefreshedImports(state), 0);
 });
 
 test("finds unrecorded resources through a preview, omits masked secrets, and reports a failed preview", async () => {
-  const state = cut((name) => (name === "app-2" ? "made" : "done"));
+  const state = createInterruptedStack((name) => (name === "app-2" ? "made" : "done"));
   const { resource } = state.deployment.pending_operations![0]!;
   state.deployment.pending_operations = [];
-  state.wanted = undefined;
+  state.plannedResources = undefined;
   const blind = await state.run();
-  assert.deepEqual([blind.unclear, blind.said.length], [true, 1]);
-  assert.match(blind.said[0]!, /the stack file is invalid/);
+  assert.deepEqual([blind.needsOperator, blind.messages.length], [true, 1]);
+  assert.match(blind.messages[0]!, /the stack file is invalid/);
 
-  state.wanted = [{ ...resource, inputs: { ...resource.inputs, userData: "[secret]" } }];
-  const { older } = await state.run();
-  assert.equal(older, true);
+  state.plannedResources = [{ ...resource, inputs: { ...resource.inputs, userData: "[secret]" } }];
+  const { wasStateOutdated } = await state.run();
+  assert.equal(wasStateOutdated, true);
   const server = state.deployment.resources!.find(({ id }) => id === "app-2-id")!;
   assert.doesNotMatch(JSON.stringify(server), /secret/);
-  assert.deepEqual(cloud.told, ["POST /servers/app-2-id/metadata ACTIVE"]);
+  assert.deepEqual(cloud.writeRequests, ["POST /servers/app-2-id/metadata ACTIVE"]);
 });
 
 test("imports neither of two servers that match the same planned resource", async () => {
-  const state = cut((name) => (name === "app-2" ? "made" : "done"));
-  state.wanted = [state.deployment.pending_operations![0]!.resource];
+  const state = createInterruptedStack((name) => (name === "app-2" ? "made" : "done"));
+  state.plannedResources = [state.deployment.pending_operations![0]!.resource];
   state.deployment.pending_operations = [];
   for (const port of cloud.inventory.ports) port.device_id = "";
   cloud.inventory.servers.push({ ...cloud.inventory.servers.at(-1)!, id: "other" });
-  assert.equal((await state.run()).unclear, true);
+  assert.equal((await state.run()).needsOperator, true);
 });
 
 test("changes nothing if the credentials are for a different cloud", async () => {
-  const state = cut(() => "done");
-  cloud.inventory = cutShort(0, () => "not begun").cloud;
+  const state = createInterruptedStack(() => "done");
+  cloud.inventory = simulateInterruptedRun(0, () => "not begun").cloud;
   await assert.rejects(state.run(), /Check OS_CLOUD, the region and the project/);
   await assert.rejects(state.run(), WrongCloudError);
-  assert.deepEqual([state.ran, cloud.told], [[], []]);
+  assert.deepEqual([state.executedCommands, cloud.writeRequests], [[], []]);
 });
 
 test("rebuilds a lost state by creating the provider and importing all of the cluster's cloud resources", async () => {
-  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  const { cloud: inventory, resources } = simulateInterruptedRun(2, () => "done");
   cloud.inventory = inventory;
-  const state = new State({ resources: [], pending_operations: [] }, cloud);
-  state.wanted = resources;
+  const state = new FakePulumiStack({ resources: [], pending_operations: [] }, cloud);
+  state.plannedResources = resources;
   await state.run();
   assert.deepEqual(state.deployment.resources, []);
 
   state.lost = true;
-  const { unclear, older, said } = await state.run();
-  assert.deepEqual([unclear, older], [false, true]);
+  const { needsOperator, wasStateOutdated, messages } = await state.run();
+  assert.deepEqual([needsOperator, wasStateOutdated], [false, true]);
   assert.deepEqual(
     state.deployment.resources.flatMap(({ type, id }) => (type in RESOURCE_MATCHERS ? [id] : [])).sort(),
-    idsIn(inventory),
+    listInventoryIds(inventory),
   );
-  assert.match(said[0]!, /^The Pulumi state is empty/);
+  assert.match(messages[0]!, /^The Pulumi state is empty/);
 
   const provider = { urn: "urn:provider", type: "pulumi:providers:openstack", id: "real" };
   state.deployment.resources = [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }, provider];
-  assert.equal((await state.run()).older, true, "resumes after an interruption that left only the provider");
+  assert.equal((await state.run()).wasStateOutdated, true, "resumes after an interruption that left only the provider");
   const pushed = [{ urn: "urn:host", type: "command:remote:Command", id: "real" }];
   state.deployment.resources = pushed;
   await state.run();
@@ -246,17 +252,17 @@ test("rebuilds a lost state by creating the provider and importing all of the cl
   );
 
   state.deployment.resources = [];
-  state.wanted = [];
-  assert.equal((await state.run()).older, false, "existing hosts have no cloud resources to import");
+  state.plannedResources = [];
+  assert.equal((await state.run()).wasStateOutdated, false, "existing hosts have no cloud resources to import");
 });
 
 test("does not import a server until the preview knows all of its ports", async () => {
-  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  const { cloud: inventory, resources } = simulateInterruptedRun(2, () => "done");
   cloud.inventory = inventory;
-  const state = new State({ resources: [], pending_operations: [] }, cloud);
+  const state = new FakePulumiStack({ resources: [], pending_operations: [] }, cloud);
   state.lost = true;
   const open = { port: "04da6b54-80e4-46f7-96ec-b56ff0331ba9" };
-  state.wanted = resources.map((each) => {
+  state.plannedResources = resources.map((each) => {
     if (each.type !== INSTANCE || !each.urn.endsWith("::app-1")) return each;
     return { ...each, inputs: { ...each.inputs, networks: [...(each.inputs!["networks"] as object[]), open] } };
   });
@@ -266,20 +272,22 @@ test("does not import a server until the preview knows all of its ports", async 
 });
 
 test("imports no resource that has an unknown input in the preview", async () => {
-  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  const { cloud: inventory, resources } = simulateInterruptedRun(2, () => "done");
   cloud.inventory = inventory;
   const ids = ["04da6b54-80e4-46f7-96ec-b56ff0331ba9"];
   for (const open of resources.filter(({ type }) => type in RESOURCE_MATCHERS)) {
-    const state = new State({ resources: [], pending_operations: [] }, cloud);
+    const state = new FakePulumiStack({ resources: [], pending_operations: [] }, cloud);
     state.lost = true;
-    state.wanted = resources.map((each) => (each === open ? { ...each, inputs: { ...each.inputs, ids } } : each));
-    assert.equal((await state.run()).older, true, "the other resources are imported");
+    state.plannedResources = resources.map((each) =>
+      each === open ? { ...each, inputs: { ...each.inputs, ids } } : each,
+    );
+    assert.equal((await state.run()).wasStateOutdated, true, "the other resources are imported");
     assert.ok(!state.deployment.resources!.some(({ urn }) => urn === open.urn), open.urn);
   }
 });
 
 test("reports the URL and the cause if the OpenStack API is unreachable", async () => {
-  const state = cut(() => "done");
+  const state = createInterruptedStack(() => "done");
   const away = { ...cloud.environment, OS_AUTH_URL: "http://127.0.0.1:2" };
   await assert.rejects(
     state.run(false, away),
@@ -289,11 +297,11 @@ test("reports the URL and the cause if the OpenStack API is unreachable", async 
 
 test("only removes the lock if the stack has no cloud resources", async () => {
   for (const resources of [[], [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }]]) {
-    const state = new State({ resources, pending_operations: [] }, cloud);
-    state.locked = LOCKED;
+    const state = new FakePulumiStack({ resources, pending_operations: [] }, cloud);
+    state.lockError = LOCKED;
     await assert.rejects(state.run(), /cannot be checked from here/);
     await state.run(true);
-    assert.equal(state.locked, undefined);
+    assert.equal(state.lockError, undefined);
     assert.deepEqual(state.deployment.resources, resources);
   }
 });

@@ -20,11 +20,11 @@ import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const secrets = new DerivedSecrets(SECRETS.root);
-const planned = (secretVersions: SecretVersions) => createPlan(specOf(dualStack({ secretVersions })));
+const planWithVersions = (secretVersions: SecretVersions) => createPlan(specOf(dualStack({ secretVersions })));
 
 /** Builds the state after a completed run with these secret versions. */
 function stateWith(versions: SecretVersions): StateResource[] {
-  const built = planned(versions);
+  const built = planWithVersions(versions);
   const noted = Object.fromEntries(Object.entries(versions).map(([kind, version]) => [kind, [version]]));
   const begun = { number: 7, left: {}, steps: [], made: [], versions: noted };
   return [
@@ -42,7 +42,7 @@ function stateWith(versions: SecretVersions): StateResource[] {
 }
 
 /** Builds each server's secret files for these versions. */
-function answers(versions: SecretVersions, user = "debian"): Map<string, ServerSecretFiles> {
+function createServerSecretFiles(versions: SecretVersions, user = "debian"): Map<string, ServerSecretFiles> {
   const text = [
     secrets.clientKey(versions.sshKey).publicKey,
     appServerSecretFiles({ password: secrets.databasePassword("app", versions.databasePassword) })[0]!.text,
@@ -62,9 +62,9 @@ describe("a state that predates a secret rotation", () => {
   test("the next run uses the SSH key that the servers accept, and keeps the applications' current password valid", () => {
     fc.assert(
       fc.property(versions, versions, versions, (before, truth, wanted) => {
-        const now = planned(wanted);
+        const now = planWithVersions(wanted);
         const state = stateWith(before);
-        const learnt = detectSecretVersions(parseDeployedState(state), now, secrets, answers(truth));
+        const learnt = detectSecretVersions(parseDeployedState(state), now, secrets, createServerSecretFiles(truth));
         assert.equal(learnt === undefined, JSON.stringify(before) === JSON.stringify(truth));
         const standing = parseDeployedState(
           learnt
@@ -74,14 +74,14 @@ describe("a state that predates a secret rotation", () => {
         const { logins, password, versions: about } = computeChange(now, standing);
         for (const { id } of standing.servers) {
           const login = logins[id];
-          const by = login?.due === true ? login.by : encodeLogin(now);
-          assert.equal(by, encodeLogin(planned(truth)), id);
+          const by = login?.isDue === true ? login.previousLogin : encodeLogin(now);
+          assert.equal(by, encodeLogin(planWithVersions(truth)), id);
         }
         assert.deepEqual(about.vrrpPassword, [...new Set([truth.vrrpPassword, wanted.vrrpPassword])]);
         const both = [...new Set([truth.databasePassword, wanted.databasePassword])];
-        assert.deepEqual(password?.due === true ? password.versions : [wanted.databasePassword], both);
+        assert.deepEqual(password?.isDue === true ? password.versions : [wanted.databasePassword], both);
         // The servers' files may differ from the state, even if the state matches the stack file.
-        assert.equal(standing.rollout.ended, learnt === undefined);
+        assert.equal(standing.rollout.isComplete, learnt === undefined);
       }),
       { numRuns: 25 },
     );
@@ -90,18 +90,21 @@ describe("a state that predates a secret rotation", () => {
   test("records a different SSH user if the servers accept that one", () => {
     const learnt = detectSecretVersions(
       parseDeployedState(stateWith(INITIAL_SECRET_VERSIONS)),
-      planned(INITIAL_SECRET_VERSIONS),
+      planWithVersions(INITIAL_SECRET_VERSIONS),
       secrets,
-      answers(INITIAL_SECRET_VERSIONS, "ops"),
+      createServerSecretFiles(INITIAL_SECRET_VERSIONS, "ops"),
     );
     assert.equal(learnt?.logins["db-dc2"], "ops");
   });
 
   test("detects no versions from unreachable servers, or from passwords set in the stack file", () => {
     const standing = parseDeployedState(stateWith(INITIAL_SECRET_VERSIONS));
-    assert.equal(detectSecretVersions(standing, planned(INITIAL_SECRET_VERSIONS), secrets, new Map()), undefined);
+    assert.equal(
+      detectSecretVersions(standing, planWithVersions(INITIAL_SECRET_VERSIONS), secrets, new Map()),
+      undefined,
+    );
     const text = `${secrets.clientKey(1).publicKey}\n${renderVrrpPassword("theirs")}`;
     const own = new Map([["lb-dc1", { user: "debian", text }]]);
-    assert.equal(detectSecretVersions(standing, planned(INITIAL_SECRET_VERSIONS), secrets, own), undefined);
+    assert.equal(detectSecretVersions(standing, planWithVersions(INITIAL_SECRET_VERSIONS), secrets, own), undefined);
   });
 });

@@ -5,34 +5,34 @@ import { HALF_RECOVERED } from "../../../../core/plan/serverMetadata";
 import { assertStateMatchesCloud } from "../../../../operations/recover/decide";
 import { adoptFromCloud } from "../../../../operations/recover/findInCloud";
 import { type ExportedResource, withAdoptedResources } from "../../../../operations/recover/state";
-import { cutShort, nothingThere, urnOf } from "./project";
+import { simulateInterruptedRun, emptyInventory, urnOf } from "./interruptedRun";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
 test("rejects a cloud that has none of the state's resources, but accepts one that lost most of them", () => {
-  const { deployment, cloud } = cutShort(2, () => "done");
+  const { deployment, cloud } = simulateInterruptedRun(2, () => "done");
   const resources = deployment.resources!;
-  assertStateMatchesCloud(deployment, { ...nothingThere(), groups: cloud.groups });
+  assertStateMatchesCloud(deployment, { ...emptyInventory(), groups: cloud.groups });
   assert.throws(
-    () => assertStateMatchesCloud(deployment, nothingThere()),
+    () => assertStateMatchesCloud(deployment, emptyInventory()),
     /^Error: Nothing was changed: none of the 10 resources .*Check OS_CLOUD/,
   );
   // An almost finished `pulumi destroy` leaves states like these.
-  assertStateMatchesCloud({ resources: resources.slice(0, 5) }, nothingThere());
+  assertStateMatchesCloud({ resources: resources.slice(0, 5) }, emptyInventory());
   const pending = resources.slice(5).map((resource) => ({ type: "deleting", resource }));
-  assertStateMatchesCloud({ resources, pending_operations: pending }, nothingThere());
-  assert.throws(() => assertStateMatchesCloud({ resources, pending_operations: pending.slice(1) }, nothingThere()));
+  assertStateMatchesCloud({ resources, pending_operations: pending }, emptyInventory());
+  assert.throws(() => assertStateMatchesCloud({ resources, pending_operations: pending.slice(1) }, emptyInventory()));
 });
 
 test("an imported server counts as pending, not failed, until it is refreshed, and is then recognized as adopted", () => {
-  const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "made" : "done"));
+  const { deployment, cloud } = simulateInterruptedRun(1, (name) => (name === "app-1" ? "made" : "done"));
   const { deployment: after } = adoptFromCloud(deployment, cloud);
   const server = after.resources!.find(({ type }) => type === INSTANCE)!;
   assert.deepEqual(server.initErrors, [HALF_RECOVERED]);
-  assert.deepEqual(parseDeployedState(after.resources!).begun, ["app-1"]);
+  assert.deepEqual(parseDeployedState(after.resources!).pendingCreates, ["app-1"]);
   delete server.initErrors;
-  assert.deepEqual(parseDeployedState(after.resources!).begun, []);
+  assert.deepEqual(parseDeployedState(after.resources!).pendingCreates, []);
 
   const name = "ha-cluster:index:AppServer$ha-cluster:openstack:Machine$";
   const urn = server.urn.replace("openstack:compute", `${name}openstack:compute`);
@@ -64,7 +64,7 @@ describe("an imported resource's outputs before the first refresh", () => {
   test("keep their previous values, except for the ID", () => {
     const before = { ...server, id: "old", outputs: { name: "dev-app-1", created: "then", id: "old" } };
     const [made] = withAdoptedResources({ resources: [before] }, [
-      { resource: before, id: "s", instead: "old" },
+      { resource: before, id: "s", obsoleteId: "old" },
     ]).resources!;
     assert.deepEqual(made!.outputs, { name: "dev-app-1", created: "then", id: "s" });
   });

@@ -4,7 +4,14 @@ import type { RequestAttempt } from "../../../../operations/traffic/gap";
 import { groupFailures, summarizeAttempts } from "../../../../operations/traffic/summary";
 
 function attempt(at: number, milliseconds: number, error?: string): RequestAttempt {
-  return { url: "http://192.0.2.1/", at, late: 0, milliseconds, ok: error === undefined, ...(error ? { error } : {}) };
+  return {
+    url: "http://192.0.2.1/",
+    at,
+    sendDelayMs: 0,
+    milliseconds,
+    ok: error === undefined,
+    ...(error ? { error } : {}),
+  };
 }
 
 test("a response delayed by a retransmission counts as retransmitted, not as failed", () => {

@@ -7,7 +7,7 @@ import { type RequestAttempt, measureGap, measureGapsByUrl } from "../../../../o
 import { Traffic } from "../../../../operations/traffic/traffic";
 
 function attempt(at: number, ok = true): RequestAttempt {
-  return { url: "http://192.0.2.1/", at, late: 0, milliseconds: 1, ok };
+  return { url: "http://192.0.2.1/", at, sendDelayMs: 0, milliseconds: 1, ok };
 }
 
 describe("a gap", () => {

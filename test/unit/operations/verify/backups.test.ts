@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evaluateObservations } from "../../../../operations/verify/verify";
-import { at } from "./fixtures/change";
-import { deployed, healthy, NOW } from "./fixtures/cluster";
+import { getServerFacts } from "./fixtures/editObservations";
+import { createDeployedCluster, createHealthyObservations, NOW } from "./fixtures/cluster";
 import { checkBackups } from "../../../../operations/verify/checks/backups";
 
 const HOUR = 3600;
 
 /** Overrides the healthy backup status of the first database server, or of `all`, and returns the findings. */
 function found(said: Record<string, string | number>, all = false): string[] {
-  const cluster = deployed();
-  const seen = healthy(cluster);
+  const cluster = createDeployedCluster();
+  const seen = createHealthyObservations(cluster);
   for (const name of ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"]) {
-    const facts = at(seen, name);
+    const facts = getServerFacts(seen, name);
     const { age = 0, logAge = 0, ...rest } = all || name === "dev-db-dc1" ? said : {};
     const lines = {
       timer: "enabled",
@@ -70,9 +70,9 @@ test("a log upload may be an hour late, and counts as drift after three hours", 
 });
 
 test("store backups are checked separately from database backups, and reported once", () => {
-  const cluster = deployed();
+  const cluster = createDeployedCluster();
   const machine = cluster.machines.find(({ role }) => role === "database")!;
-  const facts = at(healthy(cluster), machine.name);
+  const facts = getServerFacts(createHealthyObservations(cluster), machine.name);
   const look = (id: string, role: "database" | "store", age: number, omits = "") => ({
     machine: { ...machine, id, name: id, role },
     facts: {

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { bundleFiles } from "../../../../core/render/bundle";
 import { parseMachineFacts } from "../../../../operations/verify/gather/facts";
 import { parseBundleFiles, parseLegacyScripts } from "../../../../clients/pulumi/pushedFiles";
-import { ANSWER } from "./fixtures/answer";
+import { INSPECT_OUTPUT } from "./fixtures/inspectOutput";
 
-const ASKED = { before: 100, after: 101 };
+const QUERY_TIMES = { before: 100, after: 101 };
 
 test("parsing a bundle returns the files that it was built from", () => {
   const files = [
@@ -44,14 +44,14 @@ MARK
 });
 
 test("parses each section of the inspection output", () => {
-  const facts = parseMachineFacts("lb", ANSWER, ASKED);
+  const facts = parseMachineFacts("lb", INSPECT_OUTPUT, QUERY_TIMES);
   assert.deepEqual(facts.clock, { now: 5000.5, uptime: 1000.5 });
   assert.deepEqual(facts.files.get("/etc/haproxy/haproxy.cfg"), {
     state: "present",
     mode: "644",
     owner: "root:root",
     changed: 4100,
-    same: false,
+    isUnchanged: false,
     text: "global\n    daemon @here\n\n",
   });
   assert.deepEqual(facts.files.get("/etc/gone"), { state: "absent" });
@@ -69,7 +69,7 @@ test("parses each section of the inspection output", () => {
   assert.deepEqual(facts.drained, [
     { server: "app-1", since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "5f0c" },
   ]);
-  assert.equal(facts.marks.get("maintenance"), "");
+  assert.equal(facts.markerFiles.get("maintenance"), "");
   assert.deepEqual([...facts.packages], [["haproxy", "2.6.12-1"]]);
   assert.deepEqual([...facts.updates], [["haproxy", "2.6.13-1"]]);
   assert.deepEqual(facts.reboot, ["libc6", "linux-image-6.1.0-21-amd64"]);
@@ -77,5 +77,5 @@ test("parses each section of the inspection output", () => {
 });
 
 test("rejects truncated inspection output", () => {
-  assert.throws(() => parseMachineFacts("lb", ANSWER.replace("@end\n", ""), ASKED), /truncated/);
+  assert.throws(() => parseMachineFacts("lb", INSPECT_OUTPUT.replace("@end\n", ""), QUERY_TIMES), /truncated/);
 });

@@ -10,19 +10,19 @@ import type { NeutronRule } from "../../../../clients/openstack/neutron";
 import type { NovaServer } from "../../../../clients/openstack/nova";
 import { evaluateObservations } from "../../../../operations/verify/verify";
 import { OTHER_CERTIFICATE, PRIVATE_KEY } from "../../core/config/fixtures/pem";
-import { AROUND } from "./fixtures/around";
-import { BACKUP, ON_MACHINES } from "./fixtures/cases";
-import { beforeUpgrade, file } from "./fixtures/change";
-import { deployed, healthy, MASTER, NOW, SAMPLE } from "./fixtures/cluster";
+import { EXTERNAL_FAULT_CASES } from "./fixtures/externalFaultCases";
+import { STANDBY_BALANCER, SERVER_FAULT_CASES } from "./fixtures/serverFaultCases";
+import { simulateOutdatedScripts, overrideFileFacts } from "./fixtures/editObservations";
+import { createDeployedCluster, createHealthyObservations, MASTER, NOW, SAMPLE } from "./fixtures/cluster";
 
 describe("evaluating observations", () => {
   test("finds nothing in a healthy cluster", () => {
-    const all = deployed();
-    assert.deepEqual(evaluateObservations(all, healthy(all), NOW), []);
+    const all = createDeployedCluster();
+    assert.deepEqual(evaluateObservations(all, createHealthyObservations(all), NOW), []);
   });
 
   test("checks the files whose contents are deployed with the scripts", () => {
-    const found = deployed().machines.flatMap(({ files }) =>
+    const found = createDeployedCluster().machines.flatMap(({ files }) =>
       files.filter(({ path }) => path.endsWith("/sample/wsgi.py")),
     );
     assert.deepEqual(
@@ -31,29 +31,32 @@ describe("evaluating observations", () => {
     );
   });
 
-  for (const { kind, change, check, where, what, severity = "drift", found, repair } of [...ON_MACHINES, ...AROUND]) {
+  for (const { kind, change, check, where, what, severity = "drift", found, repair } of [
+    ...SERVER_FAULT_CASES,
+    ...EXTERNAL_FAULT_CASES,
+  ]) {
     test(`finds: ${kind}`, () => {
-      const all = deployed();
-      const seen = healthy(all);
-      change(seen, all);
-      const findings = evaluateObservations(all, seen, NOW);
+      const all = createDeployedCluster();
+      const observations = createHealthyObservations(all);
+      change(observations, all);
+      const findings = evaluateObservations(all, observations, NOW);
       assert.equal(findings.length, 1, JSON.stringify(findings));
       const [finding] = findings as [Finding];
       assert.deepEqual([finding.check, finding.where, finding.severity], [check, where, severity]);
       assert.match(finding.what, what);
       assert.match(finding.found, found);
-      assert.notEqual(finding.mend, "");
+      assert.notEqual(finding.hint, "");
       assert.equal(finding.repair?.kind, repair);
       assert.equal(getVerifyExitCode(findings), { drift: 1, warning: 0, unknown: 2 }[severity]);
-      const strict = formatVerifyJson("dev", { deployed: all, seen, findings }, true);
+      const strict = formatVerifyJson("dev", { deployed: all, observations, findings }, true);
       assert.match(strict, new RegExp(`"exitCode": ${{ drift: 1, warning: 3, unknown: 2 }[severity]}`));
     });
   }
 
   test("finds modified scripts on a server that an upgrade did not reach", () => {
-    const all = deployed();
-    const seen = healthy(all);
-    beforeUpgrade(seen, all, "ba9876543210");
+    const all = createDeployedCluster();
+    const seen = createHealthyObservations(all);
+    simulateOutdatedScripts(seen, all, "ba9876543210");
     assert.deepEqual(
       evaluateObservations(all, seen, NOW).map(({ check, expected, found, repair }) => [
         check,
@@ -69,10 +72,10 @@ describe("evaluating observations", () => {
   });
 
   test("reports an unreachable server, and assumes that it may be the VRRP master", () => {
-    const all = deployed();
-    const seen = healthy(all);
-    seen.looks = seen.looks.filter(({ machine }) => machine.name !== MASTER);
-    seen.unreached = [{ name: MASTER, reason: "Connection timed out" }];
+    const all = createDeployedCluster();
+    const seen = createHealthyObservations(all);
+    seen.inspections = seen.inspections.filter(({ machine }) => machine.name !== MASTER);
+    seen.unreachable = [{ name: MASTER, reason: "Connection timed out" }];
     const findings = evaluateObservations(all, seen, NOW);
     assert.deepEqual(
       findings.map(({ check, where, found }) => [check, where, found]),
@@ -81,8 +84,8 @@ describe("evaluating observations", () => {
   });
 
   test("reports a leftover capacity probe with its delete command, and ignores other clusters' servers", () => {
-    const all = deployed();
-    const seen = healthy(all);
+    const all = createDeployedCluster();
+    const seen = createHealthyObservations(all);
     const server = (id: string, name: string, metadata: Record<string, string>) => ({
       ...{ id, name, metadata },
       status: "ACTIVE",
@@ -95,24 +98,27 @@ describe("evaluating observations", () => {
       server("other", "acme-lb-dc1-room", { "ha-cluster-room": "acme" }),
     ];
     assert.deepEqual(
-      evaluateObservations(all, seen, NOW).map(({ what, severity, mend }) => [what, severity, mend]),
+      evaluateObservations(all, seen, NOW).map(({ what, severity, hint }) => [what, severity, hint]),
       [[`server ${ours}`, "drift", "openstack server delete left"]],
     );
   });
 
   test("ignores an earlier release's key pair, which only one operator can see", () => {
-    const all = deployed();
+    const all = createDeployedCluster();
     const urn = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster$openstack:compute/keypair:Keypair::keypair";
-    assert.deepEqual(evaluateObservations(all, { ...healthy(all), drift: [{ op: "delete", urn }] }, NOW), []);
+    assert.deepEqual(
+      evaluateObservations(all, { ...createHealthyObservations(all), drift: [{ op: "delete", urn }] }, NOW),
+      [],
+    );
   });
 
   test("ignores the firewall and sysctls of an existing host", () => {
-    const all = deployed();
+    const all = createDeployedCluster();
     const relay = "/etc/systemd/system/ha-cluster-relay.service";
     const theirs = ["/etc/nftables.conf", "/etc/sysctl.d/50-ha-cluster.conf", relay];
     for (const machine of all.machines) machine.files = machine.files.filter(({ path }) => !theirs.includes(path));
-    const seen = healthy(all);
-    for (const { facts } of seen.looks) {
+    const seen = createHealthyObservations(all);
+    for (const { facts } of seen.inspections) {
       facts.units.get("nftables.service")!.enabled = "disabled";
       facts.units.delete("ha-cluster-relay.service");
       facts.firewall = ["< table inet filter {"];
@@ -122,10 +128,10 @@ describe("evaluating observations", () => {
   });
 
   test("ignores pending updates and reboots of an existing host", () => {
-    const all = deployed();
-    for (const machine of all.machines) machine.ours = false;
-    const seen = healthy(all);
-    for (const { facts } of seen.looks) {
+    const all = createDeployedCluster();
+    for (const machine of all.machines) machine.isCloudServer = false;
+    const seen = createHealthyObservations(all);
+    for (const { facts } of seen.inspections) {
       facts.updates.set("haproxy", "2.6.13-1");
       facts.reboot.push("libc6");
     }
@@ -133,10 +139,10 @@ describe("evaluating observations", () => {
   });
 
   test("the content of a secret file is never shown", () => {
-    const all = deployed();
-    const seen = healthy(all);
-    file(seen, BACKUP, "/etc/haproxy/certs/www.pem", { same: false, text: PRIVATE_KEY });
-    const verdict = { deployed: all, seen, findings: evaluateObservations(all, seen, NOW) };
+    const all = createDeployedCluster();
+    const seen = createHealthyObservations(all);
+    overrideFileFacts(seen, STANDBY_BALANCER, "/etc/haproxy/certs/www.pem", { isUnchanged: false, text: PRIVATE_KEY });
+    const verdict = { deployed: all, observations: seen, findings: evaluateObservations(all, seen, NOW) };
     const shown = formatVerifyJson("dev", verdict) + formatVerifyTable("dev", verdict, 1);
     assert.match(shown, /www\.pem/);
     assert.ok(!shown.includes(PRIVATE_KEY.split("\n")[1]!));
@@ -145,11 +151,11 @@ describe("evaluating observations", () => {
 
 describe("certificates", () => {
   function found(change: (pem: string) => string, now = NOW): [string, string][] {
-    const all = deployed();
+    const all = createDeployedCluster();
     for (const { files } of all.machines) {
       for (const each of files) if (each.path.endsWith("www.pem")) each.text = change(each.text);
     }
-    return evaluateObservations(all, { ...healthy(all), answers: [] }, now)
+    return evaluateObservations(all, { ...createHealthyObservations(all), urlProbes: [] }, now)
       .filter(({ check }) => check === "certificates")
       .map(({ severity, found: said }) => [severity, said]);
   }
@@ -178,8 +184,8 @@ describe("certificates", () => {
   });
 
   test("are listed with their expiry dates", () => {
-    const all = deployed();
-    const verdict = { deployed: all, seen: healthy(all), findings: [] };
+    const all = createDeployedCluster();
+    const verdict = { deployed: all, observations: createHealthyObservations(all), findings: [] };
     assert.match(formatVerifyTable("dev", verdict, 1), /^certificates: www expires 2126-10-29$/m);
     assert.match(formatVerifyJson("dev", verdict), /"certificates": \{\s+"www": "2126-10-29"/);
   });
@@ -222,28 +228,33 @@ test("distinguishes an interrupted run from a changed stack file", () => {
 });
 
 describe("repairs", () => {
-  const finding = (repair: Finding["repair"], where = BACKUP): Finding => ({
-    ...{ check: "files", where, what: "", severity: "drift", expected: "", found: "", mend: "" },
+  const finding = (repair: Finding["repair"], where = STANDBY_BALANCER): Finding => ({
+    ...{ check: "files", where, what: "", severity: "drift", expected: "", found: "", hint: "" },
     ...(repair ? { repair } : {}),
   });
 
   test("replace each Command once, and refresh only for cloud drift", () => {
-    const all = deployed();
+    const all = createDeployedCluster();
     const push = finding({ kind: "push", part: "config" });
-    const urnOf = all.machines.find(({ name }) => name === BACKUP)!.commands.config!;
-    assert.deepEqual(planRepairs([push, push], all), { rules: [], marked: [], attach: [], up: ["--replace", urnOf] });
+    const urnOf = all.machines.find(({ name }) => name === STANDBY_BALANCER)!.commands.config!;
+    assert.deepEqual(planRepairs([push, push], all), {
+      rules: [],
+      inMaintenance: [],
+      attach: [],
+      up: ["--replace", urnOf],
+    });
     assert.deepEqual(planRepairs([finding({ kind: "refresh" }, "cloud")], all), {
       rules: [],
-      marked: [],
+      inMaintenance: [],
       attach: [],
       up: ["--refresh"],
     });
     assert.deepEqual(planRepairs([finding({ kind: "delete-rule", id: "r" }), finding({ kind: "unmark" })], all), {
       rules: ["r"],
-      marked: [BACKUP],
+      inMaintenance: [STANDBY_BALANCER],
       attach: [],
     });
-    assert.deepEqual(planRepairs([finding(undefined)], all), { rules: [], marked: [], attach: [] });
+    assert.deepEqual(planRepairs([finding(undefined)], all), { rules: [], inMaintenance: [], attach: [] });
   });
 
   test("are refused if the stack file has changed or cannot be compared", () => {
@@ -261,10 +272,10 @@ describe("repairs", () => {
   });
 
   test("a cloud that does not match the state is reported first and blocks all repairs", () => {
-    const all = deployed();
-    const strange = { ...(healthy(all).rules as [NeutronRule])[0], id: "strange" };
+    const all = createDeployedCluster();
+    const strange = { ...(createHealthyObservations(all).rules as [NeutronRule])[0], id: "strange" };
     const unknown = new WrongCloudError("6 of 10 things are gone. Is it the right one?");
-    const findings = evaluateObservations(all, { ...healthy(all), rules: [strange], unknown }, NOW);
+    const findings = evaluateObservations(all, { ...createHealthyObservations(all), rules: [strange], unknown }, NOW);
     assert.deepEqual(
       findings.map(({ what }) => what === STATE_SUBJECT),
       [true, false],
@@ -278,11 +289,14 @@ describe("repairs", () => {
   });
 
   test("with an outdated state, every hint says to recover the state first", () => {
-    const all = deployed();
-    const seen = { ...healthy(all), unknown: ["server app-dc1-1: it is there (b), the state gets it"] };
-    const strange = { ...(healthy(all).rules as [NeutronRule])[0], id: "strange" };
+    const all = createDeployedCluster();
+    const seen = {
+      ...createHealthyObservations(all),
+      unknown: ["server app-dc1-1: it is there (b), the state gets it"],
+    };
+    const strange = { ...(createHealthyObservations(all).rules as [NeutronRule])[0], id: "strange" };
     const [rule, state] = evaluateObservations(all, { ...seen, rules: [strange] }, NOW);
-    assert.deepEqual([state!.what, state!.mend], [STATE_SUBJECT, "ha-cluster recover run"]);
-    assert.match(rule!.mend, /^first ha-cluster recover run; then ha-cluster verify/);
+    assert.deepEqual([state!.what, state!.hint], [STATE_SUBJECT, "ha-cluster recover run"]);
+    assert.match(rule!.hint, /^first ha-cluster recover run; then ha-cluster verify/);
   });
 });

@@ -13,80 +13,96 @@ import {
 } from "../../../../clients/pulumi/resources";
 import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
 import { formatVerifyJson, formatVerifyTable } from "../../../../operations/verify/report";
-import { deployed, healthy, NOW, state } from "./fixtures/cluster";
+import { createDeployedCluster, createHealthyObservations, NOW, createStateResources } from "./fixtures/cluster";
 import { fc } from "../../../support/randomCases";
 
 const APP = "dev-app-dc1-1";
 const DATABASE = "dev-db-dc2";
 
-const without = (drop: (resource: DecryptedStateResource) => boolean): DecryptedStateResource[] =>
-  state().filter((each) => !drop(each));
-const named = (resource: DecryptedStateResource, type: string, id: string): boolean =>
+const stateWithout = (drop: (resource: DecryptedStateResource) => boolean): DecryptedStateResource[] =>
+  createStateResources().filter((each) => !drop(each));
+const isResourceOf = (resource: DecryptedStateResource, type: string, id: string): boolean =>
   resource.type === type && getResourceMachineId(resource) === id;
 
 /** Changes the outputs of the stack itself. */
-function outputs(
+function stateWithOutputs(
   change: (servers: Record<string, unknown>, all: Record<string, unknown>) => void,
 ): DecryptedStateResource[] {
-  const resources = state();
+  const resources = createStateResources();
   const all = resources[0]!.outputs!;
   change(all.servers as Record<string, unknown>, all);
   return resources;
 }
 
-function found(all: DeployedCluster, change: (seen: ClusterObservations) => void = () => undefined): Finding[] {
-  const seen = healthy(all);
+function collectFindings(
+  all: DeployedCluster,
+  change: (seen: ClusterObservations) => void = () => undefined,
+): Finding[] {
+  const seen = createHealthyObservations(all);
   change(seen);
   return evaluateObservations(all, seen, NOW);
 }
 
-function brief(findings: readonly Finding[]): unknown[] {
-  return findings.map(({ where, what, found: said, mend }) => [where, what, said, mend]);
+function summarizeFindings(findings: readonly Finding[]): unknown[] {
+  return findings.map(({ where, what, found: said, hint }) => [where, what, said, hint]);
 }
 
 describe("an incomplete server", () => {
   test("created but never configured", () => {
-    const all = deployed(without((each) => named(each, REMOTE_COMMAND_TYPE, "app-dc1-1")));
-    assert.deepEqual(brief(found(all)), [[APP, "push", "created but never configured", "pulumi up"]]);
+    const all = createDeployedCluster(stateWithout((each) => isResourceOf(each, REMOTE_COMMAND_TYPE, "app-dc1-1")));
+    assert.deepEqual(summarizeFindings(collectFindings(all)), [
+      [APP, "push", "created but never configured", "pulumi up"],
+    ]);
     assert.equal(all.machines.length, 9);
   });
 
   test("recreated but not configured, with the old instance's Commands still in the state", () => {
-    const resources = state();
-    resources.find((each) => named(each, INSTANCE_TYPE, "app-dc1-1"))!.id = "another";
-    assert.deepEqual(brief(found(deployed(resources))), [[APP, "push", "created but never configured", "pulumi up"]]);
+    const resources = createStateResources();
+    resources.find((each) => isResourceOf(each, INSTANCE_TYPE, "app-dc1-1"))!.id = "another";
+    assert.deepEqual(summarizeFindings(collectFindings(createDeployedCluster(resources))), [
+      [APP, "push", "created but never configured", "pulumi up"],
+    ]);
   });
 
   test("partly configured: only the deployed parts are checked", () => {
-    const all = deployed(without((each) => getUrnName(each.urn) === "app-dc1-1-config"));
-    const findings = found(all, (seen) => {
-      const { facts } = seen.looks.find(({ machine }) => machine.name === APP)!;
+    const all = createDeployedCluster(stateWithout((each) => getUrnName(each.urn) === "app-dc1-1-config"));
+    const findings = collectFindings(all, (seen) => {
+      const { facts } = seen.inspections.find(({ machine }) => machine.name === APP)!;
       facts.units.clear();
       facts.addresses.clear();
     });
-    assert.deepEqual(brief(findings), [[APP, "config", "never finished", "pulumi up"]]);
+    assert.deepEqual(summarizeFindings(findings), [[APP, "config", "never finished", "pulumi up"]]);
   });
 
   test("never created, but listed in the outputs of a failed `up`", () => {
-    const all = deployed(
-      outputs((servers) => (servers["dev-app-dc9-1"] = { id: "app-dc9-1", role: "app-server", datacenter: "dc9" })),
+    const all = createDeployedCluster(
+      stateWithOutputs(
+        (servers) => (servers["dev-app-dc9-1"] = { id: "app-dc9-1", role: "app-server", datacenter: "dc9" }),
+      ),
     );
-    assert.deepEqual(brief(found(all)), [["dev-app-dc9-1", "server", "not created", "pulumi up"]]);
+    assert.deepEqual(summarizeFindings(collectFindings(all)), [
+      ["dev-app-dc9-1", "server", "not created", "pulumi up"],
+    ]);
   });
 
   test("only its port was created", () => {
     const kept = (each: DecryptedStateResource): boolean => each.type === PORT_TYPE;
-    const all = deployed(without((each) => getResourceMachineId(each) === "db-dc2" && !kept(each)));
-    const findings = found(all, (seen) => {
-      for (const { facts } of seen.looks) if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
+    const all = createDeployedCluster(stateWithout((each) => getResourceMachineId(each) === "db-dc2" && !kept(each)));
+    const findings = collectFindings(all, (seen) => {
+      for (const { facts } of seen.inspections)
+        if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
     });
-    assert.deepEqual(brief(findings), [[DATABASE, "server", "not created; only its ports exist", "pulumi up"]]);
+    assert.deepEqual(summarizeFindings(findings), [
+      [DATABASE, "server", "not created; only its ports exist", "pulumi up"],
+    ]);
   });
 
   test("missing from the state but still running", () => {
-    const [finding, ...more] = found(deployed(without((each) => named(each, INSTANCE_TYPE, "db-dc2"))));
+    const [finding, ...more] = collectFindings(
+      createDeployedCluster(stateWithout((each) => isResourceOf(each, INSTANCE_TYPE, "db-dc2"))),
+    );
     assert.deepEqual([finding?.where, finding?.what, finding?.found], [DATABASE, "server", "missing"]);
-    assert.match(finding!.mend, /destroys its data\. See docs\/recover-a-database\.md/);
+    assert.match(finding!.hint, /destroys its data\. See docs\/recover-a-database\.md/);
     assert.deepEqual(more, []);
   });
 
@@ -95,8 +111,8 @@ describe("an incomplete server", () => {
       (seen.servers = (seen.servers as { id: string; status: string }[]).map((each) =>
         each.id === "server-app-dc1-1" ? { ...each, status: "ERROR", fault: { message: "No valid host" } } : each,
       ));
-    const never = deployed(without((each) => named(each, REMOTE_COMMAND_TYPE, "app-dc1-1")));
-    assert.deepEqual(brief(found(never, error)), [
+    const never = createDeployedCluster(stateWithout((each) => isResourceOf(each, REMOTE_COMMAND_TYPE, "app-dc1-1")));
+    assert.deepEqual(summarizeFindings(collectFindings(never, error)), [
       [
         APP,
         "server",
@@ -104,52 +120,59 @@ describe("an incomplete server", () => {
         "fix the cause, then run pulumi up --replace '**:Instance::app-dc1-1'",
       ],
     ]);
-    const [pushed] = found(deployed(), error);
-    assert.match(pushed!.mend, /^openstack server reboot --hard dev-app-dc1-1; if that fails: pulumi up --replace/);
+    const [pushed] = collectFindings(createDeployedCluster(), error);
+    assert.match(pushed!.hint, /^openstack server reboot --hard dev-app-dc1-1; if that fails: pulumi up --replace/);
   });
 
   test("without stack outputs, everything but the URLs is checked", () => {
-    const all = deployed(without((each) => each.type === "pulumi:pulumi:Stack"));
+    const all = createDeployedCluster(stateWithout((each) => each.type === "pulumi:pulumi:Stack"));
     assert.deepEqual(
       all.machines.map(({ name }) => name),
-      deployed().machines.map(({ name }) => name),
+      createDeployedCluster().machines.map(({ name }) => name),
     );
-    const findings = found(all);
-    assert.deepEqual(brief(findings), [
+    const findings = collectFindings(all);
+    assert.deepEqual(summarizeFindings(findings), [
       ["stack", "URLs", "missing, because the first pulumi up was killed before it saved them", "pulumi up"],
     ]);
     assert.equal(findings[0]!.severity, "unknown");
   });
 
   test("a server missing from the outputs is inspected through its last deployment connection", () => {
-    const all = deployed(
-      outputs((servers, { ssh }) => {
+    const all = createDeployedCluster(
+      stateWithOutputs((servers, { ssh }) => {
         Reflect.deleteProperty(servers, APP);
         Reflect.deleteProperty(ssh as object, APP);
       }),
     );
-    assert.deepEqual(found(all), []);
+    assert.deepEqual(collectFindings(all), []);
     assert.deepEqual(
       all.machines.map(({ name }) => name),
-      deployed().machines.map(({ name }) => name),
+      createDeployedCluster().machines.map(({ name }) => name),
     );
-    assert.deepEqual(all.reach, deployed().reach);
-    assert.equal(all.reach.ssh[APP], "ssh -J debian@203.0.113.11 debian@198.51.100.31");
+    assert.deepEqual(all.sshAccess, createDeployedCluster().sshAccess);
+    assert.equal(all.sshAccess.ssh[APP], "ssh -J debian@203.0.113.11 debian@198.51.100.31");
   });
 
   test("SSH does not use the addresses of a plan that failed", () => {
-    const all = deployed(
-      outputs((_, { ssh }) => ((ssh as Record<string, string>)["dev-lb-dc1"] = "ssh debian@203.0.113.9")),
+    const all = createDeployedCluster(
+      stateWithOutputs((_, { ssh }) => ((ssh as Record<string, string>)["dev-lb-dc1"] = "ssh debian@203.0.113.9")),
     );
-    assert.equal(all.reach.ssh["dev-lb-dc1"], "ssh debian@203.0.113.11");
+    assert.equal(all.sshAccess.ssh["dev-lb-dc1"], "ssh debian@203.0.113.11");
   });
 });
 
 describe("one finding per cause", () => {
   function wipe(seen: ClusterObservations, name: string): void {
-    const { facts } = seen.looks.find(({ machine }) => machine.name === name)!;
+    const { facts } = seen.inspections.find(({ machine }) => machine.name === name)!;
     // A fresh image has its own version of some files.
-    const own: FileFacts = { state: "present", mode: "755", owner: "root:root", changed: 0, same: false, text: "" };
+    const own: FileFacts = {
+      state: "present",
+      mode: "755",
+      owner: "root:root",
+      changed: 0,
+      isUnchanged: false,
+      text: "",
+    };
     for (const path of facts.files.keys()) {
       facts.files.set(path, path === "/etc/nftables.conf" ? own : { state: "absent" });
     }
@@ -159,17 +182,17 @@ describe("one finding per cause", () => {
     facts.routes.clear();
     facts.database.clear();
     facts.packages.clear();
-    facts.marks.clear();
+    facts.markerFiles.clear();
     facts.sysctls.clear();
     facts.listeners = [];
   }
 
   for (const name of ["dev-lb-dc2", APP, DATABASE]) {
     test(`an empty disk on ${name} causes a single finding`, () => {
-      const all = deployed();
-      const findings = found(all, (seen) => {
+      const all = createDeployedCluster();
+      const findings = collectFindings(all, (seen) => {
         wipe(seen, name);
-        for (const { facts } of seen.looks) {
+        for (const { facts } of seen.inspections) {
           for (const backend of facts.backends) if (backend.server === name) backend.status = "DOWN";
           if (name === DATABASE && facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
         }
@@ -182,15 +205,15 @@ describe("one finding per cause", () => {
   }
 
   test("a changed host key means an empty disk only if Nova relaunched the server after the last deployment", () => {
-    const all = deployed();
+    const all = createDeployedCluster();
     const machine = Object.assign(
       all.machines.find(({ name }) => name === APP)!,
       { pushedAt: "2026-12-25T05:30:00.5Z" },
     );
     const said = (launched: string, reason = "Host key verification failed.", mark = "ha-cluster-first-host-key") =>
-      found(all, (seen) => {
-        seen.looks = seen.looks.filter((look) => look.machine.name !== APP);
-        seen.unreached = [{ name: APP, reason }];
+      collectFindings(all, (seen) => {
+        seen.inspections = seen.inspections.filter((look) => look.machine.name !== APP);
+        seen.unreachable = [{ name: APP, reason }];
         const metadata = { [mark]: "SHA256:first" };
         seen.servers = [
           {
@@ -210,15 +233,15 @@ describe("one finding per cause", () => {
       assert.deepEqual(other, [["SSH", undefined]]);
   });
 
-  for (const { left, same } of [
+  for (const { left, same: isUnchanged } of [
     { left: "/opt/ha-cluster/ask.sh", same: false },
     { left: "/etc/nftables.conf", same: true },
   ]) {
     test(`a disk that still has ${left} does not count as empty`, () => {
-      const findings = found(deployed(), (seen) => {
+      const findings = collectFindings(createDeployedCluster(), (seen) => {
         wipe(seen, APP);
-        const { files } = seen.looks.find(({ machine }) => machine.name === APP)!.facts;
-        files.set(left, { state: "present", mode: "755", owner: "root:root", changed: 0, same });
+        const { files } = seen.inspections.find(({ machine }) => machine.name === APP)!.facts;
+        files.set(left, { state: "present", mode: "755", owner: "root:root", changed: 0, isUnchanged });
       });
       assert.ok(findings.length > 5);
       assert.ok(!findings.some(({ what }) => what === "disk"));
@@ -226,11 +249,11 @@ describe("one finding per cause", () => {
   }
 
   test("an unreachable jump host causes no drift on the servers behind it", () => {
-    const all = deployed();
-    const findings = found(all, (seen) => {
+    const all = createDeployedCluster();
+    const findings = collectFindings(all, (seen) => {
       const away = ["dev-lb-dc1", APP];
-      seen.looks = seen.looks.filter(({ machine }) => !away.includes(machine.name));
-      seen.unreached = [
+      seen.inspections = seen.inspections.filter(({ machine }) => !away.includes(machine.name));
+      seen.unreachable = [
         { name: "dev-lb-dc1", reason: "timed out" },
         { name: APP, reason: "timed out", jump: "dev-lb-dc1" },
       ];
@@ -246,14 +269,15 @@ describe("one finding per cause", () => {
   });
 
   test("an unreachable jump host does not explain a database missing from its cluster", () => {
-    const findings = found(deployed(), (seen) => {
+    const findings = collectFindings(createDeployedCluster(), (seen) => {
       const away = ["dev-lb-dc2", DATABASE];
-      seen.looks = seen.looks.filter(({ machine }) => !away.includes(machine.name));
-      seen.unreached = [
+      seen.inspections = seen.inspections.filter(({ machine }) => !away.includes(machine.name));
+      seen.unreachable = [
         { name: "dev-lb-dc2", reason: "timed out" },
         { name: DATABASE, reason: "timed out", jump: "dev-lb-dc2" },
       ];
-      for (const { facts } of seen.looks) if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
+      for (const { facts } of seen.inspections)
+        if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
     });
     assert.deepEqual(
       findings.filter(({ check }) => check === "databases").map(({ where, found: said }) => [where, said]),
@@ -266,7 +290,9 @@ describe("one finding per cause", () => {
 
   test("an unreachable cloud causes a single finding", () => {
     const error = new Error("no route to it");
-    const findings = found(deployed(), (seen) => Object.assign(seen, { rules: error, servers: error, ports: error }));
+    const findings = collectFindings(createDeployedCluster(), (seen) =>
+      Object.assign(seen, { rules: error, servers: error, ports: error }),
+    );
     assert.deepEqual(
       findings.map(({ what, severity }) => [what, severity]),
       [["rules made by hand, servers, ports", "unknown"]],
@@ -275,23 +301,23 @@ describe("one finding per cause", () => {
 });
 
 test("a state with any resources missing causes no exception, and every incomplete server has a finding", () => {
-  const resources = state();
+  const resources = createStateResources();
   const parts = resources.flatMap((each, index) =>
     [INSTANCE_TYPE, REMOTE_COMMAND_TYPE, PORT_TYPE].includes(each.type) ? [index] : [],
   );
   const names = Object.keys(resources[0]!.outputs!.servers as object);
   fc.assert(
     fc.property(fc.subarray(parts), fc.subarray(names), fc.boolean(), (gone, unnamed, silent) => {
-      const left = state().filter((_, index) => !gone.includes(index));
+      const left = createStateResources().filter((_, index) => !gone.includes(index));
       const root = left[0]!.outputs! as { servers?: Record<string, unknown>; ssh: Record<string, unknown> };
       for (const name of unnamed) {
         Reflect.deleteProperty(root.servers!, name);
         Reflect.deleteProperty(root.ssh, name);
       }
       if (silent) delete left[0]!.outputs;
-      const all = deployed(left);
-      const findings = found(all);
-      const verdict = { deployed: all, seen: healthy(all), findings };
+      const all = createDeployedCluster(left);
+      const findings = collectFindings(all);
+      const verdict = { deployed: all, observations: createHealthyObservations(all), findings };
       formatVerifyTable("dev", verdict, 1);
       formatVerifyJson("dev", verdict);
       const where = new Set(findings.map((each) => each.where));

@@ -6,35 +6,35 @@ import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import { PORT_TYPE, type DecryptedStateResource } from "../../../../clients/pulumi/resources";
 import { planRepairs, describeRepairRefusal } from "../../../../operations/verify/repair";
 import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
-import { deployed, healthy, NOW, state } from "./fixtures/cluster";
+import { createDeployedCluster, createHealthyObservations, NOW, createStateResources } from "./fixtures/cluster";
 
 const APP = "dev-app-dc1-1";
-const ALL = deployed();
+const CLUSTER = createDeployedCluster();
 
 /** Returns the findings after the ports in `ids` were deleted and those in `instead` were created manually. */
-function without(
+function findingsWithoutPorts(
   ids: readonly string[],
   instead: readonly Partial<NeutronPort>[] = [],
-  all: DeployedCluster = ALL,
+  all: DeployedCluster = CLUSTER,
 ): Finding[] {
-  return evaluateObservations(all, seenWithout(ids, instead, all), NOW);
+  return evaluateObservations(all, observationsWithoutPorts(ids, instead, all), NOW);
 }
 
-function seenWithout(
+function observationsWithoutPorts(
   ids: readonly string[],
   instead: readonly Partial<NeutronPort>[] = [],
-  all: DeployedCluster = ALL,
+  all: DeployedCluster = CLUSTER,
 ): ClusterObservations {
-  const seen = healthy(all);
+  const seen = createHealthyObservations(all);
   const made = instead.map(
     (each) => ({ name: "", device_id: "", network_id: "", fixed_ips: [], ...each }) as NeutronPort,
   );
   seen.ports = [...(seen.ports as NeutronPort[]).filter(({ id }) => !ids.includes(id)), ...made];
   const cut = all.machines.filter(({ ports }) => ports.some(({ id }) => ids.includes(id)));
   const away = cut.filter(({ role }) => role !== "load-balancer").map(({ name }) => name);
-  seen.looks = seen.looks.filter(({ machine }) => !away.includes(machine.name));
-  seen.unreached = away.map((name) => ({ name, reason: "timed out" }));
-  for (const { facts } of seen.looks) {
+  seen.inspections = seen.inspections.filter(({ machine }) => !away.includes(machine.name));
+  seen.unreachable = away.map((name) => ({ name, reason: "timed out" }));
+  for (const { facts } of seen.inspections) {
     for (const backend of facts.backends) if (away.some((name) => backend.server === name)) backend.status = "DOWN";
     if (away.some((name) => name.includes("-db-")) && facts.database.size > 0)
       facts.database.set("wsrep_cluster_size", "2");
@@ -46,7 +46,7 @@ function seenWithout(
   return seen;
 }
 
-const brief = (findings: readonly Finding[]): unknown[] =>
+const summarizeFindings = (findings: readonly Finding[]): unknown[] =>
   findings.map(({ where, what, found, repair }) => [where, what, found, repair]);
 
 describe("a missing port", () => {
@@ -57,15 +57,15 @@ describe("a missing port", () => {
     ["lb-dc2", "external"],
   ] as const) {
     test(`the ${port} port of ${id} causes one finding, and the server keeps its disk`, () => {
-      const seen = seenWithout([`port-${id}-${port}`]);
+      const seen = observationsWithoutPorts([`port-${id}-${port}`]);
       // A load balancer is still reachable, but most of its checks would fail.
-      for (const { machine, facts } of seen.looks) if (machine.id === id) facts.addresses.clear();
-      const findings = evaluateObservations(ALL, seen, NOW);
-      assert.deepEqual(brief(findings), [
+      for (const { machine, facts } of seen.inspections) if (machine.id === id) facts.addresses.clear();
+      const findings = evaluateObservations(CLUSTER, seen, NOW);
+      assert.deepEqual(summarizeFindings(findings), [
         [`dev-${id}`, `port dev-${id}-${port}`, "missing", { kind: "attach", needsNewPort: true }],
       ]);
       assert.match(
-        findings[0]!.mend,
+        findings[0]!.hint,
         /--repair: stops dev-\S+, attaches the port and starts the server again; its disk is kept/,
       );
     });
@@ -76,39 +76,41 @@ describe("a missing port", () => {
     ["the port and the server's reference to it", () => []],
   ] as const) {
     test(`is not reported as a stack file change after a refresh removed ${what}`, () => {
-      const urn = state().find((each) => each.id === "port-lb-dc1-external")!.urn;
-      const all = deployed(
-        state()
+      const urn = createStateResources().find((each) => each.id === "port-lb-dc1-external")!.urn;
+      const all = createDeployedCluster(
+        createStateResources()
           .filter((each) => each.urn !== urn)
           .map((each) => {
             if (each.id !== "server-lb-dc1") return each;
             return { ...each, inputs: { ...each.inputs, networks: forget(each.inputs!.networks as object[]) } };
           }),
       );
-      const seen = seenWithout(["port-lb-dc1-external", ""], [], all);
+      const seen = observationsWithoutPorts(["port-lb-dc1-external", ""], [], all);
       seen.drift = [];
-      seen.ahead = [{ op: "create", urn }];
+      seen.pendingSteps = [{ op: "create", urn }];
       const forgotten = ["dev-lb-dc1", "port dev-lb-dc1-external", "missing", { kind: "attach", needsNewPort: true }];
-      assert.deepEqual(brief(evaluateObservations(all, seen, NOW)), [forgotten]);
-      seen.ahead = [{ op: "create", urn: urn.replace("lb-dc1", "lb-dc9") }];
+      assert.deepEqual(summarizeFindings(evaluateObservations(all, seen, NOW)), [forgotten]);
+      seen.pendingSteps = [{ op: "create", urn: urn.replace("lb-dc1", "lb-dc9") }];
       assert.equal(evaluateObservations(all, seen, NOW).at(-1)!.check, "stack");
     });
   }
 
   test("is reattached only to a server that has something to preserve", () => {
-    const unfinished = deployed(state().filter(({ urn }) => !urn.endsWith("::app-dc1-1-config")));
-    const findings = without(["port-app-dc1-1-internal"], [], unfinished);
+    const unfinished = createDeployedCluster(
+      createStateResources().filter(({ urn }) => !urn.endsWith("::app-dc1-1-config")),
+    );
+    const findings = findingsWithoutPorts(["port-app-dc1-1-internal"], [], unfinished);
     const [finding] = findings.filter(({ what }) => what.startsWith("port "));
-    assert.deepEqual([finding!.mend, finding!.repair], ["pulumi up --refresh", { kind: "refresh" }]);
+    assert.deepEqual([finding!.hint, finding!.repair], ["pulumi up --refresh", { kind: "refresh" }]);
   });
 
   test("is not reattached to a database while the authoritative data is unclear", () => {
-    const findings = without(["port-db-dc1-internal", "port-db-dc2-internal", "port-db-dc3-internal"]);
+    const findings = findingsWithoutPorts(["port-db-dc1-internal", "port-db-dc2-internal", "port-db-dc3-internal"]);
     const ports = findings.filter(({ what }) => what.startsWith("port "));
     assert.equal(ports.length, 3);
-    for (const { repair, mend } of ports) {
+    for (const { repair, hint } of ports) {
       assert.equal(repair, undefined);
-      assert.match(mend, /no database is reachable\. .*`ha-cluster recover database`/);
+      assert.match(hint, /no database is reachable\. .*`ha-cluster recover database`/);
     }
   });
 });
@@ -127,11 +129,11 @@ describe("a substitute port created by hand", () => {
     ],
   ] as [string, Partial<NeutronPort>, RegExp][]) {
     test(`${kind} is reported, and never causes a replacement`, () => {
-      const findings = without(["port-app-dc1-1-internal"], [{ id: "new", ...instead }]);
+      const findings = findingsWithoutPorts(["port-app-dc1-1-internal"], [{ id: "new", ...instead }]);
       const [finding] = findings.filter(({ what }) => what === `port ${APP}-internal`);
       assert.match(finding!.found, /^replaced by another port \(new\)$/);
-      assert.match(finding!.mend, way);
-      assert.deepEqual(planRepairs([finding!], ALL), { rules: [], marked: [], attach: [] });
+      assert.match(finding!.hint, way);
+      assert.deepEqual(planRepairs([finding!], CLUSTER), { rules: [], inMaintenance: [], attach: [] });
     });
   }
 
@@ -141,7 +143,7 @@ describe("a substitute port created by hand", () => {
   ] as [string, Partial<NeutronPort>][]) {
     test(`${what}, in another network, is ignored`, () => {
       assert.deepEqual(
-        without(["port-app-dc1-1-internal"], [{ id: "new", network_id: "another", ...other }]).map(
+        findingsWithoutPorts(["port-app-dc1-1-internal"], [{ id: "new", network_id: "another", ...other }]).map(
           ({ found, repair }) => [found, repair?.kind],
         ),
         [["missing", "attach"]],
@@ -152,30 +154,30 @@ describe("a substitute port created by hand", () => {
 
 test("a detached port is reattached, but a port attached to another device is not", () => {
   const findings = (device: string): Finding[] => {
-    const seen = healthy(ALL);
+    const seen = createHealthyObservations(CLUSTER);
     for (const port of seen.ports as NeutronPort[]) if (port.id === "port-lb-dc3-internal") port.device_id = device;
-    return evaluateObservations(ALL, seen, NOW);
+    return evaluateObservations(CLUSTER, seen, NOW);
   };
-  assert.deepEqual(brief(findings("")), [
+  assert.deepEqual(summarizeFindings(findings("")), [
     ["dev-lb-dc3", "port dev-lb-dc3-internal", "detached", { kind: "attach", needsNewPort: false }],
   ]);
   const [other] = findings("server-x");
   assert.deepEqual(
-    [other!.repair, other!.mend],
+    [other!.repair, other!.hint],
     [undefined, "openstack server add port dev-lb-dc3 port-lb-dc3-internal, once it is free"],
   );
 });
 
 test("a recreated port is identified by the state, not by the port that the server was created with", () => {
-  const recreated = state().map((each): DecryptedStateResource =>
+  const recreated = createStateResources().map((each): DecryptedStateResource =>
     each.id === "port-db-dc2-internal" ? { ...each, id: "new", type: PORT_TYPE } : each,
   );
-  const all = deployed(recreated);
+  const all = createDeployedCluster(recreated);
   assert.deepEqual(
     all.machines.find(({ id }) => id === "db-dc2")!.ports.map(({ id }) => id),
     ["new"],
   );
-  assert.deepEqual(evaluateObservations(all, healthy(all), NOW), []);
+  assert.deepEqual(evaluateObservations(all, createHealthyObservations(all), NOW), []);
 });
 
 test("ports are repaired first, starting with load balancers, and redeployments wait for them", () => {
@@ -183,37 +185,37 @@ test("ports are repaired first, starting with load balancers, and redeployments 
     ({ where, repair: { kind: "attach", needsNewPort } }) as Finding;
   const push = { where: "dev-lb-dc1", repair: { kind: "push", part: "config" } } as Finding;
   assert.deepEqual(
-    planRepairs([attach(APP, true), attach("dev-db-dc2", false), attach("dev-lb-dc2", false), push], ALL),
+    planRepairs([attach(APP, true), attach("dev-db-dc2", false), attach("dev-lb-dc2", false), push], CLUSTER),
     {
       rules: [],
-      marked: [],
+      inMaintenance: [],
       attach: ["dev-lb-dc2", "dev-db-dc2", APP],
       up: ["--refresh"],
     },
   );
-  assert.equal(planRepairs([attach(APP, false), push], ALL).up, undefined);
+  assert.equal(planRepairs([attach(APP, false), push], CLUSTER).up, undefined);
 });
 
 test("with pending changes, only ports are created, because deployments would fail on disconnected servers", () => {
   const attach = (where: string, needsNewPort: boolean): Finding =>
     ({ where, repair: { kind: "attach", needsNewPort } }) as Finding;
   const cut = { check: "stack", what: LAST_RUN_SUBJECT, severity: "warning" } as Finding;
-  const urnOf = (port: string): string => state().find(({ urn }) => urn.endsWith(`::${port}`))!.urn;
+  const urnOf = (port: string): string => createStateResources().find(({ urn }) => urn.endsWith(`::${port}`))!.urn;
   const [urn, urns] = [urnOf("app-dc1-1-internal"), ["external", "internal"].map((port) => urnOf(`lb-dc1-${port}`))];
   const found = [attach(APP, true), attach("dev-db-dc2", false), attach("dev-lb-dc1", true), cut];
   const all = urns.flatMap((each) => ["--target", each]);
-  const first = planRepairs(found, ALL);
+  const first = planRepairs(found, CLUSTER);
   assert.deepEqual(new Set(first.up), new Set(["--refresh", "--target", urn, ...all]));
   assert.deepEqual(first.attach, ["dev-lb-dc1", "dev-db-dc2", APP]);
   // Ports missing from the state are created first, on their own, because a refresh cannot target them.
-  const forgotten = deployed(state().filter((each) => each.urn !== urn));
+  const forgotten = createDeployedCluster(createStateResources().filter((each) => each.urn !== urn));
   assert.deepEqual(planRepairs(found, forgotten), {
-    ...{ rules: [], marked: [], attach: ["dev-db-dc2", APP] },
+    ...{ rules: [], inMaintenance: [], attach: ["dev-db-dc2", APP] },
     up: ["--target", urn],
   });
-  assert.deepEqual(planRepairs([attach(APP, false), cut], ALL), { rules: [], marked: [], attach: [APP] });
+  assert.deepEqual(planRepairs([attach(APP, false), cut], CLUSTER), { rules: [], inMaintenance: [], attach: [APP] });
   const ahead = { ...cut, what: "stack file and program" };
-  assert.deepEqual(planRepairs([...found.slice(0, 3), ahead], ALL), first);
+  assert.deepEqual(planRepairs([...found.slice(0, 3), ahead], CLUSTER), first);
   for (const stack of [cut, ahead]) assert.equal(describeRepairRefusal([attach(APP, true), stack]), undefined);
   assert.match(
     describeRepairRefusal([attach(APP, true), { ...ahead, severity: "unknown" }])!,

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { reattachPorts } from "../../../../operations/verify/reattach";
 
-class Cut extends Error {}
+class InterruptedError extends Error {}
 
 /** Simulates a Nova server. A newly attached port comes last, and ports become interfaces only at the next start. */
-class World {
+class FakeNovaServer {
   status: string;
   interfaces: string[] = [];
   readonly calls: string[] = [];
   /** The number of calls that succeed before the caller is interrupted. */
-  life = Infinity;
+  callsBeforeInterrupt = Infinity;
   refuses?: string;
 
   constructor(
@@ -23,19 +23,19 @@ class World {
   readonly nova = {
     status: () => Promise.resolve(this.status),
     portsOf: () => Promise.resolve([...this.ports]),
-    stop: () => this.does("stop", () => (this.status = "SHUTOFF")),
+    stop: () => this.recordCall("stop", () => (this.status = "SHUTOFF")),
     start: () =>
-      this.does("start", () => {
+      this.recordCall("start", () => {
         this.status = "ACTIVE";
         this.interfaces = [...this.ports];
       }),
-    attach: (_: string, port: string) => this.does(`attach ${port}`, () => this.ports.push(port)),
+    attach: (_: string, port: string) => this.recordCall(`attach ${port}`, () => this.ports.push(port)),
     detach: (_: string, port: string) =>
-      this.does(`detach ${port}`, () => (this.ports = this.ports.filter((each) => each !== port))),
+      this.recordCall(`detach ${port}`, () => (this.ports = this.ports.filter((each) => each !== port))),
   };
 
-  private does(what: string, act: () => unknown): Promise<void> {
-    if (this.life-- <= 0) return Promise.reject(new Cut());
+  private recordCall(what: string, act: () => unknown): Promise<void> {
+    if (this.callsBeforeInterrupt-- <= 0) return Promise.reject(new InterruptedError());
     if (what === this.refuses) return Promise.reject(new Error("503: no more slots"));
     this.calls.push(what);
     act();
@@ -43,9 +43,9 @@ class World {
   }
 }
 
-const WANTED = ["external", "internal"];
+const EXPECTED_PORTS = ["external", "internal"];
 
-const give = (world: World, ports = WANTED): Promise<void> =>
+const runReattach = (world: FakeNovaServer, ports = EXPECTED_PORTS): Promise<void> =>
   reattachPorts({ name: "dev-lb-dc1", server: "server", ports }, world.nova, 1);
 
 describe("reattaching ports", () => {
@@ -59,36 +59,40 @@ describe("reattaching ports", () => {
     ["attaches all ports", [], ["stop", "attach external", "attach internal", "start"]],
   ] as const) {
     test(`${what}, while the server is off, so that the interface names are kept`, async () => {
-      const world = new World([...had]);
-      await give(world);
-      assert.deepEqual([world.calls, world.interfaces, world.status], [[...calls], WANTED, "ACTIVE"]);
+      const world = new FakeNovaServer([...had]);
+      await runReattach(world);
+      assert.deepEqual([world.calls, world.interfaces, world.status], [[...calls], EXPECTED_PORTS, "ACTIVE"]);
     });
 
     test(`${what}, also after an interruption at any point`, async () => {
-      for (let life = 0; life <= calls.length; life++) {
-        const world = new World([...had]);
-        world.life = life;
-        await give(world).catch((error: unknown) => assert.ok(error instanceof Cut));
-        world.life = Infinity;
-        await give(world);
-        assert.deepEqual([world.interfaces, world.status], [WANTED, "ACTIVE"], `interrupted after ${life} calls`);
+      for (let callsBeforeInterrupt = 0; callsBeforeInterrupt <= calls.length; callsBeforeInterrupt++) {
+        const world = new FakeNovaServer([...had]);
+        world.callsBeforeInterrupt = callsBeforeInterrupt;
+        await runReattach(world).catch((error: unknown) => assert.ok(error instanceof InterruptedError));
+        world.callsBeforeInterrupt = Infinity;
+        await runReattach(world);
+        assert.deepEqual(
+          [world.interfaces, world.status],
+          [EXPECTED_PORTS, "ACTIVE"],
+          `interrupted after ${callsBeforeInterrupt} calls`,
+        );
       }
     });
   }
 
   test("starts the server with its remaining ports if the cloud refuses one", async () => {
-    const world = new World(["external"]);
+    const world = new FakeNovaServer(["external"]);
     world.refuses = "attach internal";
-    await assert.rejects(give(world), /503: no more slots/);
+    await assert.rejects(runReattach(world), /503: no more slots/);
     assert.deepEqual([world.calls, world.status], [["stop", "start"], "ACTIVE"]);
   });
 
   test("does not stop a server that is already off, and refuses one that Nova is working on", async () => {
-    const off = new World([], "SHUTOFF");
-    await give(off, ["internal"]);
+    const off = new FakeNovaServer([], "SHUTOFF");
+    await runReattach(off, ["internal"]);
     assert.deepEqual(off.calls, ["attach internal", "start"]);
-    const busy = new World([], "ERROR");
-    await assert.rejects(give(busy), /Cannot attach ports to dev-lb-dc1: its status is ERROR, but must be/);
+    const busy = new FakeNovaServer([], "ERROR");
+    await assert.rejects(runReattach(busy), /Cannot attach ports to dev-lb-dc1: its status is ERROR, but must be/);
     assert.deepEqual(busy.calls, []);
   });
 });

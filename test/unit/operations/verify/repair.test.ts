@@ -15,15 +15,15 @@ import type { PreviewStep } from "../../../../clients/pulumi/previewSteps";
 import { planRepairs, buildRepairEnvironment } from "../../../../operations/verify/repair";
 import { repairInRounds, type TimedVerification } from "../../../../operations/verify/repairRounds";
 import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
-import { deployed, healthy, NOW } from "./fixtures/cluster";
+import { createDeployedCluster, createHealthyObservations, NOW } from "./fixtures/cluster";
 
-const ASKED = { replaceServers: true };
-const NOT_ASKED = { replaceServers: false };
-const ALL = deployed();
+const REPLACE_ALLOWED = { replaceServers: true };
+const REPLACE_FORBIDDEN = { replaceServers: false };
+const CLUSTER = createDeployedCluster();
 
 /** The steps that `pulumi preview --refresh --json` reports for a server whose port was deleted. */
-function replaced(id: string): PreviewStep[] {
-  const { server, ports, commands } = ALL.machines.find((machine) => machine.id === id)!;
+function replaceSteps(id: string): PreviewStep[] {
+  const { server, ports, commands } = CLUSTER.machines.find((machine) => machine.id === id)!;
   return [
     { op: "create", urn: ports[0]!.urn! },
     { op: "replace", urn: server!.urn },
@@ -31,20 +31,22 @@ function replaced(id: string): PreviewStep[] {
   ];
 }
 
-function pushed(id: string): PreviewStep[] {
-  return [{ op: "replace", urn: ALL.machines.find((machine) => machine.id === id)!.commands.config! }];
+function pushSteps(id: string): PreviewStep[] {
+  return [{ op: "replace", urn: CLUSTER.machines.find((machine) => machine.id === id)!.commands.config! }];
 }
 
-const made = (id: string): PreviewStep[] => replaced(id).map(({ urn }) => ({ op: "create", urn }));
+const createSteps = (id: string): PreviewStep[] => replaceSteps(id).map(({ urn }) => ({ op: "create", urn }));
 
-function copies(change: (seen: ClusterObservations) => void = () => undefined): ReturnType<typeof listDatabaseCopies> {
-  const seen = healthy(ALL);
+function observeDatabaseCopies(
+  change: (seen: ClusterObservations) => void = () => undefined,
+): ReturnType<typeof listDatabaseCopies> {
+  const seen = createHealthyObservations(CLUSTER);
   change(seen);
-  return listDatabaseCopies(ALL, seen.looks);
+  return listDatabaseCopies(CLUSTER, seen.inspections);
 }
 
-function galera(seen: ClusterObservations, names: readonly string[], values: Record<string, string>): void {
-  for (const { machine, facts } of seen.looks) {
+function setGaleraStatus(seen: ClusterObservations, names: readonly string[], values: Record<string, string>): void {
+  for (const { machine, facts } of seen.inspections) {
     if (!names.includes(machine.name)) continue;
     for (const [key, value] of Object.entries(values)) facts.database.set(key, value);
   }
@@ -55,11 +57,14 @@ const UNSYNCED = { wsrep_local_state_comment: "Initialized", wsrep_cluster_statu
 
 describe("before --repair acts", () => {
   test("it describes the effect on each server once", () => {
-    const felt = listServerEffects([...replaced("app-dc1-1"), ...pushed("db-dc2"), ...made("lb-dc3")], ALL);
+    const felt = listServerEffects(
+      [...replaceSteps("app-dc1-1"), ...pushSteps("db-dc2"), ...createSteps("lb-dc3")],
+      CLUSTER,
+    );
     assert.deepEqual(felt, [
-      { name: "dev-app-dc1-1", role: "app-server", does: "replace" },
-      { name: "dev-db-dc2", role: "database", does: "push" },
-      { name: "dev-lb-dc3", role: "load-balancer", does: "make" },
+      { name: "dev-app-dc1-1", role: "app-server", action: "replace" },
+      { name: "dev-db-dc2", role: "database", action: "push" },
+      { name: "dev-lb-dc3", role: "load-balancer", action: "make" },
     ]);
     const stopped = { check: "databases", where: "dev-db-dc2", found: `MariaDB ${NOT_RESPONDING}` } as Finding;
     assert.deepEqual(describeServerEffects(felt, [stopped]), [
@@ -73,7 +78,7 @@ describe("before --repair acts", () => {
   });
 
   test("deletion and creation in one run count as a replacement, whatever the steps", () => {
-    const { urn } = ALL.machines.find(({ id }) => id === "lb-dc1")!.server!;
+    const { urn } = CLUSTER.machines.find(({ id }) => id === "lb-dc1")!.server!;
     for (const ops of [
       ["delete", "create"],
       ["create", "delete"],
@@ -81,87 +86,110 @@ describe("before --repair acts", () => {
     ]) {
       const [felt] = listServerEffects(
         ops.map((op) => ({ op, urn })),
-        ALL,
+        CLUSTER,
       );
-      assert.equal(felt!.does, "replace", ops.join());
+      assert.equal(felt!.action, "replace", ops.join());
     }
-    assert.deepEqual(listServerEffects([{ op: "update", urn }], ALL), []);
+    assert.deepEqual(listServerEffects([{ op: "update", urn }], CLUSTER), []);
   });
 
   test("it does not revert a flavor that was changed outside Pulumi", () => {
-    const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
-    const felt = listServerEffects([{ op: "update", urn, diffReasons: ["flavorName"] }], ALL);
+    const { urn } = CLUSTER.machines.find(({ id }) => id === "db-dc1")!.server!;
+    const felt = listServerEffects([{ op: "update", urn, diffReasons: ["flavorName"] }], CLUSTER);
     assert.deepEqual(describeServerEffects(felt, []), ["dev-db-dc1 will be stopped and resized to another flavor"]);
-    assert.match(checkRepairSafety(felt, copies(), undefined, ASKED)!, /dev-db-dc1 would be stopped and resized/);
+    assert.match(
+      checkRepairSafety(felt, observeDatabaseCopies(), undefined, REPLACE_ALLOWED)!,
+      /dev-db-dc1 would be stopped and resized/,
+    );
   });
 
   test("it deletes a server only with --replace-servers, and never a database server", () => {
-    const app = listServerEffects(replaced("app-dc1-1"), ALL);
+    const app = listServerEffects(replaceSteps("app-dc1-1"), CLUSTER);
     assert.match(
-      checkRepairSafety(app, copies(), undefined, NOT_ASKED)!,
+      checkRepairSafety(app, observeDatabaseCopies(), undefined, REPLACE_FORBIDDEN)!,
       /dev-app-dc1-1 would be deleted\. .*--replace-servers/,
     );
-    assert.equal(checkRepairSafety(app, copies(), undefined, ASKED), undefined);
-    const database = listServerEffects([...replaced("app-dc1-1"), ...replaced("db-dc2")], ALL);
-    for (const flag of [ASKED, NOT_ASKED]) {
-      const why = checkRepairSafety(database, copies(), undefined, flag)!;
+    assert.equal(checkRepairSafety(app, observeDatabaseCopies(), undefined, REPLACE_ALLOWED), undefined);
+    const database = listServerEffects([...replaceSteps("app-dc1-1"), ...replaceSteps("db-dc2")], CLUSTER);
+    for (const flag of [REPLACE_ALLOWED, REPLACE_FORBIDDEN]) {
+      const why = checkRepairSafety(database, observeDatabaseCopies(), undefined, flag)!;
       assert.match(why, /nothing was changed: dev-db-dc2 would be deleted, with its data/);
       assert.ok(why.endsWith(LOST_DATABASE_HINT));
     }
-    const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
+    const { urn } = CLUSTER.machines.find(({ id }) => id === "db-dc1")!.server!;
     assert.match(
-      checkRepairSafety(listServerEffects([{ op: "delete", urn }], ALL), copies(), undefined, ASKED)!,
+      checkRepairSafety(
+        listServerEffects([{ op: "delete", urn }], CLUSTER),
+        observeDatabaseCopies(),
+        undefined,
+        REPLACE_ALLOWED,
+      )!,
       /with its data/,
     );
   });
 
   test("a missing database is recreated only if another one is synced", () => {
-    const anew = listServerEffects(made("db-dc3"), ALL);
+    const recreation = listServerEffects(createSteps("db-dc3"), CLUSTER);
     const lost = (seen: ClusterObservations): unknown =>
-      (seen.looks = seen.looks.filter(({ machine }) => machine.name !== "dev-db-dc3"));
-    assert.equal(checkRepairSafety(anew, copies(lost), describeDataRisk(copies(lost)), NOT_ASKED), undefined);
-    const last = copies((seen) => {
-      galera(seen, DATABASES.slice(0, 2), UNSYNCED);
-      galera(seen, DATABASES.slice(2), { wsrep_cluster_size: "1" });
+      (seen.inspections = seen.inspections.filter(({ machine }) => machine.name !== "dev-db-dc3"));
+    assert.equal(
+      checkRepairSafety(
+        recreation,
+        observeDatabaseCopies(lost),
+        describeDataRisk(observeDatabaseCopies(lost)),
+        REPLACE_FORBIDDEN,
+      ),
+      undefined,
+    );
+    const last = observeDatabaseCopies((seen) => {
+      setGaleraStatus(seen, DATABASES.slice(0, 2), UNSYNCED);
+      setGaleraStatus(seen, DATABASES.slice(2), { wsrep_cluster_size: "1" });
     });
     assert.equal(describeDataRisk(last), undefined);
     assert.match(
-      checkRepairSafety(anew, last, undefined, ASKED)!,
+      checkRepairSafety(recreation, last, undefined, REPLACE_ALLOWED)!,
       /dev-db-dc3 would be recreated while no other database/,
     );
   });
 
   test("while the authoritative data is unclear, it redeploys other servers but no database", () => {
-    const none = copies((seen) => galera(seen, DATABASES, UNSYNCED));
+    const none = observeDatabaseCopies((seen) => setGaleraStatus(seen, DATABASES, UNSYNCED));
     const why = describeDataRisk(none);
     assert.equal(why, "no database is synced");
     assert.match(
-      checkRepairSafety(listServerEffects(pushed("db-dc2"), ALL), none, why, ASKED)!,
+      checkRepairSafety(listServerEffects(pushSteps("db-dc2"), CLUSTER), none, why, REPLACE_ALLOWED)!,
       /dev-db-dc2 would be redeployed/,
     );
-    assert.equal(checkRepairSafety(listServerEffects(pushed("lb-dc1"), ALL), none, why, NOT_ASKED), undefined);
+    assert.equal(
+      checkRepairSafety(listServerEffects(pushSteps("lb-dc1"), CLUSTER), none, why, REPLACE_FORBIDDEN),
+      undefined,
+    );
   });
 });
 
 describe("unclear authoritative data", () => {
   const CASES: [string, (seen: ClusterObservations) => void, RegExp | undefined][] = [
     ["no data risk if all nodes are synced", () => undefined, undefined],
-    ["no data risk if one node is stopped", (seen) => galera(seen, ["dev-db-dc1"], UNSYNCED), undefined],
-    ["reports a data risk if no node is synced", (seen) => galera(seen, DATABASES, UNSYNCED), /no database is synced/],
+    ["no data risk if one node is stopped", (seen) => setGaleraStatus(seen, ["dev-db-dc1"], UNSYNCED), undefined],
+    [
+      "reports a data risk if no node is synced",
+      (seen) => setGaleraStatus(seen, DATABASES, UNSYNCED),
+      /no database is synced/,
+    ],
     [
       "reports a data risk if no node is reachable",
-      (seen) => (seen.looks = seen.looks.filter(({ machine }) => machine.role !== "database")),
+      (seen) => (seen.inspections = seen.inspections.filter(({ machine }) => machine.role !== "database")),
       /no database is reachable/,
     ],
     [
       "reports a data risk if the nodes form two clusters",
-      (seen) => galera(seen, ["dev-db-dc3"], { wsrep_cluster_state_uuid: "b-1", wsrep_cluster_size: "1" }),
+      (seen) => setGaleraStatus(seen, ["dev-db-dc3"], { wsrep_cluster_state_uuid: "b-1", wsrep_cluster_size: "1" }),
       /2 clusters: dev-db-dc1, dev-db-dc2 in 6b7a.*; dev-db-dc3 in b-1/,
     ],
     [
       "no data risk from a node that never joined a cluster",
       (seen) =>
-        galera(seen, ["dev-db-dc3"], {
+        setGaleraStatus(seen, ["dev-db-dc3"], {
           ...UNSYNCED,
           wsrep_cluster_state_uuid: "00000000-0000-0000-0000-000000000000",
         }),
@@ -170,55 +198,55 @@ describe("unclear authoritative data", () => {
     [
       "reports a split brain if two partitions both accept writes",
       (seen) => {
-        galera(seen, DATABASES, { wsrep_cluster_size: "2" });
-        galera(seen, ["dev-db-dc3"], { wsrep_cluster_size: "1" });
+        setGaleraStatus(seen, DATABASES, { wsrep_cluster_size: "2" });
+        setGaleraStatus(seen, ["dev-db-dc3"], { wsrep_cluster_size: "1" });
       },
       /split brain/,
     ],
     [
       "no data risk while some nodes do not count a joining node yet",
-      (seen) => galera(seen, ["dev-db-dc1"], { wsrep_cluster_size: "2" }),
+      (seen) => setGaleraStatus(seen, ["dev-db-dc1"], { wsrep_cluster_size: "2" }),
       undefined,
     ],
   ];
   for (const [kind, change, says] of CASES) {
     test(kind, () => {
-      const why = describeDataRisk(copies(change));
+      const why = describeDataRisk(observeDatabaseCopies(change));
       if (says === undefined) assert.equal(why, undefined);
       else assert.match(why!, says);
     });
   }
 
   test("disables redeployment for all database findings, and each refers to the docs", () => {
-    const seen = healthy(ALL);
-    galera(seen, DATABASES, UNSYNCED);
-    const { facts } = seen.looks.find(({ machine }) => machine.name === "dev-lb-dc2")!;
+    const seen = createHealthyObservations(CLUSTER);
+    setGaleraStatus(seen, DATABASES, UNSYNCED);
+    const { facts } = seen.inspections.find(({ machine }) => machine.name === "dev-lb-dc2")!;
     facts.scripts.push("mine.sh");
-    const findings = evaluateObservations(ALL, seen, NOW);
+    const findings = evaluateObservations(CLUSTER, seen, NOW);
     const own = findings.filter(({ where }) => DATABASES.includes(where));
     assert.equal(own.length, 6);
-    assert.ok(own.every(({ repair, mend }) => repair === undefined && mend.includes(DATABASE_OUTAGE_HINT)));
-    const { commands, copy } = ALL.machines.find(({ name }) => name === "dev-lb-dc2")!;
-    assert.deepEqual(planRepairs(findings, ALL).up, ["--replace", commands.scripts, "--replace", copy]);
+    assert.ok(own.every(({ repair, hint }) => repair === undefined && hint.includes(DATABASE_OUTAGE_HINT)));
+    const { commands, copy } = CLUSTER.machines.find(({ name }) => name === "dev-lb-dc2")!;
+    assert.deepEqual(planRepairs(findings, CLUSTER).up, ["--replace", commands.scripts, "--replace", copy]);
   });
 
   test("a stopped database is redeployed, and the two synced ones are left alone", () => {
-    const seen = healthy(ALL);
-    galera(seen, DATABASES, { wsrep_cluster_size: "2" });
-    seen.looks.find(({ machine }) => machine.name === "dev-db-dc3")!.facts.database.clear();
-    const { commands } = ALL.machines.find(({ name }) => name === "dev-db-dc3")!;
-    assert.deepEqual(planRepairs(evaluateObservations(ALL, seen, NOW), ALL).up, ["--replace", commands.config]);
+    const seen = createHealthyObservations(CLUSTER);
+    setGaleraStatus(seen, DATABASES, { wsrep_cluster_size: "2" });
+    seen.inspections.find(({ machine }) => machine.name === "dev-db-dc3")!.facts.database.clear();
+    const { commands } = CLUSTER.machines.find(({ name }) => name === "dev-db-dc3")!;
+    assert.deepEqual(planRepairs(evaluateObservations(CLUSTER, seen, NOW), CLUSTER).up, ["--replace", commands.config]);
   });
 });
 
 test("the program is told which servers are down, but not which only run with outdated files", () => {
-  const seen = healthy(ALL);
-  const factsOf = (name: string) => seen.looks.find(({ machine }) => machine.name === name)!.facts;
-  const told = () => buildRepairEnvironment(evaluateObservations(ALL, seen, NOW), { attach: [] });
+  const seen = createHealthyObservations(CLUSTER);
+  const factsOf = (name: string) => seen.inspections.find(({ machine }) => machine.name === name)!.facts;
+  const told = () => buildRepairEnvironment(evaluateObservations(CLUSTER, seen, NOW), { attach: [] });
   factsOf("dev-db-dc3").units.get("mariadb.service")!.needsDaemonReload = true;
-  assert.equal(evaluateObservations(ALL, seen, NOW).length, 1);
+  assert.equal(evaluateObservations(CLUSTER, seen, NOW).length, 1);
   assert.deepEqual(told(), {});
-  galera(seen, DATABASES, { wsrep_cluster_size: "2" });
+  setGaleraStatus(seen, DATABASES, { wsrep_cluster_size: "2" });
   factsOf("dev-db-dc1").database.clear();
   factsOf("dev-app-dc2-1").units.get("app.service")!.active = "failed";
   assert.deepEqual(told()["HA_CLUSTER_UNWELL"]!.split(",").sort(), ["dev-app-dc2-1", "dev-db-dc1"]);
@@ -231,27 +259,31 @@ test("the program is told which servers are down, but not which only run with ou
 
 test("all parts are deployed to an empty disk", () => {
   const finding = { where: "dev-db-dc1", repair: { kind: "push-all" } } as Finding;
-  const { commands, copy } = ALL.machines.find(({ name }) => name === "dev-db-dc1")!;
+  const { commands, copy } = CLUSTER.machines.find(({ name }) => name === "dev-db-dc1")!;
   const urns = [commands.config, commands.scripts, commands.secrets, copy];
   assert.deepEqual(
-    planRepairs([finding], ALL).up,
+    planRepairs([finding], CLUSTER).up,
     urns.flatMap((urn) => ["--replace", urn]),
   );
 });
 
 describe("repair rounds", () => {
   const DRIFT = { check: "files", where: "dev-lb-dc1", severity: "drift", repair: { kind: "refresh" } } as Finding;
-  const timed = (findings: Finding[], all: DeployedCluster = ALL, seen = healthy(ALL)): TimedVerification => ({
-    verdict: { deployed: all, seen, findings },
+  const timed = (
+    findings: Finding[],
+    all: DeployedCluster = CLUSTER,
+    observations = createHealthyObservations(CLUSTER),
+  ): TimedVerification => ({
+    verdict: { deployed: all, observations, findings },
     seconds: 0,
   });
 
   test("a failed repair is a failure even if the cluster looks healthy afterwards", async () => {
     const said: string[] = [];
     const { last, failed } = await repairInRounds(timed([DRIFT]), {
-      look: () => Promise.resolve(timed([])),
+      verify: () => Promise.resolve(timed([])),
       repair: () => Promise.reject(new Error("pulumi up ended with 255")),
-      say: (text) => said.push(text),
+      log: (text) => said.push(text),
     });
     assert.deepEqual([last.verdict.findings, failed, said], [[], true, ["pulumi up ended with 255"]]);
   });
@@ -259,21 +291,21 @@ describe("repair rounds", () => {
   test("a refused repair is a failure", async () => {
     const ahead = { check: "stack", severity: "warning", found: "" } as Finding;
     const { failed } = await repairInRounds(timed([DRIFT, ahead]), {
-      look: () => Promise.reject(new Error("unexpected verification")),
+      verify: () => Promise.reject(new Error("unexpected verification")),
       repair: () => Promise.reject(new Error("unexpected repair")),
-      say: () => undefined,
+      log: () => undefined,
     });
     assert.ok(failed);
   });
 
   test("work left for the operator is reported and counts as a failure", async () => {
-    const seen = healthy(ALL);
-    galera(seen, DATABASES, UNSYNCED);
+    const seen = createHealthyObservations(CLUSTER);
+    setGaleraStatus(seen, DATABASES, UNSYNCED);
     const said: string[] = [];
-    const { failed } = await repairInRounds(timed([], ALL, seen), {
-      look: () => Promise.reject(new Error("unexpected verification")),
+    const { failed } = await repairInRounds(timed([], CLUSTER, seen), {
+      verify: () => Promise.reject(new Error("unexpected verification")),
       repair: () => Promise.reject(new Error("unexpected repair")),
-      say: (text) => said.push(text),
+      log: (text) => said.push(text),
     });
     assert.ok(failed);
     assert.match(
@@ -288,12 +320,12 @@ describe("repair rounds", () => {
     const { last, failed } = await repairInRounds(
       timed([DRIFT]),
       {
-        look: () => Promise.resolve(timed(left.shift()!)),
+        verify: () => Promise.resolve(timed(left.shift()!)),
         repair: () => {
           repairs++;
           return Promise.resolve();
         },
-        say: () => undefined,
+        log: () => undefined,
       },
       0,
     );

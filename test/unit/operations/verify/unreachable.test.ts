@@ -11,15 +11,15 @@ import { Neutron } from "../../../../clients/openstack/neutron";
 import { Nova } from "../../../../clients/openstack/nova";
 import { openDeployedFleet } from "../../../../clients/pulumi/deployed";
 import { temporaryFolder } from "../../../support/folder";
-import { ANSWER } from "./fixtures/answer";
-import { deployed } from "./fixtures/cluster";
+import { INSPECT_OUTPUT } from "./fixtures/inspectOutput";
+import { createDeployedCluster } from "./fixtures/cluster";
 
 /** Uses a fake `ssh` that records its arguments and cannot connect through 203.0.113.11. */
 describe("an unreachable jump host", () => {
   const folder = temporaryFolder();
   const calls = join(folder.path, "calls");
   const { PATH } = process.env;
-  const all = deployed();
+  const all = createDeployedCluster();
   let fleet: Fleet;
 
   function client(reached: string): void {
@@ -36,7 +36,7 @@ exit 255
   }
 
   before(() => {
-    writeFileSync(join(folder.path, "answer"), ANSWER);
+    writeFileSync(join(folder.path, "answer"), INSPECT_OUTPUT);
     process.env.PATH = `${folder.path}:${PATH}`;
     fleet = openDeployedFleet(all);
   });
@@ -50,25 +50,29 @@ exit 255
 
   test("is bypassed through another load balancer", async () => {
     client("*debian@203.0.113.1[23]*");
-    const { looks, unreached } = await inspectServers(fleet, machines);
-    assert.deepEqual(looks.map(({ machine }) => machine.name).sort(), ["dev-app-dc1-1", "dev-lb-dc2", "dev-lb-dc3"]);
-    assert.deepEqual(unreached, [{ name: "dev-lb-dc1", reason: "Connection timed out" }]);
+    const { inspections, unreachable } = await inspectServers(fleet, machines);
+    assert.deepEqual(inspections.map(({ machine }) => machine.name).sort(), [
+      "dev-app-dc1-1",
+      "dev-lb-dc2",
+      "dev-lb-dc3",
+    ]);
+    assert.deepEqual(unreachable, [{ name: "dev-lb-dc1", reason: "Connection timed out" }]);
     assert.match(readFileSync(calls, "utf8"), /-J debian@203\.0\.113\.12 debian@198\.51\.100\.31/);
   });
 
   test("is distinguished from an unreachable server behind it", async () => {
     client("*config\\ debian@203.0.113.1[23]*");
-    const { unreached } = await inspectServers(fleet, machines);
-    const { reason, jump } = unreached.find(({ name }) => name === "dev-app-dc1-1")!;
+    const { unreachable } = await inspectServers(fleet, machines);
+    const { reason, jump } = unreachable.find(({ name }) => name === "dev-app-dc1-1")!;
     assert.equal(jump, undefined);
     assert.match(reason, /^Connection timed out \(tried through dev-lb-dc2, because dev-lb-dc1 is unreachable\)$/);
   });
 
   test("leaves the servers behind it unchecked if no other load balancer is reachable", async () => {
     client("nobody");
-    const { unreached } = await inspectServers(fleet, machines);
-    assert.equal(unreached.length, 4);
-    assert.equal(unreached.find(({ name }) => name === "dev-app-dc1-1")!.jump, "dev-lb-dc1");
+    const { unreachable } = await inspectServers(fleet, machines);
+    assert.equal(unreachable.length, 4);
+    assert.equal(unreachable.find(({ name }) => name === "dev-app-dc1-1")!.jump, "dev-lb-dc1");
   });
 });
 

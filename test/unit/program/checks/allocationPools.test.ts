@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { warnAllocationPoolOverlap } from "../../../../program/checks/allocationPools";
 import { createPlan } from "../../../../core/plan/plan";
-import { cloud, mocked, paths } from "../../../support/mockCloud";
+import { cloud, installCloudMocks, problemPaths } from "../../../support/mockCloud";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
-before(mocked);
+before(installCloudMocks);
 
 const planned = createPlan(specOf(dualStack()));
 
@@ -17,7 +17,7 @@ test("a VIP range that overlaps an allocation pool causes a warning", () => {
       const pool = Array.from({ length: Math.abs(a - b) + 1 }, (_, index) => Math.min(a, b) + index);
       cloud.pools = { "203.0.113.0/24": [{ start: `203.0.113.${pool[0]!}`, end: `203.0.113.${pool.at(-1)!}` }] };
       assert.deepEqual(
-        paths(await warnAllocationPoolOverlap(planned)),
+        problemPaths(await warnAllocationPoolOverlap(planned)),
         pool.some((host) => host >= 96 && host <= 111) ? ["external.vipRanges"] : [],
       );
     }),

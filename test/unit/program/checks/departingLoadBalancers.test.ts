@@ -8,20 +8,22 @@ import { decommissionDepartingServers } from "../../../../components/decommissio
 import { probePort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
 import type { SshConnection } from "../../../../components/machines/machine";
 import { createPlan } from "../../../../core/plan/plan";
-import { RISK } from "../../../support/changes";
+import { ACCEPTED_QUORUM_RISK } from "../../../support/changes";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** The change that results from removing dc3. */
-function changeWith(unheard: string[]): Change {
+function changeWith(declaredLost: string[]): Change {
   const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
-  const planned = createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK })));
-  return computeChange(planned, standing, { ...NO_INTENT, unheard });
+  const planned = createPlan(
+    specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK })),
+  );
+  return computeChange(planned, standing, { ...NO_INTENT, lostServers: declaredLost });
 }
 
 /** The servers that are decommissioned, each with its SSH route. */
-async function told(change: Change): Promise<Record<string, string>> {
+async function decommissionRoutes(change: Change): Promise<Record<string, string>> {
   const ways: Record<string, string> = {};
   await pulumi.runtime.setMocks({
     newResource: ({ name, inputs }) => {
@@ -47,15 +49,17 @@ describe("removing a datacenter", () => {
 
   test("decommissions its servers, except those declared lost", async () => {
     const all = { "lb-dc3-farewell": balancer, "db-dc3-farewell": `${database} by way of ${balancer}` };
-    assert.deepEqual(await told(changeWith([])), all);
-    assert.deepEqual(await told(changeWith(["db-dc3"])), { "lb-dc3-farewell": balancer });
-    assert.deepEqual(await told(changeWith(["lb-dc3"])), { "db-dc3-farewell": `${database} by way of 203.0.113.12` });
-    assert.deepEqual(await told(changeWith(["lb-dc3", "db-dc3"])), {});
+    assert.deepEqual(await decommissionRoutes(changeWith([])), all);
+    assert.deepEqual(await decommissionRoutes(changeWith(["db-dc3"])), { "lb-dc3-farewell": balancer });
+    assert.deepEqual(await decommissionRoutes(changeWith(["lb-dc3"])), {
+      "db-dc3-farewell": `${database} by way of 203.0.113.12`,
+    });
+    assert.deepEqual(await decommissionRoutes(changeWith(["lb-dc3", "db-dc3"])), {});
   });
 
   test("marks lost servers in the summary, and ignores a remaining server that is declared lost", () => {
     const change = changeWith(["db-dc3", "lb-dc1"]);
-    assert.deepEqual(change.away, ["db-dc3"]);
+    assert.deepEqual(change.unreachable, ["db-dc3"]);
     const lines = summarizeDiff(change, parseDeployedState(stateOf(createPlan(specOf(dualStack())))), {});
     const line = "db-dc3: DELETED at the end, with its copy of the data; it is lost, so it is not decommissioned first";
     assert.ok(
@@ -66,9 +70,9 @@ describe("removing a datacenter", () => {
 
   test("is refused if its load balancer is unreachable but not declared lost, or declared lost but running", async () => {
     const lost = ["lb-dc3", "db-dc3"];
-    const problems = async (unheard: string[], answers: "open" | "refused" | "none"): Promise<string[]> =>
-      (await checkDepartingLoadBalancers(changeWith(unheard), () => Promise.resolve(answers))).map(
-        ({ path, cause, mend }) => `${path} ${cause} ${mend}`,
+    const problems = async (declaredLost: string[], answers: "open" | "refused" | "none"): Promise<string[]> =>
+      (await checkDepartingLoadBalancers(changeWith(declaredLost), () => Promise.resolve(answers))).map(
+        ({ path, cause, hint }) => `${path} ${cause} ${hint}`,
       );
     assert.deepEqual(await problems([], "open"), []);
     assert.deepEqual(await problems(lost, "none"), []);

@@ -5,12 +5,12 @@ import { checkExistingHosts, type ExistingHostFacts } from "../../../../program/
 import { splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
 import { createPlan } from "../../../../core/plan/plan";
 import { ALL_SECRETS } from "../../../support/changes";
-import { existing, existingIpv4, type Raw, specOf } from "../../../support/specs";
+import { stackOnExistingHosts, ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** The problems found on hosts that have these facts and were deployed with this stack file. */
-function paths(raw: Raw, ...said: Partial<ExistingHostFacts>[]): string[] {
+function findProblems(raw: RawStack, ...said: Partial<ExistingHostFacts>[]): string[] {
   const planned = createPlan(specOf(raw));
   const pushed = Object.entries(renderBundles(planned, SAMPLES)).map(([id, stdin]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
@@ -27,22 +27,26 @@ const [OLD, NEW] = [{ vrrpPassword: "before" }, { vrrpPassword: ALL_SECRETS.vrrp
 
 test("if every VRRP instance uses the password, a new password is refused until all hosts have it", () => {
   assert.match(
-    paths(existingIpv4(), NEW, OLD, OLD).join("\n"),
+    findProblems(ipv4StackOnExistingHosts(), NEW, OLD, OLD).join("\n"),
     /^vrrp\.password differs from the password on `lb2` and `lb3`\. /,
   );
-  assert.deepEqual(paths(existingIpv4(), NEW, NEW, {}), []);
-  assert.deepEqual(paths(existing(), OLD, OLD, OLD), [], "IPv6 has an instance without a password");
+  assert.deepEqual(findProblems(ipv4StackOnExistingHosts(), NEW, NEW, {}), []);
+  assert.deepEqual(findProblems(stackOnExistingHosts(), OLD, OLD, OLD), [], "IPv6 has an instance without a password");
 });
 
 test("a host without SFTP is reported before anything is changed", () => {
-  const [said, ...more] = paths(existing(), NEW, { ...NEW, refusesFiles: true });
+  const [said, ...more] = findProblems(stackOnExistingHosts(), NEW, { ...NEW, refusesFiles: true });
   assert.match(said!, /^machines\.loadBalancers `lb2`: sshd does not offer sftp/);
   assert.deepEqual(more, []);
 });
 
 test("up refuses a takeover that would drop a rule", () => {
   const haproxy = splitConfigLines("/etc/haproxy/haproxy.cfg", "frontend old\n  bind :9000");
-  const [problem, ...others] = paths(existing(), {}, { config: { haproxy, keepalived: [], stockFiles: [] } });
+  const [problem, ...others] = findProblems(
+    stackOnExistingHosts(),
+    {},
+    { config: { haproxy, keepalived: [], stockFiles: [] } },
+  );
   assert.match(problem!, /^machines\.acceptLostRules lb2 would lose .*\n.*haproxy\.cfg:2: frontend old: bind :9000/);
   assert.deepEqual(others, []);
 });
@@ -51,7 +55,7 @@ test("a configuration that cannot be read blocks a takeover, but not an update o
   const unreadable = { name: "lb1", refusesFiles: false, config: { error: "Connection refused" } };
   const problems = checkExistingHosts(
     [unreadable],
-    createPlan(specOf(existing())),
+    createPlan(specOf(stackOnExistingHosts())),
     ALL_SECRETS,
     parseDeployedState([]),
   );
@@ -60,5 +64,5 @@ test("a configuration that cannot be read blocks a takeover, but not an update o
     ["machines.loadBalancers.dc1"],
   );
   assert.match(problems[0]!.cause, /Connection refused/);
-  assert.deepEqual(paths(existing(), unreadable), []);
+  assert.deepEqual(findProblems(stackOnExistingHosts(), unreadable), []);
 });

@@ -5,27 +5,36 @@ import type { StateResource } from "../../../../core/diff/deployed";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { warnIrreversibleUpgrade } from "../../../../program/checks/images";
 import { createPlan } from "../../../../core/plan/plan";
-import { BOOKWORM, images, mocked, paths, said, standing, TRIXIE } from "../../../support/mockCloud";
+import {
+  BOOKWORM,
+  setMockImages,
+  installCloudMocks,
+  problemPaths,
+  findCloudProblems,
+  defaultClusterState,
+  TRIXIE,
+} from "../../../support/mockCloud";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
-before(mocked);
+before(installCloudMocks);
 
 const ALL = ["db-dc1", "db-dc2", "db-dc3"];
 
 const upgraded = (ids: readonly string[]): StateResource[] =>
-  standing().map((each) =>
+  defaultClusterState().map((each) =>
     ids.some((id) => each.urn.endsWith(`:Instance::${id}`))
       ? { ...each, outputs: { ...each.outputs, imageId: "id-of-next" } }
       : each,
   );
 
 test("a lost database can be recreated at any stage of an OS upgrade, but never older than a peer, nor as the first upgrade without mayReplace", async () => {
-  images({ ...BOOKWORM, os_version: "12.7" }, { ...TRIXIE, os_version: "13.1" });
+  setMockImages({ ...BOOKWORM, os_version: "12.7" }, { ...TRIXIE, os_version: "13.1" });
   for (const newer of [[], ["db-dc3"], ["db-dc1", "db-dc3"]])
     for (const mayReplace of [[], ["db-dc2"]]) {
       const lost = upgraded(newer).filter(({ urn }) => !/::db-dc2(-config|-scripts)?$/.test(urn));
-      const isMade = async (image: string) => (await said({ database: { image }, mayReplace }, lost)).length === 0;
+      const isMade = async (image: string) =>
+        (await findCloudProblems({ database: { image }, mayReplace }, lost)).length === 0;
       assert.deepEqual(
         [await isMade("debian-12"), await isMade("next")],
         [newer.length === 0, newer.length + mayReplace.length > 0],
@@ -35,28 +44,32 @@ test("a lost database can be recreated at any stage of an OS upgrade, but never 
 });
 
 test("Galera can upgrade to Debian 13 but not downgrade once two nodes have; PostgreSQL and stores cannot upgrade", async () => {
-  images(BOOKWORM, TRIXIE);
-  assert.deepEqual(await said({ image: "next", mayReplace: ALL }), []);
-  assert.deepEqual(paths(await said({ mayReplace: ALL }, upgraded(ALL.slice(1)))), ["database.image"]);
+  setMockImages(BOOKWORM, TRIXIE);
+  assert.deepEqual(await findCloudProblems({ image: "next", mayReplace: ALL }), []);
+  assert.deepEqual(problemPaths(await findCloudProblems({ mayReplace: ALL }, upgraded(ALL.slice(1)))), [
+    "database.image",
+  ]);
   for (const [keys, id, path] of [
     [{ database: { engine: "postgresql" } }, "db-dc3", "database.image"],
     [{ stores: { redis: {} } }, "redis-dc3", "stores.redis.image"],
   ] as const) {
     const state = stateOf(createPlan(specOf(dualStack(keys))));
-    assert.deepEqual(paths(await said({ ...keys, image: "next", mayReplace: [id] }, state)), [path]);
+    assert.deepEqual(problemPaths(await findCloudProblems({ ...keys, image: "next", mayReplace: [id] }, state)), [
+      path,
+    ]);
   }
 });
 
 test("an OS upgrade warns that it is irreversible, and a newer image of the same release does not", async () => {
   const planned = createPlan(specOf(dualStack({ image: "next" })));
-  const change = computeChange(planned, parseDeployedState(standing()), { ...NO_INTENT, mayReplace: ALL });
-  images(BOOKWORM, TRIXIE);
+  const change = computeChange(planned, parseDeployedState(defaultClusterState()), { ...NO_INTENT, mayReplace: ALL });
+  setMockImages(BOOKWORM, TRIXIE);
   assert.match(
     (await warnIrreversibleUpgrade(planned, change))[0]!.cause,
     /^next has a newer MariaDB\. .* the only way to roll back is to restore a backup$/,
   );
   for (const release of [BOOKWORM, TRIXIE]) {
-    images(release, release);
+    setMockImages(release, release);
     assert.deepEqual(await warnIrreversibleUpgrade(planned, change), []);
   }
 });

@@ -3,16 +3,16 @@ import { before, test } from "node:test";
 import {
   BOOKWORM,
   cloud,
-  images,
-  mocked,
-  paths,
-  reservation,
-  said,
-  standing,
+  setMockImages,
+  installCloudMocks,
+  problemPaths,
+  vipPortResource,
+  findCloudProblems,
+  defaultClusterState,
   TRIXIE,
 } from "../../../support/mockCloud";
 
-before(mocked);
+before(installCloudMocks);
 
 /** For each quota: the amount that a first deployment of `dualStack` needs, and the stack key that the error names. */
 const FIRST_BUILD: Record<string, [count: number, path: string]> = {
@@ -28,13 +28,13 @@ const FIRST_BUILD: Record<string, [count: number, path: string]> = {
 };
 
 test("an insufficient quota is reported before anything is created, and an exactly sufficient quota passes", async () => {
-  images(BOOKWORM, TRIXIE);
+  setMockImages(BOOKWORM, TRIXIE);
   try {
     cloud.left = Object.fromEntries(Object.entries(FIRST_BUILD).map(([what, [count]]) => [what, count]));
-    assert.deepEqual(await said({}, []), []);
+    assert.deepEqual(await findCloudProblems({}, []), []);
     for (const [what, [count, path]] of Object.entries(FIRST_BUILD)) {
       cloud.left = { [what]: count - 1 };
-      const [problem, ...others] = await said({}, []);
+      const [problem, ...others] = await findCloudProblems({}, []);
       assert.deepEqual([problem!.path, ...others], [path]);
       assert.equal(
         problem!.cause,
@@ -42,12 +42,12 @@ test("an insufficient quota is reported before anything is created, and an exact
       );
     }
     cloud.left = Object.fromEntries(Object.keys(FIRST_BUILD).map((what) => [what, 0]));
-    assert.deepEqual(await said({}), [], "an unchanged cluster needs no quota");
+    assert.deepEqual(await findCloudProblems({}), [], "an unchanged cluster needs no quota");
     delete cloud.left["maxServerGroups"];
-    const lost = standing().filter(({ urn }) => !/Instance::db-dc2|::db-dc2-config/.test(urn));
-    const held = ["203.0.113.100", "2001:db8:45:67bb::1"].map(reservation);
+    const lost = defaultClusterState().filter(({ urn }) => !/Instance::db-dc2|::db-dc2-config/.test(urn));
+    const held = ["203.0.113.100", "2001:db8:45:67bb::1"].map(vipPortResource);
     assert.deepEqual(
-      paths(await said({}, [...lost, ...held])),
+      problemPaths(await findCloudProblems({}, [...lost, ...held])),
       ["instances", "cores", "MiB of memory"].map((what) => `(quota of ${what})`),
       "the server's port still exists",
     );
@@ -57,30 +57,31 @@ test("an insufficient quota is reported before anything is created, and an exact
 });
 
 test("adding a store needs quota for one more security group", async () => {
-  images(BOOKWORM, TRIXIE);
+  setMockImages(BOOKWORM, TRIXIE);
   try {
     cloud.left = { security_group: 0, network: 0 };
-    assert.deepEqual(paths(await said({ stores: { redis: {} } })), ["(quota of security groups)"]);
+    assert.deepEqual(problemPaths(await findCloudProblems({ stores: { redis: {} } })), ["(quota of security groups)"]);
   } finally {
     cloud.left = {};
   }
 });
 
 test("the quota of members per server group applies regardless of how many servers already exist", async () => {
-  images(BOOKWORM, TRIXIE);
+  setMockImages(BOOKWORM, TRIXIE);
   const with11 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 4, dc3: 3 } } } };
   const with10 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 3, dc3: 3 } } } };
-  assert.deepEqual(await said(with10), []);
-  const [problem, ...others] = await said(with11);
+  assert.deepEqual(await findCloudProblems(with10), []);
+  const [problem, ...others] = await findCloudProblems(with11);
   assert.deepEqual(others, []);
   assert.equal(problem!.path, "appServers.app");
   assert.match(problem!.cause, /^11 servers would be in one server group, but the project's limit is 10 per group$/);
 });
 
 test("unreadable quotas do not block a run, but a missing flavor does", async () => {
-  images(BOOKWORM, TRIXIE);
-  assert.deepEqual(await said({}, [], () => Promise.reject(new Error("no way in"))), []);
-  assert.deepEqual(paths(await said({ appServers: { app: { runtime: "python", port: 8080, flavor: "m9" } } }, [])), [
-    "appServers.app.flavor",
-  ]);
+  setMockImages(BOOKWORM, TRIXIE);
+  assert.deepEqual(await findCloudProblems({}, [], () => Promise.reject(new Error("no way in"))), []);
+  assert.deepEqual(
+    problemPaths(await findCloudProblems({ appServers: { app: { runtime: "python", port: 8080, flavor: "m9" } } }, [])),
+    ["appServers.app.flavor"],
+  );
 });

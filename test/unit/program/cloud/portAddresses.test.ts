@@ -8,7 +8,7 @@ import { addPortAddresses } from "../../../../program/cloud/portAddresses";
 import type { Problem } from "../../../../core/config/problems";
 import { createPlan } from "../../../../core/plan/plan";
 import { CloudSession } from "../../../../clients/openstack/session";
-import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
@@ -44,7 +44,7 @@ before(async () => {
     let text = "";
     request.on("data", (chunk: Buffer) => (text += chunk.toString()));
     request.on("end", () => {
-      const say = (code: number, body: object): void => {
+      const log = (code: number, body: object): void => {
         response.writeHead(code, { "X-Subject-Token": "token" });
         response.end(JSON.stringify(body));
       };
@@ -52,20 +52,20 @@ before(async () => {
       const id = /^\/neutron\/v2\.0\/ports\/([^/?]+)$/.exec(path)?.[1];
       if (path.endsWith("/auth/tokens")) {
         const endpoints = [{ interface: "public", region: "r", url: `${url}/neutron` }];
-        say(201, { token: { catalog: [{ type: "network", endpoints }] } });
+        log(201, { token: { catalog: [{ type: "network", endpoints }] } });
       } else if (path === "/neutron/v2.0/subnets?network_id=id-of-external") {
-        say(200, { subnets: neutron.subnets });
+        log(200, { subnets: neutron.subnets });
       } else if (id === undefined) {
-        say(404, {});
+        log(404, {});
       } else if (request.method === "PUT") {
         if (neutron.refusal !== undefined && id === neutron.refused) {
-          say(409, { NeutronError: { message: neutron.refusal } });
+          log(409, { NeutronError: { message: neutron.refusal } });
           return;
         }
         neutron.ports.set(id, (JSON.parse(text) as { port: Port }).port);
-        say(200, {});
+        log(200, {});
       } else {
-        say(200, { port: { ...neutron.ports.get(id), network_id: "id-of-external" } });
+        log(200, { port: { ...neutron.ports.get(id), network_id: "id-of-external" } });
       }
     });
   });
@@ -75,7 +75,7 @@ before(async () => {
 after(() => new Promise((resolve) => http.close(resolve)));
 
 const PORT = "id-of-lb-dc1-external";
-const BEFORE: Port = {
+const ORIGINAL_PORT: Port = {
   fixed_ips: [
     { subnet_id: "v4", ip_address: "203.0.113.11" },
     { subnet_id: "old", ip_address: "2001:db8:45:b::1" },
@@ -87,7 +87,7 @@ const BEFORE: Port = {
 };
 
 beforeEach(() => {
-  neutron.ports = new Map(["lb-dc1", "lb-dc2", "lb-dc3"].map((id) => [`id-of-${id}-external`, BEFORE]));
+  neutron.ports = new Map(["lb-dc1", "lb-dc2", "lb-dc3"].map((id) => [`id-of-${id}-external`, ORIGINAL_PORT]));
   neutron.refusal = undefined;
   neutron.subnets = SUBNETS;
 });
@@ -101,8 +101,8 @@ const moved = dualStack({
   vips: { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:46:67bb::1" } },
 });
 
-async function asked(
-  now: Raw,
+async function runAddPortAddresses(
+  now: RawStack,
   state = (all: StateResource[]) => all,
 ): Promise<{ problems: Problem[]; opened: number }> {
   let opened = 0;
@@ -117,24 +117,24 @@ async function asked(
 
 describe("the ports of load balancers that move to another external network", () => {
   test("get the planned addresses in addition to their current ones", async () => {
-    assert.deepEqual((await asked(moved)).problems, []);
+    assert.deepEqual((await runAddPortAddresses(moved)).problems, []);
     assert.deepEqual(neutron.ports.get(PORT), {
-      fixed_ips: [...BEFORE.fixed_ips, { subnet_id: "new", ip_address: "2001:db8:46:b::1" }],
-      allowed_address_pairs: [...BEFORE.allowed_address_pairs, { ip_address: "2001:db8:46:67bb::1" }],
+      fixed_ips: [...ORIGINAL_PORT.fixed_ips, { subnet_id: "new", ip_address: "2001:db8:46:b::1" }],
+      allowed_address_pairs: [...ORIGINAL_PORT.allowed_address_pairs, { ip_address: "2001:db8:46:67bb::1" }],
     });
     const once = neutron.ports.get(PORT);
-    await asked(moved);
+    await runAddPortAddresses(moved);
     assert.deepEqual(neutron.ports.get(PORT), once);
   });
 
   test("replace single VIPs with the range that contains them, because Neutron allows only ten address pairs", async () => {
     const pairs = Array.from({ length: 10 }, (_, index) => ({ ip_address: `2001:db8:46:67bb::${index + 1}` }));
-    neutron.ports.set(PORT, { ...BEFORE, allowed_address_pairs: pairs });
+    neutron.ports.set(PORT, { ...ORIGINAL_PORT, allowed_address_pairs: pairs });
     const vips = pairs.map(({ ip_address: ipv6 }, index): [string, object] => [
       `v${index}`,
       { ipv4: `203.0.113.${97 + index}`, ipv6, primary: index === 0 },
     ]);
-    await asked({ ...moved, vips: Object.fromEntries(vips) });
+    await runAddPortAddresses({ ...moved, vips: Object.fromEntries(vips) });
     const ranges = ["203.0.113.96/28", "2001:db8:46:67bb::/64"];
     assert.deepEqual(
       neutron.ports.get(PORT)!.allowed_address_pairs,
@@ -144,25 +144,25 @@ describe("the ports of load balancers that move to another external network", ()
 
   test("lose stray addresses from an interrupted or reverted move", async () => {
     const stray = { subnet_id: "other", ip_address: "2001:db8:47:b::1" };
-    neutron.ports.set(PORT, { ...BEFORE, fixed_ips: [...BEFORE.fixed_ips, stray] });
-    await asked(moved);
+    neutron.ports.set(PORT, { ...ORIGINAL_PORT, fixed_ips: [...ORIGINAL_PORT.fixed_ips, stray] });
+    await runAddPortAddresses(moved);
     assert.ok(!neutron.ports.get(PORT)!.fixed_ips.some(({ subnet_id }) => subnet_id === "other"));
   });
 
   test("regain addresses that the state records but a killed run has already released", async () => {
     const now = { subnet_id: "new", ip_address: "2001:db8:46:b::1" };
-    neutron.ports.set(PORT, { ...BEFORE, fixed_ips: [BEFORE.fixed_ips[0]!, now] });
-    await asked(moved);
-    assert.deepEqual(neutron.ports.get(PORT)!.fixed_ips, [BEFORE.fixed_ips[0], now, BEFORE.fixed_ips[1]]);
+    neutron.ports.set(PORT, { ...ORIGINAL_PORT, fixed_ips: [ORIGINAL_PORT.fixed_ips[0]!, now] });
+    await runAddPortAddresses(moved);
+    assert.deepEqual(neutron.ports.get(PORT)!.fixed_ips, [ORIGINAL_PORT.fixed_ips[0], now, ORIGINAL_PORT.fixed_ips[1]]);
     // An address cannot be regained if the provider has deleted its subnet.
-    neutron.ports.set(PORT, { ...BEFORE, fixed_ips: [BEFORE.fixed_ips[0]!, now] });
+    neutron.ports.set(PORT, { ...ORIGINAL_PORT, fixed_ips: [ORIGINAL_PORT.fixed_ips[0]!, now] });
     neutron.subnets = SUBNETS.filter(({ id }) => id !== "old");
-    assert.deepEqual((await asked(moved)).problems, []);
-    assert.deepEqual(neutron.ports.get(PORT)!.fixed_ips, [BEFORE.fixed_ips[0], now]);
+    assert.deepEqual((await runAddPortAddresses(moved)).problems, []);
+    assert.deepEqual(neutron.ports.get(PORT)!.fixed_ips, [ORIGINAL_PORT.fixed_ips[0], now]);
   });
 
   test("are not queried if no load balancer moves", async () => {
-    assert.deepEqual(await asked(dualStack({ database: { port: 3307 } })), { problems: [], opened: 0 });
+    assert.deepEqual(await runAddPortAddresses(dualStack({ database: { port: 3307 } })), { problems: [], opened: 0 });
   });
 
   for (const [title, order, words] of [
@@ -182,13 +182,13 @@ describe("the ports of load balancers that move to another external network", ()
   ] as const) {
     test(`${title} is reported with the stack key that caused it, and leaves all ports unchanged`, async () => {
       order();
-      const { problems } = await asked(moved);
+      const { problems } = await runAddPortAddresses(moved);
       assert.deepEqual(
         problems.map(({ path }) => path),
         ["external.ipv6.prefix"],
       );
       assert.match(problems[0]!.cause, words);
-      assert.deepEqual([...neutron.ports.values()], [BEFORE, BEFORE, BEFORE]);
+      assert.deepEqual([...neutron.ports.values()], [ORIGINAL_PORT, ORIGINAL_PORT, ORIGINAL_PORT]);
     });
   }
 });

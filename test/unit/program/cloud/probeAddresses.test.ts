@@ -18,10 +18,10 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** The addresses of each port that is visible to this project, by port ID. */
 let ports: Record<string, string[]>;
-let asked: { addresses: string[]; pairs: string[] }[];
-let takesAnyGroup: boolean;
+let portRequests: { addresses: string[]; pairs: string[] }[];
+let acceptsAnySecurityGroup: boolean;
 /** Neutron's error message for each address that it refuses. */
-let against: Record<string, string>;
+let refusals: Record<string, string>;
 
 before(() =>
   pulumi.runtime.setMocks({
@@ -33,9 +33,9 @@ before(() =>
 );
 beforeEach(() => {
   ports = {};
-  takesAnyGroup = false;
-  asked = [];
-  against = {};
+  acceptsAnySecurityGroup = false;
+  portRequests = [];
+  refusals = {};
 });
 
 interface Body {
@@ -60,20 +60,22 @@ const session = {
     const { port } = body!;
     assert.deepEqual([method, port.network_id], ["POST", "id-of-external"]);
     const addresses = port.fixed_ips.map(({ ip_address }) => ip_address);
-    asked.push({ addresses, pairs: (port.allowed_address_pairs ?? []).map(({ ip_address }) => ip_address) });
+    portRequests.push({ addresses, pairs: (port.allowed_address_pairs ?? []).map(({ ip_address }) => ip_address) });
     const [why] = [
-      ...addresses.flatMap((each) => against[each] ?? holders(each).map(() => "already allocated")),
-      ...(takesAnyGroup ? [] : port.security_groups.map((id) => `answers 404: Security group ${id} does not exist`)),
+      ...addresses.flatMap((each) => refusals[each] ?? holders(each).map(() => "already allocated")),
+      ...(acceptsAnySecurityGroup
+        ? []
+        : port.security_groups.map((id) => `answers 404: Security group ${id} does not exist`)),
     ];
     if (why !== undefined)
       return Promise.reject(new CloudHttpError(Number(/answers (\d+)/.exec(why)?.[1] ?? 409), why));
-    const id = `p${asked.length}`;
+    const id = `p${portRequests.length}`;
     ports[id] = addresses;
     return Promise.resolve(Response.json({ port: { id } }));
   },
 } as unknown as CloudSession;
 
-async function said(
+async function runProbe(
   changes = {},
   state = stateOf(createPlan(specOf(dualStack()))),
   open = (): Promise<CloudSession> => Promise.resolve(session),
@@ -84,26 +86,29 @@ async function said(
 }
 
 const VIPS = ["203.0.113.100", "2001:db8:45:67bb::1"];
-const OWN = [11, 12, 13].flatMap((host) => [`203.0.113.${host}`, `2001:db8:45:${host.toString(16)}::1`]);
+const LOAD_BALANCER_ADDRESSES = [11, 12, 13].flatMap((host) => [
+  `203.0.113.${host}`,
+  `2001:db8:45:${host.toString(16)}::1`,
+]);
 
 test("a first deployment probes all its addresses in one request, as its ports will use them, and leaves no port behind", async () => {
-  for (takesAnyGroup of [false, true]) {
-    asked = [];
-    assert.deepEqual(await said({}, []), []);
+  for (acceptsAnySecurityGroup of [false, true]) {
+    portRequests = [];
+    assert.deepEqual(await runProbe({}, []), []);
     assert.deepEqual(
-      asked.map(({ addresses, pairs }) => [addresses.sort(), pairs]),
-      [[[...VIPS, ...OWN].sort(), VIPS]],
+      portRequests.map(({ addresses, pairs }) => [addresses.sort(), pairs]),
+      [[[...VIPS, ...LOAD_BALANCER_ADDRESSES].sort(), VIPS]],
     );
     assert.deepEqual(ports, {});
   }
 });
 
 test("all addresses that are in use or forbidden by the provider are reported together, each with its stack key", async () => {
-  against = {
+  refusals = {
     "203.0.113.100": "/v2.0/ports of the cloud answers 409: IP address 203.0.113.100 already allocated in subnet x",
     "203.0.113.12": "/v2.0/ports of the cloud answers 403: disallowed by policy",
   };
-  const problems = await said({}, []);
+  const problems = await runProbe({}, []);
   assert.deepEqual(
     problems.map(({ path, cause }) => [path, cause]),
     [
@@ -114,14 +119,15 @@ test("all addresses that are in use or forbidden by the provider are reported to
       ],
     ],
   );
-  for (const { addresses, pairs } of asked.slice(1)) assert.deepEqual(pairs, VIPS.includes(addresses[0]!) ? [] : VIPS);
+  for (const { addresses, pairs } of portRequests.slice(1))
+    assert.deepEqual(pairs, VIPS.includes(addresses[0]!) ? [] : VIPS);
   assert.deepEqual(ports, {});
 });
 
 test("an error common to all addresses is reported once with its own hint, while addresses in use are each listed", async () => {
   const mends = async (why: string): Promise<string[]> => {
-    against = Object.fromEntries([...VIPS, ...OWN].map((address) => [address, why]));
-    return (await said({}, [])).map(({ mend }) => mend);
+    refusals = Object.fromEntries([...VIPS, ...LOAD_BALANCER_ADDRESSES].map((address) => [address, why]));
+    return (await runProbe({}, [])).map(({ hint }) => hint);
   };
   assert.match(
     (await mends("/v2.0/ports of the cloud answers 403: disallowed by policy")).join("\n"),
@@ -133,15 +139,15 @@ test("an error common to all addresses is reported once with its own hint, while
 
 test("an address on a port that this project can see is not attributed to another project", async () => {
   ports = { own: ["203.0.113.100"] };
-  assert.deepEqual(await said({}, []), []);
+  assert.deepEqual(await runProbe({}, []), []);
   assert.deepEqual(Object.keys(ports), ["own"]);
 });
 
 test("the probe is skipped for the cluster's own addresses, and when the cloud cannot be queried", async () => {
   const none = (): Promise<CloudSession> => Promise.reject(new Error("no way in"));
-  assert.deepEqual(await said({ external: { ...(dualStack()["external"] as object), reserveVips: false } }), []);
-  assert.deepEqual(asked, []);
-  assert.deepEqual(await said({}, [], none), []);
+  assert.deepEqual(await runProbe({ external: { ...(dualStack()["external"] as object), reserveVips: false } }), []);
+  assert.deepEqual(portRequests, []);
+  assert.deepEqual(await runProbe({}, [], none), []);
 });
 
 test("read-only credentials are reported, even though Neutron would let them create ports", async () => {
@@ -149,13 +155,13 @@ test("read-only credentials are reported, even though Neutron would let them cre
   const addresses = [{ path: "vips.www.ipv4", address: VIPS[0]! }];
   assert.deepEqual(await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
   const [problem] = await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(reader));
-  assert.match(`${problem!.cause}; ${problem!.mend}`, /only the role reader; .*role member/);
+  assert.match(`${problem!.cause}; ${problem!.hint}`, /only the role reader; .*role member/);
 });
 
 test("a new address for an existing server must be free, but needs no port quota", async () => {
   const moves = [{ path: "external.ipv4.loadBalancers", address: "203.0.113.50", machine: "stands" }];
   for (const [why, problems] of Object.entries({ "answers 409: Quota exceeded": 0, "already allocated": 1 })) {
-    against = { "203.0.113.50": why };
+    refusals = { "203.0.113.50": why };
     assert.equal(
       (await probeAddresses(createPlan(specOf(dualStack())), moves, () => Promise.resolve(session))).length,
       problems,
@@ -164,12 +170,12 @@ test("a new address for an existing server must be free, but needs no port quota
 });
 
 test("a probe port that cannot be deleted fails the run, and the error names it", async () => {
-  takesAnyGroup = true;
+  acceptsAnySecurityGroup = true;
   const call: CloudSession["call"] = (...args) =>
     args[2] === "DELETE" ? Promise.reject(new Error("answers 503")) : session.call(...args);
   const failing = Object.create(session, { call: { value: call } }) as CloudSession;
   await assert.rejects(
-    said({}, [], () => Promise.resolve(failing)),
+    runProbe({}, [], () => Promise.resolve(failing)),
     /503\)\. Run: openstack port delete p1$/,
   );
 });

@@ -57,7 +57,7 @@ before(async () => {
     let text = "";
     request.on("data", (chunk: Buffer) => (text += chunk.toString()));
     request.on("end", () => {
-      const say = (code: number, body?: object): void => {
+      const log = (code: number, body?: object): void => {
         response.writeHead(code, { "X-Subject-Token": "token" });
         response.end(body && JSON.stringify(body));
       };
@@ -65,39 +65,39 @@ before(async () => {
       const id = /^\/nova\/servers\/([^/?]+)$/.exec(path)?.[1];
       if (path.endsWith("/auth/tokens")) {
         const endpoints = [{ interface: "public", region: "r", url: `${url}/nova` }];
-        say(201, { token: { catalog: [{ type: "compute", endpoints }] } });
+        log(201, { token: { catalog: [{ type: "compute", endpoints }] } });
       } else if (request.method === "POST") {
         if (request.headers["x-openstack-nova-api-version"] !== "2.37") {
-          say(400);
+          log(400);
           return;
         }
         if (nova.refusal !== undefined) {
-          say(403, { forbidden: { code: 403, message: nova.refusal } });
+          log(403, { forbidden: { code: 403, message: nova.refusal } });
           return;
         }
         const body = JSON.parse(text) as { server: Omit<Probe, "id">; "os:scheduler_hints": { group: string } };
         const made = { ...body.server, id: `probe-${nova.made.length + 1}`, status: "BUILD" };
         nova.made.push({ ...made, group: body["os:scheduler_hints"].group });
         nova.servers.set(made.id, made);
-        say(202, { server: { id: made.id } });
+        log(202, { server: { id: made.id } });
       } else if (request.method === "DELETE") {
         const lingering = nova.lingering;
         if (lingering === 0) nova.servers.delete(id!);
         else nova.servers.get(id!)!.status = "DELETED";
-        say(204);
+        log(204);
       } else if (path.startsWith("/nova/servers/detail?name=")) {
         const servers = [...nova.servers.values()];
         if (nova.lingering > 0 && --nova.lingering === 0)
           for (const each of servers) if (each.status === "DELETED") nova.servers.delete(each.id);
-        say(200, { servers });
+        log(200, { servers });
       } else {
         const found = nova.servers.get(id!)!;
-        say(200, { server: { ...found } });
+        log(200, { server: { ...found } });
         const zone = found.availability_zone!;
         const there = [...nova.servers.values()].filter(
           (each) => each.availability_zone === zone && each.status === "ACTIVE" && each.id !== found.id,
         );
-        const fault = nova.fates[zone] ?? (there.length < (nova.places[zone] ?? Infinity) ? undefined : NONE);
+        const fault = nova.fates[zone] ?? (there.length < (nova.places[zone] ?? Infinity) ? undefined : NO_VALID_HOST);
         Object.assign(
           found,
           fault === undefined ? { status: "ACTIVE" } : { status: "ERROR", fault: { message: fault } },
@@ -119,14 +119,14 @@ beforeEach(() => {
   nova.lingering = 0;
 });
 
-const NONE = "No valid host was found. There are not enough hosts available.";
+const NO_VALID_HOST = "No valid host was found. There are not enough hosts available.";
 
-function exchange(rooms: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]): Change {
+function swapZones(zoneCapacity: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]): Change {
   const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
   const datacenters = { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} };
   const spec = specOf(dualStack({ datacenters, mayReplace }));
   const zones = Object.fromEntries(standing.servers.map(({ id, zone }) => [id, zone]));
-  const cloud = { images: { "debian-12": "id-of-debian-12" }, zones, rooms };
+  const cloud = { images: { "debian-12": "id-of-debian-12" }, zones, zoneCapacity };
   return computeChange(
     createPlan(spec),
     standing,
@@ -137,7 +137,7 @@ function exchange(rooms: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]): Chang
 
 let logins = 0;
 
-function ask(changeWith = exchange) {
+function runProbe(changeWith = swapZones) {
   const serverGroups = { "load-balancer": "group-of-balancers", database: "group-of-databases" };
   const open = (): Promise<CloudSession> => {
     logins++;
@@ -149,9 +149,9 @@ function ask(changeWith = exchange) {
 describe("the zone capacity probe", () => {
   test("creates and deletes a server like the one that will move, in the same server group and without a port", async () => {
     nova.lingering = 3;
-    const { rooms, problems } = await ask();
+    const { zoneCapacity, problems } = await runProbe();
     assert.deepEqual(problems, []);
-    assert.deepEqual(rooms, { "load-balancer dc1": true });
+    assert.deepEqual(zoneCapacity, { "load-balancer dc1": true });
     const [{ id, ...probe }, ...others] = nova.made as [Probe];
     assert.deepEqual(others, []);
     assert.deepEqual(probe, {
@@ -169,17 +169,17 @@ describe("the zone capacity probe", () => {
   });
 
   test("tries one zone after another until one has capacity", async () => {
-    nova.fates = { dc1: NONE };
-    assert.deepEqual((await ask()).rooms, { "load-balancer dc1": false, "load-balancer dc2": true });
+    nova.fates = { dc1: NO_VALID_HOST };
+    assert.deepEqual((await runProbe()).zoneCapacity, { "load-balancer dc1": false, "load-balancer dc2": true });
     nova.fates = {
-      dc1: NONE,
+      dc1: NO_VALID_HOST,
       dc2: "Exceeded maximum number of retries. Anti-affinity instance group policy was violated.",
     };
-    const { rooms, problems } = await ask();
+    const { zoneCapacity, problems } = await runProbe();
     assert.deepEqual(problems, []);
     assert.deepEqual(
-      exchange(rooms)
-        .route.stuck.map(({ planned }) => planned.id)
+      swapZones(zoneCapacity)
+        .zoneMoves.blocked.map(({ planned }) => planned.id)
         .sort(),
       ["lb-dc1", "lb-dc2"],
     );
@@ -187,17 +187,18 @@ describe("the zone capacity probe", () => {
   });
 
   test("tests load balancers and databases together, because a zone may have capacity for only one", async () => {
-    const both = (rooms: ZoneCapacity): Change => exchange(rooms, ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"]);
+    const both = (zoneCapacity: ZoneCapacity): Change =>
+      swapZones(zoneCapacity, ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"]);
     nova.places = { dc1: 2, dc2: 0 };
-    assert.deepEqual((await ask(both)).rooms, { "load-balancer dc1": true, "database dc1": true });
+    assert.deepEqual((await runProbe(both)).zoneCapacity, { "load-balancer dc1": true, "database dc1": true });
     nova.places = { dc1: 1, dc2: 0 };
-    assert.deepEqual((await ask(both)).rooms, {
+    assert.deepEqual((await runProbe(both)).zoneCapacity, {
       "load-balancer dc1": true,
       "database dc1": false,
       "database dc2": false,
     });
     nova.places = { dc1: 1, dc2: 1 };
-    assert.deepEqual((await ask(both)).rooms, {
+    assert.deepEqual((await runProbe(both)).zoneCapacity, {
       "load-balancer dc1": true,
       "database dc1": false,
       "database dc2": true,
@@ -207,7 +208,7 @@ describe("the zone capacity probe", () => {
 
   test("reports Nova's error if creating the server fails for a reason other than capacity", async () => {
     nova.refusal = "Quota exceeded for instances: Requested 1, but already used 9 of 9 instances";
-    const [problem] = (await ask()).problems;
+    const [problem] = (await runProbe()).problems;
     assert.equal(problem!.path, "datacenters.dc2.availabilityZone");
     assert.match(
       problem!.cause,
@@ -216,7 +217,7 @@ describe("the zone capacity probe", () => {
     nova.refusal = undefined;
     nova.fates = { dc1: "Build of instance aborted: disk full" };
     assert.match(
-      (await ask()).problems[0]!.cause,
+      (await runProbe()).problems[0]!.cause,
       /could not be probed: .* is in state ERROR: Build of instance aborted: disk full$/,
     );
     assert.equal(nova.servers.size, 0);
@@ -227,12 +228,12 @@ describe("the zone capacity probe", () => {
     nova.servers.set("left", server("left", "dev-lb-dc1-room", { "ha-cluster-room": "dev" }));
     nova.servers.set("other", server("other", "acme-lb-dc1-room", { "ha-cluster-room": "acme" }));
     nova.servers.set("theirs", server("theirs", "dev-lb-dc1-room"));
-    await ask();
+    await runProbe();
     assert.deepEqual([...nova.servers.keys()], ["other", "theirs"]);
   });
 
   test("stops on Ctrl-C and leaves no server behind", async () => {
-    const asking = ask();
+    const asking = runProbe();
     while (nova.made.length === 0) await new Promise((resolve) => setImmediate(resolve));
     process.emit("SIGINT");
     assert.match((await asking).problems[0]!.cause, /interrupted$/);
@@ -242,8 +243,11 @@ describe("the zone capacity probe", () => {
 
   test("is skipped if every server moves to an unoccupied zone", async () => {
     const before = logins;
-    const asked = await ask((rooms) => ({ ...exchange(rooms), route: { steps: [], unasked: [], stuck: [] } }));
-    assert.deepEqual(asked, { rooms: {}, problems: [] });
+    const asked = await runProbe((zoneCapacity) => ({
+      ...swapZones(zoneCapacity),
+      zoneMoves: { steps: [], unprobed: [], blocked: [] },
+    }));
+    assert.deepEqual(asked, { zoneCapacity: {}, problems: [] });
     assert.equal(logins, before);
   });
 });

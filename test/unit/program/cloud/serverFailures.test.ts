@@ -32,7 +32,7 @@ test("the failure watcher keeps polling Nova after an error, reports each server
   assert.deepEqual(statuses, []);
   assert.equal(told.length, 1);
   assert.match(
-    `${told[0]!.cause} ${told[0]!.mend}`,
+    `${told[0]!.cause} ${told[0]!.hint}`,
     /cannot create dev-lb-dc1 .*No valid host.* the zone has no capacity/,
   );
 });

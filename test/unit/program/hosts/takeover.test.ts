@@ -3,15 +3,19 @@ import { describe, test } from "node:test";
 import { type Plan, createPlan } from "../../../../core/plan/plan";
 import { checkTakeover, findLostRules, type TakeoverHost } from "../../../../program/hosts/takeover/checkTakeover";
 import { parseHostConfig, splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
-import { digestsIn, theirHaproxy, theirKeepalived } from "../../../support/handwrittenConfigs";
-import { existingIpv4, type Raw, specOf } from "../../../support/specs";
+import {
+  parseLostRuleDigests,
+  renderHandwrittenHaproxy,
+  renderHandwrittenKeepalived,
+} from "../../../support/handwrittenConfigs";
+import { ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
 
 const HAPROXY = "/etc/haproxy/haproxy.cfg";
 const WEB = { http: 80, https: 443, certificate: "www", servers: "app", healthCheck: "/up" };
 
-function planWith(changes: Raw = {}, acceptLostRules: string[] = []): Plan {
-  const raw = existingIpv4();
-  const machines = { ...(raw["machines"] as Raw), acceptLostRules };
+function planWith(changes: RawStack = {}, acceptLostRules: string[] = []): Plan {
+  const raw = ipv4StackOnExistingHosts();
+  const machines = { ...(raw["machines"] as RawStack), acceptLostRules };
   return createPlan(specOf({ ...raw, machines, services: { web: WEB }, ...changes }));
 }
 
@@ -130,7 +134,10 @@ describe("keepalived", () => {
     const files = { vip: "203.0.113.100", internalVip: PLAN.internal.vip, password: "x", certificate: "/a.pem" };
     const handMade = { ...files, backends: ["198.51.100.31:8080"] };
     const planned = planWith({ vrrp: { routerIds: { ipv4: 12, ipv6: 14, internal: 13 }, transport: "multicast" } });
-    assert.deepEqual(lost(host(theirHaproxy(handMade), theirKeepalived(handMade)), planned), []);
+    assert.deepEqual(
+      lost(host(renderHandwrittenHaproxy(handMade), renderHandwrittenKeepalived(handMade)), planned),
+      [],
+    );
   });
 
   for (const [lines, expected] of [
@@ -195,7 +202,7 @@ describe("passwords", () => {
     const [first, second] = ["a", "b"].map((word) =>
       checkTakeover(PLAN, [host(site({ backend: `stats auth u:${word}` }))]),
     );
-    assert.deepEqual(digestsIn(first!.fix), digestsIn(second!.fix));
+    assert.deepEqual(parseLostRuleDigests(first!.fix), parseLostRuleDigests(second!.fix));
   });
 });
 
@@ -203,7 +210,7 @@ describe("accepting lost rules", () => {
   const common = site({ frontend: "bind :9000" });
   const hosts = [host(common), host(common, "", "lb2"), host(common, instance("nopreempt"), "lb3")];
   const refusal = checkTakeover(PLAN, hosts)!;
-  const accepted = planWith({}, digestsIn(refusal.fix));
+  const accepted = planWith({}, parseLostRuleDigests(refusal.fix));
 
   test("a rule is listed once, with file and line, and with its hosts if not all have it", () => {
     assert.deepEqual(refusal.hosts, ["lb1", "lb2", "lb3"]);
@@ -211,7 +218,7 @@ describe("accepting lost rules", () => {
       `${HAPROXY}:8: frontend site: bind :9000 (no service listens on 203.0.113.100:9000)`,
       "/etc/keepalived/keepalived.conf:5 (lb3): vrrp_instance A: nopreempt",
     ]);
-    assert.equal(digestsIn(refusal.fix).length, 2);
+    assert.equal(parseLostRuleDigests(refusal.fix).length, 2);
   });
 
   test("the printed line accepts the loss, also after some hosts were taken over", () => {
@@ -227,7 +234,7 @@ describe("accepting lost rules", () => {
     const changed = hosts.with(1, host(`${common}  http-request deny`, "", "lb2"));
     const again = checkTakeover(accepted, changed)!;
     assert.deepEqual(again.hosts, ["lb2"]);
-    assert.equal(checkTakeover(planWith({}, digestsIn(again.fix)), changed), undefined);
+    assert.equal(checkTakeover(planWith({}, parseLostRuleDigests(again.fix)), changed), undefined);
   });
 });
 

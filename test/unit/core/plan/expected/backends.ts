@@ -30,18 +30,18 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
   const port = cluster && engineOf(cluster).ports.clients.port;
   const databases = planned.databases.map((node) => ({ name: node.hostname, address: node.internal, port: port! }));
   yield* checkEachLoadBalancer(planned, function* ({ haproxy }) {
-    const left = new Map(haproxy.backends.map((backend) => [backend.name, backend]));
-    const take = (name: string): Backend | undefined => {
-      const backend = left.get(name);
-      left.delete(name);
+    const unmatched = new Map(haproxy.backends.map((backend) => [backend.name, backend]));
+    const takeBackend = (name: string): Backend | undefined => {
+      const backend = unmatched.get(name);
+      unmatched.delete(name);
       return backend;
     };
     for (const service of spec.services) {
-      yield* checkService(service, take(service.name), groups.get(service.servers) ?? []);
-      const webSockets = take(service.name + WEBSOCKET_SUFFIX);
+      yield* checkService(service, takeBackend(service.name), groups.get(service.servers) ?? []);
+      const webSockets = takeBackend(service.name + WEBSOCKET_SUFFIX);
       if (webSockets) yield* checkService(service, webSockets, groups.get(service.servers) ?? []);
     }
-    const database = cluster && take(databaseBackendOf(cluster));
+    const database = cluster && takeBackend(databaseBackendOf(cluster));
     if (database) {
       yield* checkServers("database", database, databases);
       if (database.mode !== "tcp") yield internalPlanError("database", `its backend has mode ${database.mode}`, FILE);
@@ -50,13 +50,13 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
       yield internalPlanError("database", "haproxy has no backend for the database", FILE);
     }
     if (spec.database.readPort !== undefined)
-      yield* checkServers("database.readPort", take(READERS_BACKEND) ?? { servers: [] }, databases);
+      yield* checkServers("database.readPort", takeBackend(READERS_BACKEND) ?? { servers: [] }, databases);
     for (const { name } of spec.stores) {
       const nodes = planned.stores.filter(({ store }) => store === name);
       const wanted = nodes.map((node) => ({ name: node.hostname, address: node.internal, port: storeOf(name).port }));
-      yield* checkServers(`stores.${name}`, take(storeBackendOf(name)) ?? { servers: [] }, wanted);
+      yield* checkServers(`stores.${name}`, takeBackend(storeBackendOf(name)) ?? { servers: [] }, wanted);
     }
-    for (const name of left.keys()) {
+    for (const name of unmatched.keys()) {
       yield internalPlanError("(haproxy)", `the backend ${name} belongs to no service`, FILE);
     }
     for (const name of findDuplicates(haproxy.backends.map((backend) => backend.name))) {
@@ -79,10 +79,10 @@ function* checkService(service: Service, backend: Backend | undefined, apps: Bac
   for (const { name } of backend.servers.filter((server) => server.backup)) {
     yield internalPlanError(`${path}.servers`, `${name} is only a backup, so it idles while the others work`, FILE);
   }
-  const is = backend.check.kind === "http" ? backend.check.path : backend.check.kind;
-  const wants = service.kind === "http" ? (service.healthCheck.path ?? "/healthz") : "tcp";
-  if (is !== wants) {
-    yield internalPlanError(`${path}.healthCheck`, `its backend checks ${is} rather than ${wants}`, FILE);
+  const actual = backend.check.kind === "http" ? backend.check.path : backend.check.kind;
+  const expected = service.kind === "http" ? (service.healthCheck.path ?? "/healthz") : "tcp";
+  if (actual !== expected) {
+    yield internalPlanError(`${path}.healthCheck`, `its backend checks ${actual} rather than ${expected}`, FILE);
   }
 }
 
@@ -91,10 +91,10 @@ function* checkServers(
   { servers }: Pick<Backend, "servers">,
   wanted: (Target & { name: string })[],
 ): Iterable<Problem> {
-  const left = new Map(wanted.map((target) => [target.name, target]));
+  const unmatched = new Map(wanted.map((target) => [target.name, target]));
   for (const { name, address, port } of servers) {
-    const target = left.get(name);
-    left.delete(name);
+    const target = unmatched.get(name);
+    unmatched.delete(name);
     if (!target) {
       yield internalPlanError(path, `haproxy has the server ${name}, which is unexpected or listed twice`, FILE);
     } else if (target.address !== address || target.port !== port) {
@@ -102,15 +102,16 @@ function* checkServers(
       yield internalPlanError(path, cause, FILE);
     }
   }
-  if (left.size > 0) yield internalPlanError(path, `haproxy lacks the servers ${[...left.keys()].join(", ")}`, FILE);
+  if (unmatched.size > 0)
+    yield internalPlanError(path, `haproxy lacks the servers ${[...unmatched.keys()].join(", ")}`, FILE);
 }
 
 function* checkStatus({ check }: Backend, statusPort: number): Iterable<Problem> {
   if (check.kind === "status" && check.port === statusPort) return;
-  const is = check.kind === "status" ? `on port ${check.port}` : `by ${check.kind}`;
+  const actual = check.kind === "status" ? `on port ${check.port}` : `by ${check.kind}`;
   yield internalPlanError(
     "database",
-    `haproxy checks it ${is}, but the status service answers on port ${statusPort}`,
+    `haproxy checks it ${actual}, but the status service answers on port ${statusPort}`,
     FILE,
   );
 }
@@ -125,33 +126,41 @@ function* checkWriter({ loadBalancers }: Plan, cluster: DatabaseCluster): Iterab
       .join(" and ");
   });
   writers.delete(undefined);
-  const shown = [...writers].map(([names, on]) => `${names || "nobody"} on ${on.map(({ id }) => id).join(", ")}`);
-  const one = shown.length === 1 && ![...writers.keys()].some((names) => names === "" || names!.includes(" and "));
-  if (writers.size === 0 || one) return;
-  yield internalPlanError("database", `the load balancers do not agree on one writer: ${shown.join("; ")}`, FILE);
+  const descriptions = [...writers].map(
+    ([names, on]) => `${names || "nobody"} on ${on.map(({ id }) => id).join(", ")}`,
+  );
+  const hasSingleWriter =
+    descriptions.length === 1 && ![...writers.keys()].some((names) => names === "" || names!.includes(" and "));
+  if (writers.size === 0 || hasSingleWriter) return;
+  yield internalPlanError(
+    "database",
+    `the load balancers do not agree on one writer: ${descriptions.join("; ")}`,
+    FILE,
+  );
 }
 
 /** Checks the database addresses that the nodes and the application are configured with, and the bootstrap node. */
 function* checkDatabase(spec: Spec, { databases }: Plan, database: DatabaseCluster): Iterable<Problem> {
   const file = "core/tiers/database/cluster.ts";
   if (database.address !== spec.internal.vip || database.port !== spec.database.port) {
-    const [is, wants] = [database, { address: spec.internal.vip, port: spec.database.port }].map(
+    const [actual, expected] = [database, { address: spec.internal.vip, port: spec.database.port }].map(
       ({ address, port }) => `${address}:${port}`,
     );
-    yield internalPlanError("database", `applications look for it at ${is}, but it is at ${wants}`, file);
+    yield internalPlanError("database", `applications look for it at ${actual}, but it is at ${expected}`, file);
   }
-  const members = (nodes: { id: string; address: string }[]): string =>
+  const formatMembers = (nodes: { id: string; address: string }[]): string =>
     nodes
       .map(({ id, address }) => `${id} ${address}`)
       .sort()
       .join(", ");
-  const [is, wants] = [
-    members(database.nodes),
-    members(databases.map(({ id, internal }) => ({ id, address: internal }))),
+  const [actual, expected] = [
+    formatMembers(database.nodes),
+    formatMembers(databases.map(({ id, internal }) => ({ id, address: internal }))),
   ];
-  if (is !== wants) yield internalPlanError("database", `the member list is ${is}, but the nodes are ${wants}`, file);
-  const founders = databases.filter((node) => node.founder).map((node) => node.id);
-  if (founders.length === 1) return;
-  const cause = `exactly one node must bootstrap the cluster, but the plan selects ${founders.join(", ") || "no node"}`;
+  if (actual !== expected)
+    yield internalPlanError("database", `the member list is ${actual}, but the nodes are ${expected}`, file);
+  const bootstrapNodes = databases.filter((node) => node.isBootstrapNode).map((node) => node.id);
+  if (bootstrapNodes.length === 1) return;
+  const cause = `exactly one node must bootstrap the cluster, but the plan selects ${bootstrapNodes.join(", ") || "no node"}`;
   yield internalPlanError("database", cause, "core/plan/plan.ts");
 }

@@ -24,15 +24,15 @@ export function checkFlows(spec: Spec, planned: Plan): Problem[] {
     { family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" },
   ];
   const members = zoneMembers(planned);
-  const outside = (spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const)).flatMap(
+  const externalTraffic = (spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const)).flatMap(
     (family): RequiredTraffic[] => [
       { family, protocol: "icmp", from: [], path: `external.${family}` },
       { family, protocol: "vrrp", from: members["lb-external"][family], path: "datacenters" },
     ],
   );
   return [
-    ...checkAllowedTraffic(planned, "lb-external", outside, { among: (flow) => !isRequiredByStackKey(flow) }),
-    ...Object.entries(openings(spec, planned.database, members)).flatMap(([zone, wanted]) => [
+    ...checkAllowedTraffic(planned, "lb-external", externalTraffic, { among: (flow) => !isRequiredByStackKey(flow) }),
+    ...Object.entries(expectedTrafficByZone(spec, planned.database, members)).flatMap(([zone, wanted]) => [
       ...checkAllowedTraffic(planned, zone as FirewallZone, wanted, {
         inCloud: zone === "lb-internal" ? gateway : wanted,
       }),
@@ -40,7 +40,11 @@ export function checkFlows(spec: Spec, planned: Plan): Problem[] {
   ];
 }
 
-function openings(spec: Spec, database: DatabaseCluster, members: ZoneMembers): Record<string, RequiredTraffic[]> {
+function expectedTrafficByZone(
+  spec: Spec,
+  database: DatabaseCluster,
+  members: ZoneMembers,
+): Record<string, RequiredTraffic[]> {
   const balancers = members["lb-internal"].ipv4;
   const databases = members.database.ipv4;
   const internal = [spec.internal.cidr];
@@ -53,13 +57,13 @@ function openings(spec: Spec, database: DatabaseCluster, members: ZoneMembers): 
   });
   const ping: RequiredTraffic = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
   const { clients, nodes } = engineOf(database).ports;
-  const ofStore = (name: string, path = `stores.${name}`): RequiredTraffic[] => [
+  const storeTraffic = (name: string, path = `stores.${name}`): RequiredTraffic[] => [
     ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
     ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
     ping,
   ];
   return {
-    ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, ofStore(name)])),
+    ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, storeTraffic(name)])),
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
       { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },

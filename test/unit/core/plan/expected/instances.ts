@@ -35,23 +35,28 @@ export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers
     }
     // keepalived drops adverts from an address that is not in unicast_peer, and both sides then become master.
     const others = balancers.filter((each) => each.id !== node.id).map((each) => ownAddress(each, name));
-    const meant = name === "EXTERN6" ? "unicast" : spec.vrrp.transport;
-    if (transport !== meant) yield internalPlanError(PATH, `${name} sends by ${transport}, and not by ${meant}`, FILE);
+    const expectedTransport = name === "EXTERN6" ? "unicast" : spec.vrrp.transport;
+    if (transport !== expectedTransport)
+      yield internalPlanError(PATH, `${name} sends by ${transport}, and not by ${expectedTransport}`, FILE);
     const missing = new Set(others);
-    const strangers = peers.filter((peer) => !missing.delete(peer));
+    const unexpectedPeers = peers.filter((peer) => !missing.delete(peer));
     if (missing.size > 0) {
       yield internalPlanError(PATH, `${name} lacks the unicast peers ${[...missing].join(", ")}`, FILE);
     }
-    if (strangers.length > 0) {
+    if (unexpectedPeers.length > 0) {
       yield internalPlanError(
         PATH,
-        `${name} has unicast peers that are not other load balancers: ${strangers.join(", ")}`,
+        `${name} has unicast peers that are not other load balancers: ${unexpectedPeers.join(", ")}`,
         FILE,
       );
     }
-    const right = name === "INTERN" ? node.internalInterface : node.externalInterface;
-    if (device !== right) {
-      yield internalPlanError(PATH, `${name} runs on the interface ${device}, but its network is on ${right}`, FILE);
+    const expectedInterface = name === "INTERN" ? node.internalInterface : node.externalInterface;
+    if (device !== expectedInterface) {
+      yield internalPlanError(
+        PATH,
+        `${name} runs on the interface ${device}, but its network is on ${expectedInterface}`,
+        FILE,
+      );
     }
   }
 }

@@ -7,29 +7,29 @@ import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../clients/lab/paths"
 import { Stack } from "../../clients/pulumi/stack";
 import { lab, stackFile } from "./support";
 
-export const GUEST_VIP = { ipv4: "203.0.113.233", ipv6: "2001:db8:46:1ff::1" };
+export const TENANT_VIP = { ipv4: "203.0.113.233", ipv6: "2001:db8:46:1ff::1" };
 
 /** The stack file of a second tenant on the test project's external network, as in the docs' example. */
-export function guestFile(): StackFile {
+export function tenantStackFile(): StackFile {
   return stackFile()
     .delete("openstack:cloud")
     .set("external.ipv4.loadBalancers", ["203.0.113.210-203.0.113.212"])
     .set("external.ipv6.firstSubnet", "2001:db8:46:100::/64")
     .set("external.vipRanges", ["203.0.113.232/29", "2001:db8:46:1ff::/64"])
-    .set("vips", { www: GUEST_VIP })
+    .set("vips", { www: TENANT_VIP })
     .set("services.web.vips", ["www"]);
 }
 
 /** A second OpenStack project and user. It shares only the external network with the test project. */
-export class Guest {
+export class Tenant {
   private readonly password = randomBytes(24).toString("hex");
 
   /** @param name the name of the project, the user and the stack */
   constructor(readonly name: string) {}
 
-  async come(): Promise<void> {
+  async create(): Promise<void> {
     const { name } = this;
-    await this.leave();
+    await this.remove();
     await lab.runAsAdmin("project", "create", name);
     await lab.runAsAdmin("user", "create", "--project", name, "--password", this.password, name);
     await lab.runAsAdmin("role", "add", "--project", name, "--user", name, "member");
@@ -39,7 +39,7 @@ export class Guest {
   }
 
   /** Deletes the tenant with its resources and state, including leftovers of a killed test run. */
-  async leave(): Promise<void> {
+  async remove(): Promise<void> {
     await new Lab("admin").deleteResources(`${this.name}-`);
     await lab.runAsAdmin("user", "delete", this.name).catch(() => undefined);
     await lab.runAsAdmin("project", "delete", this.name).catch(() => undefined);

@@ -4,13 +4,13 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { Daemon } from "./daemon";
 import { temporaryFolder } from "../../support/folder";
 
-export interface Answer {
+export interface ChrootResult {
   status: number | null;
-  said: string;
+  output: string;
 }
 
 /** A writable overlay of a root file system, in which its daemons can be run with chroot. */
-export class Tree {
+export class OverlayRoot {
   private readonly folder = temporaryFolder();
   private readonly root = join(this.folder.path, "root");
 
@@ -31,7 +31,7 @@ export class Tree {
   }
 
   /** Returns the host path of a file in the overlay. */
-  locate(path: string): string {
+  hostPath(path: string): string {
     return join(this.root, path);
   }
 
@@ -48,7 +48,7 @@ export class Tree {
   }
 
   /** Runs a command in the overlay, in a new network namespace with the interfaces that the rendered files use. */
-  ask(command: string): Answer {
+  run(command: string): ChrootResult {
     const links = [
       ["eth0", "eth1"],
       ["ens3", "ens4"],
@@ -56,7 +56,7 @@ export class Tree {
     ].map(([one, other]) => `ip link add ${one} type veth peer name ${other}`);
     const script = [...links, `exec chroot ${this.root} ${command}`].join("\n");
     const { status, stdout, stderr } = spawnSync("unshare", ["--net", "sh", "-ec", script], { encoding: "utf8" });
-    return { status, said: command.startsWith("mariadbd") ? stderr : stdout + stderr };
+    return { status, output: command.startsWith("mariadbd") ? stderr : stdout + stderr };
   }
 
   remove(): void {

@@ -7,27 +7,37 @@ import { checkPlan } from "../../../../core/plan/lint/check";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../core/plan/plan";
 import type { Backend, Frontend } from "../../../../core/plan/haproxy";
 import type { TrackScript, VrrpInstance } from "../../../../core/plan/vrrp";
-import { specOf, type Raw } from "../../../support/specs";
+import { specOf, type RawStack } from "../../../support/specs";
 
 /** A time at which all test certificates are valid. */
 export const NOW = new Date("2026-12-01T00:00:00Z");
 
 /** Creates a plan without shared object references, so that a mutation affects exactly one place. */
-export function freshPlan(spec: Spec): Plan {
+export function createMutablePlan(spec: Spec): Plan {
   return JSON.parse(JSON.stringify(createPlan(spec))) as Plan;
 }
 
-export function problemsOf(raw: Raw, mutate: (planned: Plan) => void = () => undefined, now = NOW): Problem[] {
+export function findPlanProblems(
+  raw: RawStack,
+  mutate: (planned: Plan) => void = () => undefined,
+  now = NOW,
+): Problem[] {
   const spec = specOf(raw);
-  const planned = freshPlan(spec);
+  const planned = createMutablePlan(spec);
   mutate(planned);
   return [...checkPlan(spec, planned, now), ...checkDecisions(spec, planned)];
 }
 
 /** Declares a test that applies `mutate` to a valid plan and expects exactly one problem. */
-export function breaking(title: string, raw: Raw, mutate: (planned: Plan) => void, path: string, cause: RegExp): void {
+export function testPlanMutation(
+  title: string,
+  raw: RawStack,
+  mutate: (planned: Plan) => void,
+  path: string,
+  cause: RegExp,
+): void {
   test(title, () => {
-    const problems = problemsOf(raw, mutate);
+    const problems = findPlanProblems(raw, mutate);
     assert.deepEqual(
       problems.map((problem) => problem.path),
       [path],
@@ -37,35 +47,35 @@ export function breaking(title: string, raw: Raw, mutate: (planned: Plan) => voi
   });
 }
 
-export function balancer(planned: Plan, id: string): PlannedLoadBalancer {
-  return found(planned.loadBalancers, "id", id);
+export function findLoadBalancer(planned: Plan, id: string): PlannedLoadBalancer {
+  return findByKey(planned.loadBalancers, "id", id);
 }
 
-export function instance(planned: Plan, id: string, name: VrrpInstance["name"]): VrrpInstance {
-  return found(balancer(planned, id).syncGroup.instances, "name", name);
+export function findVrrpInstance(planned: Plan, id: string, name: VrrpInstance["name"]): VrrpInstance {
+  return findByKey(findLoadBalancer(planned, id).syncGroup.instances, "name", name);
 }
 
-export function script(planned: Plan, id: string, name: string): TrackScript {
-  return found(balancer(planned, id).syncGroup.scripts, "name", name);
+export function findTrackScript(planned: Plan, id: string, name: string): TrackScript {
+  return findByKey(findLoadBalancer(planned, id).syncGroup.scripts, "name", name);
 }
 
-export function frontend(planned: Plan, id: string, name: string): Frontend {
-  return found(balancer(planned, id).haproxy.frontends, "name", name);
+export function findFrontend(planned: Plan, id: string, name: string): Frontend {
+  return findByKey(findLoadBalancer(planned, id).haproxy.frontends, "name", name);
 }
 
-export function backend(planned: Plan, id: string, name: string): Backend {
-  return found(balancer(planned, id).haproxy.backends, "name", name);
+export function findBackend(planned: Plan, id: string, name: string): Backend {
+  return findByKey(findLoadBalancer(planned, id).haproxy.backends, "name", name);
 }
 
-function found<T, Key extends keyof T>(items: T[], key: Key, value: T[Key]): T {
+function findByKey<T, Key extends keyof T>(items: T[], key: Key, value: T[Key]): T {
   const item = items.find((each) => each[key] === value);
   assert.ok(item, `the plan does not contain ${String(value)}`);
   return item;
 }
 
 /** Removes the first item that matches `predicate`, and fails if there is none. */
-export function drop<T>(items: T[], which: (item: T) => boolean): void {
-  const index = items.findIndex(which);
+export function removeFirst<T>(items: T[], predicate: (item: T) => boolean): void {
+  const index = items.findIndex(predicate);
   assert.ok(index >= 0, "no item matches the predicate");
   items.splice(index, 1);
 }

@@ -6,15 +6,15 @@ import { ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
 import type { Plan } from "../../../core/plan/plan";
 import { loadBalancerFiles } from "../../../core/render/files";
-import { plant } from "../installFiles";
+import { installFiles } from "../installFiles";
 import type { Daemon } from "./daemon";
-import type { Tree } from "./tree";
+import type { OverlayRoot } from "./overlayRoot";
 
 export const VIP = "203.0.113.100";
 export const VIP6 = "[2001:db8:45:67bb::1]";
 
 /** A request as a backend server receives it. */
-export interface Asked {
+export interface ReceivedRequest {
   /** Method, path and HTTP version, as in the first line of a request. */
   line: string;
   /** One entry per header line, with the name in lowercase. */
@@ -22,11 +22,11 @@ export interface Asked {
 }
 
 /** Starts the backend servers. `enter` wraps a shell script in a command that runs it in HAProxy's namespaces. */
-export type Serve = (tree: Tree, enter: (script: string) => string[]) => ChildProcess[];
+export type StartBackends = (tree: OverlayRoot, enter: (script: string) => string[]) => ChildProcess[];
 
 /** Backend servers that respond with the request they received; see server.ts. */
-export function echoes(planned: Plan): Serve {
-  const servers = serversOf(planned).map(({ address, port }) => `${address}=${port}`);
+export function echoBackends(planned: Plan): StartBackends {
+  const servers = listHttpServers(planned).map(({ address, port }) => `${address}=${port}`);
   const script = `cd ${ROOT} && exec ${process.execPath} --import tsx ${join(__dirname, "server.ts")} ${servers.join(" ")}`;
   return (_, enter) => {
     const [file, ...args] = enter(script);
@@ -35,19 +35,19 @@ export function echoes(planned: Plan): Serve {
 }
 
 /** Runs HAProxy with the rendered configuration of lb-dc1, in an isolated network with its clients and backends. */
-export class Passage {
+export class HaproxySandbox {
   private constructor(
-    private readonly tree: Tree,
+    private readonly tree: OverlayRoot,
     private readonly haproxy: Daemon,
-    private readonly others: ChildProcess[],
+    private readonly childProcesses: ChildProcess[],
   ) {}
 
   /** @param root the root file system of the OS release whose HAProxy is run */
-  static async open(planned: Plan, root: string, serve = echoes(planned)): Promise<Passage> {
-    const node = balancerOf(planned);
-    const tree = plant(loadBalancerFiles(planned, node), root);
-    mkdirSync(tree.locate("/run/haproxy"), { recursive: true });
-    const servers = serversOf(planned).map(({ address }) => address);
+  static async open(planned: Plan, root: string, startBackends = echoBackends(planned)): Promise<HaproxySandbox> {
+    const node = findFirstBalancer(planned);
+    const tree = installFiles(loadBalancerFiles(planned, node), root);
+    mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
+    const servers = listHttpServers(planned).map(({ address }) => address);
     const haproxy = tree.start(
       "haproxy -db -f /etc/haproxy/haproxy.cfg",
       ...[VIP, VIP6.slice(1, -1), node.internal, ...new Set(servers)].map((address) => `ip addr add ${address} dev lo`),
@@ -57,38 +57,38 @@ export class Passage {
     // Until unshare has run, the process is still in the test's own network namespace.
     await until(
       "HAProxy's network namespace to be set up",
-      () => Promise.resolve(haproxy.ask("ip -o addr show dev lo")),
+      () => Promise.resolve(haproxy.runInNetwork("ip -o addr show dev lo")),
       (shown) => servers.every((address) => shown.includes(` ${address}/`)),
     );
-    const passage = new Passage(
+    const sandbox = new HaproxySandbox(
       tree,
       haproxy,
-      serve(tree, (script) => ["nsenter", `--target=${haproxy.pid}`, "--net", "--mount", "sh", "-ec", script]),
+      startBackends(tree, (script) => ["nsenter", `--target=${haproxy.pid}`, "--net", "--mount", "sh", "-ec", script]),
     );
     const { port } = node.haproxy.frontends[0]!.binds[0]!;
     await until(
       "haproxy to answer",
-      () => Promise.resolve(passage.curl(`http://${VIP}:${port}/`)),
+      () => Promise.resolve(sandbox.curl(`http://${VIP}:${port}/`)),
       (answer) => answer !== "",
     ).catch(async (error: unknown) => {
-      await passage.close();
-      throw new Error(`haproxy output:\n${haproxy.said}`, { cause: error });
+      await sandbox.close();
+      throw new Error(`haproxy output:\n${haproxy.output}`, { cause: error });
     });
-    return passage;
+    return sandbox;
   }
 
   /** Returns the response, including its headers. `options` are curl command-line options. */
   curl(url: string, options = ""): string {
-    return this.haproxy.ask(`curl -gksi --max-time 5 ${options} '${url}' || :`).replaceAll("\r", "");
+    return this.haproxy.runInNetwork(`curl -gksi --max-time 5 ${options} '${url}' || :`).replaceAll("\r", "");
   }
 
   /** Runs a command in the sandbox's network and returns its stdout. */
-  inside(command: string): string {
-    return this.haproxy.ask(command);
+  run(command: string): string {
+    return this.haproxy.runInNetwork(command);
   }
 
   /** Keeps idle connections open until the sandbox closes, and reopens any that HAProxy drops. */
-  async hold(count: number, from: string, to: string, port: number): Promise<void> {
+  async holdIdleConnections(count: number, from: string, to: string, port: number): Promise<void> {
     const script = `const [count, localAddress, host, port] = process.argv.slice(1);
       let opened = 0;
       const open = () => require("node:net")
@@ -99,17 +99,17 @@ export class Passage {
     const given = [String(count), from, to, String(port)];
     const enter = [`--net=/proc/${this.haproxy.pid}/ns/net`, process.execPath, "-e", script, ...given];
     const client = spawn("nsenter", enter, { stdio: ["ignore", "pipe", "inherit"] });
-    this.others.push(client);
+    this.childProcesses.push(client);
     await once(client.stdout, "data");
   }
 
   /** Sends a request, and returns it as the backend server received it. */
-  heard(url: string, options = ""): Asked {
-    return JSON.parse(this.curl(url, options).split("\n\n")[1]!) as Asked;
+  echoRequest(url: string, options = ""): ReceivedRequest {
+    return JSON.parse(this.curl(url, options).split("\n\n")[1]!) as ReceivedRequest;
   }
 
   /** Returns the last check result of each `web` server, such as `L7OK/200` (`check_status` in HAProxy's manual). */
-  verdicts(): Promise<string[]> {
+  healthCheckResults(): Promise<string[]> {
     const shown = (): string[] => this.statistics("web", "check_status", "check_code");
     return until(
       "HAProxy to finish a health check of every server",
@@ -122,7 +122,7 @@ export class Passage {
   statistics(backend: string, ...columns: string[]): string[] {
     const ask = join(ROOT, "core", "scripts", "push", "ask.sh");
     const [names, ...servers] = this.haproxy
-      .ask(`sh ${ask} unix ${this.tree.locate("/run/haproxy/admin.sock")} 'show stat -1 4 -1'`)
+      .runInNetwork(`sh ${ask} unix ${this.tree.hostPath("/run/haproxy/admin.sock")} 'show stat -1 4 -1'`)
       .trim()
       .split("\n")
       .map((line) => line.split(","));
@@ -132,8 +132,8 @@ export class Passage {
   }
 
   async close(): Promise<void> {
-    await this.haproxy.end();
-    for (const other of this.others) {
+    await this.haproxy.stop();
+    for (const other of this.childProcesses) {
       if (other.exitCode !== null || other.signalCode !== null) continue;
       const ended = once(other, "exit");
       other.kill("SIGINT"); // on SIGINT, gunicorn exits without waiting for requests
@@ -143,13 +143,15 @@ export class Passage {
   }
 }
 
-function balancerOf(planned: Plan): Plan["loadBalancers"][number] {
+function findFirstBalancer(planned: Plan): Plan["loadBalancers"][number] {
   return planned.loadBalancers.find(({ id }) => id === "lb-dc1")!;
 }
 
 /** Lists the servers of all HTTP backends. */
-function serversOf(planned: Plan): { address: string; port: number }[] {
-  const all = balancerOf(planned).haproxy.backends.flatMap(({ mode, servers }) => (mode === "http" ? servers : []));
+function listHttpServers(planned: Plan): { address: string; port: number }[] {
+  const all = findFirstBalancer(planned).haproxy.backends.flatMap(({ mode, servers }) =>
+    mode === "http" ? servers : [],
+  );
   // Backends may share servers.
   return [...new Map(all.map((server) => [`${server.address}:${server.port}`, server])).values()];
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { parseStackFile } from "../../core/config/readStackFile";
 import { Stack } from "../../clients/pulumi/stack";
-import { draws, fc } from "../support/randomCases";
+import { scaledRunCount, fc } from "../support/randomCases";
 import { temporaryFolder } from "../support/folder";
 
 /* `ha-cluster plan` parses the stack file itself, while `pulumi up` uses Pulumi's parser. The two must agree. */
@@ -21,13 +21,13 @@ before(async () => {
 after(() => folder.remove());
 
 /** Fragments of numbers, dates and similar scalars, from all YAML versions. */
-const number = fc.tuple(
+const numberFragments = fc.tuple(
   fc.constantFrom("", "", "", "-", "+", "."),
   fc.constantFrom("", "", "0", "00", "0x", "0o", "0b", "0B", "1_", "0_"),
   fc.stringMatching(/^[0-9]{0,4}[0-9a-fA-F_.:-]{0,3}[0-9]?$/),
   fc.constantFrom("", "", "e3", "E-2", "_", "-11-22", ":30"),
 );
-const words = [
+const specialScalars = [
   "yes",
   "No",
   "on",
@@ -47,8 +47,8 @@ const words = [
 ];
 const plain = fc.oneof(
   // Pulumi rejects a scalar that starts with a colon as invalid YAML.
-  number.map((parts) => parts.join("").replace(/^:+/, "")),
-  fc.constantFrom(...words, "2026-11-22", "2026-1-2T03:04:05Z"),
+  numberFragments.map((parts) => parts.join("").replace(/^:+/, "")),
+  fc.constantFrom(...specialScalars, "2026-11-22", "2026-1-2T03:04:05Z"),
 );
 const quoted = fc.string({ unit: "grapheme-ascii", maxLength: 8 });
 const scalar = fc.oneof(
@@ -77,7 +77,7 @@ test(
         writeFileSync(stack.options.configFile!, text);
         assert.deepEqual(await stack.config(), raw);
       }),
-      { numRuns: draws(8), endOnFailure: true },
+      { numRuns: scaledRunCount(8), endOnFailure: true },
     );
   },
 );

@@ -4,7 +4,7 @@ import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
 
 /** The settings that need a coordinated change on several servers, and the version of the scripts. */
-export interface Setting {
+export interface RolloutSettings {
   port: number;
   /** The number of processes per application server. */
   processes: number;
@@ -23,7 +23,7 @@ export interface Setting {
   release: number;
 }
 
-export const BUILT: Setting = {
+export const INITIAL_SETTINGS: RolloutSettings = {
   port: 8080,
   processes: 2,
   threads: 12,
@@ -37,11 +37,11 @@ export const BUILT: Setting = {
 };
 
 /** A stand-in for the script installer that every server receives from this release. */
-export function scriptsOf({ release }: Setting): string {
+export function scriptInstallerFor({ release }: RolloutSettings): string {
   return `install_script farewell.sh # of release ${release}`;
 }
 
-export function planned(setting: Setting): Plan {
+export function planForSettings(setting: RolloutSettings): Plan {
   const { port, processes, threads, databasePort, internalVip, routerIds, primary, network4, network6, given } =
     setting;
   const first = network4.replace(/\d+$/, "");
@@ -79,14 +79,14 @@ export function planned(setting: Setting): Plan {
   );
 }
 
-const rendered = new Map<string, { plan: Plan; texts: Record<string, string> }>();
+const renderCache = new Map<string, { plan: Plan; texts: Record<string, string> }>();
 
 /** Returns the plan and each server's bundle. The result is cached, so callers must not modify it. */
-export function renderedFor(setting: Setting): { plan: Plan; texts: Record<string, string> } {
+export function renderForSettings(setting: RolloutSettings): { plan: Plan; texts: Record<string, string> } {
   const key = JSON.stringify(setting);
-  if (!rendered.has(key)) {
-    const made = planned(setting);
-    rendered.set(key, { plan: made, texts: renderBundles(made, SAMPLES) });
+  if (!renderCache.has(key)) {
+    const made = planForSettings(setting);
+    renderCache.set(key, { plan: made, texts: renderBundles(made, SAMPLES) });
   }
-  return rendered.get(key)!;
+  return renderCache.get(key)!;
 }

@@ -3,7 +3,7 @@ import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
 import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
 
 /** The condition in which an interrupted run left a resource. */
-export type Fate =
+export type ResourceOutcome =
   | "done"
   /** Exists in the cloud, but is still a pending operation in the state. */
   | "made"
@@ -13,7 +13,7 @@ export type Fate =
   | "remade"
   | "not begun";
 
-interface Wanted {
+interface ResourceTemplate {
   name: string;
   type: string;
   /** Builds the Pulumi inputs. `id` returns the ID of a dependency, given its name. */
@@ -30,11 +30,11 @@ export function urnOf(type: string, name: string): string {
 }
 
 /** Lists the cloud resources of a minimal cluster, in dependency order. */
-export function wanted(servers: number): Wanted[] {
+export function listResourceTemplates(servers: number): ResourceTemplate[] {
   const [network, subnet, port] = ["network:Network", "subnet:Subnet", "port:Port"].map(
     (each) => `openstack:networking/${each}`,
   );
-  const all: Wanted[] = [
+  const all: ResourceTemplate[] = [
     {
       ...{
         name: "internal",
@@ -57,7 +57,7 @@ export function wanted(servers: number): Wanted[] {
       inputs: () => ({ name: "dev-app", description: "ha-cluster dev: app" }),
       cloud: (inputs, id) => (cloud) => cloud.groups.push({ ...(inputs as { name: string }), id }),
     },
-    ...[80, 443].map(rule),
+    ...[80, 443].map(ruleTemplate),
     {
       ...{ name: "group-app", type: "openstack:compute/serverGroup:ServerGroup", needs: [] },
       inputs: () => ({ name: "dev-app" }),
@@ -67,11 +67,11 @@ export function wanted(servers: number): Wanted[] {
           cloud.serverGroups!.push({ id, name: String(name) }),
     },
   ];
-  for (let index = 1; index <= servers; index++) all.push(portOf(index, port!), serverOf(index));
+  for (let index = 1; index <= servers; index++) all.push(portTemplate(index, port!), serverTemplate(index));
   return all;
 }
 
-function rule(port: number): Wanted {
+function ruleTemplate(port: number): ResourceTemplate {
   const inputs = { direction: "ingress", ethertype: "IPv6", protocol: "tcp", portRangeMin: port, portRangeMax: port };
   return {
     ...{ name: `app-${port}`, type: "openstack:networking/secGroupRule:SecGroupRule", needs: ["app"] },
@@ -97,7 +97,7 @@ function rule(port: number): Wanted {
   };
 }
 
-function portOf(index: number, type: string): Wanted {
+function portTemplate(index: number, type: string): ResourceTemplate {
   const ip_address = `198.51.100.${30 + index}`;
   return {
     ...{ name: `app-${index}-internal`, type, needs: ["internal", "internal-ipv4", "app"] },
@@ -118,7 +118,7 @@ function portOf(index: number, type: string): Wanted {
   };
 }
 
-function serverOf(index: number): Wanted {
+function serverTemplate(index: number): ResourceTemplate {
   return {
     ...{
       name: `app-${index}`,
@@ -141,55 +141,64 @@ function serverOf(index: number): Wanted {
 }
 
 /** Builds the state and cloud after an interrupted run. A resource is "not begun" if the state lacks a dependency. */
-export function cutShort(
+export function simulateInterruptedRun(
   servers: number,
-  fateOf: (name: string, index: number) => Fate,
+  outcomeOf: (name: string, index: number) => ResourceOutcome,
 ): { deployment: ExportedDeployment; cloud: CloudInventory; ids: Map<string, string>; resources: ExportedResource[] } {
-  const cloud = nothingThere();
+  const cloud = emptyInventory();
   const deployment = {
     resources: [PARENT, PROVIDER].map((urn): ExportedResource => ({ urn, type: urn.split("::")[2]! })),
     pending_operations: [] as { type: string; resource: ExportedResource }[],
   };
   const ids = new Map<string, string>();
-  const known = new Map<string, string>();
+  const idsInState = new Map<string, string>();
   const resources: ExportedResource[] = [];
-  wanted(servers).forEach(({ name, type, inputs, needs, cloud: put }, index) => {
-    const fate = needs.every((each) => known.has(each)) ? fateOf(name, index) : "not begun";
-    const bare = {
+  listResourceTemplates(servers).forEach(({ name, type, inputs, needs, cloud: addToCloud }, index) => {
+    const outcome = needs.every((each) => idsInState.has(each)) ? outcomeOf(name, index) : "not begun";
+    const baseResource = {
       ...{ urn: urnOf(type, name), type, parent: PARENT, provider: `${PROVIDER}::id-of-provider` },
       dependencies: needs.map(
         (each) => deployment.resources.find(({ urn }) => urn.endsWith(`::${each}`))?.urn ?? PARENT,
       ),
     };
-    resources.push({ ...bare, inputs: fate === "not begun" ? {} : inputs((each) => ids.get(each)!) });
-    if (fate === "not begun") return;
-    const resource: ExportedResource = { ...bare, inputs: inputs((each) => known.get(each)!) };
-    if (fate !== "asked") {
+    resources.push({ ...baseResource, inputs: outcome === "not begun" ? {} : inputs((each) => ids.get(each)!) });
+    if (outcome === "not begun") return;
+    const resource: ExportedResource = { ...baseResource, inputs: inputs((each) => idsInState.get(each)!) };
+    if (outcome !== "asked") {
       const id = `${name}-id`;
       ids.set(name, id);
-      put(
+      addToCloud(
         inputs((each) => ids.get(each)!),
         id,
       )(cloud);
     }
-    if (fate === "done" || fate === "remade") {
-      const id = fate === "done" ? `${name}-id` : `${name}-before`;
-      known.set(name, id);
+    if (outcome === "done" || outcome === "remade") {
+      const id = outcome === "done" ? `${name}-id` : `${name}-before`;
+      idsInState.set(name, id);
       deployment.resources.push({ ...resource, id, outputs: { ...resource.inputs, id } });
     } else deployment.pending_operations.push({ type: "creating", resource });
   });
   return { deployment, cloud, ids, resources };
 }
 
-export function nothingThere(): CloudInventory {
-  const nobody: InventoryServer[] = [];
+export function emptyInventory(): CloudInventory {
+  const noServers: InventoryServer[] = [];
   return {
-    ...{ networks: [], subnets: [], ports: [], groups: [], rules: [], serverGroups: [], keyPairs: [], servers: nobody },
+    ...{
+      networks: [],
+      subnets: [],
+      ports: [],
+      groups: [],
+      rules: [],
+      serverGroups: [],
+      keyPairs: [],
+      servers: noServers,
+    },
   };
 }
 
 /** Lists the IDs of all resources in the cloud, sorted. */
-export function idsIn(cloud: CloudInventory): string[] {
+export function listInventoryIds(cloud: CloudInventory): string[] {
   return Object.values(RESOURCE_MATCHERS)
     .flatMap(({ ids }) => ids(cloud) ?? [])
     .sort();

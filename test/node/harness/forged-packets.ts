@@ -1,10 +1,10 @@
 import { type Ip, parseIp } from "../../../core/config/ip";
 import type { AdvertSettings } from "../../../core/diff/adverts";
-import type { Client } from "./load-balancers";
-import { type Result, run } from "./shell";
+import type { ExternalClient } from "./load-balancers";
+import { type ShellResult, run } from "./shell";
 
 /** The header fields of a spoofed packet. */
-export interface Forged {
+export interface ForgedHeaders {
   /** The destination MAC address. */
   to: string;
   source: string;
@@ -16,52 +16,62 @@ export interface Forged {
 const PROTOCOL = { icmp: 1, tcp: 6, icmp6: 58, vrrp: 112 };
 
 /** Ethernet frame with a VRRPv3 advert (RFC 5798 section 5) of the highest priority that a server may have. */
-export function advert(
+export function forgeVrrpAdvert(
   { routerId, addresses }: Pick<AdvertSettings, "routerId" | "addresses">,
-  forged: Forged,
+  forged: ForgedHeaders,
 ): Buffer {
   const head = Buffer.from([0x31, routerId, 254, addresses.length, 0, 30, 0, 0]);
-  return frame(forged, PROTOCOL.vrrp, Buffer.concat([head, ...addresses.map(bytes)]), 6);
+  return buildFrame(forged, PROTOCOL.vrrp, Buffer.concat([head, ...addresses.map(addressBytes)]), 6);
 }
 
 /** A router advertisement with high preference (RFC 4191) and a prefix for address autoconfiguration. */
-export function routerAdvertisement(forged: Forged): Buffer {
+export function forgeRouterAdvertisement(forged: ForgedHeaders): Buffer {
   const [HIGH, seconds] = [0x08, [0x07, 0x08]];
   const head = Buffer.from([134, 0, 0, 0, 64, HIGH, ...seconds, ...Array<number>(8).fill(0)]);
   const prefix = Buffer.from([3, 4, 64, 0xc0, 0, 0, ...seconds, 0, 0, ...seconds, 0, 0, 0, 0]);
-  return frame(forged, PROTOCOL.icmp6, Buffer.concat([head, prefix, bytes("2001:db8:bad::")]), 2);
+  return buildFrame(forged, PROTOCOL.icmp6, Buffer.concat([head, prefix, addressBytes("2001:db8:bad::")]), 2);
 }
 
 /** An ICMP redirect of `target` to `gateway` (RFC 792, RFC 4861 section 4.5), as if caused by an echo reply. */
-export function redirect(whom: string, by: string, forged: Forged): Buffer {
-  if (whom.includes(":"))
-    return frame(
+export function forgeIcmpRedirect(target: string, gateway: string, forged: ForgedHeaders): Buffer {
+  if (target.includes(":"))
+    return buildFrame(
       forged,
       PROTOCOL.icmp6,
-      Buffer.concat([Buffer.from([137]), Buffer.alloc(7), bytes(by), bytes(whom)]),
+      Buffer.concat([Buffer.from([137]), Buffer.alloc(7), addressBytes(gateway), addressBytes(target)]),
       2,
     );
-  const sent = frame({ ...forged, source: forged.destination, destination: whom }, PROTOCOL.icmp, Buffer.alloc(8), 2);
-  return frame(forged, PROTOCOL.icmp, Buffer.concat([Buffer.from([5, 1, 0, 0]), bytes(by), sent.subarray(14)]), 2);
+  const sent = buildFrame(
+    { ...forged, source: forged.destination, destination: target },
+    PROTOCOL.icmp,
+    Buffer.alloc(8),
+    2,
+  );
+  return buildFrame(
+    forged,
+    PROTOCOL.icmp,
+    Buffer.concat([Buffer.from([5, 1, 0, 0]), addressBytes(gateway), sent.subarray(14)]),
+    2,
+  );
 }
 
 /** A TCP SYN (RFC 9293 section 3.1) whose handshake is never completed. */
-export function syn(port: number, forged: Forged): Buffer {
+export function forgeTcpSyn(port: number, forged: ForgedHeaders): Buffer {
   const [from, to] = [Buffer.from([0xc0, 0]), Buffer.alloc(2)];
   to.writeUInt16BE(port);
   const SYN = [0x50, 0x02];
   const segment = Buffer.concat([from, to, Buffer.alloc(8), Buffer.from([...SYN, 0xff, 0xff, 0, 0, 0, 0])]);
-  return frame(forged, PROTOCOL.tcp, segment, 16);
+  return buildFrame(forged, PROTOCOL.tcp, segment, 16);
 }
 
 /** Sends each frame eight times per second from the client. */
-export function send(client: Client, frames: readonly Buffer[], seconds: number): Promise<Result> {
-  const [file, args] = client.inside(...sending(frames, seconds, "eth0"));
+export function sendFrames(client: ExternalClient, frames: readonly Buffer[], seconds: number): Promise<ShellResult> {
+  const [file, args] = client.wrapCommand(...sendFramesCommand(frames, seconds, "eth0"));
   return run([file, ...args]);
 }
 
 /** Returns a command that sends each frame eight times per second on `device`. */
-export function sending(frames: readonly Buffer[], seconds: number, device: string): string[] {
+export function sendFramesCommand(frames: readonly Buffer[], seconds: number, device: string): string[] {
   const script = `
     use Socket;
     my ($device, $rounds, @frames) = @ARGV;
@@ -76,19 +86,27 @@ export function sending(frames: readonly Buffer[], seconds: number, device: stri
 }
 
 /** @param checksumOffset the position of the checksum in the payload */
-function frame({ to, source, destination, hops }: Forged, protocol: number, payload: Buffer, at: number): Buffer {
-  const ends = Buffer.concat([bytes(source), bytes(destination)]);
+function buildFrame(
+  { to, source, destination, hops }: ForgedHeaders,
+  protocol: number,
+  payload: Buffer,
+  checksumOffset: number,
+): Buffer {
+  const endpoints = Buffer.concat([addressBytes(source), addressBytes(destination)]);
   const isIpv6 = source.includes(":");
   const pseudo = Buffer.alloc(isIpv6 ? 8 : 4);
   pseudo.writeUInt16BE(payload.length, pseudo.length - (isIpv6 ? 6 : 2));
   pseudo[pseudo.length - (isIpv6 ? 1 : 3)] = protocol;
-  payload.writeUInt16BE(checksum(protocol === PROTOCOL.icmp ? payload : Buffer.concat([ends, pseudo, payload])), at);
+  payload.writeUInt16BE(
+    checksum(protocol === PROTOCOL.icmp ? payload : Buffer.concat([endpoints, pseudo, payload])),
+    checksumOffset,
+  );
   const header = isIpv6
     ? Buffer.from([0x60, 0, 0, 0, 0, payload.length, protocol, hops])
     : Buffer.from([0x45, 0xc0, 0, 20 + payload.length, 0, 0, 0, 0, hops, protocol, 0, 0]);
-  if (!isIpv6) header.writeUInt16BE(checksum(Buffer.concat([header, ends])), 10);
+  if (!isIpv6) header.writeUInt16BE(checksum(Buffer.concat([header, endpoints])), 10);
   const link = Buffer.from(`${to.replaceAll(":", "")}020000000bad${isIpv6 ? "86dd" : "0800"}`, "hex");
-  return Buffer.concat([link, header, ends, payload]);
+  return Buffer.concat([link, header, endpoints, payload]);
 }
 
 function checksum(data: Buffer): number {
@@ -98,7 +116,7 @@ function checksum(data: Buffer): number {
   return ~sum & 0xffff;
 }
 
-function bytes(address: string): Buffer {
+function addressBytes(address: string): Buffer {
   const { family, value } = parseIp(address) as Ip;
   return Buffer.from(value.toString(16).padStart(family === "ipv4" ? 8 : 32, "0"), "hex");
 }

@@ -2,9 +2,9 @@ import "../../../../harness/isolateEnvironment";
 import { createServer, type Server as Http } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { CloudInventory, InventoryServer } from "../../../../operations/recover/inventory";
-import { nothingThere } from "./project";
+import { emptyInventory } from "./interruptedRun";
 
-const LISTS: Record<string, (cloud: CloudInventory) => object> = {
+const LIST_RESPONSES: Record<string, (cloud: CloudInventory) => object> = {
   "/v2.0/networks": ({ networks }) => ({ networks }),
   "/v2.0/subnets": ({ subnets }) => ({ subnets }),
   "/v2.0/ports": ({ ports }) => ({ ports }),
@@ -16,34 +16,35 @@ const LISTS: Record<string, (cloud: CloudInventory) => object> = {
 
 /** Fakes the parts of Keystone, Nova and Neutron that `ha-cluster recover` uses, and records write requests. */
 export class FakeCloud {
-  inventory = nothingThere();
+  inventory = emptyInventory();
   /** "METHOD PATH SERVER_STATUS" for each write request. */
-  readonly told: string[] = [];
+  readonly writeRequests: string[] = [];
   /** Called for each server after it was listed, so that a test can change its status. */
-  becomes: (server: InventoryServer) => void = () => undefined;
+  onServerListed: (server: InventoryServer) => void = () => undefined;
   private readonly http: Http;
 
   private constructor() {
     this.http = createServer((request, response) => {
-      const say = (code: number, body?: object): void => {
+      const respond = (code: number, body?: object): void => {
         response.writeHead(code, { "X-Subject-Token": "token" });
         response.end(body && JSON.stringify(body));
       };
       const { pathname: path, searchParams } = new URL(request.url!, this.url);
       const id = /^\/servers\/([^/]+)/.exec(path)?.[1];
-      const list = LISTS[path];
-      const mine = !path.startsWith("/v2.0/") || searchParams.get("project_id") === "p";
-      if (path === "/v3/auth/tokens") say(201, { token: { project: { id: "p" }, catalog: this.catalog() } });
-      else if (request.method === "GET" && list && mine) {
-        say(200, list(this.inventory));
-        if (path === "/servers/detail") this.inventory.servers.forEach(this.becomes);
-      } else if (request.method === "GET") say(403, { forbidden: { message: "policy does not allow this request" } });
+      const list = LIST_RESPONSES[path];
+      const isOwnProject = !path.startsWith("/v2.0/") || searchParams.get("project_id") === "p";
+      if (path === "/v3/auth/tokens") respond(201, { token: { project: { id: "p" }, catalog: this.catalog() } });
+      else if (request.method === "GET" && list && isOwnProject) {
+        respond(200, list(this.inventory));
+        if (path === "/servers/detail") this.inventory.servers.forEach(this.onServerListed);
+      } else if (request.method === "GET")
+        respond(403, { forbidden: { message: "policy does not allow this request" } });
       else {
         const status = this.inventory.servers.find((each) => each.id === id)?.status;
-        this.told.push(`${request.method!} ${path} ${status ?? "gone"}`);
+        this.writeRequests.push(`${request.method!} ${path} ${status ?? "gone"}`);
         if (request.method === "DELETE")
           this.inventory.servers = this.inventory.servers.filter((each) => each.id !== id);
-        say(200, {});
+        respond(200, {});
       }
     });
   }

@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../clients/lab/paths";
 import type { FailureSeries } from "../../operations/traffic/summary";
-import type { Seen } from "../monitors/lines";
+import type { MonitorSummary } from "../monitors/lines";
 
 /** The measured effect of one change on clients. Times are in milliseconds, except for `seconds`. */
-export interface Result {
+export interface ImpactResult {
   row: string;
   /** New connections per second and address family. */
   rate: number;
@@ -18,31 +18,31 @@ export interface Result {
   late: number;
   handovers: number;
   failures: FailureSeries[];
-  seen: Seen[];
+  seen: MonitorSummary[];
 }
 
 /** The folder for the results. Repeating a measurement replaces its previous row. */
-const FOLDER = join(ROOT, "test-results");
+const RESULTS_FOLDER = join(ROOT, "test-results");
 
 /** Adds a result to `table.json` and `table.md` in the folder. @returns summary lines for the test log */
-export function record(result: Result, folder = FOLDER): string[] {
+export function recordImpactResult(result: ImpactResult, folder = RESULTS_FOLDER): string[] {
   mkdirSync(folder, { recursive: true });
   const json = join(folder, "table.json");
-  const before = existsSync(json) ? (JSON.parse(readFileSync(json, "utf8")) as Result[]) : [];
+  const before = existsSync(json) ? (JSON.parse(readFileSync(json, "utf8")) as ImpactResult[]) : [];
   const all = [...before.filter(({ row }) => row !== result.row), result];
   writeFileSync(json, `${JSON.stringify(all, undefined, 1)}\n`);
-  writeFileSync(join(folder, "table.md"), tableOf(all));
+  writeFileSync(join(folder, "table.md"), formatImpactTable(all));
   const { seconds, failed, sent, slowest, retransmitted, late, handovers, seen } = result;
   return [
     `${seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms, ${retransmitted} over 900 ms, ${handovers} handovers, client at most ${late} ms late`,
-    ...seen.map(words),
+    ...seen.map(summarizeMonitor),
   ];
 }
 
-const COLUMNS = ["download", "socket", "kept", "session"];
+const MONITOR_KINDS = ["download", "socket", "kept", "session"];
 
 /** Formats the results as the Markdown table used in docs/rollouts.md. */
-export function tableOf(results: readonly Result[]): string {
+export function formatImpactTable(results: readonly ImpactResult[]): string {
   const head = [
     "change",
     "s",
@@ -62,7 +62,7 @@ export function tableOf(results: readonly Result[]): string {
     `${each.slowest}`,
     `${each.retransmitted}`,
     `${each.late}`,
-    ...COLUMNS.map((kind) => held(each.seen.filter(({ witness }) => witness.startsWith(kind)))),
+    ...MONITOR_KINDS.map((kind) => formatMonitorCell(each.seen.filter(({ witness }) => witness.startsWith(kind)))),
   ]);
   const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
   const rates = [...new Set(results.map(({ rate }) => rate))].join(", ");
@@ -71,14 +71,14 @@ export function tableOf(results: readonly Result[]): string {
 }
 
 /** Formats a table cell with the total number of broken and refused connections of these monitors. */
-function held(seen: readonly Seen[]): string {
+function formatMonitorCell(seen: readonly MonitorSummary[]): string {
   const breaks = seen.flatMap((each) => each.breaks);
   const refused = seen.reduce((sum, each) => sum + each.refused.length, 0);
   if (breaks.length + refused === 0) return "held";
   return `cut ${breaks.length}×${refused > 0 ? `, refused ${refused}×` : ""}`;
 }
 
-function words({ witness, beats, renewed, breaks, refused, silence }: Seen): string {
+function summarizeMonitor({ witness, beats, renewed, breaks, refused, silence }: MonitorSummary): string {
   const when = (at: number): string => new Date(at).toISOString().slice(11, 23);
   const all = [
     ...breaks.map(

@@ -10,11 +10,16 @@ import { until } from "../../../clients/poll";
 import { Stack } from "../../../clients/pulumi/stack";
 import { Traffic } from "../../../operations/traffic/traffic";
 import { temporaryFolder } from "../../support/folder";
-import { digestsIn, STATS_PASSWORD, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
-import { assertOnlyCut, MASTERS, movesIn } from "../../support/vipMoves";
-import { Client } from "../harness/load-balancers";
+import {
+  parseLostRuleDigests,
+  STATS_PASSWORD,
+  renderHandwrittenHaproxy,
+  renderHandwrittenKeepalived,
+} from "../../support/handwrittenConfigs";
+import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves";
+import { ExternalClient } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { must } from "../harness/shell";
+import { runSyncOrThrow } from "../harness/shell";
 import { Site } from "../harness/site";
 
 /*
@@ -24,7 +29,7 @@ import { Site } from "../harness/site";
 
 const [VIP, INTERNAL_VIP] = ["203.0.113.48", "198.51.100.200"];
 const NUMBERS = [1, 2, 3];
-const HAND_MADE = {
+const EXISTING_SETUP = {
   vip: VIP,
   internalVip: INTERNAL_VIP,
   password: "hunter2",
@@ -35,18 +40,18 @@ const WEB = { web1: "198.51.100.221", web2: "198.51.100.222" };
 
 const folder = temporaryFolder();
 const keyFile = join(folder.path, "key");
-const moves = new Set<number>();
+const vipMoveTimes = new Set<number>();
 let site: Site;
-let client: Client;
+let client: ExternalClient;
 let balancers: Machine[];
 let hosts: Machine[];
 let traffic: Traffic;
 let stack: Stack;
 
 /** Authorizes the operator's SSH key on a machine, and returns its host key. */
-async function open(machine: Machine): Promise<string> {
+async function enableSsh(machine: Machine): Promise<string> {
   const key = await machine.output(
-    `mkdir -p -m 0700 /root/.ssh; cat >/root/.ssh/authorized_keys <<'END'\n${must("cat", `${keyFile}.pub`)}END\n` +
+    `mkdir -p -m 0700 /root/.ssh; cat >/root/.ssh/authorized_keys <<'END'\n${runSyncOrThrow("cat", `${keyFile}.pub`)}END\n` +
       "ssh-keygen -A >/dev/null; cat /etc/ssh/ssh_host_ed25519_key.pub",
   );
   // Restarting sshd while the boot is starting it may leave it stopped.
@@ -58,30 +63,30 @@ async function open(machine: Machine): Promise<string> {
   return key.split(" ").slice(0, 2).join(" ");
 }
 
-async function makeBalancer(machine: Machine, index: number): Promise<void> {
+async function setUpExistingBalancer(machine: Machine, index: number): Promise<void> {
   await machine.output(
     `ip addr add 203.0.113.${33 + index}/27 dev eth0; ip addr add 198.51.100.${193 + index}/26 dev eth1; ` +
       "mkdir /run/www && echo theirs >/run/www/index.html && rm -rf /opt/ha-cluster && " +
       `systemd-run -q --unit=theirs python3 -m http.server -b 198.51.100.${193 + index} -d /run/www 8080`,
   );
-  await machine.run("cat >/etc/keepalived/keepalived.conf", theirKeepalived(HAND_MADE));
-  await machine.run("cat >/etc/haproxy/haproxy.cfg", theirHaproxy(HAND_MADE));
+  await machine.run("cat >/etc/keepalived/keepalived.conf", renderHandwrittenKeepalived(EXISTING_SETUP));
+  await machine.run("cat >/etc/haproxy/haproxy.cfg", renderHandwrittenHaproxy(EXISTING_SETUP));
   await machine.output("systemctl -q enable --now haproxy keepalived");
 }
 
 before(async () => {
   site = Site.open();
-  client = Client.on(site);
+  client = ExternalClient.create(site);
   await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", keyFile]);
   balancers = await Promise.all(NUMBERS.map((number) => site.boot(`lb${number}`, ["external", "internal"])));
   hosts = await Promise.all(Object.keys(WEB).map((name) => site.boot(name, ["internal"])));
-  await Promise.all(balancers.map(makeBalancer));
+  await Promise.all(balancers.map(setUpExistingBalancer));
   await Promise.all(
     hosts.map((machine, index) =>
       machine.output(`ip addr add ${Object.values(WEB)[index]!}/26 dev eth0; rm -rf /opt/ha-cluster`),
     ),
   );
-  const [keys, webKeys] = await Promise.all([balancers, hosts].map((all) => Promise.all(all.map(open))));
+  const [keys, webKeys] = await Promise.all([balancers, hosts].map((all) => Promise.all(all.map(enableSsh))));
   const login = (hostKey: string) => ({ user: "root", hostKey });
   const config = {
     datacenters: { dc1: {}, dc2: {}, dc3: {} },
@@ -118,7 +123,7 @@ before(async () => {
   const ours = { release, hosts: Object.fromEntries(described) as unknown };
   const bin = join(folder.path, "bin");
   mkdirSync(bin);
-  const [file, args] = client.inside("pulumi");
+  const [file, args] = client.wrapCommand("pulumi");
   writeFileSync(join(bin, "pulumi"), `#!/bin/sh\nPATH=\${PATH#*:}\nexec ${file} ${args.join(" ")} "$@"\n`);
   chmodSync(join(bin, "pulumi"), 0o755);
   const { env } = await Stack.existing({ name: "hosts" });
@@ -134,15 +139,15 @@ before(async () => {
   writeFileSync(before, stringify({ config: Object.fromEntries(all) as unknown }));
   for (const [key, input] of Object.entries({
     rootSecret: "fGh2-of-the-tests-9xQ7-32-long-Lm4P",
-    "machines.privateKey": must("cat", keyFile),
-    "vrrp.password": HAND_MADE.password,
+    "machines.privateKey": runSyncOrThrow("cat", keyFile),
+    "vrrp.password": EXISTING_SETUP.password,
   })) {
     const where = ["--path", `ha-cluster:${key}`, "--stack", "hosts", "--config-file", before];
     await stack.runOrThrow(["config", "set", "--secret", ...where], { input });
   }
   StackFile.read(before).set("appServers.app", ours).write(now);
   traffic = Traffic.start([{ url: `http://${VIP}/`, contains: "rs" }], {
-    ...{ perSecond: 20, timeout: 5000, via: (...command) => client.inside(...command) },
+    ...{ perSecond: 20, timeout: 5000, via: (...command) => client.wrapCommand(...command) },
   });
 });
 after(async () => {
@@ -164,19 +169,22 @@ async function pulumi(command: string, file: string, ...more: string[]): Promise
   ];
   const { code, stdout, stderr } = await stack.pulumi(args);
   assert.equal(code, 0, stdout + stderr);
-  for (const moment of movesIn(await Promise.all(balancers.map((each) => each.output(MASTERS))))) moves.add(moment);
+  for (const moment of parseVipMoveTimes(
+    await Promise.all(balancers.map((each) => each.output(MASTER_TRANSITIONS_COMMAND))),
+  ))
+    vipMoveTimes.add(moment);
 }
 
 /** Runs an ha-cluster command in the client's network namespace. */
 async function cli(command: "preflight" | "verify", file: string): Promise<string> {
   const place = ["--stack", "hosts", "--config-file", join(folder.path, `${file}.yaml`), "--json"];
-  const [program, args] = client.inside(process.execPath, "--import", "tsx", "cli/main.ts", command, ...place);
+  const [program, args] = client.wrapCommand(process.execPath, "--import", "tsx", "cli/main.ts", command, ...place);
   const { stdout, stderr } = await exec(program, args, { cwd: ROOT, env: stack.env });
   assert.match(stdout, /^[[{]/, stderr);
   return stdout;
 }
 
-const answer = (wanted: string): Promise<string> =>
+const waitForResponse = (wanted: string): Promise<string> =>
   until(
     `${wanted} to answer`,
     () => client.get(`http://${VIP}/`),
@@ -189,12 +197,12 @@ test("preflight and up refuse to drop the hosts' rules, and print the line that 
   const preflight = await cli("preflight", "theirs");
   const refused = await stack.pulumi(["up", "--yes", "--skip-preview", "--stack", "hosts", "--config-file", file]);
   assert.notEqual(refused.code, 0);
-  const digests = digestsIn(preflight);
+  const digests = parseLostRuleDigests(preflight);
   for (const output of [preflight, refused.stdout + refused.stderr]) {
     assert.match(output, /lb1, lb2, lb3\b/);
     assert.match(output, /haproxy\.cfg:14: frontend http-in: http-request deny if \{ path_beg \/private \}/);
     assert.ok(!output.includes(STATS_PASSWORD));
-    assert.deepEqual(digestsIn(output), digests);
+    assert.deepEqual(parseLostRuleDigests(output), digests);
   }
   for (const balancer of balancers)
     assert.equal(await balancer.output("ls -d /opt/ha-cluster /var/lib/ha-cluster/original 2>/dev/null || :"), "");
@@ -203,7 +211,7 @@ test("preflight and up refuse to drop the hosts' rules, and print the line that 
 
 test("adopted load balancers keep using their existing backends", async () => {
   await pulumi("up", "theirs");
-  await answer("theirs");
+  await waitForResponse("theirs");
 });
 
 test("a group moves from unmanaged addresses to managed hosts in one run", async () => {
@@ -213,14 +221,14 @@ test("a group moves from unmanaged addresses to managed hosts in one run", async
     [],
   );
   await pulumi("up", "ours");
-  await answer("ours");
+  await waitForResponse("ours");
   await pulumi("up", "ours", "--expect-no-changes");
   assert.deepEqual((JSON.parse(await cli("verify", "ours")) as { findings: unknown[] }).findings, []);
 });
 
 test("moving the group back to unmanaged addresses cleans up the hosts", async () => {
   await pulumi("up", "theirs");
-  await answer("theirs");
+  await waitForResponse("theirs");
   for (const host of hosts)
     assert.equal(
       await host.output("ls -d /srv/app /etc/ha-cluster /opt/ha-cluster /var/lib/ha-cluster 2>/dev/null || :"),
@@ -230,5 +238,7 @@ test("moving the group back to unmanaged addresses cleans up the hosts", async (
 
 test("requests failed only while a VIP was moving", async (t) => {
   const attempts = await traffic.stop();
-  t.diagnostic(`${attempts.length} requests; reset while the VIP moved: ${assertOnlyCut(attempts, moves)}`);
+  t.diagnostic(
+    `${attempts.length} requests; reset while the VIP moved: ${assertOnlyVipMoveResets(attempts, vipMoveTimes)}`,
+  );
 });
