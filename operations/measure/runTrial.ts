@@ -55,7 +55,7 @@ export function faultDurationSeconds({ hold = 10, tier }: Pick<DrillSetup, "hold
   return tier ? Math.max(hold, Math.ceil(tier.guarantee.seconds) + 4) : hold;
 }
 
-/** Finds the active load balancer and the writer. @throws {@link Sick} if the cluster is unhealthy */
+/** Finds the active load balancer and the writer. @throws {@link UnhealthyClusterError} if the cluster is unhealthy */
 export async function prepareFaultContext({
   fleet,
   cloud,

@@ -17,7 +17,7 @@ export interface RunHistory {
 
 /**
  * @param overwriteRun the number of a newer run that the operator allows this one to overwrite
- * @param open logs in to the cloud; only called if the cluster has servers there
+ * @param openSession logs in to the cloud; only called if the cluster has servers there
  */
 export async function checkRunHistory(
   { rollout, servers }: Pick<Deployed, "rollout" | "servers">,

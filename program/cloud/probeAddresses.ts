@@ -34,7 +34,7 @@ export async function checkCloudRole(
  * Finds out whether Neutron would allocate the new addresses, which another project's invisible ports may hold. The answer also shows whether
  * this user may choose addresses and set allowed address pairs. Sends a port creation that is meant to fail, so a preview must not call it.
  *
- * @param open logs in to the cloud; only called if an address is new
+ * @param openSession logs in to the cloud; only called if an address is new
  */
 export async function probeAddresses(
   plan: Plan,
