@@ -9,9 +9,23 @@ export interface Field {
   secret?: boolean;
   /** Not a secret, but never shown either, because the value may contain one by mistake. */
   hidden?: boolean;
+  /** The minimum and maximum of a number, for the reference. */
+  range?: number[];
 }
 
 export const fields = z.registry<Field>();
+
+/** Documents a key for the reference and the JSON Schema. The text is Markdown, with links relative to docs/. */
+export interface KeyDocs {
+  description: string;
+  /** Only needed if the schema does not have the default, or if the key is required only together with another key. */
+  default?: string;
+  /** The limits other than {@link Field.range}. */
+  limits?: string;
+}
+
+/** Register a key here last, after `.optional()` or `.default()`. Each key needs its own schema instance. */
+export const docs = z.registry<KeyDocs>();
 
 /** Attached to zod's custom issues, so that each rule supplies its own cause and fix. */
 export interface FieldFault {
@@ -87,7 +101,7 @@ export function wholeNumber(noun: string, min: number, max: number, example: num
         };
       }),
     )
-    .register(fields, { what, example: String(example) });
+    .register(fields, { what, example: String(example), range: [min, max] });
 }
 
 export function port(example: number) {

@@ -1,25 +1,46 @@
 import { z } from "zod";
-import { fields, port, text } from "./fields";
+import { docs, fields, type KeyDocs, port, text } from "./fields";
 
-/** The SSH login keys, shared by a host and its jump host. */
-const SSH_LOGIN_KEYS = {
-  user: text("the name of a user with sudo", "ubuntu"),
-  port: port(22).default(22),
-  hostKey: text("the public host key, one line", '"ssh-ed25519 AAAA…"'),
-};
+const sshUser = () => text("the name of a user with sudo", "ubuntu");
+const hostKey = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');
 
 const jump = z
-  .strictObject({ host: text("the jump host's address or name", "203.0.113.9"), ...SSH_LOGIN_KEYS })
+  .strictObject({
+    host: text("the jump host's address or name", "203.0.113.9").register(docs, {
+      description: "The address or name of an SSH jump host",
+      default: "none",
+    }),
+    user: sshUser().register(docs, {
+      description: "The SSH user on the jump host",
+      default: "**required** with `jump`",
+    }),
+    port: port(22).default(22).register(docs, { description: "The SSH port of the jump host" }),
+    hostKey: hostKey().register(docs, {
+      description: "The public key of the jump host",
+      default: "**required** with `jump`",
+    }),
+  })
   .register(fields, {
     what: "a map that describes the jump host",
     example: '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
   });
 
-/** The keys of every existing host, regardless of its role. */
-export const EXISTING_HOST_KEYS = {
-  release: text("the name of an operating system's release", "debian-12").default("debian-12"),
-  internal: text("the host's own address on the internal network", "198.51.100.11"),
-  address: text("the address that SSH reaches the host at", "198.51.100.11").optional(),
-  ...SSH_LOGIN_KEYS,
-  jump: jump.optional(),
-};
+/** Builds the keys of an existing host. Three of them are documented differently for each role. */
+export function existingHostKeys(roleDocs: Record<"release" | "internal" | "address", KeyDocs>) {
+  return {
+    release: text("the name of an operating system's release", "debian-12")
+      .default("debian-12")
+      .register(docs, roleDocs.release),
+    internal: text("the host's own address on the internal network", "198.51.100.11").register(docs, roleDocs.internal),
+    address: text("the address that SSH reaches the host at", "198.51.100.11")
+      .optional()
+      .register(docs, roleDocs.address),
+    user: sshUser().register(docs, { description: "The SSH user", limits: "root, or a user with passwordless `sudo`" }),
+    port: port(22).default(22).register(docs, { description: "The SSH port" }),
+    hostKey: hostKey().register(docs, {
+      description: "The host's public key, which is verified at every login",
+      limits: "one line, as in `ssh_host_ed25519_key.pub`",
+    }),
+    jump: jump.optional(),
+  };
+}

@@ -1,9 +1,17 @@
 import { z } from "zod";
-import { fields } from "../base/fields";
 import { NAMESPACE } from "./engineValues";
+import { describeKey, fieldAt } from "./schema/introspect";
 import { stackFileSchema } from "./schema/stackFile";
 
 const ENCRYPTED_VALUE = { type: "object", properties: { secure: { type: "string" } }, required: ["secure"] } as const;
+
+/** Returns a key's row of the reference without links and bold text, which editors would show as Markdown source. */
+function describeInPlainText(schema: z.ZodType): string | undefined {
+  const row = describeKey(schema);
+  if (!row) return undefined;
+  const markdown = `${row.description}. Default: ${row.default}${row.limits && `. Limits: ${row.limits}`}`;
+  return markdown.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").replaceAll("**", "");
+}
 
 /**
  * Builds a JSON Schema of `Pulumi.<stack>.yaml`, for completion and hints in editors. It covers keys, types and defaults;
@@ -15,9 +23,10 @@ export function buildStackFileSchema(): object {
     io: "input",
     unrepresentable: "any",
     override: ({ zodSchema, jsonSchema }) => {
-      const field = fields.get(zodSchema);
+      const schema = zodSchema as unknown as z.ZodType;
+      const field = fieldAt(schema, []);
       if (!field) return;
-      jsonSchema.description = `${field.what.replace(/,$/, "")}. Example: ${field.example}`;
+      jsonSchema.description = `${describeInPlainText(schema) ?? field.what.replace(/,$/, "")}. Example: ${field.example}`;
       if (field.secret) Object.assign(jsonSchema, { anyOf: undefined }, ENCRYPTED_VALUE);
     },
   });

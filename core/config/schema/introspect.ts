@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { fields, type Field } from "../../base/fields";
+import { docs, fields, type Field, type KeyDocs } from "../../base/fields";
 import type { PathPart } from "./messages";
 
 /*
@@ -97,19 +97,33 @@ export function fillDefaults(schema: z.ZodType, value: unknown): void {
   }
 }
 
-/** Lists every leaf key with its constant default. User-chosen names appear as `<name>`. */
-export function listSchemaKeys(schema: z.ZodType, prefix = ""): { key: string; fallback?: unknown }[] {
-  const unwrapped = unwrap(schema);
+/** Returns the documentation of a key, completed with the default and the numeric range from its schema. */
+export function describeKey(schema: z.ZodType): Required<KeyDocs> | undefined {
+  const found = docs.get(schema) ?? docs.get(unwrap(schema));
+  if (!found) return undefined;
+  const range = fieldAt(schema, [])?.range?.map((limit) => (limit < 100_000 ? limit : limit.toLocaleString("en-US")));
+  return {
+    description: found.description,
+    default: found.default ?? describeDefault(getDefinition(schema)),
+    limits: [range?.join(" to "), found.limits].filter(Boolean).join("; "),
+  };
+}
+
+function describeDefault(definition: ZodDefinition): string {
+  if (definition.type !== "default") return definition.type === "optional" ? "none" : "**required**";
+  const value = definition.defaultValue;
+  return `\`${typeof value === "string" ? value : JSON.stringify(value)}\``;
+}
+
+/** Lists every leaf key with its schema. User-chosen names appear as `<name>`; a key that ends in one has the map's schema. */
+export function listSchemaKeys(schema: z.ZodType, key = "", value = schema): { key: string; schema: z.ZodType }[] {
+  const unwrapped = unwrap(value);
   const map = findObjectAlternative(unwrapped);
-  if (map !== unwrapped) return [{ key: prefix }, ...listSchemaKeys(map, prefix)];
+  if (map !== unwrapped) return [{ key, schema }, ...listSchemaKeys(map, key)];
   const inner = getDefinition(unwrapped);
-  if (inner.type === "record") return listSchemaKeys(inner.valueType, `${prefix}.<name>`);
-  if (inner.type !== "object") return [{ key: prefix }];
-  return Object.entries(inner.shape).flatMap(([key, field]) => {
-    const outer = getDefinition(field);
-    const found = listSchemaKeys(field, prefix === "" ? key : `${prefix}.${key}`);
-    return outer.type === "default" && found.length === 1
-      ? found.map((leaf) => ({ ...leaf, fallback: outer.defaultValue }))
-      : found;
-  });
+  if (inner.type === "record") return listSchemaKeys(schema, `${key}.<name>`, inner.valueType);
+  if (inner.type !== "object") return [{ key, schema }];
+  return Object.entries(inner.shape).flatMap(([name, field]) =>
+    listSchemaKeys(field, key === "" ? name : `${key}.${name}`),
+  );
 }

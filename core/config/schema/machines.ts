@@ -1,17 +1,41 @@
 import { z } from "zod";
-import { fields, textMatching, secret, text, yesNo } from "../../base/fields";
-import { EXISTING_HOST_KEYS } from "../../base/host";
+import { docs, fields, textMatching, secret, text, yesNo } from "../../base/fields";
+import { existingHostKeys } from "../../base/host";
 
 const existingLoadBalancerSchema = z
   .strictObject({
-    hostname: text("the host's name", "lb1"),
+    hostname: text("the host's name", "lb1").register(docs, {
+      description: "The host name of the load balancer in datacenter `<name>`",
+      limits: "letters, digits, dots and hyphens",
+    }),
     external: z
       .strictObject({
-        ipv4: text("the host's own IPv4 address", "203.0.113.11"),
-        ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional(),
+        ipv4: text("the host's own IPv4 address", "203.0.113.11").register(docs, {
+          description: "The host's IPv4 address on the external network",
+          limits: "inside `external.ipv4.cidr`",
+        }),
+        ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"')
+          .optional()
+          .register(docs, {
+            description: "The host's IPv6 address, in a /64 that no other host uses",
+            default: "**required** with `external.ipv6`",
+            limits: "inside `external.ipv6.prefix`",
+          }),
       })
       .register(fields, { what: "a map with the host's own external addresses", example: "{ ipv4: 203.0.113.11 }" }),
-    ...EXISTING_HOST_KEYS,
+    ...existingHostKeys({
+      release: {
+        description:
+          "The host's operating system, as `ID` and `VERSION_ID` from `/etc/os-release`. It determines which keepalived and HAProxy features are used",
+        limits:
+          "`ubuntu-16.04`, `-18.04`, `-20.04`, `-22.04`, `-24.04`, `debian-11`, `-12`, `-13`; must match the host",
+      },
+      internal: { description: "The host's address on the internal network", limits: "inside `internal.cidr`" },
+      address: {
+        description: "The address that SSH connects to, from your machine or from the jump host",
+        default: "the host's `external.ipv4`",
+      },
+    }),
   })
   .register(fields, {
     what: "a map that describes the host",
@@ -24,16 +48,38 @@ const existingLoadBalancerSchema = z
  */
 export const machinesSchema = z
   .strictObject({
-    source: text("the source of the servers (`openstack` or `existing`)", "existing").default("openstack"),
-    privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional(),
-    configureIpv6: yesNo().default(true),
+    source: text("the source of the servers (`openstack` or `existing`)", "existing")
+      .default("openstack")
+      .register(docs, {
+        description: "Whether servers are created in OpenStack or already exist",
+        limits: "`openstack` or `existing`",
+      }),
+    privateKey: secret("the private SSH key (a secret)", "{ secure: … }")
+      .optional()
+      .register(docs, {
+        description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
+        default: "**required** with `existing`",
+        limits: "no passphrase",
+      }),
+    configureIpv6: yesNo()
+      .default(true)
+      .register(docs, {
+        description:
+          "Whether ha-cluster configures the hosts' own IPv6 addresses, with a file in `/etc/network/interfaces.d`. Set `false` if the hosts already have them",
+        limits: "`true` needs ifupdown, and `/etc/network/interfaces` must include that folder",
+      }),
     acceptLostRules: z
       .array(textMatching(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"))
       .register(fields, {
         what: "a list of digests printed by `ha-cluster preflight`",
         example: "[rules-3fa9c1d2e4b5]",
       })
-      .default([]),
+      .default([])
+      .register(docs, {
+        description:
+          "Confirms that the takeover may [drop the listed HAProxy and keepalived rules](roll-out-ipv6.md#rules-that-a-takeover-drops). `ha-cluster preflight` and the first `pulumi up` print the value",
+        limits: "a list of digests, one for each distinct list of rules",
+      }),
     loadBalancers: z
       .record(z.string(), existingLoadBalancerSchema)
       .register(fields, {

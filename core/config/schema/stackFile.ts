@@ -3,7 +3,7 @@ import { MAX_DATACENTERS } from "../spec";
 import { appServersSchema } from "../../tiers/app/schema";
 import { backupSchema } from "../../tiers/backup/schema";
 import { databaseSchema } from "../../tiers/database/schema";
-import { multilineText, fields, flavor, image, secret, text, wholeNumber, yesNo } from "../../base/fields";
+import { docs, multilineText, fields, flavor, image, secret, text, wholeNumber, yesNo } from "../../base/fields";
 import { machinesSchema } from "./machines";
 import { servicesSchema } from "./services";
 import { storesSchema } from "../../tiers/store/schema";
@@ -18,9 +18,29 @@ const datacenters = z
     z.string(),
     z
       .strictObject({
-        availabilityZone: text("the name of an availability zone", "ams-1").optional(),
-        slot: wholeNumber("a datacenter slot", 1, MAX_DATACENTERS, 1).optional(),
-        witness: yesNo().optional(),
+        availabilityZone: text("the name of an availability zone", "ams-1")
+          .optional()
+          .register(docs, {
+            description: "The OpenStack availability zone",
+            default: "the datacenter's name",
+            limits: "different for each datacenter, so that they fail independently",
+          }),
+        slot: wholeNumber("a datacenter slot", 1, MAX_DATACENTERS, 1)
+          .optional()
+          .register(docs, {
+            description:
+              "A number that determines the addresses and /64s of the datacenter's servers, and the VRRP priority of its load balancer",
+            default: "the deployed slot; for a new datacenter, the lowest free slot, assigned in name order",
+            limits: "unique; cannot be changed after creation",
+          }),
+        witness: yesNo()
+          .optional()
+          .register(docs, {
+            description:
+              "Makes the datacenter a [witness](witness.md), which only votes for quorum. It has no load balancer, database or application servers",
+            default: "`false`",
+            limits: "at most one of three datacenters; not with existing hosts",
+          }),
       })
       .register(fields, {
         what: "a map that describes the datacenter",
@@ -31,8 +51,16 @@ const datacenters = z
 
 const quorumRisk = z
   .strictObject({
-    acceptedBy: text("the person who accepted the risk for the customer", '"J. Doe, Acme BV"'),
-    on: text("the date of the acceptance", "2026-11-22"),
+    acceptedBy: text("the person who accepted the risk for the customer", '"J. Doe, Acme BV"').register(docs, {
+      description: "The person who accepted the quorum risk for the customer",
+      default: "**required** with two datacenters",
+      limits: "only with two datacenters",
+    }),
+    on: text("the date of the acceptance", "2026-11-22").register(docs, {
+      description: "The date on which the risk was accepted",
+      default: "**required** with two datacenters",
+      limits: "YYYY-MM-DD; not in the future",
+    }),
   })
   .register(fields, {
     what: "a record of who accepted the two-datacenter quorum risk, and when",
@@ -41,16 +69,36 @@ const quorumRisk = z
 
 const external = z
   .strictObject({
-    network: text("the name of the provider's network", "external").default("external"),
+    network: text("the name of the provider's network", "external")
+      .default("external")
+      .register(docs, { description: "The network's name in OpenStack" }),
     ipv4: z
       .strictObject({
-        cidr: text("an IPv4 network", "203.0.113.0/24"),
-        gateway: text("the IPv4 address of the provider's gateway", "203.0.113.1"),
+        cidr: text("an IPv4 network", "203.0.113.0/24").register(docs, {
+          description: "The IPv4 subnet",
+          limits: "/16 to /26",
+        }),
+        gateway: text("the IPv4 address of the provider's gateway", "203.0.113.1").register(docs, {
+          description: "The provider's IPv4 gateway",
+          limits: "inside `cidr`, but not its first or last address",
+        }),
         loadBalancers: z
           .array(text("an IPv4 address, or a range of them", "203.0.113.11-203.0.113.13"))
           .register(fields, { what: "a list of IPv4 addresses or ranges", example: "[203.0.113.11-203.0.113.13]" })
-          .optional(),
-        former: text("an IPv4 network", "192.0.2.0/24").optional(),
+          .optional()
+          .register(docs, {
+            description:
+              "The load balancers' own addresses in slot order, as a list of addresses, ranges (`203.0.113.139-203.0.113.141`) or networks. Only the first three addresses are used",
+            default: "the addresses at offsets 11, 12 and 13 of `cidr`",
+            limits: "inside `cidr`; at least as many as the highest slot; unique; not the gateway or a VIP",
+          }),
+        former: text("an IPv4 network", "192.0.2.0/24")
+          .optional()
+          .register(docs, {
+            description:
+              "The previous IPv4 subnet, in which VIPs may remain while you [move to another subnet](change-a-cluster.md#move-to-another-external-subnet)",
+            limits: "/16 to /26; must not overlap `cidr`",
+          }),
       })
       .register(fields, {
         what: "the external IPv4 network",
@@ -58,20 +106,50 @@ const external = z
       }),
     ipv6: z
       .strictObject({
-        prefix: text("an IPv6 prefix", '"2001:db8:45::/48"'),
-        gateway: text("the IPv6 address of the provider's gateway", '"2001:db8:45::1"'),
-        firstSubnet: text("a /64", '"2001:db8:45:b::/64"').optional(),
-        former: text("an IPv6 prefix", '"2001:db8:44::/48"').optional(),
+        prefix: text("an IPv6 prefix", '"2001:db8:45::/48"').register(docs, {
+          description: "The IPv6 prefix. Each server gets one /64 from it",
+          default: "none: IPv6 is off",
+          limits: "/16 to /56",
+        }),
+        gateway: text("the IPv6 address of the provider's gateway", '"2001:db8:45::1"').register(docs, {
+          description: "The provider's IPv6 gateway",
+          default: "**required** with `prefix`",
+          limits:
+            "a link-local address such as `fe80::1`, or an address inside `prefix` that is neither its first address nor in a server's /64",
+        }),
+        firstSubnet: text("a /64", '"2001:db8:45:b::/64"')
+          .optional()
+          .register(docs, {
+            description: "The /64 of the load balancer in slot 1. The other servers' /64s follow it",
+            default: "the /64 at offset 11 of `prefix`",
+            limits: "a /64 inside `prefix`, followed by enough /64s for all servers",
+          }),
+        former: text("an IPv6 prefix", '"2001:db8:44::/48"')
+          .optional()
+          .register(docs, {
+            description: "The previous IPv6 prefix, in which VIPs may remain during a move",
+            limits: "/16 to /56; must not overlap `prefix`",
+          }),
       })
       .register(fields, {
         what: "the external IPv6 prefix",
         example: '{ prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" }',
       })
       .optional(),
-    reserveVips: yesNo().default(true),
+    reserveVips: yesNo()
+      .default(true)
+      .register(docs, {
+        description:
+          "Whether each VIP is reserved in Neutron with an unattached port. Set `false` if the provider already reserves the VIPs, in which case Neutron returns 409 (address in use)",
+      }),
     vipRanges: z
       .array(text("a range of addresses", "203.0.113.96/28"))
-      .register(fields, { what: "a list of address ranges for VIPs", example: "[203.0.113.96/28]" }),
+      .register(fields, { what: "a list of address ranges for VIPs", example: "[203.0.113.96/28]" })
+      .register(docs, {
+        description:
+          "A list of the IPv4 and IPv6 ranges that the hypervisor's ACL allows for VIPs. A single address also counts as a range",
+        limits: "inside `cidr`, `prefix` or `former`; an IPv6 range is a /64 or smaller and excludes the gateway",
+      }),
   })
   .register(fields, {
     what: "the external network",
@@ -80,9 +158,22 @@ const external = z
 
 const internal = z
   .strictObject({
-    cidr: text("an IPv4 network", "198.51.100.0/24"),
-    vip: text("an IPv4 address of the internal network", "198.51.100.1"),
-    builtAs: text("the IPv4 network that the cluster was first deployed with", "198.51.100.0/25").optional(),
+    cidr: text("an IPv4 network", "198.51.100.0/24").register(docs, {
+      description: "The internal subnet, used only by this cluster",
+      limits: "/25 or larger; must not overlap `external.ipv4.cidr`",
+    }),
+    vip: text("an IPv4 address of the internal network", "198.51.100.1").register(docs, {
+      description: "The servers' default gateway, and the address at which applications reach the database",
+      limits: "inside `cidr`, but not its first or last address, or a server's address",
+    }),
+    builtAs: text("the IPv4 network that the cluster was first deployed with", "198.51.100.0/25")
+      .optional()
+      .register(docs, {
+        description:
+          "The original subnet of a network that was [enlarged](change-a-cluster.md#enlarge-the-internal-network). Server addresses are calculated from it. `ha-cluster plan --pin` writes this key",
+        default: "the deployed value; for a new cluster, `internal.cidr`",
+        limits: "inside `cidr`; /25 or larger",
+      }),
   })
   .register(fields, { what: "the internal network", example: "{ cidr: 198.51.100.0/24, vip: 198.51.100.1 }" });
 
@@ -91,10 +182,34 @@ const vips = z
     z.string(),
     z
       .strictObject({
-        ipv4: text("an IPv4 address", "203.0.113.100").optional(),
-        ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"').optional(),
-        primary: yesNo().optional(),
-        advertised: yesNo().optional(),
+        ipv4: text("an IPv4 address", "203.0.113.100")
+          .optional()
+          .register(docs, {
+            description: "The IPv4 address",
+            limits: "inside `external.vipRanges`; not used for anything else",
+          }),
+        ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"')
+          .optional()
+          .register(docs, {
+            description: "The IPv6 address. Add it to [roll out IPv6](roll-out-ipv6.md)",
+            limits: "the same as for `ipv4`; needs `external.ipv6`",
+          }),
+        primary: yesNo()
+          .optional()
+          .register(docs, {
+            description:
+              "Marks the VIP that VRRP advertisements carry. The choice does not affect clients, and you can change it later",
+            default: "`true` if there is only one VIP, otherwise `false`",
+            limits: "`true` for exactly one VIP, which must have `ipv4`",
+          }),
+        advertised: yesNo()
+          .optional()
+          .register(docs, {
+            description:
+              "Whether VRRP advertisements also carry this VIP's IPv4 address. Only needed to match an existing keepalived.conf with several addresses in `virtual_ipaddress`",
+            default: "the value of `primary`",
+            limits: "cannot be `false` for the primary VIP; `true` needs `ipv4`",
+          }),
       })
       .register(fields, { what: "a map with the VIP's addresses", example: "{ ipv4: 203.0.113.100 }" }),
   )
@@ -105,8 +220,19 @@ const certificates = z
     z.string(),
     z
       .strictObject({
-        certificate: multilineText("a certificate in PEM form", "`|` and the PEM text, indented, on the lines below"),
-        privateKey: secret("the certificate's private key (a secret)", "{ secure: … }"),
+        certificate: multilineText(
+          "a certificate in PEM form",
+          "`|` and the PEM text, indented, on the lines below",
+        ).register(docs, {
+          description:
+            "The server certificate in PEM format, followed by its issuers in order. It is not secret, and must not contain the private key",
+          limits:
+            "currently valid for server authentication; has a DNS name; RSA with at least 2048 bits, or ECDSA P-256 or P-384; no SHA-1",
+        }),
+        privateKey: secret("the certificate's private key (a secret)", "{ secure: … }").register(docs, {
+          description: "The private key in PEM format; **secret**",
+          limits: "matches the certificate; no passphrase",
+        }),
       })
       .register(fields, {
         what: "a map with `certificate` and `privateKey`",
@@ -123,24 +249,54 @@ const certificates = z
 
 const clients = z
   .strictObject({
-    connections: wholeNumber("a number of connections", 10, 20_000, 1000).default(1000),
+    connections: wholeNumber("a number of connections", 10, 20_000, 1000)
+      .default(1000)
+      .register(docs, {
+        description:
+          "Concurrent connections per client, counted separately for HTTP, HTTPS and each TCP port. Further connections are closed immediately",
+      }),
     unlimited: z
       .array(text("a network", "203.0.113.0/24"))
       .register(fields, { what: "a list of networks", example: "[203.0.113.0/24]" })
-      .default([]),
-    abortOnClose: yesNo().default(true),
+      .default([])
+      .register(docs, {
+        description:
+          "A list of networks that are exempt from `clients.connections` and `maxUploadsPerClient`, such as a large office behind one address. Networks in `trustedProxies` are always exempt",
+      }),
+    abortOnClose: yesNo()
+      .default(true)
+      .register(docs, {
+        description:
+          "Whether an HTTP request is aborted when its client closes the connection (HAProxy's `abortonclose`). Set `false` for clients that close their sending side before they read the response",
+        limits: "no effect on plain TCP; HAProxy 2.2 on Debian 11 keeps the connection to the server open",
+      }),
   })
   .register(fields, { what: "a map of per-client limits", example: "{ connections: 1000 }" })
   .prefault({});
 
 const loadBalancers = z
   .strictObject({
-    flavor: flavor().default("m1.small"),
-    image: image().optional(),
+    flavor: flavor()
+      .default("m1.small")
+      .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
+    image: image().optional().register(docs, { description: "The image of the load balancers", default: "`image`" }),
     packages: z
       .strictObject({
-        haproxy: text("the version of a Debian package", "2.6.12-1+deb12u3").optional(),
-        keepalived: text("the version of a Debian package", '"1:2.2.7-1+b2"').optional(),
+        haproxy: text("the version of a Debian package", "2.6.12-1+deb12u3")
+          .optional()
+          .register(docs, {
+            description:
+              "[Pins the version](change-a-cluster.md#upgrade-haproxy-and-keepalived) of the `haproxy` package. [`ha-cluster patch`](patch-servers.md) does not update a pinned package. A certificate renewal does not revert a version that you installed manually",
+            default: "not pinned",
+            limits: "a version that `apt-cache policy haproxy` lists on the server",
+          }),
+        keepalived: text("the version of a Debian package", '"1:2.2.7-1+b2"')
+          .optional()
+          .register(docs, {
+            description: "Pins the version of the `keepalived` package in the same way",
+            default: "not pinned",
+            limits: "a version that `apt-cache policy keepalived` lists on the server",
+          }),
       })
       .register(fields, { what: "a map of package versions", example: "{ haproxy: 2.6.12-1+deb12u3 }" })
       .prefault({}),
@@ -152,31 +308,95 @@ const routerId = (example: number) => wholeNumber("a virtual router ID", 1, 255,
 
 const vrrp = z
   .strictObject({
-    advertInterval: z.number().register(fields, { what: "a number of seconds", example: "0.3" }).optional(),
-    firstRouterId: wholeNumber("a virtual router ID", 1, 253, 51).default(51),
+    advertInterval: z
+      .number()
+      .register(fields, { what: "a number of seconds", example: "0.3" })
+      .optional()
+      .register(docs, {
+        description:
+          "Seconds between advertisements. A failover takes about three intervals. You get a warning if that is more than 10 s",
+        default: "`0.3`; `1` on existing hosts, with `version: 2` or with a `password`",
+        limits: "0.1 to 10; whole seconds, or hundredths of a second below 1",
+      }),
+    firstRouterId: wholeNumber("a virtual router ID", 1, 253, 51)
+      .default(51)
+      .register(docs, { description: "The first of three consecutive virtual router IDs" }),
     routerIds: z
-      .strictObject({ ipv4: routerId(51), ipv6: routerId(52), internal: routerId(53) })
+      .strictObject({
+        ipv4: routerId(51).register(docs, {
+          description: "The virtual router ID of the external IPv4 instance",
+          default: "`firstRouterId`",
+        }),
+        ipv6: routerId(52).register(docs, {
+          description: "The virtual router ID of the external IPv6 instance",
+          default: "`firstRouterId` + 1",
+          limits: "differs from `ipv4`",
+        }),
+        internal: routerId(53).register(docs, {
+          description: "The virtual router ID of the internal instance",
+          default: "`firstRouterId` + 2",
+          limits: "differs from the other two, except on existing hosts",
+        }),
+      })
       .register(fields, { what: "a map of virtual router IDs", example: "{ ipv4: 51, ipv6: 52, internal: 53 }" })
       .prefault({}),
-    version: wholeNumber("a VRRP version", 2, 3, 2).optional(),
-    authentication: yesNo().default(true),
-    password: secret("the VRRP password (a secret)", "{ secure: … }").optional(),
-    transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast").default("unicast"),
+    version: wholeNumber("a VRRP version", 2, 3, 2)
+      .optional()
+      .register(docs, {
+        description:
+          "The VRRP version of the external IPv4 instance, and on existing hosts also of the internal instance. The other instances use version 3",
+        default: "`2` if `advertInterval` is whole seconds, otherwise `3`",
+        limits: "version 2 needs whole seconds",
+      }),
+    authentication: yesNo()
+      .default(true)
+      .register(docs, {
+        description:
+          "Whether version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
+      }),
+    password: secret("the VRRP password (a secret)", "{ secure: … }")
+      .optional()
+      .register(docs, {
+        description: "The VRRP password; **secret**",
+        default: "derived from `rootSecret`",
+        limits: "at most 8 characters; version 2 only",
+      }),
+    transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast")
+      .default("unicast")
+      .register(docs, {
+        description: "How IPv4 advertisements are sent. IPv6 always uses unicast",
+        limits: "`unicast` or `multicast`",
+      }),
   })
   .register(fields, { what: "a map of VRRP settings", example: "{ advertInterval: 0.3 }", hidden: true })
   .prefault({});
 
 const ssh = z
   .strictObject({
-    user: text("the name of the image's default user", "debian").default("debian"),
+    user: text("the name of the image's default user", "debian")
+      .default("debian")
+      .register(docs, {
+        description:
+          "The SSH user, which has `sudo` rights. It is created on new servers if it is not the image's default user",
+      }),
     allowedFrom: z
       .array(text("a network", "203.0.113.0/24"))
       .register(fields, { what: "a list of networks", example: '[0.0.0.0/0, "::/0"]' })
-      .default(["0.0.0.0/0", "::/0"]),
+      .default(["0.0.0.0/0", "::/0"])
+      .register(docs, {
+        description:
+          "A list of the IPv4 and IPv6 networks that may connect to the load balancers with SSH. It must include the machine that runs `pulumi up`. A new stack must set this key; a deployed stack without it gets a warning",
+        limits: "not empty",
+      }),
     authorizedKeys: z
       .record(z.string(), multilineText("an operator's public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
       .register(fields, { what: "a map of operators' public keys by name", example: "{ ann: ssh-ed25519 AAAA… }" })
-      .optional(),
+      .optional()
+      .register(docs, {
+        description:
+          "An [operator's public SSH key](turn-over-secrets.md#add-or-remove-an-operators-ssh-key), which can log in to every server as `ssh.user`. FIDO security keys are supported",
+        limits: "one line, as in `id_ed25519.pub`, without options; no duplicates",
+      }),
   })
   .register(fields, { what: "a map of SSH settings", example: "{ user: debian }" })
   .prefault({});
@@ -186,7 +406,11 @@ const monitoring = z
     from: z
       .array(text("a network", "203.0.113.9"))
       .register(fields, { what: "a list of networks", example: '[203.0.113.9, "2001:db8:9::/64"]' })
-      .default([]),
+      .default([])
+      .register(docs, {
+        description:
+          "A list of the IPv4 and IPv6 networks that may read [HAProxy's metrics](monitor.md) on port 8404 of the load balancers' external addresses. On existing hosts, HAProxy enforces the list, and you must open the port in your own firewall",
+      }),
   })
   .register(fields, { what: "a map of monitoring settings", example: "{ from: [203.0.113.9] }" })
   .prefault({});
@@ -195,9 +419,15 @@ const networkInterface = (example: string) => text("the name of a network interf
 
 const interfaces = z
   .strictObject({
-    external: networkInterface("eth0"),
-    internal: networkInterface("eth1"),
-    server: networkInterface("eth0"),
+    external: networkInterface("eth0").register(docs, {
+      description: "The load balancers' interface on the external network",
+      limits: "at most 15 characters",
+    }),
+    internal: networkInterface("eth1").register(docs, {
+      description: "The load balancers' interface on the internal network",
+      limits: "differs from `interfaces.external`",
+    }),
+    server: networkInterface("eth0").register(docs, { description: "The network interface of all other servers" }),
   })
   .register(fields, {
     what: "a map of network interfaces",
@@ -209,18 +439,41 @@ const secretVersion = () => wholeNumber("the version of a secret", 1, 1_000_000,
 
 const secretVersions = z
   .strictObject({
-    databasePassword: secretVersion(),
-    vrrpPassword: secretVersion(),
-    sshKey: secretVersion(),
-    hostKeys: secretVersion(),
+    databasePassword: secretVersion().register(docs, {
+      description: "Increase it to rotate the applications' passwords for the database and the stores",
+    }),
+    vrrpPassword: secretVersion().register(docs, {
+      description: "Increase it to rotate the derived VRRP password. It has no effect if `vrrp.password` is set",
+    }),
+    sshKey: secretVersion().register(docs, {
+      description: "Increase it to rotate the deployment SSH key (output `sshPrivateKey`)",
+    }),
+    hostKeys: secretVersion().register(docs, {
+      description:
+        "Increase it by one to [rotate the servers' SSH host keys](turn-over-secrets.md#rotate-the-host-keys) (output `sshKnownHosts`)",
+      limits: "must alternate between odd and even",
+    }),
   })
   .register(fields, { what: "a map of secret version numbers", example: "{ databasePassword: 2 }" })
   .prefault({});
 
 export const stackFileSchema = z
   .strictObject({
-    customer: text("the customer's name", "acme").optional(),
-    clusterName: text("the name that the cluster was created with", "acme").optional(),
+    customer: text("the customer's name", "acme")
+      .optional()
+      .register(docs, {
+        description: "The prefix of host names, and of server and network names in the cloud",
+        default: "the stack's name at the first deployment",
+        limits: "at most 31 characters; `<customer>-<group>-<datacenter>-<number>` has at most 63",
+      }),
+    clusterName: text("the name that the cluster was created with", "acme")
+      .optional()
+      .register(docs, {
+        description:
+          "The name of the resources that cannot be renamed: server groups, the key pair and the database cluster. When you change `customer`, set this key to its original value",
+        default: "`customer`",
+        limits: "at most 31 characters; cannot be changed after creation",
+      }),
     machines: machinesSchema,
     datacenters,
     quorumRisk: quorumRisk.optional(),
@@ -239,23 +492,57 @@ export const stackFileSchema = z
     ssh,
     monitoring,
     interfaces,
-    image: image().default("debian-12"),
+    image: image()
+      .default("debian-12")
+      .register(docs, {
+        description:
+          "The OpenStack image for new servers. A running server keeps its image unless it is listed in `mayReplace`",
+      }),
     nameservers: z
       .array(text("an IPv4 address", "203.0.113.53"))
       .register(fields, { what: "a list of IPv4 addresses", example: "[203.0.113.53]" })
-      .default([]),
+      .default([])
+      .register(docs, {
+        description:
+          "A list of the name servers for `/etc/resolv.conf`. If the list is empty, each server keeps its current name servers. A server rejects the list if none of its entries responds while a current name server does",
+        limits: "IPv4 addresses",
+      }),
     mayDelete: z
       .array(text("a server ID", "db-dc3"))
       .register(fields, { what: "a list of servers that may be deleted", example: "[db-dc3]" })
-      .default([]),
+      .default([])
+      .register(docs, {
+        description:
+          "A list of the database servers (`db-dc3`) and stores (by their key in `stores`) that `pulumi up` may delete, together with their data",
+        limits: "the server's datacenter, or the store, must no longer be in the stack file",
+      }),
     mayReplace: z
       .array(text("a server ID", "lb-dc1"))
       .register(fields, { what: "a list of servers that may be recreated", example: "[lb-dc1]" })
-      .default([]),
-    mayDestroy: text("the cluster's name", "acme").optional(),
+      .default([])
+      .register(docs, {
+        description:
+          "A list of the servers (`lb-dc1`) that `pulumi up` may recreate, one at a time, to apply a new `image` or `availabilityZone`",
+        limits: "IDs of servers that the stack file defines",
+      }),
+    mayDestroy: text("the cluster's name", "acme")
+      .optional()
+      .register(docs, {
+        description: "Permits `pulumi destroy`. Set it to the cluster's name and run `pulumi up` first",
+        default: "none: `pulumi destroy` stops before it deletes anything",
+        limits: "the cluster's name",
+      }),
     secretVersions,
-    rootSecret: secret("the stack's root secret", "{ secure: … }"),
-    formerRootSecret: secret("the previous root secret", "{ secure: … }").optional(),
+    rootSecret: secret("the stack's root secret", "{ secure: … }").register(docs, {
+      description: "The secret from which the cluster's keys and passwords are derived; **secret**",
+      limits: "at least 32 characters; no repeated pattern or sequence; for a new cluster, not a phrase of words",
+    }),
+    formerRootSecret: secret("the previous root secret", "{ secure: … }")
+      .optional()
+      .register(docs, {
+        description:
+          "The previous root secret; **secret**. A [change of `rootSecret`](turn-over-secrets.md#rotate-the-root-secret) on a running cluster is refused without it",
+      }),
   })
   .register(fields, { what: "a map of settings", example: "datacenters: …" });
 

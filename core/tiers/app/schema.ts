@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
-import { EXISTING_HOST_KEYS } from "../../base/host";
+import { docs, fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
+import { existingHostKeys } from "../../base/host";
 
 /** More than fit into the largest internal network. */
 const MAX_SLOTS = 2200;
@@ -16,34 +16,101 @@ export const appServersSchema = z
     z.string(),
     z
       .strictObject({
-        runtime: text("the name of a runtime", "python").default("python"),
-        processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4).optional(),
-        threads: wholeNumber("a number of threads", 1, MAX_THREADS, 12).optional(),
-        port: port(8080).default(8080),
-        perDatacenter: perDatacenter(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1").default(
-          1,
-        ),
-        flavor: flavor().default("m1.small"),
-        image: image().optional(),
+        runtime: text("the name of a runtime", "python")
+          .default("python")
+          .register(docs, { description: "The application's runtime", limits: "`java`, `php`, `python` or `rails`" }),
+        processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4)
+          .optional()
+          .register(docs, {
+            description:
+              "The number of application processes on each server. `processes` × `threads` determines how many [concurrent requests](deploy.md#concurrent-requests) the load balancers send",
+            default: "`2`, or more on a large server if `threads` is not set; `24` for PHP",
+            limits: "not for Java; `processes` × `threads` is at least 2, plus 2 for each service that uses the group",
+          }),
+        threads: wholeNumber("a number of threads", 1, MAX_THREADS, 12)
+          .optional()
+          .register(docs, {
+            description: "The number of threads per process. Each thread handles one request at a time",
+            default: "`12`; `24` for Java",
+            limits: "not for PHP",
+          }),
+        port: port(8080)
+          .default(8080)
+          .register(docs, {
+            description: "The port that the application listens on, on the internal network",
+            limits: "not 22, 920 or 9201",
+          }),
+        perDatacenter: perDatacenter(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1")
+          .default(1)
+          .register(docs, {
+            description: "The number of servers in each datacenter, as one number or a map by datacenter",
+            limits: "1 to 20",
+          }),
+        flavor: flavor()
+          .default("m1.small")
+          .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
+        image: image()
+          .optional()
+          .register(docs, { description: "The image of the group's servers", default: "`image`" }),
         slots: z
           .array(wholeNumber("a slot", 1, MAX_SLOTS, 1))
           .register(fields, { what: "a list of slots", example: "[1]" })
-          .optional(),
-        serverNamePrefix: text("the name prefix of the group's servers", "app").optional(),
-        release: text("the path of a folder or an archive with the application", "./shop").optional(),
-        keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional(),
+          .optional()
+          .register(docs, {
+            description:
+              "A list of the group's address slots. Each slot has addresses for ten servers per datacenter, and the slots are filled in order",
+            default: "the deployed slots; for a new group, the lowest free slots",
+            limits: `1 to ${MAX_SLOTS}, unique; cannot be changed after creation`,
+          }),
+        serverNamePrefix: text("the name prefix of the group's servers", "app")
+          .optional()
+          .register(docs, {
+            description:
+              "The prefix of the group's server names. When you rename a group, set this key to its original name to keep its servers",
+            default: "the group's name",
+            limits: "a valid group name that no other group uses",
+          }),
+        release: text("the path of a folder or an archive with the application", "./shop")
+          .optional()
+          .register(docs, {
+            description: "The folder or archive that `pulumi up` deploys, relative to the stack file",
+            default: "none: the servers run a sample application until you deploy manually",
+            limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip` or `.war`",
+          }),
+        keepReleases: wholeNumber("a number of releases", 2, 100, 10)
+          .optional()
+          .register(docs, {
+            description: "The number of deployed releases that each server keeps for [rollbacks](deploy.md#roll-back)",
+            default: "`5`",
+          }),
         workers: z
           .record(z.string(), text("a command", "php artisan queue:work"))
           .register(fields, {
             what: "a map of commands that run in addition to the application",
             example: '{ queue: "php artisan queue:work" }',
           })
-          .optional(),
-        migrate: text("a command", "php artisan migrate --force").optional(),
+          .optional()
+          .register(docs, {
+            description:
+              "A background command for each server, such as `php artisan queue:work`. It runs in the release folder with the application's user and environment, and is restarted when it exits",
+            limits: "one line; needs `release`; the name consists of lowercase letters, digits and hyphens",
+          }),
+        migrate: text("a command", "php artisan migrate --force")
+          .optional()
+          .register(docs, {
+            description:
+              "A database migration command. One server runs it in the folder of each new release, before any server switches to that release",
+            limits: "one line; must finish within 10 minutes; needs `release`",
+          }),
         environment: z
           .record(z.string(), text("a setting of the application", "production"))
           .register(fields, { what: "a map of environment variables", example: "{ RAILS_ENV: production }" })
-          .optional(),
+          .optional()
+          .register(docs, {
+            description: "An environment variable of the application",
+            limits:
+              "one line; not a variable that [ha-cluster sets](deploy.md); `DATABASE_*` variables are allowed with `hosts`",
+          }),
         secrets: z
           .record(z.string(), secret("a setting of the application, as a secret,", "{ secure: … }"))
           .register(fields, {
@@ -51,21 +118,61 @@ export const appServersSchema = z
             example: "{ SECRET_KEY_BASE: { secure: … } }",
             hidden: true,
           })
-          .optional(),
+          .optional()
+          .register(docs, {
+            description:
+              "An environment variable with a **secret** value. Set it with `pulumi config set --secret --path 'ha-cluster:appServers.app.secrets.SECRET_KEY_BASE' <FILE`",
+            limits: "one line",
+          }),
         uses: z
           .array(text("the name of a store", "redis"))
           .register(fields, { what: "a list of stores", example: "[redis]" })
-          .default([]),
-        readsPasswordFile: yesNo().default(false),
+          .default([])
+          .register(docs, {
+            description:
+              "A list of the [stores](#stores) that the application uses. For each store, it gets the variables `NAME_HOST`, `NAME_PORT`, `NAME_PASSWORD` and, except for Redis, `NAME_USER`",
+            limits: "defined in `stores`; not with `hosts`",
+          }),
+        readsPasswordFile: yesNo()
+          .default(false)
+          .register(docs, {
+            description:
+              "Set `true` if the application reads the database password from the file in `DATABASE_PASSWORD_FILE` each time it connects. `DATABASE_PASSWORD` is then not set, and a password rotation does not restart the application",
+            limits: "not with `hosts` or PostgreSQL",
+          }),
         addresses: z
           .array(text("an IPv4 address", "198.51.100.31"))
           .register(fields, { what: "a list of IPv4 addresses", example: "[198.51.100.31, 198.51.100.32]" })
-          .optional(),
+          .optional()
+          .register(docs, {
+            description: "A list of application servers that receive traffic, but that ha-cluster does not manage",
+            limits: "IPv4 addresses",
+          }),
         hosts: z
           .record(
             z.string(),
             z
-              .strictObject({ datacenter: text("the name of a datacenter", "dc1"), ...EXISTING_HOST_KEYS })
+              .strictObject({
+                datacenter: text("the name of a datacenter", "dc1").register(docs, {
+                  description:
+                    "The datacenter of a host that ha-cluster deploys the application to. The second `<name>` is the host name",
+                  limits: "defined in `datacenters`",
+                }),
+                ...existingHostKeys({
+                  release: {
+                    description: "The host's operating system",
+                    limits: "`debian-12` or `debian-13`; must match the host",
+                  },
+                  internal: {
+                    description: "The address at which the load balancers and the group's other hosts reach this host",
+                    limits: "IPv4; unique",
+                  },
+                  address: {
+                    description: "The address that SSH connects to, from your machine or from the jump host",
+                    default: "the host's `internal`",
+                  },
+                }),
+              })
               .register(fields, {
                 what: "a map that describes the host",
                 example: '{ datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" }',

@@ -1,23 +1,72 @@
 import { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
-import { fields, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
+import { docs, fields, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
 
 export const DEFAULT_KEEP_DAYS = 30;
 
 export const backupSchema = z
   .strictObject({
-    host: text("the name or IPv4 address of the backup host", "backup.example.com").optional(),
-    port: port(22).default(22),
-    user: text("the name of a user on the backup host", "acme").optional(),
-    hostKey: text("the backup host's public key", "ssh-ed25519 AAAA…").optional(),
-    privateKey: secret("the private key for the backup host, as a secret,", "{ secure: … }").optional(),
-    path: text("the path of the backup repository", "/srv/backups/acme"),
-    password: secret("the password that encrypts backups, as a secret,", "{ secure: … }"),
-    appendOnly: yesNo().default(false),
-    hour: wholeNumber("an hour of the day, UTC", 0, 23, 3).default(3),
-    everyHours: wholeNumber("a number of hours", 1, 24, 24).default(24),
-    keepDays: wholeNumber("a number of days", 1, 3650, DEFAULT_KEEP_DAYS).optional(),
-    logDays: wholeNumber("a number of days", 0, 14, 7).default(0),
+    host: text("the name or IPv4 address of the backup host", "backup.example.com")
+      .optional()
+      .register(docs, {
+        description: "The backup host, which the servers reach over SSH",
+        default: "none: `path` is a [mounted folder](backups.md#back-up-to-a-mounted-folder)",
+        limits: "a host name or an IPv4 address",
+      }),
+    port: port(22).default(22).register(docs, { description: "The SSH port of the backup host" }),
+    user: text("the name of a user on the backup host", "acme")
+      .optional()
+      .register(docs, { description: "The SSH user on the backup host", default: "**required** with `host`" }),
+    hostKey: text("the backup host's public key", "ssh-ed25519 AAAA…")
+      .optional()
+      .register(docs, {
+        description: "The public key of the backup host",
+        default: "**required** with `host`",
+        limits: "one line, as in `ssh_host_ed25519_key.pub`",
+      }),
+    privateKey: secret("the private key for the backup host, as a secret,", "{ secure: … }")
+      .optional()
+      .register(docs, {
+        description: "The private SSH key that logs in to the backup host; **secret**",
+        default: "**required** with `host`",
+        limits: "no passphrase",
+      }),
+    path: text("the path of the backup repository", "/srv/backups/acme").register(docs, {
+      description: "The folder of the restic repository. The repository is created if it does not exist",
+      limits: "letters, digits and `_ . / -`",
+    }),
+    password: secret("the password that encrypts backups, as a secret,", "{ secure: … }").register(docs, {
+      description: "The password that encrypts the repository; **secret**",
+      limits: "one line of at least 20 characters",
+    }),
+    appendOnly: yesNo()
+      .default(false)
+      .register(docs, {
+        description:
+          "Set `true` if the backup host runs rclone instead of SFTP, so that [servers cannot delete backups](backups.md#backups-that-an-intruder-cannot-delete)",
+      }),
+    hour: wholeNumber("an hour of the day, UTC", 0, 23, 3)
+      .default(3)
+      .register(docs, { description: "The hour of the day (UTC) at which a backup is due" }),
+    everyHours: wholeNumber("a number of hours", 1, 24, 24)
+      .default(24)
+      .register(docs, {
+        description: "Hours between backups, counted from `hour`",
+        limits: "only 1, 2, 3, 4, 6, 8, 12 or 24",
+      }),
+    keepDays: wholeNumber("a number of days", 1, 3650, DEFAULT_KEEP_DAYS)
+      .optional()
+      .register(docs, {
+        description: "The retention period in days, counted back from the newest backup",
+        default: `\`${DEFAULT_KEEP_DAYS}\``,
+        limits: "not with `appendOnly`",
+      }),
+    logDays: wholeNumber("a number of days", 0, 14, 7)
+      .default(0)
+      .register(docs, {
+        description:
+          "The number of days for which [point-in-time recovery](backups.md#to-a-moment) is possible. 0 turns off log archiving",
+      }),
   })
   .register(fields, {
     what: "a map that describes the backup destination",

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
-import { fields, flavor, image, port, text } from "../../base/fields";
+import { docs, fields, flavor, image, port, text } from "../../base/fields";
 import { ENGINES } from "./engines";
 import { ACCESS_KEYS } from "./users/schema";
 
@@ -8,12 +8,37 @@ const ENGINE_KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(
 
 export const databaseSchema = z
   .strictObject({
-    engine: text("the name of a database engine", "galera").default("galera"),
-    port: port(3306).optional(),
-    readPort: port(3307).optional(),
+    engine: text("the name of a database engine", "galera")
+      .default("galera")
+      .register(docs, {
+        description: "The database engine",
+        limits: "[`galera`](galera.md) or [`postgresql`](postgresql.md); cannot be changed after creation",
+      }),
+    port: port(3306)
+      .optional()
+      .register(docs, {
+        description: "The database port on the internal VIP",
+        default: "`3306`; `5432` for PostgreSQL",
+        limits: "not 22 or 8404",
+      }),
+    readPort: port(3307)
+      .optional()
+      .register(docs, {
+        description: "An additional port on the internal VIP [for read-only clients](deploy.md#database-read-port)",
+        limits: "not `database.port`, 22 or 8404",
+      }),
     ...ACCESS_KEYS,
-    flavor: flavor().default("m1.small"),
-    image: image().optional(),
+    flavor: flavor()
+      .default("m1.small")
+      .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
+    image: image()
+      .optional()
+      .register(docs, {
+        description: "The image of the database servers",
+        default: "`image`",
+        limits:
+          "the same Debian release as the deployed servers; Galera can also [move from 12 to 13](change-a-cluster.md#debian-13-under-galera)",
+      }),
     ...(Object.fromEntries(ENGINE_KEYS.map(([key, { schema }]) => [key, schema.optional()])) as object),
   })
   .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })

@@ -1,4 +1,4 @@
-import { textMatching } from "../../base/fields";
+import { docs, textMatching } from "../../base/fields";
 import type { DatabaseCluster } from "./cluster";
 import type { EngineKey } from "./engine";
 
@@ -18,7 +18,14 @@ export type TlsStep = (typeof TLS_STEPS)[number];
  * rotation.
  */
 export const TLS_KEY: EngineKey = {
-  schema: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered"),
+  schema: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered").register(
+    docs,
+    {
+      description: "[TLS](database-tls.md) for replication and client connections",
+      default: "`none`",
+      limits: "`none`, `offered`, `used` or `required`; Galera only",
+    },
+  ),
   effect: "restart",
   details:
     "Moves [one step per run](database-tls.md). Servers restart one at a time, except between `used` and `required`",

@@ -1,8 +1,12 @@
 import type { KeyEffect } from "../../base/effect";
-import { yesNo } from "../../base/fields";
+import { docs, yesNo } from "../../base/fields";
 
 /** The keys of a store that has `backup-NAME.sh`; see backup-store.sh. Off by default, because it lets the store's servers read the database backups. */
-export const BACKUP_KEYS = { backup: yesNo().default(false) };
+export const BACKUP_KEYS = {
+  backup: yesNo()
+    .default(false)
+    .register(docs, { description: "Whether the store is [backed up](backups.md#stores)", limits: "needs `backup`" }),
+};
 
 export const BACKUP_KEY_EFFECTS: Record<keyof typeof BACKUP_KEYS, KeyEffect> = {
   backup: {

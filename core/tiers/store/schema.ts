@@ -1,12 +1,26 @@
 import { z } from "zod";
 import { IMAGE_EFFECT, type KeyEffect } from "../../base/effect";
-import { fields, flavor, image } from "../../base/fields";
+import { docs, fields, flavor, image } from "../../base/fields";
 import type { Store } from "./store";
 import { STORES } from "./stores";
 
-const storeSchemaOf = ({ title, keys }: Store) =>
+const storeSchemaOf = ({ title, keys, flavorNote }: Store) =>
   z
-    .strictObject({ flavor: flavor().default("m1.small"), image: image().optional(), ...keys })
+    .strictObject({
+      flavor: flavor()
+        .default("m1.small")
+        .register(docs, {
+          description: `The OpenStack flavor, optionally per datacenter${flavorNote ? `. ${flavorNote}` : ""}`,
+        }),
+      image: image()
+        .optional()
+        .register(docs, {
+          description: `The image of the ${title} servers`,
+          default: "`image`",
+          limits: "the same Debian release as the deployed servers",
+        }),
+      ...keys,
+    })
     .register(fields, { what: `a map that describes ${title}`, example: "{ flavor: m1.small }" })
     .optional();
 

@@ -16,6 +16,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   title: string;
   /** Its keys under `stores.NAME`, in addition to `flavor` and `image`. */
   keys: Keys;
+  /** Sizing advice or hardware requirements, appended to the description of `flavor`. */
+  flavorNote?: string;
   /** What changing each key does to a running cluster. */
   effects: Record<keyof Keys, KeyEffect>;
   /** Selects the internal addresses of its servers. It must be unique among stores and never change. See core/plan/addresses.ts. */

@@ -1,6 +1,6 @@
 import type { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
-import { textMatching } from "../../base/fields";
+import { docs, textMatching } from "../../base/fields";
 import { type ConfigFile, file, VERSIONS_FILE } from "../../base/file";
 
 /** The vendor's apt repository, for a store that Debian does not package. */
@@ -22,20 +22,31 @@ const PUBLIC_KEY =
   /^\s*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n(?:[ -,.-~][ -~]*\r?\n|\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$/;
 
 /** Keys of the stack file, for {@link Store.keys}. */
-export function vendorKeys({ url, versions, keyUrl: keyAt }: VendorRepository) {
+export function vendorKeys({ package: packageName, url, suite, versions, keyUrl, forbidsDowngrade }: VendorRepository) {
   return {
-    version: textMatching(versions.pattern, versions.description, versions.example),
+    version: textMatching(versions.pattern, versions.description, versions.example).register(docs, {
+      description: `The version of the \`${packageName}\` package. \`ha-cluster patch\` does not change it`,
+      limits: `\`${versions.example.replace(/\d+$/, "N")}\`${forbidsDowngrade ? "; no downgrades" : ""}`,
+    }),
     // No credentials, because the URL is shown in every preview.
     repository: textMatching(
       /^https?:\/\/[\w.~:/[\]%+-]+$/,
       "the URL of an apt repository, without a user or a password",
       url,
-    ).default(url),
+    )
+      .default(url)
+      .register(docs, {
+        description: `The URL of the vendor's apt repository or a mirror (suite \`${suite}\`, component \`main\`)`,
+        limits: "no credentials in the URL",
+      }),
     repositoryKey: textMatching(
       PUBLIC_KEY,
-      `the text of the public OpenPGP key that signs the repository (${keyAt})`,
+      `the text of the public OpenPGP key that signs the repository (${keyUrl})`,
       "-----BEGIN PGP PUBLIC KEY BLOCK----- …",
-    ),
+    ).register(docs, {
+      description: "The public OpenPGP key that signs the repository",
+      limits: "one ASCII-armored block",
+    }),
   };
 }
 

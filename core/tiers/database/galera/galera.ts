@@ -1,6 +1,6 @@
 import type { Engine, UnreplicatedTable } from "../engine";
 import { SCRIPTS } from "../../../base/file";
-import { wholeNumber, yesNo } from "../../../base/fields";
+import { docs, wholeNumber, yesNo } from "../../../base/fields";
 import { shellWords } from "../../../base/shell";
 import { READS_NO_FILES } from "../../daemon";
 import { TLS_KEY } from "../tls";
@@ -26,9 +26,23 @@ export const galera: Engine = {
   connections: 151,
   keys: {
     tls: TLS_KEY,
-    enforceInnodb: { schema: yesNo(), effect: "reload", details: "Nothing restarts; it applies to new connections" },
+    enforceInnodb: {
+      schema: yesNo().register(docs, {
+        description:
+          "Whether [new tables must use InnoDB](storage-engines.md). Galera does not replicate the rows of other storage engines",
+        default: "`true`",
+        limits: "Galera only",
+      }),
+      effect: "reload",
+      details: "Nothing restarts; it applies to new connections",
+    },
     mariabackupAbove: {
-      schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
+      schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024).register(docs, {
+        description:
+          "The data size in MiB from which a state transfer uses mariadb-backup instead of rsync. rsync locks the donor; mariadb-backup lets it keep applying writes. Run `ha-cluster patch` before you set this key, so that the package matches MariaDB's version",
+        default: "always rsync; always mariadb-backup if `tls` is `used` or `required`",
+        limits: "Galera only",
+      }),
       effect: "reload",
       details:
         "Nothing restarts; it applies to the next node that joins. It installs mariadb-backup, so run `ha-cluster patch` first",

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { wholeNumber, yesNo } from "../../../base/fields";
+import { docs, wholeNumber, yesNo } from "../../../base/fields";
 import type { Engine } from "../engine";
 import { POSTGRESQL_DUMP } from "./dump";
 import {
@@ -23,18 +23,33 @@ export const postgresql: Engine = {
   connections: 197,
   keys: {
     strict: {
-      schema: yesNo(),
+      schema: yesNo().register(docs, {
+        description:
+          "Whether writes wait while there is no standby. If `false`, the primary continues alone, and there is no automatic failover until a standby has caught up",
+        default: "`false`",
+        limits: "PostgreSQL only; needs three datacenters",
+      }),
       effect: "reload",
       details: "The push to the first node applies it to all nodes",
       needsThreeDatacenters: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
-      schema: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl),
+      schema: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl).register(docs, {
+        description:
+          "Seconds after which an unresponsive primary is replaced. After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
+        default: `\`${DEFAULTS.leaderTtl}\``,
+        limits: "PostgreSQL only",
+      }),
       effect: "reload",
       details: "The push to the first node applies it to all nodes",
     },
     watchdog: {
-      schema: yesNo(),
+      schema: yesNo().register(docs, {
+        description:
+          "Whether a [watchdog](postgresql.md#a-watchdog) resets the primary's server when Patroni hangs or is killed",
+        default: "`false`",
+        limits: "PostgreSQL only",
+      }),
       effect: "restart",
       details: "Nodes restart one at a time; the writer hands over first",
     },

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { KeyEffect } from "../../../base/effect";
-import { fields, secret, text } from "../../../base/fields";
+import { docs, fields, secret, text } from "../../../base/fields";
 
 const databaseListSchema = () =>
   z
@@ -12,15 +12,27 @@ const USER_EXAMPLE = "{ password: { secure: … }, reads: [app] }";
 
 /** The keys of `database` that define additional databases and users. */
 export const ACCESS_KEYS = {
-  databases: databaseListSchema(),
+  databases: databaseListSchema().register(docs, {
+    description: "A list of [additional databases](databases-and-users.md). The database `app` always exists",
+    limits: "each name has at most 32 lowercase letters, digits and underscores",
+  }),
   users: z
     .record(
       z.string(),
       z
         .strictObject({
-          password: secret("the user's password, as a secret,", "{ secure: … }"),
-          reads: databaseListSchema(),
-          writes: databaseListSchema(),
+          password: secret("the user's password, as a secret,", "{ secure: … }").register(docs, {
+            description: "The password of an additional database user; **secret**",
+            limits: "16 to 128 characters, without quotes or spaces; user names follow the rules for database names",
+          }),
+          reads: databaseListSchema().register(docs, {
+            description: "A list of the databases that the user may read",
+            limits: "`app`, or names from `database.databases`",
+          }),
+          writes: databaseListSchema().register(docs, {
+            description: "A list of the databases in which the user has all privileges",
+            limits: "the same as for `reads`; the two lists cannot both be empty",
+          }),
         })
         .register(fields, { what: "a map that describes a user", example: USER_EXAMPLE, hidden: true }),
     )

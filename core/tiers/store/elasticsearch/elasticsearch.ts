@@ -1,4 +1,4 @@
-import { wholeNumber } from "../../../base/fields";
+import { docs, wholeNumber } from "../../../base/fields";
 import { SCRIPTS, file } from "../../../base/file";
 import { renderSandbox } from "../../../base/confinement";
 import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
@@ -21,13 +21,19 @@ const vendor: VendorRepository = {
 const keys = {
   ...BACKUP_KEYS,
   ...vendorKeys(vendor),
-  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000)
+    .default(3000)
+    .register(docs, {
+      description:
+        "Milliseconds after which an unresponsive node is removed from the cluster. A server that does not answer pings is removed after a third of this time, but at least 1 s. Set it higher than the longest garbage collection pause, and than the time to write the cluster state",
+    }),
 };
 
 /** Three nodes, each with all roles. Any node accepts any request. */
 export const elasticsearch: Store<typeof keys> = {
   title: "Elasticsearch",
   keys,
+  flavorNote: "The heap uses at most half of the server's memory",
   effects: {
     ...BACKUP_KEY_EFFECTS,
     ...vendorEffects(vendor),

@@ -1,4 +1,4 @@
-import { wholeNumber } from "../../../base/fields";
+import { docs, wholeNumber } from "../../../base/fields";
 import { file } from "../../../base/file";
 import { renderSandbox } from "../../../base/confinement";
 import type { Store } from "../store";
@@ -20,7 +20,12 @@ const vendor: VendorRepository = {
 const keys = {
   ...BACKUP_KEYS,
   ...vendorKeys(vendor),
-  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000).default(2000),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000)
+    .default(2000)
+    .register(docs, {
+      description:
+        "Milliseconds after which an unresponsive primary is [replaced](mongodb.md#failover), or half this time if only the load balancer cannot reach it",
+    }),
 };
 
 /** `{ hello: 1, $db: "admin" }` in MongoDB's wire protocol. It requires no login. */
@@ -37,6 +42,7 @@ const HELLO = [
 export const mongodb: Store<typeof keys> = {
   title: "MongoDB",
   keys,
+  flavorNote: "x86-64 processors must support AVX",
   effects: {
     ...BACKUP_KEY_EFFECTS,
     ...vendorEffects(vendor),

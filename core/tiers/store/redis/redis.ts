@@ -1,4 +1,4 @@
-import { wholeNumber, yesNo } from "../../../base/fields";
+import { docs, wholeNumber, yesNo } from "../../../base/fields";
 import { SCRIPTS, file } from "../../../base/file";
 import { renderSandbox } from "../../../base/confinement";
 import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
@@ -10,14 +10,25 @@ const DATA = "/var/lib/redis";
 
 const keys = {
   ...BACKUP_KEYS,
-  cache: yesNo().default(false),
-  downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 1000).default(1000),
+  cache: yesNo()
+    .default(false)
+    .register(docs, {
+      description:
+        "If `true`, Redis evicts the least recently used keys when memory is full, and syncs writes to disk once a second. If `false`, it rejects writes when memory is full, and syncs each write before acknowledging it",
+    }),
+  downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 1000)
+    .default(1000)
+    .register(docs, {
+      description:
+        "Milliseconds after which an unresponsive writer is [replaced](redis.md#failover), or half this time if only the load balancer cannot reach it. Set it higher than the duration of your slowest command",
+    }),
 };
 
 /** One writer and two replicas, each with a Sentinel. Replication is asynchronous: see docs/redis.md for what can be lost. */
 export const redis: Store<typeof keys> = {
   title: "Redis",
   keys,
+  flavorNote: "Data can use half of the server's memory",
   effects: {
     ...BACKUP_KEY_EFFECTS,
     cache: {

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { describe, test } from "node:test";
+import { test } from "node:test";
 import { readStackFile } from "../../../../core/config/readStackFile";
-import { listSchemaKeys } from "../../../../core/config/schema/introspect";
+import { describeKey, listSchemaKeys } from "../../../../core/config/schema/introspect";
 import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import { validate } from "../../../../core/config/validate";
+import { EFFECTS } from "../../../../core/diff/effects";
 
 const DOCS = path.join(__dirname, "../../../../docs");
 
@@ -40,28 +41,42 @@ for (const name of ["existing", "hosts"])
     assert.equal(spec!.machines.source, "existing");
   });
 
-describe("docs/configuration.md", () => {
-  const rows = [
-    ...["configuration.md", "configuration-servers.md"]
-      .map((page) => readFileSync(path.join(DOCS, page), "utf8"))
-      .join("")
-      .matchAll(/^\| `([^`]+)` \|([^|]*)\|([^|]*)\|/gm),
-  ];
-  const documented = new Map(rows.map(([, key, , fallback]) => [key!, fallback!.trim()]));
+const readPage = (page: string) => readFileSync(path.join(DOCS, page), "utf8");
 
-  test("explains every key, and no other", () => {
-    assert.deepEqual(
-      [...documented.keys()].sort(),
-      listSchemaKeys(stackFileSchema)
-        .map(({ key }) => key)
-        .sort(),
-    );
+/** Compares the table after each marker with the rows for that marker. `UPDATE_GOLDEN=1` rewrites the tables first. */
+function checkTables(page: string, header: string[], listRows: (prefixes: string[]) => string[][]): void {
+  const tables = /(<!-- (?:keys: (.+)|effects) -->)[^]*?<!-- end -->/g;
+  assert.match(readPage(page), tables);
+  const expected = readPage(page).replace(tables, (_, marker: string, prefixes: string | undefined) => {
+    const rows = [header, header.map(() => "---"), ...listRows(prefixes?.split(" ") ?? [])];
+    const lines = rows.map((cells) => `| ${cells.join(" | ").trimEnd()} |`);
+    return [marker, "", ...lines, "", "<!-- end -->"].join("\n");
   });
+  if (process.env.UPDATE_GOLDEN === "1") writeFileSync(path.join(DOCS, page), expected);
+  assert.equal(readPage(page), expected);
+}
 
-  for (const { key, fallback } of listSchemaKeys(stackFileSchema)) {
-    if (fallback === undefined) continue;
-    test(`gives the default of ${key}`, () => {
-      assert.equal(documented.get(key), `\`${typeof fallback === "string" ? fallback : JSON.stringify(fallback)}\``);
-    });
-  }
+test("the key tables of the stack file reference match the schema", () => {
+  const pages = ["configuration.md", "configuration-servers.md"];
+  const longestFirst = pages
+    .flatMap((page) => readPage(page).match(/(?<=<!-- keys: ).+(?= -->)/g) ?? [])
+    .flatMap((prefixes) => prefixes.split(" "))
+    .sort((a, b) => b.length - a.length);
+  const rows = listSchemaKeys(stackFileSchema).map(({ key, schema }) => {
+    const docs = describeKey(schema);
+    assert.ok(docs, `${key} has no description. Add .register(docs, { description }) to its schema.`);
+    const prefix = longestFirst.find((each) => `${key}.`.startsWith(`${each}.`));
+    assert.ok(prefix, `${key} is in no table. Add it to a <!-- keys: … --> marker in ${pages.join(" or ")}.`);
+    return { prefix, cells: [`\`${key}\``, docs.description, docs.default, docs.limits] };
+  });
+  for (const page of pages)
+    checkTables(page, ["Key", "Description", "Default", "Limits"], (prefixes) =>
+      prefixes.flatMap((prefix) => rows.filter((row) => row.prefix === prefix).map(({ cells }) => cells)),
+    );
+});
+
+test("the key table of docs/effects.md matches EFFECTS", () => {
+  checkTables("effects.md", ["Key", "Effect", "Notes"], () =>
+    Object.entries(EFFECTS).map(([key, { effect, details }]) => [`\`${key}\``, effect, details]),
+  );
 });
