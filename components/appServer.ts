@@ -11,15 +11,15 @@ export class AppServer extends pulumi.ComponentResource {
     super("ha-cluster:index:AppServer", name, {}, opts);
     const { change, releases } = args.context;
     const release = releases[args.node.group];
-    const { serverNamePrefix } = args.node;
+    const { serversNamed } = args.node;
     const { machine, done } = declareInternalServer(this, args, {
       ...(release && { delivery: { release, isAlreadyUploaded: change.serversWithRelease.includes(args.node.id) } }),
       ...(args.node.isBootstrapNode && {
         bootstrapStep: {
-          name: `${serverNamePrefix}-founding`,
+          name: `${serversNamed}-founding`,
           script: "app-founding.sh",
           skipMessage: "the group has a release",
-          isBootstrapped: change.bootstrappedGroups.includes(serverNamePrefix),
+          isBootstrapped: change.bootstrappedGroups.includes(serversNamed),
         },
       }),
     });

@@ -72,7 +72,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     },
     appServers: sortedEntries(file.appServers).map(([name, group]) => ({
       name,
-      serverNamePrefix: group.serverNamePrefix ?? name,
+      serversNamed: group.serversNamed ?? name,
       runtime: group.runtime,
       capacity: buildCapacity(group),
       port: group.port,

@@ -13,7 +13,7 @@ export interface DeployedLayout {
   internal?: string;
   /** Slot by datacenter. */
   datacenters: Record<string, number>;
-  /** The slots of each application group, keyed by the group's `serverNamePrefix`. */
+  /** The slots of each application group, keyed by the group's `serversNamed`. */
   groups: Record<string, number[]>;
   /** Whether any resource has been deployed; undefined if unknown. */
   isDeployed?: boolean;
@@ -65,7 +65,7 @@ export function assignSlots(
       {
         // Include groups that are being removed: their addresses stay in use until the end of the update.
         ...deployed.groups,
-        ...mapValues(appServers, ({ serverNamePrefix }, name) => deployed.groups[serverNamePrefix ?? name] ?? []),
+        ...mapValues(appServers, ({ serversNamed }, name) => deployed.groups[serversNamed ?? name] ?? []),
       },
       Infinity,
     ),

@@ -252,7 +252,7 @@ export interface Certificate {
 export interface AppServers {
   name: string;
   /** The group's original name, which is part of its server names and cannot be changed after creation. */
-  serverNamePrefix: string;
+  serversNamed: string;
   /** The application runtime: a key of `RUNTIMES`. */
   runtime: string;
   /** How many concurrent requests each server handles. Unused for unmanaged servers. */

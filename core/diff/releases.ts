@@ -42,7 +42,7 @@ export function sortAppServersForRollout(
     unhealthy,
   }: Pick<MatchedServers, "kept"> & Record<"configuredServers" | "unhealthy", readonly string[]>,
 ): PlannedAppServer[] {
-  const [deployedIds, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
+  const [deployedIds, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(configuredServers)];
   const rank = ({ id, host, migrates }: PlannedAppServer): number =>
     host === undefined ? 3 + rolloutRank(deployedIds.has(id), migrates) : rolloutRank(onHosts.has(id), migrates);
   const healthRank = ({ id }: PlannedAppServer): number => Number(!unhealthy.includes(id));

@@ -49,8 +49,8 @@ function ipv6SubnetOfHost({ external: { ipv6 } }: ExistingBalancer): { ipv6Subne
 
 /** Backend servers that ha-cluster does not manage. They are named after their group. */
 export function planUnmanagedBackends(spec: Spec): BackendServer[] {
-  return spec.appServers.flatMap(({ name, serverNamePrefix, port, addresses }) =>
-    addresses.map((internal, index) => ({ group: name, hostname: `${serverNamePrefix}-${index + 1}`, internal, port })),
+  return spec.appServers.flatMap(({ name, serversNamed, port, addresses }) =>
+    addresses.map((internal, index) => ({ group: name, hostname: `${serversNamed}-${index + 1}`, internal, port })),
   );
 }
 
@@ -61,7 +61,7 @@ export function planExistingAppServers(spec: Spec): AppServer[] {
   const zones = new Map(spec.datacenters.map(({ name, availabilityZone }) => [name, availabilityZone]));
   return spec.appServers.flatMap((group) =>
     group.hosts.map((host) => ({
-      id: `${group.serverNamePrefix}-${host.hostname}`,
+      id: `${group.serversNamed}-${host.hostname}`,
       hostname: host.hostname,
       role: "app-server" as const,
       datacenter: host.datacenter,
@@ -81,7 +81,7 @@ export function planApplication(
 ): Omit<AppServer, "role" | "host" | keyof Server> {
   return {
     group: group.name,
-    serverNamePrefix: group.serverNamePrefix,
+    serversNamed: group.serversNamed,
     runtime: group.runtime,
     capacity: group.capacity,
     port: group.port,

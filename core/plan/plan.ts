@@ -266,7 +266,7 @@ function planCloudAppServers(spec: Spec): AppServer[] {
           ...planCloudServer(
             spec,
             "app-server",
-            `${group.serverNamePrefix}-${datacenter.name}-${index + 1}`,
+            `${group.serversNamed}-${datacenter.name}-${index + 1}`,
             datacenter,
             place,
             group,

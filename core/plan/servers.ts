@@ -93,7 +93,7 @@ export interface BackendServer {
 export interface AppServer extends Server, BackendServer {
   role: "app-server";
   /** The prefix of the server names in this group. It stays the same when the group is renamed. */
-  serverNamePrefix: string;
+  serversNamed: string;
   runtime: string;
   capacity: Capacity;
   /** Shell command that one server of the group runs in each new release. */

@@ -98,7 +98,7 @@ test("renaming an application group with `serversNamed` changes nothing", async 
   const folder = temporaryFolder();
   try {
     const file = stackFile().set("services.web.servers", "web");
-    file.set("appServers", { web: { runtime: "python", perDatacenter: 1, serverNamePrefix: "app" } });
+    file.set("appServers", { web: { runtime: "python", perDatacenter: 1, serversNamed: "app" } });
     await (await openTestStack(file, folder.path)).up(["--expect-no-changes"]);
   } finally {
     folder.remove();

@@ -32,18 +32,18 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
     }
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
-    const serverNamePrefix = group?.serverNamePrefix;
-    const path = serverNamePrefix === undefined ? ["appServers", name] : ["appServers", name, "serversNamed"];
-    if (serverNamePrefix !== undefined && !isValidName(serverNamePrefix, 15))
+    const serversNamed = group?.serversNamed;
+    const path = serversNamed === undefined ? ["appServers", name] : ["appServers", name, "serversNamed"];
+    if (serversNamed !== undefined && !isValidName(serversNamed, 15))
       yield {
         path: formatKeyPath(path),
-        cause: `${quote(serverNamePrefix)} is not a valid name`,
+        cause: `${quote(serversNamed)} is not a valid name`,
         hint: describeNameRule(15),
       };
-    if (!RESERVED_GROUPS.includes(serverNamePrefix ?? name)) continue;
+    if (!RESERVED_GROUPS.includes(serversNamed ?? name)) continue;
     yield {
       path: formatKeyPath(path),
-      cause: `\`${serverNamePrefix ?? name}\` is reserved: ha-cluster names its own servers ${serverNamePrefix ?? name}-…`,
+      cause: `\`${serversNamed ?? name}\` is reserved: ha-cluster names its own servers ${serversNamed ?? name}-…`,
       hint: "choose a different name for the group",
     };
   }
@@ -146,13 +146,13 @@ export function appServerIds(
   datacenters: readonly string[],
 ): string[] {
   if (servers?.hosts)
-    return sortedKeys(servers.hosts).map((hostname) => `${servers.serverNamePrefix ?? group}-${hostname}`);
+    return sortedKeys(servers.hosts).map((hostname) => `${servers.serversNamed ?? group}-${hostname}`);
   return datacenters.flatMap((datacenter) => {
     const count = servers?.perDatacenter;
     const countInDatacenter = typeof count === "object" ? count[datacenter] : count;
     return Array.from(
       { length: countInDatacenter ?? 0 },
-      (_, index) => `${servers?.serverNamePrefix ?? group}-${datacenter}-${index + 1}`,
+      (_, index) => `${servers?.serversNamed ?? group}-${datacenter}-${index + 1}`,
     );
   });
 }

@@ -30,7 +30,7 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
     if (!renamed && !hasDeployedServer(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
     const removedGroups = deployed.bootstrappedGroups.filter(
-      (each) => !plan.appServers.some((app) => app.serverNamePrefix === each),
+      (each) => !plan.appServers.some((app) => app.serversNamed === each),
     );
     problems.push({
       path: formatKeyPath(["services", name, "servers"]),

@@ -62,7 +62,7 @@ export const appServersSchema = z
             default: "the deployed slots; for a new group, the lowest free slots",
             limits: `1 to ${MAX_SLOTS}, unique; cannot be changed after creation`,
           }),
-        serverNamePrefix: text("the name prefix of the group's servers", "app")
+        serversNamed: text("the name prefix of the group's servers", "app")
           .optional()
           .register(docs, {
             description:

@@ -43,7 +43,7 @@ test("omitted optional keys get their defaults", () => {
     appServers: [
       {
         name: "app",
-        serverNamePrefix: "app",
+        serversNamed: "app",
         workers: [],
         environment: [],
         secrets: [],

@@ -45,7 +45,7 @@ describe("allowed changes to a running cluster", () => {
   });
   testAllowedChange("renaming a group, with the original name in serversNamed", {
     now: dualStack({
-      appServers: { web: { serverNamePrefix: "app" } },
+      appServers: { web: { serversNamed: "app" } },
       services: { web: { http: 80, servers: "web" } },
     }),
   });

@@ -67,7 +67,7 @@ describe("applications on existing hosts", () => {
       renamed!,
       /^appServers\.shop\.hosts\.web1 is deployed as app-web1.* add `appServers\.shop\.serversNamed: app`/,
     );
-    assert.deepEqual(describeProblems(before, { ...group("shop", hosts, { serverNamePrefix: "app" }), services }), []);
+    assert.deepEqual(describeProblems(before, { ...group("shop", hosts, { serversNamed: "app" }), services }), []);
     assert.match(
       describeProblems(before, group("app", { www1: appHost(31) }))[0]!,
       /is deployed as app-web1 .* → remove the host/,

@@ -282,7 +282,7 @@ test("renaming a group with serversNamed changes no server", () => {
   const built = createPlan(specOfRaw(dualStack(groups("app"))));
   const standing = deployedLayout(parseDeployedState(stateOf(built)));
   // `web` sorts after `other`, but must not take that group's slot.
-  const spec = specOfRaw(dualStack(groups("web", { serverNamePrefix: "app" })), standing);
+  const spec = specOfRaw(dualStack(groups("web", { serversNamed: "app" })), standing);
   const renamed = createPlan(spec);
   assert.deepEqual(renderBundles(renamed, SAMPLES), renderBundles(built, SAMPLES));
   const byUrn = (planned: Plan): Map<string, unknown> => new Map(stateOf(planned).map((each) => [each.urn, each]));
