@@ -1,8 +1,8 @@
 #!/bin/sh
-# adopt.sh <FACTS: prepares an existing host for its first push, without changing its configuration.
+# adopt.sh <FACTS: prepares a pre-existing host for its first configuration push, without reconfiguring the host.
 #
-# Refuses an unsuitable host. Otherwise, it permanently saves every file that pushes will replace, and the state of the
-# host's services. It runs again whenever the facts change, and saves any newly listed paths. leave.sh restores them.
+# Refuses an unsuitable host. Otherwise, saves every file that pushes will replace, and the state of the host's
+# services, for leave.sh to restore. Runs again whenever FACTS (the host's settings) change, to save newly listed paths.
 set -eu
 umask 077
 

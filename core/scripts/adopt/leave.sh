@@ -1,5 +1,5 @@
 #!/bin/sh
-# leave.sh: releases an adopted host and restores its original state. Runs as root. Safe to rerun after a failure.
+# leave.sh: removes a pre-existing host from the cluster and restores its original state. Runs as root. Safe to rerun.
 #
 # Hands the host's traffic over to other servers, restores the original files (with mode and owner) and services, and
 # then removes all of ha-cluster's scripts and state.

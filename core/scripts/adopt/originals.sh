@@ -1,5 +1,5 @@
 #!/bin/sh
-# Saves and restores the files and packages that an existing host had before it was adopted. Sourced, never run.
+# Saves and restores the files and packages that a host had before ha-cluster took it over. Sourced, never run.
 #
 #   original/facts        the stack's settings for this host; see core/render/existing.ts
 #   original/kept         all tracked paths, one per line
@@ -61,8 +61,8 @@ restore_originals() {
     done
 }
 
-# originals_record_new_packages APT_ARGUMENT...: records the packages that this apt-get command would add, so that leave.sh can
-# purge them. Upgrades do not match, because apt prints the old version in brackets: "Inst NAME [OLD] (NEW ...)".
+# originals_record_new_packages APT_ARGUMENT...: records the packages that this apt-get command would add, so that
+# leave.sh can purge them. Upgrades do not match, because apt prints them as "Inst NAME [OLD] (NEW ...)".
 originals_record_new_packages() {
     has_originals || return 0
     cut -d : -f 1 /etc/passwd >>"$ORIGINAL/users"
@@ -70,7 +70,7 @@ originals_record_new_packages() {
     sync "$ORIGINAL/installed"
 }
 
-# is_original_package PACKAGE: whether this is an adopted host on which no push added PACKAGE.
+# is_original_package PACKAGE: whether this is a pre-existing host on which ha-cluster did not install PACKAGE.
 is_original_package() { has_originals && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
 # Purges the packages that pushes added. dpkg keeps any that another package now depends on, directly or indirectly.

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Role hooks for a load balancer on an existing host: check that it can be adopted, record its original state, and
-# restore that state when the host is released. Sourced by role-load-balancer.sh.
+# Role hooks for a load balancer on a pre-existing host: check that ha-cluster can take the host over, record its
+# original state, and restore that state when the host leaves the cluster. Sourced by role-load-balancer.sh.
 #
 #   original/units      lines "UNIT ENABLED ACTIVE"
 #   original/addresses  lines "INTERFACE ADDRESS/LENGTH" and "INTERFACE via GATEWAY", IPv6 only
@@ -102,7 +102,7 @@ $(recent_logs "$unit")"
 $(sed 's/^/    /' "$ORIGINAL/listeners")"
 }
 
-# Excludes daemons that ran before adoption from the packages to uninstall, even if a push has reinstalled them since.
+# Keeps HAProxy and keepalived installed if they ran before ha-cluster managed the host, even if it reinstalled them.
 keep_original_daemon_packages() {
     [ -e "$ORIGINAL/installed" ] || return 0
     sed -n 's/ .* active$//p' "$ORIGINAL/units" >"$INCOMING/theirs"

@@ -5,9 +5,10 @@
 set -eu
 
 HAPROXY_STATE_FILE=$STATE/haproxy-servers # "server-state-file" in haproxy.cfg
-DRAIN_RECORDS=$STATE/drained              # lines "SERVER SINCE WHO MACHINE"; see rotation.sh
+DRAIN_RECORDS=$STATE/drained              # drained backend servers: "SERVER SINCE WHO MACHINE"; see rotation.sh
 
-# Reduces the state file to the drained servers. Every HAProxy start uses this form, except a reload during a push.
+# Reduces HAProxy's server state file to the drained servers. Every HAProxy start uses this reduced file, except a
+# reload during a configuration push.
 haproxy_reset_server_state() { write_server_state_file /dev/null; }
 
 # Saves the running HAProxy's server states for the process that replaces it.
@@ -17,7 +18,7 @@ haproxy_save_server_state() {
     write_server_state_file "$INCOMING/servers"
 }
 
-# write_server_state_file STATE: STATE is a file with the output of "show servers state".
+# write_server_state_file STATE: writes HAProxy's server state file from STATE, the saved "show servers state" output.
 write_server_state_file() {
     local config
     config=$HAPROXY_CONFIG
@@ -130,7 +131,7 @@ render_server_state() {
                 split(sample_row[backend], field, " ")
                 field[column["srv_id"]] = position
                 field[column["srv_name"]] = name
-                field[column["srv_check_result"]] = 2 # failed
+                field[column["srv_check_result"]] = 2 # 2 means that the health check failed
                 field[column["srv_op_state"]] = field[column["srv_admin_state"]] = field[column["srv_check_health"]] = 0
                 field[column["srv_addr"]] = address_of(address_port)
             }

@@ -6,7 +6,7 @@ HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 HAPROXY_STATS=/run/haproxy/admin.sock # "stats socket" in haproxy.cfg
 HAPROXY_MASTER=/run/haproxy-master.sock # the -S option in Debian's systemd unit
 HTTP_KEEP_ALIVE_SECONDS=10 # how long clients may reuse an idle connection (httpKeepAlive in plan/timers.ts)
-LISTENERS=/etc/ha-cluster/listeners # lines "ADDRESS PORT"
+LISTENERS=/etc/ha-cluster/listeners # the endpoints that HAProxy must listen on, as lines "ADDRESS PORT"
 
 haproxy_apply() {
     if ! file_owned $HAPROXY_CONFIG; then
@@ -146,7 +146,7 @@ haproxy_end_keep_alive_connections() {
 
 haproxy_is_unit_active() { [ "$(unit_property haproxy ActiveState)" = active ]; }
 
-# Sets RELOAD_COUNT. Fails briefly after a reload, because the re-executed master does not respond at once.
+# Sets RELOAD_COUNT to the HAProxy master's number of reloads. Fails briefly after a reload, while the master restarts.
 read_reload_count() {
     RELOAD_COUNT=$(haproxy_show_processes | parse_master_reload_count)
     [ -n "$RELOAD_COUNT" ]

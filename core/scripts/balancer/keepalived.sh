@@ -5,7 +5,7 @@ set -eu
 KEEPALIVED_CONFIG=/etc/keepalived/keepalived.conf
 KEEPALIVED_DROPIN='/etc/systemd/system/keepalived.service.d/*'
 MAINTENANCE_MARKER=$RUN/maintenance
-PUSH_MAINTENANCE_TOKEN='set by a push' # the marker's content; an operator's marker is empty and survives the push
+PUSH_MAINTENANCE_TOKEN='set by a push' # written to the maintenance marker; an operator's marker is empty and is kept
 MAINTENANCE_MTIME_FILE=$RUN/handover   # the marker's mtime when the push wrote it, to detect an operator's `touch`
 HANDED_OVER=''                         # "yes" once another load balancer has taken over the VIPs
 RELAY_SETTINGS=/etc/ha-cluster/relay
@@ -59,7 +59,7 @@ keepalived_stay_in_maintenance() {
     settle_log_error "This server keeps the maintenance marker $MAINTENANCE_MARKER, so it holds the VIPs only if no other load balancer is healthy."
 }
 
-# Sets up, updates or removes the relay's network device, routes and rules.
+# Sets up, updates or removes the VXLAN tunnel that relays packets to a draining load balancer (see relay.sh).
 keepalived_relay_apply() {
     if ! file_owned $RELAY_UNIT; then
         systemctl -q disable --now ha-cluster-relay 2>/dev/null || :
@@ -132,7 +132,7 @@ drop_removed_vips() {
 
 keepalived_groups() { awk '$1 == "vrrp_sync_group" { print $2 }' $KEEPALIVED_CONFIG; }
 
-# Prints the state of each sync group, as recorded by notify.sh.
+# Prints the state of each VRRP sync group, as recorded by notify.sh.
 keepalived_group_states() {
     local group
     for group in $(keepalived_groups); do

@@ -4,7 +4,7 @@
 set -eu
 
 PROBE_TABLE=6803 # the routing table number, also used as the preference of its rules
-PROBES=/etc/ha-cluster/probes # lines "ADDRESS PORT http|https|tcp [CERTIFICATE]"
+PROBES=/etc/ha-cluster/probes # the HAProxy listeners to probe, as lines "ADDRESS PORT http|https|tcp [CERTIFICATE]"
 PROBE_SECONDS=10 # timeout per probe; HAProxy retries its backend servers for this long
 PROBE_CONCURRENCY=16
 PROBE_TIMED_OUT='none: no answer within' # how `ask.pl status` reports a timeout
@@ -54,8 +54,8 @@ has_tcp_listener() {
     [ -n "$(tcp_listeners "src $endpoint or src 0.0.0.0:$2 or src [::]:$2")" ]
 }
 
-# change_probe_routing add|del: the rules affect only the probes, because nothing else sends from a loopback address to
-# a non-local one.
+# change_probe_routing add|del: adds or deletes the routing rules that deliver probes to the local HAProxy. Other
+# traffic is unaffected, because nothing else sends from a loopback address to a non-local one.
 change_probe_routing() {
     local family source
     for family in 4 6; do
@@ -110,7 +110,7 @@ first_certificate() {
     '
 }
 
-# Records the probe results before a change.
+# Probes HAProxy's listeners before a configuration change, and saves the results for comparison.
 probe_record_baseline() { probe_all >"$INCOMING/probe-before"; }
 
 # Repeats the probes after a change. A timeout or gateway error (502 to 504) fails the push only if the listener

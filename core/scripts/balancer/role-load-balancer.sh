@@ -22,8 +22,8 @@ configure_boot_recovery() {
     fi
 }
 
-# On an existing host, lists only daemons that are missing or that ha-cluster installed. The host's own daemons may not
-# come from a package.
+# Prints the packages that a load balancer needs. On a pre-existing host, lists only daemons that are missing or that
+# ha-cluster installed, because the host's own daemons may not come from a package.
 load_balancer_packages() {
     local daemon
     if ! has_originals; then
@@ -102,7 +102,7 @@ balancer_apply() {
         switch_their_config
         return
     fi
-    # The probes can run in parallel with the handover, which does not affect their results.
+    # The HAProxy probes can run in parallel with the VIP handover, which does not affect their results.
     probe_record_baseline &
     probe_pid=$!
     list_packages
@@ -134,7 +134,7 @@ load_balancer_unapplied_files() {
     ! has_stray_vips || echo "$VIPS"
 }
 
-# The unit stays active even if its device or nftables table was deleted, so check those too.
+# The packet relay's systemd unit stays active even if its VXLAN device or nftables table was deleted, so check both.
 is_relay_working() {
     is_running ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
 }
@@ -158,8 +158,8 @@ has_stray_vips() { ! is_master && holds_any_vip; }
 
 has_no_stray_vips() { ! has_stray_vips; }
 
-# Removes VIPs from a backup, because keepalived ignores addresses that it did not add. Waits 3 s first, in case this
-# server is just becoming master.
+# Removes VIPs from a VRRP backup, because keepalived ignores addresses that it did not add. Waits 3 s first, in case
+# this server is just becoming master.
 drop_stray_vips() {
     local interface address
     ! wait_for 3 has_no_stray_vips || return 0

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Takes over an existing load balancer on the first push, and rolls back if that fails. In function names, "their" means
-# the daemons and configuration that the host had before adoption. Sourced by push.sh.
+# Switches a pre-existing load balancer to ha-cluster's configuration, and rolls back if that fails. In function names,
+# "their" means the host's original daemons and configuration. Sourced by push.sh.
 set -eu
 
 # Succeeds if the daemons still run the host's original configuration, or are being rolled back to it.

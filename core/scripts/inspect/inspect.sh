@@ -43,7 +43,7 @@ print_sections() {
     echo @scripts
     ls -A /opt/ha-cluster 2>/dev/null || :
     echo @version
-    # Computes the same hash as upgrade.sh, without calling it, because that script may be damaged.
+    # Computes the checksum of the installed scripts without calling upgrade.sh, which may be damaged.
     (cd /opt/ha-cluster && sha256sum -- *) 2>/dev/null | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12
     echo @owned
     cat $STATE/owned/files $STATE/owned/secrets 2>/dev/null | while read -r path; do [ -e "$path" ] || echo "$path"; done
@@ -140,7 +140,8 @@ list_pending_updates() {
     done
 }
 
-# Prints missing ("<") and unexpected (">") rules, compared with loading the file into an empty network namespace.
+# Prints missing ("<") and unexpected (">") firewall rules, compared with loading nftables.conf into an empty network
+# namespace.
 print_firewall_diff() {
     local family table
     if [ -e /etc/ha-cluster/relay.nft ] && ! nft list table inet ha_cluster_relay >/dev/null 2>&1; then

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The additional sections of inspect.sh for a store server. Runs the same installed health check as a push or a patch.
+# Adds a store server's health to the output of inspect.sh, using the health check that is installed on the server.
 set -eu
 
 print_role_sections() {

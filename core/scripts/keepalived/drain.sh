@@ -15,7 +15,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 DRAINING_MARKER=$RUN/draining # exists once the drain has been announced to the other load balancers
 SETTINGS=/etc/ha-cluster/relay
-PEERS=/etc/ha-cluster/relay-peers # lines "INTERNAL MAC LINK-LOCAL"
+PEERS=/etc/ha-cluster/relay-peers # the other load balancers, as lines "INTERNAL_IP MAC LINK_LOCAL_IP"
 MAX_DRAIN_SECONDS=600             # matches hard-stop-after in haproxy.cfg
 NEIGHBOR_UPDATE_SECONDS=3         # how long neighbors may take to learn a VIP's new MAC address
 
@@ -27,7 +27,7 @@ run_drain() {
     ANNOUNCER_PID=$!
     trap 'rm -f $DRAINING_MARKER; kill $ANNOUNCER_PID' EXIT
     trap 'exit 0' INT TERM
-    sleep 0.5 # long enough for two or three announcements
+    sleep 0.5 # long enough to announce the drain to the other load balancers two or three times
     kill -0 $ANNOUNCER_PID # if the announcer has died, it has already logged the cause
     : >$DRAINING_MARKER
     started=$(uptime_centiseconds) vips_left_at=
@@ -47,7 +47,7 @@ run_drain() {
     log "the drain timed out after $MAX_DRAIN_SECONDS s; connections still open: $(list_client_connections | wc -l)"
 }
 
-# A push reloads HAProxy itself once its files are installed, and so does a decommission.
+# Reloads HAProxy to end keep-alive connections, unless a configuration push or a decommission will reload it anyway.
 end_keep_alive_unless_pushing() { grep -qsxF "$PUSH_MAINTENANCE_TOKEN" "$MAINTENANCE_MARKER" || haproxy_end_keep_alive_connections; }
 
 # Resets relayed connections after the VIPs have returned. This server's cloud port never saw the relayed packets, so

@@ -27,7 +27,7 @@ is_superseded() {
         state_matches_vips "$(cat "$group")"
 }
 
-# Call this with the lock held. The caller ignores errors such as a full disk.
+# Appends the VRRP state change to HISTORY. The caller must hold the lock, and ignores errors such as a full disk.
 append_failover_history() {
     {
         tail -n 199 "$HISTORY" || :
@@ -45,7 +45,7 @@ if [ "$kind" = GROUP ]; then
     # Notifications are ordered by process start time (field 22 of stat in proc(5), in ticks), then by PID.
     read -r _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ started _ </proc/$$/stat
     exec 9>"$RUN/notify.lock"
-    # Retry, because the group's other instances may not have moved their VIPs yet.
+    # Retry, because the sync group's other VRRP instances may not have moved their VIPs yet.
     tries=10
     until flock -w 5 9 && state_matches_vips "$state"; do
         flock -u 9

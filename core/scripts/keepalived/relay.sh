@@ -11,10 +11,10 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 
 SETTINGS=/etc/ha-cluster/relay
-PEERS=/etc/ha-cluster/relay-peers # lines "INTERNAL MAC LINK-LOCAL"
+PEERS=/etc/ha-cluster/relay-peers # the other load balancers, as lines "INTERNAL_IP MAC LINK_LOCAL_IP"
 RULES=/etc/ha-cluster/relay.nft
 
-DEVICE=ha-relay # must match relay.nft
+DEVICE=ha-relay # the VXLAN device's name; must match relay.nft
 VNI=6801
 VXLAN_OVERHEAD_BYTES=50 # the IPv4, UDP, VXLAN and Ethernet headers
 LOCAL_DELIVERY_TABLE=6801 RELAY_TABLE=6802 # routing table numbers, also used as the preferences of their rules
@@ -44,7 +44,7 @@ set_up_relay() {
     nft -f $RULES
 }
 
-# ensure_vxlan_device INTERNAL MAC PORT
+# ensure_vxlan_device INTERNAL MAC PORT: sets up the VXLAN device with this internal address, MAC and UDP port.
 #
 # No underlying device is given, because the kernel would then cap the MTU below that device's. Oversized packets are
 # fragmented instead, so that a handover does not lower the clients' path MTU.
@@ -105,7 +105,7 @@ tunnel_mtu() {
     echo $((tunnel_mtu < relay_mtu ? tunnel_mtu : relay_mtu))
 }
 
-# ensure_routing_rule FAMILY PREFERENCE TABLE SELECTOR…
+# ensure_routing_rule FAMILY PREFERENCE TABLE SELECTOR…: adds the policy routing rule (`ip rule`) if it is missing.
 ensure_routing_rule() {
     local family="$1" pref="$2" to="$3"
     shift 3

@@ -4,18 +4,18 @@
 set -eu
 
 VIP_GRACE_TABLE=6804 # the routing table number, also used as the preference of its rules
-VIP_GRACE_SECONDS=30 # the longest grace period, even if the push is killed
+VIP_GRACE_SECONDS=30 # the longest time to keep accepting traffic for released VIPs, even if push.sh is killed
 VIP_GRACE_TIMER_PID= # the background process that enforces VIP_GRACE_SECONDS
 TIE_BREAKER_PIDS=    # the running break-tie.pl processes
 
-# Call this before a handover.
+# Starts the VIP grace period and the VRRP tie breakers. Call this before handing the VIPs to another load balancer.
 prepare_for_successor() {
     start_vip_grace_period
     start_tie_breakers
 }
 
-# Only existing hosts need break-tie.pl. Load balancers that ha-cluster created have distinct priorities, and repeat
-# their gratuitous ARP every second.
+# Starts break-tie.pl, which only pre-existing hosts need. Load balancers that ha-cluster created have distinct VRRP
+# priorities, and repeat their gratuitous ARP every second.
 start_tie_breakers() {
     local interface
     has_originals || return 0
@@ -53,7 +53,7 @@ start_vip_grace_period() {
     done <"$VIPS" >"$INCOMING/lingering"
 }
 
-# Ends the grace period as soon as the successor holds all VIPs, because from then on both servers reply to ARP.
+# Stops accepting VIP traffic once the new master holds all VIPs, because from then on both servers reply to ARP.
 successor_end_grace_period() {
     [ -n "$VIP_GRACE_TIMER_PID" ] || return 0
     holds_any_vip || wait_for 10 successor_has_all_vips || :

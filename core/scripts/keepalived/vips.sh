@@ -2,12 +2,12 @@
 # Checks which VIPs this server holds. Sourced by push.sh, drain.sh and notify.sh.
 set -eu
 
-VIPS=/etc/ha-cluster/vips # lines "INTERFACE ADDRESS/LENGTH"
+VIPS=/etc/ha-cluster/vips # the configured VIPs, as lines "INTERFACE ADDRESS/LENGTH"
 
 # addresses_held [SELECTOR…]: prints "INTERFACE ADDRESS/LENGTH" lines. clients/vipHolders.ts embeds this one-liner.
 addresses_held() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
 
-# has_vip INTERFACE ADDRESS/LENGTH
+# has_vip INTERFACE ADDRESS/LENGTH: whether the address is assigned to that interface.
 has_vip() { [ -n "$(addresses_held dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
 
 holds_all_vips() {

@@ -6,7 +6,7 @@ set -u
 
 interfaces=$*
 
-# print_fact KEY VALUE...: prints nothing if VALUE is empty.
+# print_fact KEY VALUE...: prints one "KEY VALUE" line, or nothing if VALUE is empty.
 print_fact() { [ -z "${2-}" ] || echo "$*"; }
 
 if [ -r /etc/os-release ]; then
@@ -38,7 +38,7 @@ for interface in $interfaces; do
         print_fact no-interface "$interface"
     fi
 done
-# Without -H, which iproute2 4.3 (Ubuntu 16.04) does not have.
+# awk skips the header line, because ss in iproute2 4.3 (Ubuntu 16.04) has no -H.
 ss -ltnp 2>/dev/null | awk 'NR > 1 { print "listener", $4, match($0, /users:\(\("[^"]+/) ? substr($0, RSTART + 9, RLENGTH - 9) : "?" }'
 ! command -v ifup >/dev/null ||
     ! grep -q -s -E '^[[:space:]]*source(-directory)?[[:space:]]+/etc/network/interfaces\.d' /etc/network/interfaces ||
@@ -48,7 +48,7 @@ print_fact ipv6-disabled "$(cat /proc/sys/net/ipv6/conf/all/disable_ipv6 2>/dev/
 [ ! -e /var/lib/ha-cluster/original/complete ] || print_fact adopted yes
 for path in /srv/app /etc/systemd/system/app.service; do [ ! -e $path ] || print_fact taken $path; done
 for path in /var/cache/*; do print_fact cache "$path"; done
-# The caller prepends core/scripts/balancer/timeouts.sh, which defines this function.
+# The caller prepends core/scripts/balancer/timeouts.sh, which defines longest_timeouts.
 if [ -r /etc/haproxy/haproxy.cfg ]; then longest_timeouts </etc/haproxy/haproxy.cfg | sed 's/^/timeout /'; fi
 # Report the daemons that unattended-upgrades could restart on all hosts within the same hour.
 if [ "$(dpkg-query -W -f='${Status}' unattended-upgrades 2>/dev/null)" = 'install ok installed' ]; then

@@ -58,7 +58,7 @@ list_config_paths() {
     '
 }
 
-# print_config DAEMON FILE DEPTH
+# print_config DAEMON FILE DEPTH: prints one record per configuration line. DEPTH is the nesting level of includes.
 print_config() {
     local copy number line pattern included
     copy=$(operator_copy "$2")

@@ -2,8 +2,8 @@
 # Shared helpers for logging, locking, polling and redacting secrets. Sourced by other scripts, never executed.
 set -eu
 
-STATE=/var/lib/ha-cluster # readable only by root, because it contains copies of secret files
-INCOMING=$STATE/incoming  # working directory of the current push
+STATE=/var/lib/ha-cluster # ha-cluster's state directory; root-only, because it contains copies of secret files
+INCOMING=$STATE/incoming  # working directory of the current configuration push
 # shellcheck disable=SC2034 # used by the scripts that source this file
 RUN=/run/ha-cluster # marker files that must not survive a reboot
 

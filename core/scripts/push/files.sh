@@ -1,5 +1,5 @@
 #!/bin/sh
-# Tracks which files a bundle owns, installs changed files, and restores the previous ones. Sourced by push.sh.
+# Tracks the files that ha-cluster manages, installs changed ones, and restores previous versions. Sourced by push.sh.
 #
 # State files under $STATE:
 #   owned/BUNDLE         the paths that the bundle installed
@@ -41,7 +41,7 @@ file_listed() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
 
 file_exists() { [ -e "$1" ] || [ -L "$1" ]; }
 
-# is_referenced PATH: whether an installed file of the "files" bundle mentions the path.
+# is_referenced PATH: whether an installed, non-secret configuration file mentions the path.
 is_referenced() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned/files"; }
 
 # files_list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for each file that differs from the disk.
@@ -71,7 +71,7 @@ files_list_unused_secrets() {
     done <"$OBSOLETE_SECRETS"
 }
 
-# files_prune_obsolete_list: drops the entries that were deleted, or that belong to a bundle again.
+# files_prune_obsolete_list: removes paths from the list of obsolete secret files once they are deleted or in use again.
 files_prune_obsolete_list() {
     local path
     [ -e "$OBSOLETE_SECRETS" ] || return 0

@@ -6,12 +6,12 @@ set -eu
 # shellcheck disable=SC2034 # used by the role scripts
 DRAIN_SECONDS=60 # time for open connections to finish; longer downloads are aborted
 # shellcheck disable=SC2034 # used by role-app-server.sh
-WEIGHT_UPDATE_SECONDS=3 # time for every load balancer to read the agent's new weight (plan/timers.ts: inter)
+WEIGHT_UPDATE_SECONDS=3 # time for every load balancer to read the new weight by agent check (plan/timers.ts: inter)
 # shellcheck disable=SC2034 # used by role-app-server.sh
 START_SECONDS=120 # time limit for an application to start; most need a few seconds
 # shellcheck disable=SC2034 # used by role-app-server.sh
 BAD_RESPONSE_SECONDS=20 # how long a started application may keep returning the wrong response
-AGENT_POLL_SECONDS=1.3 # time for every load balancer to poll the agent once (plan/timers.ts: inter)
+AGENT_POLL_SECONDS=1.3 # time for every load balancer to run one HAProxy agent check (plan/timers.ts: inter)
 
 # While this file exists, a database's status service reports "unavailable", and an application's agent reports "0%".
 LEAVING_MARK=/run/ha-cluster/leaving

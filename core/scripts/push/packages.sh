@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the role's missing packages, and the package versions that the bundle pins. Sourced by push.sh.
+# Installs the server's missing packages, and the package versions that the stack file pins. Sourced by push.sh.
 set -eu
 
 VERSIONS=/etc/ha-cluster/packages # one line "NAME VERSION" per pinned package; other packages keep their version
@@ -54,7 +54,7 @@ APT_LOCK_SECONDS=240
 # packages_apt ARGUMENT…: runs apt-get non-interactively, waiting for its lock if necessary.
 packages_apt() {
     if [ -e "$INCOMING/files$SOURCES" ] && [ -z "$ROLLING_BACK" ]; then
-        # Packages are installed before the bundle's files, so apt must read the staged sources file.
+        # Packages are installed before the configuration files, so apt must read the staged sources file.
         mkdir -p "$INCOMING/sources"
         cp -rL "${SOURCES%/*}/." "$INCOMING/sources"
         cp "$INCOMING/files$SOURCES" "$INCOMING/sources"
@@ -63,7 +63,7 @@ packages_apt() {
     packages_retry_while_locked apt-get -q -y -o Dpkg::Options::=--force-confold "$@"
 }
 
-# is_package_repository_usable: whether the bundle's apt repository is reachable and signed with the expected key.
+# is_package_repository_usable: whether the vendor's apt repository is reachable and signed with the expected key.
 is_package_repository_usable() {
     [ -e "$INCOMING/files$SOURCES" ] || return 0
     : >"$APT_LOG"
@@ -98,7 +98,7 @@ add_pinned_versions() {
     local package version
     while read -r package; do
         version=$(awk -v name="$package" '$1 == name { print $2 }' "$1" 2>/dev/null) || version=
-        # A secrets push sees the old pin, which the repository may have dropped. The new pin comes with the files.
+        # Secrets are deployed before the new version pins arrive, and the repository may have dropped the old version.
         [ "$BUNDLE" = files ] || apt-cache madison "$package" | grep -qF " $version |" || version=
         echo "$package${version:+=$version}"
     done

@@ -1,5 +1,5 @@
 #!/bin/sh
-# push.sh ROLE BUNDLE [WHO] <bundle: applies a bundle to this server completely, or leaves the server unchanged.
+# push.sh ROLE BUNDLE [WHO] <bundle: applies a set of configuration files completely, or leaves the server unchanged.
 #
 #   ROLE    load-balancer, database, witness, store or app-server; see roles.sh
 #   BUNDLE  files (not confidential) or secrets; each is pushed separately
@@ -45,7 +45,7 @@ recover_interrupted_push() {
         RECOVERY_PENDING=yes
         : >"$UNREPORTED_ROLLBACK"
     fi
-    # The output of a secrets push is hidden, so the next files push reports the rollback.
+    # Output is hidden while secrets are pushed, so the next push of configuration files reports the rollback.
     if [ "$BUNDLE" = files ] && [ -e "$UNREPORTED_ROLLBACK" ]; then
         rm "$UNREPORTED_ROLLBACK"
         log "An earlier push was interrupted. The previous files were restored."

@@ -43,7 +43,7 @@ are_sysctls_set() {
     done <"$SYSCTL"
 }
 
-# Whether the live nftables tables match the result of loading the file into an empty network namespace.
+# Whether the live nftables tables match the result of loading nftables.conf into an empty network namespace.
 is_firewall_loaded() {
     local family table
     systemctl -q is-enabled nftables || return 1

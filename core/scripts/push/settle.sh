@@ -1,11 +1,11 @@
 #!/bin/sh
-# Runs the steps of a push and handles their failure: refusal, rollback and interruption. Sourced by push.sh.
+# Runs the steps of a configuration push, and handles rejected files, rollbacks and interruptions. Sourced by push.sh.
 set -eu
 
 PUSH_HISTORY=$STATE/pushes # the last 200 pushes, as "TIME BUNDLE changed|failed by AUTHOR: FILE…"
 REASON=/run/ha-cluster-push/reason # stderr of the last step; stored in /run because the disk may be full
 RECOVERY_PENDING= # "yes" while daemons may still be using the files of an interrupted push
-CHANGE_IN_PROGRESS= # "yes" from the first rename until the push finishes or starts to roll back
+CHANGE_IN_PROGRESS= # "yes" from the first change to a live file until the push finishes or starts to roll back
 # shellcheck disable=SC2034 # used by push.sh
 EXIT_STILL_RUNNING=75 # exit code of a step whose work continues in the background and must not be rolled back
 LEFT_UNHEALTHY= # "yes" if a failure left the server unhealthy, even with the previous files

@@ -9,7 +9,8 @@ RELAY_RULES=/etc/ha-cluster/relay.nft
 
 VIEW=$INCOMING/view
 
-# build_staging_directory LIST TREE: stages the new files in TREE together with the other bundle's live files.
+# build_staging_directory LIST TREE: stages the new files in TREE together with the installed files of the other file
+# bundle (secrets or configuration).
 build_staging_directory() {
     local path
     rm -rf "$VIEW" "$INCOMING/raw"
@@ -94,7 +95,7 @@ validate_interfaces() {
     fi
 }
 
-# Checks the bundle's systemd units. Only the exit code counts, because warnings may concern unrelated units.
+# Checks the new systemd unit files. Only the exit code counts, because warnings may concern unrelated units.
 validate_units() {
     local units path unit
     units=

@@ -9,7 +9,7 @@ CLOUD_INIT_INTERFACES=/etc/network/interfaces.d/50-cloud-init
 CLOUD_INIT_CONFIG=/etc/cloud/cloud.cfg.d/99-ha-cluster-network.cfg
 
 RESOLV_CONF=/etc/resolv.conf
-RESOLVED_UPSTREAMS=/run/systemd/resolve/resolv.conf # systemd-resolved's upstream name servers, including those from networkd
+RESOLVED_UPSTREAMS=/run/systemd/resolve/resolv.conf # systemd-resolved's name servers, including those from networkd
 
 NETWORKD_UNITS='systemd-networkd.socket systemd-networkd.service systemd-networkd-wait-online.service'
 NETWORKD_MARKER=$STATE/networkd # exists if a push disabled networkd; contains the name servers in use at that time
@@ -87,8 +87,8 @@ any_name_server_responds() {
     return 1
 }
 
-# Must run before the addresses are set, which makes expiring DHCP addresses permanent. Only a push of files disables
-# networkd, because a push of secrets does not set addresses.
+# Switches between systemd-networkd and ifupdown. Must run before the addresses are set, which makes expiring DHCP
+# addresses permanent. A push of secret files does not set addresses, and so never disables networkd.
 boot_network_apply() {
     if ! file_owned $INTERFACES; then
         if [ -e "$NETWORKD_MARKER" ]; then roll_back_to_networkd; fi

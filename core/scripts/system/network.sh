@@ -5,7 +5,7 @@
 # server from /etc/ha-cluster/addresses. It avoids ifdown, which would break every connection, including this push's.
 set -eu
 
-ADDRESSES=/etc/ha-cluster/addresses # lines "INTERFACE ADDRESS/LENGTH GATEWAY|-"
+ADDRESSES=/etc/ha-cluster/addresses # this server's static addresses, as lines "INTERFACE ADDRESS/LENGTH GATEWAY|-"
 FIREWALL=/etc/nftables.conf
 SYSCTL=/etc/sysctl.d/50-ha-cluster.conf
 
@@ -14,7 +14,7 @@ network_apply() {
     if file_changed $ADDRESSES; then apply_addresses; fi
     if file_changed $SYSCTL && [ -e $SYSCTL ]; then
         check_ipv6_gateways
-        # Settings that were removed from the file keep their values until the next boot.
+        # Kernel settings that were removed from the sysctl file keep their values until the next boot.
         sysctl -q -p $SYSCTL
         delete_advertised_routes
         log "kernel settings: loaded"
@@ -28,7 +28,7 @@ apply_addresses() {
     files_list_removed_lines $ADDRESSES >"$INCOMING/gone-addresses"
     [ ! -e $ADDRESSES ] || set_addresses
     while read -r interface address gateway; do
-        # Another line of the file may still use this address or gateway.
+        # Another line of /etc/ha-cluster/addresses may still use this address or gateway.
         should_keep_network_entry "$interface $address" || delete_address "$interface" "$address"
         if [ "$gateway" != - ] && ! should_keep_network_entry "$interface via $gateway"; then
             ip route del default via "$gateway" dev "$interface" 2>/dev/null || :
@@ -72,7 +72,8 @@ list_managed_network_entries() {
     [ ! -e $ADDRESSES ] || awk '{ print $1, $2; if ($3 != "-") print $1, "via", $3 }' $ADDRESSES
 }
 
-# Avoids grep -q, which could exit before cat finishes and make cat report a broken pipe.
+# Whether an address or route is still configured, or was not added by ha-cluster. Avoids grep -q, which could exit
+# before cat finishes and make cat report a broken pipe.
 should_keep_network_entry() { { list_managed_network_entries && cat "$PREEXISTING_NETWORK"; } | grep -xF "$1" >/dev/null; }
 
 set_addresses() {
@@ -102,7 +103,7 @@ Correct external.ipv6.gateway in the stack file, then run pulumi up again."
     done
 }
 
-# A router may ignore pings, so a resolved MAC address also counts. Always true if ping is not installed.
+# A gateway may ignore pings, so a resolved MAC address also counts as reachable. Always true if ping is not installed.
 is_gateway_reachable() {
     command -v ping >/dev/null || return 0
     ping -n -q -c 1 -W 1 -w 1 -I "$1" "$2" >/dev/null 2>&1 || ip neigh show "$2" dev "$1" | grep -q lladdr

@@ -2,11 +2,12 @@
 # Runs the load balancers' health checks against the local application. Sourced by role-app-server.sh.
 set -eu
 
-APP_HEALTH_CHECKS=/etc/ha-cluster/health                   # lines "http PATH HOST STATUS" or "tcp"
-APP_HEALTH_SETTINGS=/etc/ha-cluster/health-settings # see renderHealthSettings in render/probes.ts
+APP_HEALTH_CHECKS=/etc/ha-cluster/health                   # one check per line: "http PATH HOST STATUS" or "tcp"
+APP_HEALTH_SETTINGS=/etc/ha-cluster/health-settings # health check options; see render/probes.ts
 APP_BASELINE=$STATE/health-baseline                 # lines "PATH HOST": checks that returned 2xx before this change
 
-# app_health_setting KEY DEFAULT: during an upgrade from a version without the settings file, the incoming file applies.
+# app_health_setting KEY DEFAULT: prints a health check setting. During an upgrade from a version without the settings
+# file, reads the file that is about to be installed.
 app_health_setting() {
     local settings value
     settings=$APP_HEALTH_SETTINGS
@@ -15,7 +16,7 @@ app_health_setting() {
     echo "${value:-$2}"
 }
 
-# app_list_checks: one line per check. Early versions pushed no such file.
+# app_list_checks: prints one line per health check. Defaults to /healthz, because early versions installed no list.
 app_list_checks() { cat $APP_HEALTH_CHECKS 2>/dev/null || echo "http /healthz $(app_address) any"; }
 
 # app_run_check KIND PATH HOST: sets APP_CHECK_RESULT to the result, and APP_CHECK_SUMMARY to its description.
@@ -32,7 +33,7 @@ app_run_check() {
     APP_CHECK_SUMMARY="$APP_CHECK_RESULT on http://$address:$port$2${3:+ (Host: $3)}"
 }
 
-# app_is_default_check PATH HOST: whether this check also accepts 401, 403 and 404.
+# app_is_default_check PATH HOST: whether this is the default health check, which also accepts 401, 403 and 404.
 app_is_default_check() {
     [ "$1" = /healthz ] || return 1
     case " $(app_health_setting DEFAULT_CHECK_HOSTS '') " in *" $2 "*) return 0 ;; esac
@@ -69,7 +70,8 @@ $(app_list_checks)
 END
 }
 
-# app_record_baseline: call before a change. The sample's /healthz is no baseline for the first real release.
+# app_record_baseline: records which /healthz checks return 2xx before a change, to detect regressions. Skips the
+# sample application, because the first real release may have no /healthz.
 app_record_baseline() {
     local kind path host
     rm -f "$APP_BASELINE"

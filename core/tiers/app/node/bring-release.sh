@@ -17,7 +17,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 UPLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-brought
 
-# unpack_archive KIND FILE
+# unpack_archive KIND FILE: extracts a tar or zip archive into the staging directory.
 unpack_archive() {
     case $1 in
     tar) tar -xf "$2" --no-same-owner -C "$UPLOAD_STAGING_DIR" ;;

@@ -18,10 +18,10 @@ link_release() {
     mv -T "$APP_ROOT/next" "$CURRENT_LINK"
 }
 
-# Prints the release that the incoming bundle specifies, if any.
+# Prints the application release that the new configuration specifies, if any.
 read_incoming_release() { cat "$INCOMING/files$RELEASE_FILE" 2>/dev/null || :; }
 
-# Fails the push if it specifies a new release that is not on this server.
+# Fails if the new configuration specifies a new application release that is not on this server.
 require_incoming_release() {
     local wanted
     wanted=$(read_incoming_release)
@@ -70,7 +70,7 @@ release_switch_to_configured() {
     log "release: switched $CURRENT_LINK from $(cat "$ROLLBACK_RELEASE_FILE") to $wanted"
 }
 
-# Records the configured release as applied, so that pushes leave the link alone until that release changes.
+# Records the stack file's release as applied, so that /srv/app/current is left alone until that release changes.
 release_record_applied() { [ ! -e $RELEASE_FILE ] || cp $RELEASE_FILE "$APPLIED_RELEASE_FILE"; }
 
 # release_record_upload NAME: records NAME as the newest uploaded release.

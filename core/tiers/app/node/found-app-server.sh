@@ -1,5 +1,5 @@
 #!/bin/sh
-# Hooks that adopt an existing host as an application server, and release it again. Sourced by role-app-server.sh.
+# Hooks that make a pre-existing host an application server, and later restore it. Sourced by role-app-server.sh.
 #
 #   original/folder  names the runtime's cache folder, which did not exist before adoption and is deleted on release
 set -eu

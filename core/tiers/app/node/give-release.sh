@@ -21,7 +21,7 @@ read_request() {
     while read -r line && [ "${line%"$carriage_return"}" != "" ]; do :; done
 }
 
-# send_headers STATUS TYPE [HEADER…]
+# send_headers STATUS TYPE [HEADER…]: prints the HTTP status line and headers. TYPE is the Content-Type.
 send_headers() {
     printf 'HTTP/1.1 %s\r\nContent-Type: %s\r\nConnection: close\r\n' "$1" "$2"
     shift 2
@@ -29,7 +29,7 @@ send_headers() {
     printf '\r\n'
 }
 
-# send_error STATUS TEXT
+# send_error STATUS TEXT: sends an HTTP error response with TEXT as its body.
 send_error() {
     send_headers "$1" text/plain
     printf '%s\n' "$2"

@@ -10,7 +10,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/take-release.sh"
 
-RESERVED_KIB=102400 # must stay free, because applications fail on a full disk
+RESERVED_KIB=102400 # disk space that must stay free, because applications fail on a full disk
 
 [ $# -eq 4 ] || {
     echo 'usage: release-room.sh NAME PACKED KIB FILE' >&2

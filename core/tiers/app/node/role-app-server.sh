@@ -46,7 +46,7 @@ app_database_driver() {
     if grep -qsx DATABASE_ENGINE=postgresql "$settings"; then echo "$2"; else echo "$1"; fi
 }
 
-# A new server receives its secrets bundle first. The runtime is unknown then, and its packages are not needed yet.
+# A new server receives its secret files first. The application runtime is unknown then, and needs no packages yet.
 app_server_packages() {
     echo nftables
     [ -z "$(app_runtime)" ] || "$(app_runtime)_packages"
@@ -60,8 +60,8 @@ app_server_daemons() {
 
 app_server_validate() { ! validate_is_staged $APP_UNIT || "$(app_runtime)_validate"; }
 
-# While ROLLBACK_RELEASE_FILE exists, an interrupted push may have left its release running. The baseline of that push
-# still applies.
+# While ROLLBACK_RELEASE_FILE exists, an interrupted deployment may have left its release running. The health check
+# results from before that deployment then remain the baseline.
 app_server_pre_install() {
     release_stage_initial
     [ -e "$ROLLBACK_RELEASE_FILE" ] || app_record_baseline
@@ -110,7 +110,7 @@ $(recent_logs app-agent)"
 $(app_failure_logs)"
     log "app: healthy on $(app_address)"
     workers_apply
-    # The next server stops only when load balancers send requests here again.
+    # Wait until the load balancers send requests here again, before the rollout stops the next server.
     [ -z "$was_out_of_rotation" ] || app_wait_until_up
     if file_owned $RELEASE_SOCKET; then
         wait_for 20 is_release_service_up || fail "app-release, which serves the release to peers, does not respond as expected on port $RELEASE_PORT: $RELEASE_SERVICE_RESPONSE
@@ -120,8 +120,8 @@ $(recent_logs 'app-release*')"
     ! has_originals || : >"$TAKEN_OVER"
 }
 
-# Stops the agent when the push that installed it is rolled back. Load balancers keep the last weight that the agent
-# reported, so it must report full weight first. New connections are still refused during that time.
+# Stops the HAProxy agent-check service when its installation is rolled back. Load balancers keep the last weight that
+# the agent reported, so it must report full weight first. New connections are still refused during that time.
 app_stop_removed_agent() {
     ! file_owned $APP_AGENT_UNIT && systemctl -q is-active app-agent || return 0
     [ ! -e "$LEAVING_MARK" ] || mv "$LEAVING_MARK" "$INCOMING/leaving"
@@ -171,7 +171,7 @@ app_startup_env_files() {
     done
 }
 
-# A working release service returns 403 here, because a server is not in its own list of peers.
+# Checks the HTTP service that sends the release to peers. 403 means healthy, because a server is not its own peer.
 is_release_service_up() {
     local self
     self=$(setting $APP_ENV LISTEN_ADDRESS)
@@ -237,7 +237,7 @@ $(recent_logs app)"
 
 app_worker_pids() { ps --no-headers -o pid --ppid "$(unit_property app MainPID)" | tr -d ' '; }
 
-# Returns 2 if the service has exited, which happens when the release does not load.
+# For wait_for: returns 2 (give up) if app.service has exited, which happens when the release does not load.
 are_old_workers_replaced() {
     systemctl -q is-active app || return 2
     app_worker_pids >"$INCOMING/workers" || return 1
@@ -263,7 +263,7 @@ app_wait_until_healthy() {
     wait_for "$START_SECONDS" app_poll_health
 }
 
-# One attempt for wait_for. Returns 2 (give up) once the HTTP status has been wrong for BAD_RESPONSE_SECONDS.
+# Runs the health checks once. Returns 2 (wait_for gives up) once the status has been wrong for BAD_RESPONSE_SECONDS.
 app_poll_health() {
     ! app_is_healthy "$APP_BASELINE" || return 0
     case $APP_CHECK_RESULT in [1-5]??) ;; *) return 1 ;; esac

@@ -10,14 +10,14 @@ CURRENT_LINK=$APP_ROOT/current
 SAMPLE_RELEASE=releases/sample
 APP_PEERS_FILE=/etc/ha-cluster/neighbours
 RELEASE_PORT=9201
-SAMPLE_ALLOWED_MARKER=$STATE/may-serve-sample # removed after the first successful start; see app-founding.sh
+SAMPLE_ALLOWED_MARKER=$STATE/may-serve-sample # allows the sample application until the first successful start
 PENDING_RELEASE_FILE=$STATE/taken-release # the initial release's path; exists until the push that linked it succeeds
 DOWNLOAD_ARCHIVE=$APP_ROOT/.ha-cluster-taken.tar.gz
 DOWNLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-taken
 PEER_RETRY_SECONDS=15
 NO_RELEASE_DOCS='docs/recover.md of ha-cluster, "A new server cannot get a release"'
 
-# Whether a release is linked, not counting a link that an unfinished push created.
+# Whether /srv/app/current links to a release, not counting a link that an unfinished configuration push created.
 release_is_linked() { file_exists $CURRENT_LINK && ! is_pending_release_linked; }
 
 is_pending_release_linked() { [ -s "$PENDING_RELEASE_FILE" ] && [ "$(readlink $CURRENT_LINK)" = "$(cat "$PENDING_RELEASE_FILE")" ]; }
@@ -54,8 +54,8 @@ Repair one of the peers (systemctl status app app-release.socket), then run pulu
 $NO_RELEASE_DOCS."
 }
 
-# Tries each peer in turn, and returns 2 if there are no peers. A real release takes precedence over the sample, which
-# only a newly created group runs. Reads the caller's `peers_file` and `uploaded`.
+# Tries to download the release from each peer in turn, and returns 2 if there are no peers. Prefers a real release to
+# the sample application, which only a new application group runs. Reads the caller's `peers_file` and `uploaded`.
 fetch_release_from_peers() {
     local sample_peer peer_has_release peer code path
     : >"$INCOMING/answers"
@@ -162,7 +162,7 @@ release_commit() {
     release_prune_old
 }
 
-# Deletes a downloaded release that was never linked.
+# Deletes a downloaded release that was never activated.
 release_discard_download() {
     [ -d $APP_ROOT ] || return 0
     rm -rf $DOWNLOAD_ARCHIVE $DOWNLOAD_STAGING_DIR

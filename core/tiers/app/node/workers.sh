@@ -2,7 +2,7 @@
 # Manages the background workers, which share the application's release and environment. Sourced by role-app-server.sh.
 set -eu
 
-WORKER_UNIT_PREFIX=/etc/systemd/system/app-worker- # followed by NAME.service
+WORKER_UNIT_PREFIX=/etc/systemd/system/app-worker- # a worker's unit file is this prefix plus NAME.service
 
 # Stops the workers whose unit files this push removed. Deletes their boot symlinks directly, because systemd cannot
 # disable a unit that has no file.
@@ -33,7 +33,7 @@ workers_apply() {
     done
 }
 
-# worker_restart UNIT: fails if the worker exits within 3 s, because systemd would restart it in a loop.
+# worker_restart UNIT: restarts a background worker. Fails if it exits within 3 s, which indicates a crash loop.
 worker_restart() {
     local initial_pid
     systemctl restart "$1"

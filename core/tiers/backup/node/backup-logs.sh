@@ -17,21 +17,23 @@
 #   replay_logs TIME       replays SCRATCH/logs up to the Unix time TIME, and leaves the scratch instance running
 set -eu
 
-# Contains "RUN_ID BASE FROM PART POSITION". FROM is the earliest time that the snapshot BASE can be recovered to. PART
-# and POSITION are the number and the start of the next part to upload.
+# The state of transaction log archiving: "RUN_ID BASE FROM PART POSITION". FROM is the earliest time that the base
+# backup BASE can be recovered to. PART and POSITION are the number and the start of the next log part to upload.
 LOG_CHAIN_FILE=$STATE/backup/chain
-BASE_ATTEMPTS_FILE=$STATE/backup/bases # one byte per base backup attempt, until the newest chain has a second part
+BASE_ATTEMPTS_FILE=$STATE/backup/bases # counts base backup attempts (a byte each) until a second log part is uploaded
 
 logs_are_archived() { [ -n "$(backup_setting LOG_DAYS)" ]; }
 
 logs_size_factor() { if logs_are_archived; then call_backup_hook log_size_factor; else echo 0; fi; }
 
-# logs_purge_if_disk_low: all nodes log the same writes, so their disks would fill up at the same time.
+# logs_purge_if_disk_low: deletes transaction logs when disk space is low. All database nodes log the same writes, so
+# their disks would fill up at the same time.
 logs_purge_if_disk_low() { ! logs_are_archived || [ "$(restore_free_kib)" -ge $((RESERVED_DISK_KIB * 4)) ] || call_backup_hook purge_logs || :; }
 
 save_log_chain() { echo "$*" >"$LOG_CHAIN_FILE.new" && mv "$LOG_CHAIN_FILE.new" "$LOG_CHAIN_FILE"; }
 
-# logs_upload: uploads the next part of this node's chain. Removes LOG_CHAIN_FILE if the chain cannot continue.
+# logs_upload: uploads the next part of this node's transaction log. Removes LOG_CHAIN_FILE if the log cannot continue
+# from the current base backup.
 logs_upload() {
     local run base from part position time_and_position
     [ -s "$LOG_CHAIN_FILE" ] || return 0
@@ -50,7 +52,8 @@ logs_upload() {
 
 current_run_id() { echo "$(call_backup_hook server_run_id)@$(backup_setting PLACE)"; }
 
-# end_broken_chain: ends the chain if the repository lost its base backup or a part, since later parts would be useless.
+# end_broken_chain: stops uploading transaction logs for the current base backup if the restic repository lost that
+# backup or a log part, since later parts would be useless.
 end_broken_chain() {
     local base part stored_parts
     read -r _ base _ part _ <"$LOG_CHAIN_FILE"
@@ -61,8 +64,8 @@ end_broken_chain() {
     rm "$LOG_CHAIN_FILE"
 }
 
-# logs_archive REASON: uploads the log. Also starts a new chain once per backup interval, which limits the length of a
-# replay. Needs the output of backup_listing in WORK/listing.
+# logs_archive REASON: uploads the transaction log. Also takes a new base backup once per backup interval, which limits
+# the length of a replay. Needs the output of backup_listing in WORK/listing.
 logs_archive() {
     local new_run start_position
     logs_are_archived || return 0
@@ -80,7 +83,7 @@ logs_archive() {
     }
     set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$start_position"
     log "transaction log: base backup $SNAPSHOT taken on $(uname -n)"
-    # Wait for the new chain's start time, and extend the previous chain up to it, so that there is no gap.
+    # Extend the previous base backup's logs up to the new one's start time, so that every moment is recoverable.
     sleep 1
     logs_upload
     save_log_chain "$@"
@@ -88,7 +91,8 @@ logs_archive() {
     [ -e "$LOG_CHAIN_FILE" ] || fail "Cannot upload the transaction log: the database purged it or restarted during the base backup. To retry, run: ha-cluster backup now"
 }
 
-# logs_prune_expired: keeps one extra backup interval, because each base backup is needed until the next one.
+# logs_prune_expired: deletes expired base backups and transaction logs. Keeps one extra backup interval, because each
+# base backup is needed until the next one.
 logs_prune_expired() {
     ! logs_are_archived || repository_run_restic 0 forget --quiet --prune --tag "ha-cluster-logs,data=$DATASET_ID" --group-by '' \
         --keep-within "$(backup_setting LOG_DAYS)d$(backup_setting EVERY_HOURS)h"
@@ -96,7 +100,7 @@ logs_prune_expired() {
 
 logs_format_utc() { date -u -d "@$1" '+%F %T'; }
 
-# logs_replay TIME BASE PART…: recovers a scratch instance to the Unix time TIME.
+# logs_replay TIME BASE PART…: recovers a temporary database instance to the Unix time TIME.
 logs_replay() {
     local began unix_time base part
     began=$(uptime_centiseconds) unix_time=$1 base=$2

@@ -1,13 +1,13 @@
 #!/bin/sh
-# Validates and applies the backup settings during a push. Sourced by role-database.sh and role-store.sh.
+# Validates and applies the backup settings during a configuration push. Sourced by role-database.sh and role-store.sh.
 # shellcheck disable=SC2030,SC2031 # the incoming files are deliberately used only in subshells
 set -eu
 
 . "$HERE/backup-repository.sh"
 
-# Identifies the destination that the key and password belong to, with the same PLACE=… line as in BACKUP_SETTINGS.
+# Identifies the backup destination that the SSH key and restic password belong to (PLACE=…, as in BACKUP_SETTINGS).
 BACKUP_SECRETS_DESTINATION=/etc/ha-cluster/secrets/backup-place
-# Keeps the old password after a push of secrets that could not be tested, until the matching settings arrive.
+# The previous restic password, saved while the new one cannot be tested because its backup settings have not arrived.
 BACKUP_PREVIOUS_PASSWORD=$STATE/backup-former-password
 
 # incoming_or_installed PATH: prints the path of this push's version of the file, or else that of the installed file.
@@ -23,7 +23,7 @@ backup_validate_settings() (
     old_password_file=$BACKUP_PASSWORD
     BACKUP_SETTINGS=$(incoming_or_installed "$BACKUP_SETTINGS") BACKUP_HOST_KEY=$(incoming_or_installed "$BACKUP_HOST_KEY")
     BACKUP_KEY=$(incoming_or_installed "$BACKUP_KEY") BACKUP_PASSWORD=$(incoming_or_installed "$BACKUP_PASSWORD")
-    # Secrets are pushed first. Those for a new destination are tested later, when its settings arrive.
+    # Secrets arrive before settings. Credentials for a new backup destination are tested when its settings arrive.
     [ -e "$BACKUP_SETTINGS" ] || exit 0
     if [ "$(setting "$(incoming_or_installed $BACKUP_SECRETS_DESTINATION)" PLACE)" != "$(backup_setting PLACE)" ]; then
         [ -e "$BACKUP_PREVIOUS_PASSWORD" ] || [ ! -e "$old_password_file" ] || cp "$old_password_file" "$BACKUP_PREVIOUS_PASSWORD"

@@ -5,7 +5,7 @@ set -eu
 BACKUP_SETTINGS=/etc/ha-cluster/backup
 BACKUP_HOST_KEY=/etc/ha-cluster/backup-host-key
 BACKUP_KEY=/etc/ha-cluster/secrets/backup-key
-# Has the form PASSWORD=…, so that a push redacts the password as a whole rather than word by word.
+# The restic password file. The form PASSWORD=… makes log redaction hide the whole password rather than each word.
 BACKUP_PASSWORD=/etc/ha-cluster/secrets/backup-password
 # shellcheck disable=SC2034 # used by the scripts that source this file
 BACKUP_TIMER=ha-cluster-backup.timer
@@ -81,7 +81,7 @@ repository_ensure_exists() {
     ! repository_is_readable || return 0
     case $REPOSITORY_ERROR in *'unable to open config file'*) ;; *) return 1 ;; esac
     # Two concurrent `restic init` runs leave a repository that opens only intermittently. Databases and stores are
-    # pushed in parallel, so only one tier may create it.
+    # deployed in parallel, so only one of them may create the repository.
     [ "$(backup_setting MAKES)" != no ] || return 0
     if ! output=$(repository_run_restic 120 init 2>&1 </dev/null); then
         REPOSITORY_ERROR=$(printf '%s\n' "$output" | backup_summarize_error)

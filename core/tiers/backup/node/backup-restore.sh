@@ -2,9 +2,9 @@
 # Tests and restores backups. Sourced by backup.sh.
 set -eu
 
-SCRATCH=/var/lib/ha-cluster-scratch # the scratch instance's folder; outside STATE, which only root can access
+SCRATCH=/var/lib/ha-cluster-scratch # data of the temporary test database; outside STATE, which is root-only
 SCRATCH_UNIT=ha-cluster-scratch.service
-FLAVOR_KEY=database.flavor # the stack key that disk space errors name; stores override it
+FLAVOR_KEY=database.flavor # the stack file key that disk space errors suggest changing; stores override it
 RESERVED_DISK_KIB=524288 # disk space that must stay free for the live database
 SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --skip-test-restore
 

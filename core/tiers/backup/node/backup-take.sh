@@ -3,8 +3,8 @@
 set -eu
 
 SNAPSHOT_TIME= # the timestamp of a point-in-time backup; empty means now
-DATASET_ID=    # set by backup_require_dataset_id
-PRUNE_DUE_MARKER=$STATE/backup/forget-due # created by the first backup since expired ones were last removed
+DATASET_ID=    # distinguishes this cluster's data from other clusters'; set by backup_require_dataset_id
+PRUNE_DUE_MARKER=$STATE/backup/forget-due # exists if a backup was taken since expired backups were last pruned
 # Protocol token for operations/backup/pointInTime.ts, which also reads the output of older scripts. It follows the
 # snapshot id and must never change.
 BACKUP_TAKEN_TOKEN=': taken'
@@ -103,8 +103,8 @@ take_backup() {
 
 dump_for_backup() { call_backup_hook dump "$DATABASE" && require_backup_allowed "$1" && echo "$DUMP_TRAILER"; }
 
-# require_backup_allowed REASON: a database under lockout may be partly loaded, so only the restore itself may
-# back it up.
+# require_backup_allowed REASON: while a restore has locked applications out, the database may be partly loaded, so only
+# that restore may back it up.
 require_backup_allowed() {
     [ "$1" = restore ] || case $(call_backup_hook lockout_state) in
     open) ;;
@@ -117,7 +117,7 @@ backup_prune_partial_uploads() {
     if [ "$(backup_setting APPEND_ONLY)" != true ] && backup_remove_stale_locks; then repository_run_restic 600 prune >/dev/null 2>&1 </dev/null || :; fi
 }
 
-# fail_backup REASON: prunes the partial upload, unless that would prolong the lockout of a restore.
+# fail_backup REASON: reports a failed backup. Prunes the partial upload, unless that would prolong a restore.
 fail_backup() {
     echo >>"$FAILED_ATTEMPTS_FILE"
     [ "$1" = restore ] || backup_prune_partial_uploads

@@ -120,7 +120,7 @@ remove_temporary_data() {
     rm -rf "$WORK"
 }
 
-# find_backup_node: prints the last healthy node that is not the writer, or the writer if there is none.
+# find_backup_node: prints the node that takes the backups: the last healthy non-writer, or else the writer.
 find_backup_node() {
     local backup_node replica
     backup_node=$(call_backup_hook find_writer) || return 1

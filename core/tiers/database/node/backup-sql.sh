@@ -33,7 +33,7 @@ list_databases() { echo "$DEFAULT_DATABASE $(users_setting DATABASES)"; }
 
 dump_name() { if [ "$DATABASE" = "$DEFAULT_DATABASE" ]; then echo dump.sql; else echo "dump-$DATABASE.sql"; fi; }
 
-# Nothing to do: the lockout is part of the database's own state, which replicates to all nodes.
+# Nothing to do: a restore locks applications out through the database's own state, which replicates to all nodes.
 sync_lockout() { :; }
 
 dump_with_trailer() { call_backup_hook dump "$1" && echo "$DUMP_TRAILER"; }
@@ -76,7 +76,7 @@ restore_as_copy() {
     ! call_backup_hook has_database "$COPY_NAME" || fail "Database $COPY_NAME already exists, and is incomplete if its restore was interrupted. Drop it, then try again."
     lock_server
     restore_verify_dump "$1"
-    restore_require_disk_space "$1" 2 # tables and their indexes
+    restore_require_disk_space "$1" 2 # twice the dump size, for the tables and their indexes
     call_backup_hook create_database "$COPY_NAME"
     trap 'call_backup_hook drop_database "$COPY_NAME" || :; remove_temporary_data' EXIT
     load_and_verify "$1" "$COPY_NAME"

@@ -93,5 +93,5 @@ import_replace() {
     trap remove_temporary_data EXIT
 }
 
-# import_commit: from here on, a failure does not mean that the database has its previous data.
+# import_commit: marks the point of no return. Later failures exit with 1, not 3 (previous data intact).
 import_commit() { trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 1' EXIT; }

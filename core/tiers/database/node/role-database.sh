@@ -3,7 +3,7 @@
 set -eu
 
 # shellcheck disable=SC2034 # used by the engine scripts
-DATABASE_SECRET=/etc/ha-cluster/secrets/database # DATABASE_PASSWORD=…
+DATABASE_SECRET=/etc/ha-cluster/secrets/database # the application's password, as DATABASE_PASSWORD=…
 
 . "$HERE/backup-push.sh"
 . "$HERE/database-users.sh"
@@ -27,7 +27,7 @@ detect_database_engine() {
     done
 }
 
-# call_engine_hook NAME: does nothing while the engine is unknown, as when a new server receives its secrets bundle.
+# call_engine_hook NAME: calls the database engine's hook. Does nothing on a new server whose engine is not yet known.
 call_engine_hook() {
     local engine
     engine=$(detect_database_engine)
@@ -71,7 +71,7 @@ database_apply() {
 
 database_unapplied_files() {
     call_engine_hook unapplied_files
-    # Skip this during a package update: after an interrupted run, this node's files are older than the cluster's users.
+    # Package updates skip the database users: after an interrupted deployment, this node's user list may be outdated.
     [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(detect_database_engine)")" ] || echo "$USERS_SETTINGS"
     backup_unapplied_files
 }

@@ -6,7 +6,7 @@
 #   ENGINE_witness_leave_cluster       removes the witness from the cluster before its service stops
 set -eu
 
-WITNESS_FACTS=/etc/ha-cluster/witness # see tiers/database/witness.ts
+WITNESS_FACTS=/etc/ha-cluster/witness # the quorum witness's settings; see tiers/database/witness.ts
 WITNESS_JOIN_SECONDS=90
 
 for each in "$HERE"/witness-*.sh; do
@@ -14,8 +14,8 @@ for each in "$HERE"/witness-*.sh; do
     . "$each"
 done
 
-# witness_facts_path: prints the path of the installed facts file, or else of the incoming or the previous one.
-# Prints /dev/null on a new server, which receives its secrets bundle before any facts file.
+# witness_facts_path: prints the path of the witness's settings file: the installed, else the new, else the previous
+# one. Prints /dev/null on a new server, which receives its secret files first.
 witness_facts_path() {
     local tree
     for tree in '' "$INCOMING/files" $(cat "$INCOMING/old-trees" 2>/dev/null); do
@@ -24,7 +24,7 @@ witness_facts_path() {
     echo /dev/null
 }
 
-# call_witness_hook NAME: calls the engine's hook with the path of the facts file.
+# call_witness_hook NAME: calls the database engine's witness hook with the path of the witness's settings file.
 call_witness_hook() {
     local engine
     engine=$(setting "$(witness_facts_path)" ENGINE)
@@ -78,7 +78,7 @@ witness_apply() {
         if file_changed $(witness_restart_files); then witness_stop; fi
         witness_start
     elif [ "$BUNDLE" = files ]; then
-        # The first push is being rolled back.
+        # This server's first configuration push is being rolled back, so stop the witness.
         (witness_stop) || :
         systemctl -q disable --now "$(witness_daemons)" 2>/dev/null || :
         reload_unit_files

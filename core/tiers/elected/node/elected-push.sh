@@ -1,5 +1,6 @@
 #!/bin/sh
-# The push steps for the connectivity monitor (see elected.ts). Sourced by the tiers that elect their writer.
+# Manages the service that makes a writer step down when it cannot reach the load balancer (see elected.ts). Sourced by
+# the database engines and stores that elect their writer.
 set -eu
 
 CONNECTIVITY_MONITOR_UNIT=/etc/systemd/system/ha-cluster-elected.service

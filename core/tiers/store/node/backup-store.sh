@@ -83,7 +83,7 @@ restore_as_copy() {
     lock_server
     COPY_NAME=$(call_backup_hook beside)
     restore_verify_dump "$1"
-    restore_require_disk_space "$1" 2 # the data, plus its indexes or a rewrite of the log
+    restore_require_disk_space "$1" 2 # twice the dump size, to allow for indexes or a log rewrite
     trap 'call_backup_hook drop_database "$DATABASE" || echo "Cannot remove the incomplete copy ($COPY_NAME). Delete it manually." >&2; remove_temporary_data' EXIT
     load_and_verify "$1"
     trap remove_temporary_data EXIT
@@ -125,7 +125,8 @@ disable_lockout_firewall() {
     systemctl daemon-reload
 }
 
-# Holds a separate lock, so that the timer cannot apply a state that it read before a restore started.
+# Blocks or unblocks applications in the firewall, depending on whether a restore is running. Holds a separate lock, so
+# that the backup timer cannot apply a state that it read before a restore started.
 sync_lockout() (
     flock 6
     state=$(run_backup_python state)

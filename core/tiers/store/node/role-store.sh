@@ -22,15 +22,15 @@
 #   NAME_apply_passwords [only]  applies STORE_SECRETS and STORE_EXTRA_PASSWORDS. "only" revokes all other passwords
 set -eu
 
-STORE_FACTS=/etc/ha-cluster/store           # see render/stores.ts
-STORE_SECRETS=/etc/ha-cluster/secrets/store # CLIENT_PASSWORD, PEER_PASSWORD
+STORE_FACTS=/etc/ha-cluster/store           # this store server's settings; see render/stores.ts
+STORE_SECRETS=/etc/ha-cluster/secrets/store # defines CLIENT_PASSWORD and PEER_PASSWORD
 # shellcheck disable=SC2034 # used by kind-*.sh
 STORE_EXTRA_PASSWORDS=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS and OTHER_PEER_PASSWORDS, during a rotation
 STORE_BOOTSTRAP_PERMIT=$STATE/store-may-found
 STORE_DEPLOYED_MARKER=$STATE/store-served # exists once a push has completed on this server
 STORE_SYNC_SECONDS=240 # time allowed for a full copy from a peer
 STORE_PEER_WAIT_SECONDS=35
-STORE_SYNCING_SUFFIX='yet' # see NAME_node_problem; mongodb.py prints it too
+STORE_SYNCING_SUFFIX='yet' # the last word of a health message if the server is only syncing; mongodb.py prints it too
 # This unit exists while a restore blocks application connections; see backup-store.sh.
 STORE_BLOCK_CLIENTS_UNIT=/etc/systemd/system/ha-cluster-shut.service
 
@@ -41,8 +41,8 @@ for each in "$HERE"/kind-*.sh; do
     . "$each"
 done
 
-# store_fact KEY: prints a value from the installed facts file, or from the incoming one on a new server.
-# Prints nothing while a new server receives its secrets bundle, which arrives first.
+# store_fact KEY: prints a value from the store's installed settings file, or from the incoming one on a new server.
+# Prints nothing while a new server receives its secret files, which arrive first.
 store_fact() {
     local tree
     for tree in '' "$INCOMING/files"; do

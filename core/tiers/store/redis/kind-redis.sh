@@ -12,7 +12,7 @@ redis_configure() {
         -p EnvironmentFile=-"$STORE_EXTRA_PASSWORDS" "$HERE/redis-configure.sh" "$@" </dev/null
 }
 
-# redis_info ADDRESS [SECTION]
+# redis_info ADDRESS [SECTION]: prints a section of that server's INFO output, by default "replication".
 redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO "${2:-replication}" 2>/dev/null | tr -d '\r'; }
 
 # redis_sentinel ADDRESS ARGUMENT…: runs a SENTINEL command on that server, and ignores errors.

@@ -40,7 +40,7 @@ print_acl_users() {
     echo "user check on nopass -@all +info"
 }
 
-# Half of the memory: an AOF rewrite forks, and every page that is modified during the rewrite is duplicated.
+# Redis gets half of the memory: an AOF rewrite forks, and every page that is modified during the rewrite is duplicated.
 max_memory_bytes() {
     {
         awk '$1 == "MemTotal:" { printf "%.0f\n", $2 * 1024 }' /proc/meminfo
@@ -72,7 +72,7 @@ proc-title-template "{title} {listen-addr} last-write $(last_write_time)"
 END
 }
 
-# The ID is derived from the address. Sentinels never forget a peer, so a recreated server would become a fourth voter.
+# Derives the Sentinel ID from the address. Sentinels never drop a peer, so a new ID would count as a fourth voter.
 sentinel_id() { printf %s "$1" | sha1sum | cut -c 1-40; }
 
 # Lists all replicas and Sentinels up front. Sentinel discovers replicas only every 10 s, and only from a live writer.
@@ -156,7 +156,7 @@ start_failover() {
     sentinel_cli "$NODE" SENTINEL FAILOVER writer >/dev/null
 }
 
-# A stopped daemon is skipped, because it reads the passwords when it starts.
+# Applies the passwords to Redis and Sentinel. A stopped daemon is skipped, because it reads them when it starts.
 passwords() {
     if systemctl -q is-active redis-server; then
         { print_acl_users | sed 's/^user/ACL SETUSER/' && echo "CONFIG SET masterauth $PEER_PASSWORD"; } | tell_server

@@ -41,7 +41,7 @@ galera_dataset_id() {
 # galera_catch_up: waits until this node has applied every write that any node has acknowledged.
 galera_catch_up() { galera_admin_query 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM mysql.db LIMIT 1' >/dev/null; }
 
-# The options avoid LOCK TABLES and transactions over 2 GiB, neither of which Galera supports.
+# Dumps a database without LOCK TABLES statements or transactions over 2 GiB, neither of which Galera supports.
 galera_dump() {
     [ -n "$IN_SCRATCH" ] || galera_catch_up || return 1
     galera_admin_query "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
@@ -105,7 +105,7 @@ galera_start_scratch() {
         wait_for 60 galera_admin_query "CREATE USER '$(galera_database_owner "$DEFAULT_DATABASE")'@'%'" 2>/dev/null
 }
 
-# galera_list_unmanaged_writers: prints manually created accounts that could keep writing during a lockout.
+# galera_list_unmanaged_writers: prints manually created MariaDB accounts that could keep writing during a restore.
 galera_list_unmanaged_writers() {
     galera_admin_query "SELECT DISTINCT User FROM mysql.db JOIN mysql.global_priv USING (User, Host) WHERE '$DATABASE' LIKE Db AND Host <> ''
         AND 'Y' IN (Insert_priv, Update_priv, Delete_priv) AND NOT $IS_LOCKED_SQL AND (User, Host) NOT IN (SELECT User, Host FROM $MANAGED_USERS_SQL)"
@@ -127,7 +127,7 @@ galera_disconnect_clients() {
     [ -z "$OWNER" ] || ! systemctl -q is-active mariadb || wait_for 30 galera_kill_owner_sessions || fail "Cannot close the sessions of database user $OWNER on $(uname -n) within 30 s."
 }
 
-# Succeeds if no session remains. Callers retry, because a session cannot be killed while it commits.
+# Kills the database owner's sessions, and succeeds if none remains. Callers retry: a committing session survives KILL.
 galera_kill_owner_sessions() {
     galera_admin_query "KILL USER '$OWNER'" 2>/dev/null || :
     [ "$(galera_admin_query "SELECT COUNT(*) FROM information_schema.processlist WHERE user = '$OWNER'" 2>/dev/null)" = 0 ]

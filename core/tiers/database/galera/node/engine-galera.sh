@@ -41,7 +41,7 @@ galera_pre_install() {
 galera_apply() {
     tls_apply
     mariadb_apply
-    tls_apply # again, because the first call cannot reload a MariaDB that is still starting
+    tls_apply # repeated, because the first call cannot reload certificates while MariaDB is still starting
     tls_remove_if_disabled
     mariadb_upgrade_tables
     remove_unused_binary_logs
@@ -131,7 +131,7 @@ galera_leave_service() {
     systemctl stop mariadb
 }
 
-# The leaving marker covers the case that an earlier decommission attempt stopped MariaDB.
+# Also checks LEAVING_MARK, because an earlier attempt to decommission this server may have stopped MariaDB.
 galera_resume_service() {
     if [ -e "$STOPPED" ] || [ -e "$LEAVING_MARK" ]; then systemctl start --no-block mariadb || :; fi
 }

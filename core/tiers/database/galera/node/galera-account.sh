@@ -2,8 +2,8 @@
 # Manages the application's MariaDB account. Sourced by engine-galera.sh.
 set -eu
 
-# Creates or updates the account. Every node runs this; the statements are replicated and idempotent. The password is
-# passed on standard input, so it never appears on a command line.
+# Creates or updates the application's MariaDB account. Every node runs the statements, which are replicated and
+# idempotent. The password is passed on standard input, so it never appears on a command line.
 account_apply() {
     local password_matches
     if [ ! -e "$DATABASE_SECRET" ]; then

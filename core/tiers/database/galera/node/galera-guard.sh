@@ -74,7 +74,7 @@ find_divergence_seqno() {
     [ -z "$peer_value" ] || { history_list_bootstraps && echo "$peer_value"; } | history_find_divergence "$1"
 }
 
-# A cluster is already running shortly before galera-started.sh records its bootstrap.
+# A newly bootstrapped Galera cluster runs for a moment before galera-started.sh records the bootstrap.
 is_bootstrap_recorded() {
     local peer
     for peer in $(galera_filter_peers 'mode == "primary"'); do ! galera_peer_reports "$peer" "$STATUS_BOOTSTRAP_PENDING" || return 1; done
@@ -101,7 +101,8 @@ exclude_newer_donors() {
         fail "Refusing to start MariaDB $(mariadb_server_version): all other nodes run a newer version, so this node cannot copy their data. $NEWER_IMAGE_HINT"
     fi
     [ "$1" = start ] || return 0
-    # The configured list has the peers in reverse order. Without a trailing comma, no other node sends a full transfer.
+    # wsrep_sst_donor lists the peers in reverse order. Without a trailing comma, no unlisted node sends a full
+    # transfer.
     positions=$(galera_peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
     SST_OPTIONS="--wsrep-sst-donor=$(donor_names "$positions")"
 }
@@ -177,7 +178,7 @@ was_left_behind() {
 can_rejoin_after_crash() {
     local reachable_count
     PEER_STATES=$(galera_query_peers)
-    # With an outdated writer marker, this node and a missing node could later bootstrap a second cluster.
+    # If this node were still marked as the last writer, it could later bootstrap a second cluster with a missing node.
     [ -z "$(galera_filter_peers "mode == \"primary\" || $PEER_IS_BOOTSTRAPPING")" ] || galera_clear_writer_marker
     [ -z "$(galera_filter_peers 'mode == "primary"')" ] || return 0
     [ -z "$(galera_filter_peers "$PEER_IS_BOOTSTRAPPING")" ] || return 1

@@ -5,22 +5,22 @@
 # shellcheck disable=SC2034 # used by the scripts that source this file
 set -eu
 
-GALERA_FACTS=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; optionally WITNESS, TLS, CERTIFICATES
+GALERA_FACTS=/etc/ha-cluster/galera # keys: NODES, NODE, DATABASE, DATABASE_USER, [WITNESS, TLS, CERTIFICATES]
 GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # settings that apply without a restart
-GALERA_TRANSFERS=/etc/mysql/ha-cluster-transfers # ABOVE (MiB), TLS; exists if database.mariabackupAbove is set
+GALERA_TRANSFERS=/etc/mysql/ha-cluster-transfers # state transfer settings, if database.mariabackupAbove is set
 GRASTATE=/var/lib/mysql/grastate.dat
 GALERA_JOINED_MARKER=$STATE/galera-joined # this node has been synced before, so a cluster already exists
 GALERA_MAY_BOOTSTRAP_MARKER=$STATE/may-found # one-time permission to bootstrap an empty cluster; see galera-founding.sh
 DATA_COMPLETE_MARKER=$STATE/galera-whole # MariaDB has run on the local data, and no state transfer has started since
 RECOVERED_POSITION_FILE=/run/ha-cluster-position # UUID:SEQNO of a stopped MariaDB, if grastate.dat lacks it
-BOOTSTRAP_RECORDS_DIR=/var/lib/mysql/ha_cluster # see history_list_bootstraps
+BOOTSTRAP_RECORDS_DIR=/var/lib/mysql/ha_cluster # holds one empty table per bootstrap; see history_list_bootstraps
 BOOTSTRAP_SEQNO_FILE=/run/ha-cluster-founded-at # seqno of a bootstrap that is not yet recorded in the database
 GVWSTATE=/var/lib/mysql/gvwstate.dat # Galera's last membership view; survives a power failure, but not a clean stop
 BOOTSTRAP_ENV_FILE=/run/ha-cluster-founds # makes this start of mariadb.service a bootstrap; see galera-majority.sh
 WRITER_MARKER=/var/lib/galera-status/writes # exists while clients write only to this node; see galera-watch.pl
 DISK_FULL_MARKER=/run/mysqld/aside # this node is out of rotation because its disk is full; see galera-room.sh
 RESUME_FREE_MIB=128 # free space at which a node with a full disk returns to rotation
-VERSION_TABLE_PREFIX=/var/lib/mysql/mysql/ha_cluster_version_ # see mariadb_data_version
+VERSION_TABLE_PREFIX=/var/lib/mysql/mysql/ha_cluster_version_ # empty tables that record each mariadb-upgrade
 OLDEST_MARIADB_VERSION=10.11
 GALERA_PORT=4567
 STATUS_PORT=9200
@@ -30,17 +30,17 @@ NEWER_IMAGE_HINT='Recreate this server with the image of the newer nodes. See do
 
 # Protocol tokens: the first words of the lines that galera-status.sh sends to other nodes. Old and new scripts read
 # each other's lines during an upgrade, so these values must never change.
-STATUS_POSITION='has' # UUID:SEQNO, MODE
-STATUS_BOOTSTRAPS='founded at' # see history_list_bootstraps
+STATUS_POSITION='has' # followed by the node's replication position and state: "UUID:SEQNO, MODE"
+STATUS_BOOTSTRAPS='founded at' # followed by the cluster's past bootstraps; see history_list_bootstraps
 STATUS_BOOTSTRAP_PENDING='founding not noted yet'
-STATUS_DATA_VERSION='upgraded to' # VERSION
-STATUS_STREAMING='streams with' # tls=STEP
+STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last upgraded the data
+STATUS_STREAMING='streams with' # the node offers state transfers by mariadb-backup; followed by "tls=STEP"
 STATUS_HAS_DISK_SPACE='room is left'
 STATUS_WITNESS_VOTES='witness votes'
-STATUS_VIEW='view' # see history_last_view
+STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_view
 STATUS_LAST_WRITER='wrote last'
-STATUS_ROLE='role' # writer
-MODE_BOOTSTRAPPING='founding' # a MODE in the position line; galera_query_peer lists the others
+STATUS_ROLE='role' # followed by "writer" on the node that receives the clients
+MODE_BOOTSTRAPPING='founding' # the state of a node that is about to bootstrap; galera_query_peer lists all states
 
 # The wsrep local_state_comment, ready and cluster_status of a synced node. galera-watch.pl and galera.ts use it too.
 GALERA_SYNCED='Synced ON Primary'
@@ -147,13 +147,14 @@ history_last_view() {
     ' $GVWSTATE
 }
 
-# history_peer_views CONDITION: prints the last view of each matching peer. Peers with older scripts report none.
+# history_peer_views CONDITION: prints the last Galera membership view of each matching peer. Peers with older scripts
+# report none.
 history_peer_views() {
     local peer
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_VIEW"; done
 }
 
-# galera_peer_reports ADDRESS TOKEN: whether that node's status has this line.
+# galera_peer_reports ADDRESS TOKEN: whether the response of that node's status service contains the line TOKEN.
 galera_peer_reports() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$2" >/dev/null; }
 
 # galera_peer_status_value ADDRESS TOKEN: prints the rest of that node's status line that starts with TOKEN.
@@ -207,7 +208,7 @@ galera_query_peers() {
     } | sort
 }
 
-# Conditions for galera_filter_peers.
+# awk conditions that select Galera peers by their state; see galera_filter_peers.
 PEER_IS_UNREACHABLE='mode == "silent" || mode == "closed"'
 PEER_IS_BOOTSTRAPPING="mode == \"$MODE_BOOTSTRAPPING\""
 PEER_HAS_OTHER_UUID='data && uuid != "unknown" && uuid != own_uuid'

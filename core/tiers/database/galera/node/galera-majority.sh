@@ -9,7 +9,7 @@ set -eu
 MISSING_NODE_WAIT_SECONDS=60 # allows for a slow boot, because a node that returns after the bootstrap may be refused
 CLEAR_WRITER_WAIT_SECONDS=30
 
-# list_peers_in_same_view: prints the address of each waiting peer that lost power in the same view as this node.
+# list_peers_in_same_view: prints each waiting peer that lost power in the same Galera membership view as this node.
 list_peers_in_same_view() {
     local view peer
     view=$(history_last_view | cut -d ' ' -f 1,2)
@@ -60,7 +60,7 @@ find_bootstrap_blocker() {
 have_peers_cleared_writer() {
     local peer
     for peer in $RETURNED_PEERS; do
-        # One request for both lines: a node that does not answer may still be the writer.
+        # Read the writer flag and the position in one request: a node that does not respond may still be the writer.
         case $("$HERE/ask.sh" http "$peer" "$STATUS_PORT" / 5 2>&1) in *"$STATUS_LAST_WRITER"*) return 1 ;; *"$STATUS_VIEW"*) ;; *) return 1 ;; esac
     done
     [ -n "$RETURNED_PEERS" ]
@@ -95,8 +95,8 @@ majority_try_bootstrap() {
     galera_mark_safe_to_bootstrap
 }
 
-# can_restore_view: whether the witness is running, or was not in the last view. Otherwise MariaDB would wait
-# indefinitely, and could not report its position meanwhile.
+# can_restore_view: whether the witness (garbd) is running, or was not in Galera's last membership view. Otherwise
+# MariaDB would wait indefinitely, and could not report its replication position meanwhile.
 can_restore_view() {
     [ "$(grep -c ^member: "$GVWSTATE")" -lt 3 ] || [ "$("$HERE/ask.sh" tcp "$(setting "$GALERA_FACTS" WITNESS)" "$GALERA_PORT" 2)" = open ]
 }

@@ -2,8 +2,8 @@
 # Waits until MariaDB is synced, without aborting a state transfer that makes progress. Sourced by engine-galera.sh.
 set -eu
 
-SYNC_STALL_SECONDS=180 # longest wait without any progress
-JOIN_DEADLINE_SECONDS=700 # counted from the start of the push, which components/remote.ts stops after 900 s
+SYNC_STALL_SECONDS=180 # how long to wait for a Galera sync that makes no progress
+JOIN_DEADLINE_SECONDS=700 # time limit to join Galera, from the start of push.sh (components/remote.ts allows 900 s)
 MARIADB_DATA_DIR=/var/lib/mysql
 SST_JOINER_PATTERN='wsrep_sst_[a-z_]* --role joiner'
 
@@ -46,7 +46,7 @@ read_transfer_progress() {
 # On a busy host, MariaDB sometimes exits on connecting to its peers, before it changes any data. The next start works.
 is_transient_join_failure() { recent_logs mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
 
-# wait_for_sync OLD_PID
+# wait_for_sync OLD_PID: waits until a MariaDB process other than OLD_PID is synced with the cluster.
 wait_for_sync() {
     local last_progress last_progress_at status progress may_retry=yes
     last_progress='' last_progress_at=$(uptime_centiseconds)

@@ -29,7 +29,8 @@ tls_is_up_to_date() {
 
 tls_step_number() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
 
-# Repeats the check in core/diff/checks/tls.ts, because the Pulumi state may be older than this server's files.
+# Refuses to skip a step of the TLS rollout (off, offered, used, required). Repeats the check in
+# core/diff/checks/tls.ts, because the Pulumi state may be older than this server's files.
 tls_check_single_step() {
     local current_step
     [ -e "$INCOMING/files$GALERA_FACTS" ] && [ -e "$GALERA_FACTS" ] && mariadb_is_synced || return 0

@@ -103,8 +103,8 @@ Start that server, allow port $GALERA_PORT between the database servers, and run
 
 is_galera_peer_reachable() { [ "$("$HERE/ask.sh" tcp "$1" "$GALERA_PORT" 2)" != silent ]; }
 
-# False for a standalone MariaDB that the image or the package installation started. It is also false if MariaDB does
-# not respond, so call mariadb_require_responsive first: a busy node may hold the only copy of the data.
+# Whether MariaDB is a Galera member, not a standalone server that the image or the package started. Also false if
+# MariaDB does not respond, so call mariadb_require_responsive first: a busy node may hold the only copy of the data.
 galera_is_cluster_member() { [ -n "$(galera_wsrep_status cluster_state_uuid)" ] && [ "$(galera_wsrep_status cluster_size)" != 0 ]; }
 
 # If the cluster has no quorum when a state transfer ends ("sst sent called when not SST donor"), the donor stays in

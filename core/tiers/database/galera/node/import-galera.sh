@@ -15,7 +15,7 @@ galera_import_replace() {
     local previous error was_partial
     previous=$IMPORT_DIR/previous-$DATABASE.sql.gz was_partial=
     [ ! -e "$PARTIAL_RESTORE_MARKER" ] || was_partial=yes
-    # After an interrupted import, the file has the only complete copy.
+    # After an interrupted import, the saved dump is the only complete copy of the previous data.
     if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save "$previous"; fi
     : >"$PARTIAL_RESTORE_MARKER"
     sync "$previous" "$PARTIAL_RESTORE_MARKER"
@@ -36,7 +36,7 @@ The previous data is in $previous on $(uname -n)."
     fail "$error"
 }
 
-# galera_import_save FILE
+# galera_import_save FILE: dumps the current database to FILE, so that a failed import can be rolled back.
 galera_import_save() {
     { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_store "$1" ||
         fail "Cannot save the current data on $(uname -n): the disk is too small. Set a larger \`database.flavor\`."

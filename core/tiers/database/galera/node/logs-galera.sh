@@ -11,8 +11,8 @@ galera_server_run_id() { unit_property mariadb InvocationID; }
 
 galera_log_position() { galera_admin_query 'SHOW MASTER STATUS' | sed 's/\t.*//; s/.*\.0*//' | grep .; }
 
-# Includes the accounts, because the log may alter them. Combined with --single-transaction, --master-data takes no lock;
-# see mariadb-dump(1).
+# The base backup includes the MariaDB accounts, because the binary log may alter them. Combined with
+# --single-transaction, --master-data takes no lock; see mariadb-dump(1).
 galera_stream_base_backup() {
     run_mariadb_client mariadb-dump --all-databases --single-transaction --master-data=2 --routines --events --hex-blob --skip-add-locks --flush-privileges </dev/null
 }

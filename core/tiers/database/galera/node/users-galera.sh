@@ -16,7 +16,7 @@ galera_users_sql() {
 # galera_grant_target DB: prints `DB`.* with escaped underscores, which GRANT would treat as wildcards.
 galera_grant_target() { printf '%s\n' "\`$1\`.*" | sed 's/_/\\_/g'; }
 
-# Ignores privileges on restored copies (NAME_ID), which the stack file does not manage.
+# Prints the existing databases, users and privileges. Ignores privileges on restored database copies (NAME_ID).
 galera_users_actual_state() (
     write_privileges='CONCAT(Insert_priv, Update_priv, Delete_priv, Create_priv, Drop_priv, Alter_priv, Index_priv, Execute_priv, Trigger_priv)'
     rights="User, REPLACE(Db, CHAR(92), '')) FROM mysql.db
@@ -86,7 +86,8 @@ galera_users_is_locked_out() { [ "$(galera_users_sql "$(galera_lockout_query "$1
 
 galera_users_end_sessions() { wait_for 30 galera_kill_locked_sessions || fail "Cannot close the sessions of locked database users on $(uname -n) within 30 s."; }
 
-# Succeeds if there was no session to kill. Callers retry, because a session cannot be killed while it commits.
+# Kills the sessions of locked users, and succeeds if there were none. Callers retry: a committing session survives
+# KILL.
 galera_kill_locked_sessions() (
     connected_users=$(galera_users_sql "SELECT User FROM $MANAGED_USERS_SQL AND $IS_LOCKED_SQL AND BINARY User IN (SELECT user FROM information_schema.processlist)") || exit 1
     for user in $connected_users; do galera_users_sql "KILL USER '$user'" 2>/dev/null || :; done

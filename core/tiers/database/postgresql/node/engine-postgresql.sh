@@ -10,8 +10,8 @@ set -eu
 PATRONI_UNIT=/etc/systemd/system/patroni.service
 PATRONI_WATCHDOG=/etc/systemd/system/patroni.service.d/watchdog.conf
 ETCD_UNIT=/etc/systemd/system/etcd.service
-PG_STUCK_SECONDS=120 # a push fails if the node makes no progress for this long
-PG_JOIN_SECONDS=700  # counted from the start of the push, which times out after 900 s (components/remote.ts)
+PG_STUCK_SECONDS=120 # how long to wait for a PostgreSQL node that makes no progress
+PG_JOIN_SECONDS=700  # time limit to join the cluster, from the start of push.sh (components/remote.ts allows 900 s)
 
 postgresql_packages() { printf '%s\n' postgresql patroni python3-etcd etcd-server etcd-client; }
 
@@ -182,7 +182,8 @@ postgresql_leave_service() {
     pg_stop
 }
 
-# Does not wait for a synchronous standby or a long checkpoint: by then, clients may reach this primary again.
+# Hands over the primary role when the load balancer is unreachable. Does not wait for a synchronous standby or a long
+# checkpoint: by then, clients may reach this primary again.
 postgresql_step_down() { ! patroni_find_node sync >/dev/null || pg_switch_over 1; }
 
 postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }

@@ -38,7 +38,7 @@ pg_log_files() (
 
 postgresql_has_logs() { pg_log_files "$@" >/dev/null 2>&1; }
 
-# The last segment is still being written (tar's exit code 1), and is uploaded again with the next part. The second
+# The last WAL segment is still being written (tar's exit code 1), and is included again in the next upload. The second
 # listing detects a segment that was recycled in the meantime, because recycling renames it.
 postgresql_archive_logs() {
     { pg_log_files "$@" | tar -c --warning=no-file-changed -C "$PG_DATA/pg_wal" --files-from - || [ $? -eq 1 ]; } && pg_log_files "$@" >/dev/null

@@ -11,7 +11,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
 
-JOIN_ENV_FILE=/run/etcd-joining # the unit's EnvironmentFile
+JOIN_ENV_FILE=/run/etcd-joining # the EnvironmentFile of etcd.service
 
 # find_cluster: sets QUORUM_PEER to a peer that has a quorum, and OWN_MEMBERSHIP to this node's "ID IS_LEARNER".
 find_cluster() {

@@ -71,7 +71,7 @@ etcd_step_down() {
     own_id=$(printf '%s\n' "$members" | awk -v node="$node" '$2 == node { print $1 }')
     other_voter=$(printf '%s\n' "$members" | awk -v node="$node" '$2 != node && $3 == "false" { print $1, $2; exit }')
     if [ -n "$own_id" ] && [ -n "$other_voter" ]; then
-        # Avoids a second without a leader and an election. It fails harmlessly if this member is not the leader.
+        # Moving the etcd leadership avoids a one-second election. Fails harmlessly if this member is not the leader.
         run_etcdctl "$node" move-leader "${other_voter% *}" >/dev/null 2>&1 || :
         if [ "$(printf '%s\n' "$members" | grep -c ' false$')" = "$1" ]; then
             wait_for 20 etcd_remove_member "${other_voter#* }" "$own_id" || fail "Cannot remove this member from etcd through ${other_voter#* }. Check journalctl -u etcd there, then try again."

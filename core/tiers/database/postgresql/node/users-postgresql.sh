@@ -13,7 +13,7 @@ pg_owner_of() { if [ "$1" = "$(pg_fact DATABASE)" ]; then pg_fact DATABASE_USER;
 
 pg_create_role_sql() { printf '%s\n' "SELECT 'CREATE ROLE \"$1\"' WHERE to_regrole('\"$1\"') IS NULL \\gexec"; }
 
-# pg_users_sql STATEMENTS [DB]: runs them on the writer, and keeps them out of command lines and logs. Commits locally
+# pg_users_sql STATEMENTS [DB]: runs the SQL on the primary, and keeps it out of command lines and logs. Commits locally
 # if there is no standby to wait for, as during bootstrap.
 pg_users_sql() (
     primary=$(wait_for 5 patroni_find_node primary) || exit 1
@@ -87,7 +87,7 @@ postgresql_users_remove() {
     esac
 }
 
-# A PostgreSQL lockout uses the database's connection limit, so no user has to be locked.
+# A restore blocks applications with the database's connection limit, so no PostgreSQL user has to be locked.
 postgresql_users_is_locked_out() { false; }
 
 # Queries the writer for the locked users, because the change may not have replicated to this node yet.

@@ -21,7 +21,7 @@ set -eu
 
 USERS_SETTINGS=/etc/ha-cluster/database-users
 USERS_SECRET=/etc/ha-cluster/secrets/database-users
-USERS_REASON_PREFIX='why: ' # marks a line that contains no password and may be shown
+USERS_REASON_PREFIX='why: ' # marks an error line that contains no password and is safe to print
 
 for each in "$HERE"/users-*.sh; do
     # shellcheck source=/dev/null
@@ -36,7 +36,7 @@ users_password() { setting $USERS_SECRET "PASSWORD_$1"; }
 # pushes. Applying them in between would revert the cluster-wide changes that the previous node made.
 users_secrets_match() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
 
-# users_desired_state ENGINE: prints the state lines that the stack file asks for.
+# users_desired_state ENGINE: prints the databases, users and privileges that the stack file declares, one per line.
 users_desired_state() (
     for name in $(users_setting DATABASES); do echo "database $name"; done
     for user in $(users_setting USERS); do

@@ -4,7 +4,7 @@
 . /etc/ha-cluster/secrets/store
 WRITES_USER=app-$(printf %s "$CLIENT_PASSWORD" | sha256sum | cut -c 1-8)
 
-# writes_request METHOD PATH [JSON]
+# writes_request METHOD PATH [JSON]: sends an HTTP request for the test index.
 writes_request() {
     echo "user = $WRITES_USER:$CLIENT_PASSWORD" |
         curl -K - -fsS --noproxy '*' --max-time "$TIMEOUT_SECONDS" -X "$1" ${3:+--json "$3"} "http://$VIP:$VIP_PORT/ha_cluster_drill$2"
