@@ -55,7 +55,7 @@ const CLIENT_NOTICES: { line: RegExp; message: string }[] = [
 /**
  * Describes how the new load balancer configuration affects clients, without duplicates.
  *
- * @param bundles the bundle that each server's configuration push will carry
+ * @param bundles the configuration files that each server will receive, by server ID
  */
 export function describeClientImpact(deployed: Deployed, bundles: Record<string, string>): string[] {
   const pairs = Object.entries(deployed.bundles).map(([id, before]) =>
