@@ -27,11 +27,11 @@ cat >"$ORIGINAL/facts.new"
 check_os_release "$ORIGINAL/facts.new"
 ROLE=$(originals_read_role "$ORIGINAL/facts.new")
 call_role_hook check_adoptable "$ORIGINAL/facts.new"
-if ! has_originals; then call_role_hook record_original_state; fi
+if ! has_saved_original_files; then call_role_hook record_original_state; fi
 touch "$ORIGINAL/kept" "$ORIGINAL/absent" "$ORIGINAL/directories"
 previous_count=$(wc -l <"$ORIGINAL/kept")
 sed -n 's/^OURS=//p' "$ORIGINAL/facts.new" >"$ORIGINAL/paths"
-while read -r path; do save_original "$path"; done <"$ORIGINAL/paths"
+while read -r path; do save_original_file "$path"; done <"$ORIGINAL/paths"
 mv "$ORIGINAL/facts.new" "$ORIGINAL/facts"
 sync "$ORIGINAL"/*
 : >"$ORIGINAL/complete"

@@ -21,11 +21,11 @@ clean_up_on_exit() {
 mkdir -p "$STATE"
 lock_server
 mkdir -p "$INCOMING"
-if has_originals; then
+if has_saved_original_files; then
     ROLE=$(originals_read_role "$ORIGINAL/facts")
     trap clean_up_on_exit EXIT
     call_role_hook pre_release
-    restore_originals
+    restore_original_files
     call_role_hook restore_original_state
     log "host released: restored $(wc -l <"$ORIGINAL/kept") paths to their original state"
 fi

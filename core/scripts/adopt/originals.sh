@@ -14,9 +14,9 @@ set -eu
 
 ORIGINAL=$STATE/original
 # shellcheck disable=SC2034 # used by theirs.sh
-TAKEN_OVER=$ORIGINAL/taken-over
+HOST_MANAGED_MARKER=$ORIGINAL/taken-over
 
-has_originals() { [ -e "$ORIGINAL/complete" ]; }
+has_saved_original_files() { [ -e "$ORIGINAL/complete" ]; }
 
 # originals_read_role FACTS: prints the host's role in the stack.
 originals_read_role() {
@@ -26,10 +26,10 @@ originals_read_role() {
 }
 
 # original_daemon_supports FEATURE: whether an adopted host's daemons support FEATURE. Always true on other servers.
-original_daemon_supports() { ! has_originals || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
+original_daemon_supports() { ! has_saved_original_files || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
 
-# save_original PATH: saves PATH only once, so that a pushed file never overwrites the saved original.
-save_original() {
+# save_original_file PATH: saves PATH only once, so that a pushed file never overwrites the saved original.
+save_original_file() {
     ! grep -qsxF "$1" "$ORIGINAL/kept" || return 0
     if file_exists "$1"; then
         (cd / && cp -a --parents ".$1" "$ORIGINAL/root")
@@ -47,11 +47,11 @@ record_missing_directories() {
 }
 
 # Restores the content, mode and owner of the saved files. Idempotent.
-restore_originals() {
+restore_original_files() {
     local path directory
     while read -r path; do
         if [ -e "$ORIGINAL/root$path" ] || [ -L "$ORIGINAL/root$path" ]; then
-            place_file "$ORIGINAL/root$path" "$path"
+            install_file_atomically "$ORIGINAL/root$path" "$path"
         else
             rm -f "$path"
         fi
@@ -64,14 +64,14 @@ restore_originals() {
 # originals_record_new_packages APT_ARGUMENT...: records the packages that this apt-get command would add, so that
 # leave.sh can purge them. Upgrades do not match, because apt prints them as "Inst NAME [OLD] (NEW ...)".
 originals_record_new_packages() {
-    has_originals || return 0
+    has_saved_original_files || return 0
     cut -d : -f 1 /etc/passwd >>"$ORIGINAL/users"
     LC_ALL=C apt-get -s "$@" | sed -n 's/^Inst \([^ ]*\) (.*/\1/p' >>"$ORIGINAL/installed"
     sync "$ORIGINAL/installed"
 }
 
 # is_original_package PACKAGE: whether this is a pre-existing host on which ha-cluster did not install PACKAGE.
-is_original_package() { has_originals && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
+is_original_package() { has_saved_original_files && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
 # Purges the packages that pushes added. dpkg keeps any that another package now depends on, directly or indirectly.
 originals_purge_new_packages() {
@@ -79,12 +79,12 @@ originals_purge_new_packages() {
     [ -s "$ORIGINAL/installed" ] || return 0
     : >"$APT_LOG"
     list_package_leftovers >>"$ORIGINAL/leavings"
-    packages_forbid_starts
+    packages_block_daemon_starts
     # shellcheck disable=SC2046 # one word per package
     packages_retry_while_locked dpkg --purge $(sort -u "$ORIGINAL/installed") || :
-    packages_allow_starts
+    packages_allow_daemon_starts
     # The purge also deletes configuration files that existed before their package was installed.
-    restore_originals
+    restore_original_files
     # shellcheck disable=SC2046 # one word per package
     remaining=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' $(sort -u "$ORIGINAL/installed") 2>/dev/null |
         sed -n 's/^installed //p' | paste -s -d ' ')

@@ -33,7 +33,7 @@ IPv6 address with that tool, and set \`configureIpv6: false\` under \`machines\`
 # check_timeouts_not_shortened FACTS: fails if adoption would silently shorten the host's current HAProxy timeouts.
 check_timeouts_not_shortened() {
     local name seconds new_seconds
-    if [ -e "$TAKEN_OVER" ] || [ ! -e /etc/haproxy/haproxy.cfg ]; then return 0; fi
+    if [ -e "$HOST_MANAGED_MARKER" ] || [ ! -e /etc/haproxy/haproxy.cfg ]; then return 0; fi
     longest_timeouts </etc/haproxy/haproxy.cfg >"$ORIGINAL/timeouts"
     while read -r name seconds; do
         new_seconds=$(setting "$1" "TIMEOUT_$name")
@@ -57,7 +57,7 @@ load_balancer_record_original_state() {
 list_haproxy_endpoints() { tcp_listeners | awk '/"haproxy"/ { print $4 }' | sort -u; }
 
 load_balancer_pre_release() {
-    keepalived_hand_over
+    keepalived_hand_over_vips
     if [ -e "$ADDRESSES" ]; then cp "$ADDRESSES" "$ORIGINAL/ours"; fi
 }
 

@@ -9,7 +9,7 @@ HTTP_KEEP_ALIVE_SECONDS=10 # how long clients may reuse an idle connection (http
 LISTENERS=/etc/ha-cluster/listeners # the endpoints that HAProxy must listen on, as lines "ADDRESS PORT"
 
 haproxy_apply() {
-    if ! file_owned $HAPROXY_CONFIG; then
+    if ! is_managed_file $HAPROXY_CONFIG; then
         systemctl -q disable --now haproxy
         return
     fi
@@ -21,7 +21,7 @@ haproxy_apply() {
         haproxy_reload
         haproxy_reset_server_state
         if [ -z "$ROLLING_BACK" ] && have_health_checks_changed; then check_backends_still_up; fi
-    elif [ -n "$HANDED_OVER" ] && file_owned "$RELAY_UNIT"; then # connections survive a handover only with a relay
+    elif [ -n "$VIPS_HANDED_OVER" ] && is_managed_file "$RELAY_UNIT"; then # connections survive a handover only with a relay
         haproxy_save_server_state
         haproxy_end_keep_alive_connections
         haproxy_reset_server_state

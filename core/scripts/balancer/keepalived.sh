@@ -7,14 +7,14 @@ KEEPALIVED_DROPIN='/etc/systemd/system/keepalived.service.d/*'
 MAINTENANCE_MARKER=$RUN/maintenance
 PUSH_MAINTENANCE_TOKEN='set by a push' # written to the maintenance marker; an operator's marker is empty and is kept
 MAINTENANCE_MTIME_FILE=$RUN/handover   # the marker's mtime when the push wrote it, to detect an operator's `touch`
-HANDED_OVER=''                         # "yes" once another load balancer has taken over the VIPs
+VIPS_HANDED_OVER=''                         # "yes" once another load balancer has taken over the VIPs
 RELAY_SETTINGS=/etc/ha-cluster/relay
 RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 
 # Moves the VIPs away before the active load balancer is changed. Lowering the priority through a tracked script moves
 # them without downtime, whereas the FAULT state would leave a gap. Open connections continue; see drain.sh.
 # If no other load balancer takes over, the push continues anyway, because the reload is short.
-keepalived_hand_over() {
+keepalived_hand_over_vips() {
     if [ -e "$MAINTENANCE_MARKER" ] || [ ! -e "$RUN/master" ] || ! holds_any_vip; then return 0; fi
     prepare_for_successor
     echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
@@ -22,16 +22,16 @@ keepalived_hand_over() {
     # The drain must be announced to the peers before the VIPs move. check-maintenance.sh waits for that.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
         log "handover: the drain service failed to start, so open connections will break. See: systemctl status ha-cluster-drain"
-    keepalived_await_successor 'the other load balancers are unavailable'
+    keepalived_wait_for_new_master 'the other load balancers are unavailable'
 }
 
-# keepalived_await_successor CAUSE: waits for the VIPs to move. On a timeout, it logs CAUSE as the likely reason.
-keepalived_await_successor() {
+# keepalived_wait_for_new_master CAUSE: waits for the VIPs to move. On a timeout, it logs CAUSE as the likely reason.
+keepalived_wait_for_new_master() {
     local started
     started=$(uptime_centiseconds)
     if wait_for 12 holds_no_vip; then
         # shellcheck disable=SC2034 # for haproxy.sh and successor.sh
-        HANDED_OVER=yes
+        VIPS_HANDED_OVER=yes
         log "handover: another load balancer took the VIPs after $(seconds_since "$started") s"
     else
         log "handover: the VIPs did not move within 12 s ($1); continuing while this server holds them"
@@ -61,7 +61,7 @@ keepalived_stay_in_maintenance() {
 
 # Sets up, updates or removes the VXLAN tunnel that relays packets to a draining load balancer (see relay.sh).
 keepalived_relay_apply() {
-    if ! file_owned $RELAY_UNIT; then
+    if ! is_managed_file $RELAY_UNIT; then
         systemctl -q disable --now ha-cluster-relay 2>/dev/null || :
         "$HERE/relay.sh" down
         return
@@ -79,7 +79,7 @@ $(recent_logs ha-cluster-relay)"
 }
 
 keepalived_apply() {
-    if ! file_owned $KEEPALIVED_CONFIG; then
+    if ! is_managed_file $KEEPALIVED_CONFIG; then
         systemctl -q disable --now keepalived
         rm -f "$RUN"/group-*
         return
@@ -130,12 +130,12 @@ drop_removed_vips() {
     done
 }
 
-keepalived_groups() { awk '$1 == "vrrp_sync_group" { print $2 }' $KEEPALIVED_CONFIG; }
+keepalived_list_sync_groups() { awk '$1 == "vrrp_sync_group" { print $2 }' $KEEPALIVED_CONFIG; }
 
 # Prints the state of each VRRP sync group, as recorded by notify.sh.
 keepalived_group_states() {
     local group
-    for group in $(keepalived_groups); do
+    for group in $(keepalived_list_sync_groups); do
         echo "$group: $(cat "$RUN/group-$group" 2>/dev/null || echo unknown)"
     done | paste -s -d ' '
 }
@@ -143,7 +143,7 @@ keepalived_group_states() {
 keepalived_is_ready() {
     local group
     systemctl -q is-active keepalived || return 1
-    for group in $(keepalived_groups); do
+    for group in $(keepalived_list_sync_groups); do
         grep -qsx -e MASTER -e BACKUP "$RUN/group-$group" || return 1
     done
 }

@@ -3,9 +3,9 @@
 # delivers connections from the loopback address locally, so they never reach the network. Sourced by push.sh.
 set -eu
 
-PROBE_TABLE=6803 # the routing table number, also used as the preference of its rules
+PROBE_ROUTING_TABLE=6803 # the routing table number, also used as the preference of its rules
 PROBES=/etc/ha-cluster/probes # the HAProxy listeners to probe, as lines "ADDRESS PORT http|https|tcp [CERTIFICATE]"
-PROBE_SECONDS=10 # timeout per probe; HAProxy retries its backend servers for this long
+PROBE_TIMEOUT_SECONDS=10 # timeout per probe; HAProxy retries its backend servers for this long
 PROBE_CONCURRENCY=16
 PROBE_TIMED_OUT='none: no answer within' # how `ask.pl status` reports a timeout
 OPENSSL=$(command -v openssl || :)
@@ -15,7 +15,7 @@ OPENSSL=$(command -v openssl || :)
 #   http    the response status, such as 200
 #   https   "ok", after a TLS handshake with the expected certificate
 #   tcp     "ok", when the connection is accepted
-probe_all() {
+probe_all_listeners() {
     local number address port kind certificate
     [ -s $PROBES ] || return 0
     change_probe_routing add
@@ -60,22 +60,22 @@ change_probe_routing() {
     local family source
     for family in 4 6; do
         case $family in 4) source=127.0.0.1 ;; 6) source=::1 ;; esac
-        while ip "-$family" rule del pref $PROBE_TABLE 2>/dev/null; do :; done
-        ip "-$family" route flush table $PROBE_TABLE 2>/dev/null || :
+        while ip "-$family" rule del pref $PROBE_ROUTING_TABLE 2>/dev/null; do :; done
+        ip "-$family" route flush table $PROBE_ROUTING_TABLE 2>/dev/null || :
         [ "$1" = add ] || continue
         # A machine without IPv6 has no IPv6 VIP either.
-        ip "-$family" route add local default dev lo table $PROBE_TABLE 2>/dev/null || continue
-        ip "-$family" rule add from "$source" lookup $PROBE_TABLE pref $PROBE_TABLE
+        ip "-$family" route add local default dev lo table $PROBE_ROUTING_TABLE 2>/dev/null || continue
+        ip "-$family" rule add from "$source" lookup $PROBE_ROUTING_TABLE pref $PROBE_ROUTING_TABLE
     done
 }
 
-# loopback_for ADDRESS: prints the loopback address of the same IP family.
-loopback_for() { case $1 in *:*) echo ::1 ;; *) echo 127.0.0.1 ;; esac }
+# loopback_address_for ADDRESS: prints the loopback address of the same IP family.
+loopback_address_for() { case $1 in *:*) echo ::1 ;; *) echo 127.0.0.1 ;; esac }
 
-probe_http() { "$HERE/ask.sh" status "$1" "$2" / "$PROBE_SECONDS" "$(loopback_for "$1")" 2>&1 || :; }
+probe_http() { "$HERE/ask.sh" status "$1" "$2" / "$PROBE_TIMEOUT_SECONDS" "$(loopback_address_for "$1")" 2>&1 || :; }
 
 probe_tcp() {
-    case $("$HERE/ask.sh" tcp "$1" "$2" 3 "$(loopback_for "$1")") in
+    case $("$HERE/ask.sh" tcp "$1" "$2" 3 "$(loopback_address_for "$1")") in
     open) echo ok ;;
     closed) echo "none: the connection is refused" ;;
     *) echo "none: the connection is not accepted within 3 s" ;;
@@ -90,8 +90,8 @@ probe_tls() {
         return
     fi
     case $1 in *:*) endpoint="[$1]:$2" source='[::1]:0' ;; *) endpoint="$1:$2" source=127.0.0.1:0 ;; esac
-    output=$(timeout $PROBE_SECONDS openssl s_client -connect "$endpoint" -bind "$source" </dev/null 2>&1) || {
-        echo "none: no TLS handshake: $(printf '%s\n' "$output" | grep -i -m 1 -e error -e errno || echo "timed out after $PROBE_SECONDS s")"
+    output=$(timeout $PROBE_TIMEOUT_SECONDS openssl s_client -connect "$endpoint" -bind "$source" </dev/null 2>&1) || {
+        echo "none: no TLS handshake: $(printf '%s\n' "$output" | grep -i -m 1 -e error -e errno || echo "timed out after $PROBE_TIMEOUT_SECONDS s")"
         return
     }
     if [ ! -f "$3" ] || [ "$(printf '%s\n' "$output" | first_certificate)" = "$(first_certificate <"$3")" ]; then
@@ -111,7 +111,7 @@ first_certificate() {
 }
 
 # Probes HAProxy's listeners before a configuration change, and saves the results for comparison.
-probe_record_baseline() { probe_all >"$INCOMING/probe-before"; }
+probe_record_baseline() { probe_all_listeners >"$INCOMING/probe-before"; }
 
 # Repeats the probes after a change. A timeout or gateway error (502 to 504) fails the push only if the listener
 # responded before. Any other HTTP status passes, and any other connection error fails.
@@ -119,7 +119,7 @@ probe_check_listeners() {
     local started address port kind answer family failures
     [ -e $PROBES ] || return 0
     started=$(uptime_centiseconds)
-    probe_all >"$INCOMING/probe-after"
+    probe_all_listeners >"$INCOMING/probe-after"
     failures=$(while read -r address port kind answer; do
         case $answer in
         "$PROBE_TIMED_OUT"* | 50[234]) did_respond_before_push "$address" "$port" || continue ;;

@@ -15,7 +15,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 [ ! -e "$HAPROXY_STATE_FILE" ] || haproxy_reset_server_state
 [ -e "$JOURNAL" ] || exit 0
 systemctl daemon-reload
-if [ -e "$NETWORKD_MARKER" ] && ! file_owned "$INTERFACES"; then reenable_networkd; fi
+if [ -e "$NETWORKD_MARKER" ] && ! is_managed_file "$INTERFACES"; then reenable_networkd; fi
 # No reload is needed, unlike in a rollback during a push: the daemons have yet to start, and read the restored files.
 files_close_journal
 log "rolled back an interrupted push: the previous files are restored"

@@ -15,7 +15,7 @@ set -eu
 RECOVER_UNIT=/etc/systemd/system/ha-cluster-recover.service
 
 configure_boot_recovery() {
-    if file_owned $RECOVER_UNIT; then
+    if is_managed_file $RECOVER_UNIT; then
         keep_running_at_boot ha-cluster-recover
     else
         systemctl -q disable ha-cluster-recover 2>/dev/null || :
@@ -26,7 +26,7 @@ configure_boot_recovery() {
 # ha-cluster installed, because the host's own daemons may not come from a package.
 load_balancer_packages() {
     local daemon
-    if ! has_originals; then
+    if ! has_saved_original_files; then
         printf '%s\n' keepalived haproxy nftables
         return
     fi
@@ -55,15 +55,15 @@ validate_haproxy() {
     strict_flag=
     ! original_daemon_supports HAPROXY_STRICT || strict_flag=-dW
     # shellcheck disable=SC2086 # one word or none
-    validate_by haproxy haproxy -c $strict_flag -f "$VIEW/etc/haproxy/haproxy.cfg"
+    validate_with_command haproxy haproxy -c $strict_flag -f "$VIEW/etc/haproxy/haproxy.cfg"
 }
 
 validate_keepalived() {
     validate_is_staged /etc/keepalived/keepalived.conf || return 0
     if original_daemon_supports KEEPALIVED_TEST; then
-        validate_strictly_by keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
+        validate_without_warnings keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
-        validate_by keepalived check_their_keepalived_syntax "$VIEW/etc/keepalived/keepalived.conf"
+        validate_with_command keepalived check_their_keepalived_syntax "$VIEW/etc/keepalived/keepalived.conf"
     fi
 }
 
@@ -80,7 +80,7 @@ load_balancer_apply() {
 load_balancer_forbidden_sysctls() {
     local name
     # On an existing host, the original HAProxy configuration may need the setting after the host is released.
-    if has_originals; then return 0; fi
+    if has_saved_original_files; then return 0; fi
     for name in net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
         [ "$(sysctl -n $name 2>/dev/null)" = 1 ] || continue
         cat /etc/sysctl.conf /etc/sysctl.d/* 2>/dev/null | grep "^ *$name *= *1" >/dev/null || echo $name
@@ -107,7 +107,7 @@ balancer_apply() {
     probe_pid=$!
     list_packages
     if packages_differ || file_changed '/etc/haproxy/*' '/etc/keepalived/*' "$KEEPALIVED_DROPIN" "$ADDRESSES" "$SYSCTL"; then
-        keepalived_hand_over
+        keepalived_hand_over_vips
     fi
     wait $probe_pid
     reload_unit_files
@@ -118,9 +118,9 @@ balancer_apply() {
     haproxy_apply
     keepalived_apply
     # Check again: applying keepalived may have affected HAProxy's listeners, or a worker may have died since.
-    ! file_owned "$HAPROXY_CONFIG" || haproxy_is_listening || fail "haproxy stopped serving: $(haproxy_missing_listeners)
+    ! is_managed_file "$HAPROXY_CONFIG" || haproxy_is_listening || fail "haproxy stopped serving: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
-    if file_owned "$HAPROXY_CONFIG"; then
+    if is_managed_file "$HAPROXY_CONFIG"; then
         probe_check_listeners
         probe_successor
         haproxy_drain_removed_servers
@@ -128,9 +128,9 @@ $(recent_logs haproxy)"
 }
 
 load_balancer_unapplied_files() {
-    ! file_owned "$HAPROXY_CONFIG" || is_haproxy_up_to_date || echo "$HAPROXY_CONFIG"
-    ! file_owned "$KEEPALIVED_CONFIG" || is_keepalived_up_to_date || echo "$KEEPALIVED_CONFIG"
-    ! file_owned "$RELAY_UNIT" || is_relay_working || echo "$RELAY_SETTINGS"
+    ! is_managed_file "$HAPROXY_CONFIG" || is_haproxy_up_to_date || echo "$HAPROXY_CONFIG"
+    ! is_managed_file "$KEEPALIVED_CONFIG" || is_keepalived_up_to_date || echo "$KEEPALIVED_CONFIG"
+    ! is_managed_file "$RELAY_UNIT" || is_relay_working || echo "$RELAY_SETTINGS"
     ! has_stray_vips || echo "$VIPS"
 }
 
@@ -175,7 +175,7 @@ load_balancer_health_problem() {
 }
 
 load_balancer_leave_service() {
-    keepalived_hand_over
+    keepalived_hand_over_vips
     if holds_any_vip; then
         keepalived_end_handover
         fail "no other load balancer took the VIPs, so this one stays in service. Run \`ha-cluster verify\` to check keepalived and haproxy on the others."
@@ -192,6 +192,6 @@ load_balancer_resume_service() {
 }
 
 load_balancer_post_push() {
-    ! has_originals || successor_remove_grace_routes
+    ! has_saved_original_files || successor_remove_grace_routes
     if [ -z "$LEFT_UNHEALTHY" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
 }

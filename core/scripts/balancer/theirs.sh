@@ -4,11 +4,11 @@
 set -eu
 
 # Succeeds if the daemons still run the host's original configuration, or are being rolled back to it.
-is_switching_their_config() { has_originals && { [ ! -e "$TAKEN_OVER" ] || ! file_owned "$KEEPALIVED_CONFIG"; }; }
+is_switching_their_config() { has_saved_original_files && { [ ! -e "$HOST_MANAGED_MARKER" ] || ! is_managed_file "$KEEPALIVED_CONFIG"; }; }
 
 switch_their_config() {
     reload_unit_files
-    if file_owned "$KEEPALIVED_CONFIG"; then take_over_daemons; else roll_back_takeover; fi
+    if is_managed_file "$KEEPALIVED_CONFIG"; then take_over_daemons; else roll_back_takeover; fi
 }
 
 # Restarts the daemons instead of reloading them, because the original master processes and VRRP instances differ from
@@ -27,7 +27,7 @@ $(recent_logs keepalived)"
     wait_for 20 keepalived_is_ready || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(recent_logs keepalived)"
     probe_successor
-    : >"$TAKEN_OVER"
+    : >"$HOST_MANAGED_MARKER"
     log "taken over: $(keepalived_group_states)"
 }
 
@@ -39,15 +39,15 @@ hand_over_from_original_keepalived() {
     if [ ! -e "$original_config" ] || ! systemctl -q is-active keepalived || ! holds_any_vip; then return 0; fi
     prepare_for_successor
     cp -a "$original_config" "$INCOMING/lowered"
-    lower_priorities <"$original_config" >"$INCOMING/lowered"
-    place_file "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
+    lower_vrrp_priorities <"$original_config" >"$INCOMING/lowered"
+    install_file_atomically "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
     systemctl reload keepalived
-    keepalived_await_successor "the other load balancers are unavailable, or do not preempt"
-    place_file "$INCOMING/files$KEEPALIVED_CONFIG" "$KEEPALIVED_CONFIG"
+    keepalived_wait_for_new_master "the other load balancers are unavailable, or do not preempt"
+    install_file_atomically "$INCOMING/files$KEEPALIVED_CONFIG" "$KEEPALIVED_CONFIG"
 }
 
 # Copies a keepalived.conf from standard input, with "priority 1" set in every vrrp_instance.
-lower_priorities() {
+lower_vrrp_priorities() {
     awk '
         $1 == "vrrp_instance" { needs_priority = 1 }
         $1 == "priority" { next }
@@ -57,9 +57,9 @@ lower_priorities() {
 }
 
 roll_back_takeover() {
-    keepalived_hand_over
+    keepalived_hand_over_vips
     network_apply
-    rm -f "$TAKEN_OVER" "$RUN/master" "$RUN"/group-*
+    rm -f "$HOST_MANAGED_MARKER" "$RUN/master" "$RUN"/group-*
     restore_original_balancer_units
 }
 

@@ -20,7 +20,7 @@ HISTORY=/var/lib/ha-cluster/failovers
 state_matches_vips() { if [ "$1" = MASTER ]; then holds_any_vip; else holds_no_vip; fi; }
 
 # Succeeds if a later notification was already recorded, and its state still matches the VIPs.
-is_superseded() {
+is_notification_superseded() {
     local ticks pid
     [ -e "$last_notify_file" ] && read -r ticks pid <"$last_notify_file" &&
         { [ "$ticks" -gt "$started" ] || { [ "$ticks" -eq "$started" ] && [ "$pid" -gt $$ ]; }; } &&
@@ -53,7 +53,7 @@ if [ "$kind" = GROUP ]; then
         [ $tries -gt 0 ] || exit_as_outdated
         sleep 0.1
     done
-    ! is_superseded || exit_as_outdated
+    ! is_notification_superseded || exit_as_outdated
     echo "$started $$" >"$last_notify_file"
     case $state in
     MASTER) : >"$RUN/master" ;;

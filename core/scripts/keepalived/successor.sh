@@ -18,7 +18,7 @@ prepare_for_successor() {
 # priorities, and repeat their gratuitous ARP every second.
 start_tie_breakers() {
     local interface
-    has_originals || return 0
+    has_saved_original_files || return 0
     : >"$INCOMING/ties"
     for interface in $(cut -d ' ' -f 1 "$VIPS" | sort -u | xargs); do
         "$HERE/break-tie.pl" "$interface" 13 </dev/null >>"$INCOMING/ties" 9>&- &
@@ -39,7 +39,7 @@ successor_report_ties() {
 # three adverts after the master has dropped them. Until then neighbors still send here, where HAProxy is listening.
 start_vip_grace_period() {
     local interface address family
-    has_originals && original_daemon_supports LATE_SUCCESSOR || return 0
+    has_saved_original_files && original_daemon_supports LATE_SUCCESSOR || return 0
     setsid sh -c "sleep $VIP_GRACE_SECONDS; ip -4 route flush table $VIP_GRACE_TABLE; ip -6 route flush table $VIP_GRACE_TABLE" \
         </dev/null >/dev/null 2>&1 9>&- &
     VIP_GRACE_TIMER_PID=$!
@@ -91,7 +91,7 @@ probe_successor() {
     fi
     message="the active load balancer has $(sed -n 's/ mute$//p' "$INCOMING/active" | paste -s -d ' '), but does not respond there over the network.
 Check its firewall (iptables-save, ip6tables-save, nft list ruleset). To move the VIPs away, run \`touch $MAINTENANCE_MARKER\` on it."
-    [ -z "$HANDED_OVER" ] || fail "$message"
+    [ -z "$VIPS_HANDED_OVER" ] || fail "$message"
     log "probe: $message"
 }
 

@@ -14,8 +14,8 @@ HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 KEEPALIVED_CONFIG=/etc/keepalived/keepalived.conf
 
 # An interrupted takeover may have installed the generated files. The operator's files are then the saved copies.
-# operator_copy FILE: the path to read for FILE.
-operator_copy() {
+# original_config_path FILE: the path to read for FILE.
+original_config_path() {
     if grep -qsxF "$1" "$ORIGINAL/kept" &&
         grep -qsE 'server-state-file /var/lib/ha-cluster/|notify "/opt/ha-cluster/' "$1"; then
         if [ -L "$ORIGINAL/root$1" ]; then
@@ -61,7 +61,7 @@ list_config_paths() {
 # print_config DAEMON FILE DEPTH: prints one record per configuration line. DEPTH is the nesting level of includes.
 print_config() {
     local copy number line pattern included
-    copy=$(operator_copy "$2")
+    copy=$(original_config_path "$2")
     [ -f "$copy" ] || return 0
     number=0
     while IFS= read -r line || [ -n "$line" ]; do

@@ -78,11 +78,11 @@ recent_logs() {
     local marker
     marker="collecting recent logs of $1, $(uptime_centiseconds)"
     logger -t ha-cluster -p daemon.notice "$marker"
-    wait_for 10 noted_in_journal "$marker" || :
+    wait_for 10 is_text_in_journal "$marker" || :
     journalctl -q -o cat -n 12 -u "$1" | sed 's/^/    /'
 }
 
-noted_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1"; }
+is_text_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1"; }
 
 # register_secrets PATH: records the secrets in a file or directory tree, so that redact hides them. A secret is the
 # value of a KEY=VALUE line, or any other word except keepalived's keywords. Strings under six characters are ignored.

@@ -24,9 +24,9 @@ PREEXISTING_NETWORK=$STATE/found
 REPLACED=$STATE/replaced-packages # one line "NAME VERSION" per package that the push replaces
 OLD_PACKAGES=$STATE/old-packages  # the .deb files of the replaced packages, because repositories drop old versions
 
-# file_owned PATH: whether a bundle installed the file. Ignores the BUNDLE.new list that an interrupted push can leave.
+# is_managed_file PATH: whether a bundle installed the file. Ignores the BUNDLE.new list that an interrupted push can leave.
 # Never returns 2 (grep's status for a missing file), which wait_for would treat as a permanent failure.
-file_owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
+is_managed_file() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
 
 # is_same_file FILE LIVE: whether both files have the same content, mode and owner.
 is_same_file() {
@@ -36,13 +36,13 @@ is_same_file() {
     [ "$1" = "$2" ]
 }
 
-# file_listed PATH LIST: whether the path occurs in LIST, a file written by list_bundle.
-file_listed() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
+# is_file_in_list PATH LIST: whether the path occurs in LIST, a file written by list_bundle.
+is_file_in_list() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
 
 file_exists() { [ -e "$1" ] || [ -L "$1" ]; }
 
-# is_referenced PATH: whether an installed, non-secret configuration file mentions the path.
-is_referenced() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned/files"; }
+# is_path_used_by_config PATH: whether an installed, non-secret configuration file mentions the path.
+is_path_used_by_config() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned/files"; }
 
 # files_list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for each file that differs from the disk.
 files_list_changes() {
@@ -58,7 +58,7 @@ files_list_changes() {
     cut -d ' ' -f 3 "$2" >"$INCOMING/listed"
     { grep -vxF -f "$INCOMING/listed" "$STATE/owned/$1" || :; } | while read -r path; do
         if ! file_exists "$path"; then continue; fi
-        if [ "$1" = secrets ] && is_referenced "$path"; then echo "$path" >>"$INCOMING/leaving"; else echo "removed $path"; fi
+        if [ "$1" = secrets ] && is_path_used_by_config "$path"; then echo "$path" >>"$INCOMING/leaving"; else echo "removed $path"; fi
     done
 }
 
@@ -67,7 +67,7 @@ files_list_unused_secrets() {
     local path
     [ ! -e "$OBSOLETE_SECRETS" ] || while read -r path; do
         if ! file_exists "$path" || grep -qxF -e "$path" "$STATE/owned/secrets"; then continue; fi
-        file_listed "$path" "$1" || grep -rqwF -e "$path" "$2" || echo "removed $path"
+        is_file_in_list "$path" "$1" || grep -rqwF -e "$path" "$2" || echo "removed $path"
     done <"$OBSOLETE_SECRETS"
 }
 
@@ -76,7 +76,7 @@ files_prune_obsolete_list() {
     local path
     [ -e "$OBSOLETE_SECRETS" ] || return 0
     while read -r path; do
-        if file_exists "$path" && ! file_owned "$path"; then echo "$path"; fi
+        if file_exists "$path" && ! is_managed_file "$path"; then echo "$path"; fi
     done <"$OBSOLETE_SECRETS" >"$OBSOLETE_SECRETS.new"
     mv "$OBSOLETE_SECRETS.new" "$OBSOLETE_SECRETS"
 }
@@ -129,9 +129,9 @@ files_close_journal() {
     sync "$STATE"
 }
 
-# place_file FILE LIVE: installs a file by atomic rename, so that no reader sees partial content. The temporary name
+# install_file_atomically FILE LIVE: installs a file by atomic rename, so that no reader sees partial content. The temporary name
 # starts with a dot and has a suffix that conf.d directories ignore.
-place_file() {
+install_file_atomically() {
     local temporary
     make_directory "${2%/*}" "$1"
     temporary=${2%/*}/.${2##*/}.ha-cluster
@@ -157,7 +157,7 @@ install_files() {
     while read -r kind path; do
         case $kind in
         removed) rm -f "$path" ;;
-        *) place_file "$3$path" "$path" ;;
+        *) install_file_atomically "$3$path" "$path" ;;
         esac
     done <"$4"
     files_record_owned "$1" "$2"
@@ -185,7 +185,7 @@ files_restore_previous() {
     [ -d "$previous" ] || mv "$previous.old" "$previous"
     while read -r path; do rm -f "$path"; done <"$previous/absent"
     find "$previous/root" ! -type d -printf '/%P\n' >"$previous/paths"
-    while read -r path; do place_file "$previous/root$path" "$path"; done <"$previous/paths"
+    while read -r path; do install_file_atomically "$previous/root$path" "$path"; done <"$previous/paths"
     if [ -e "$previous/owned" ]; then
         cp "$previous/owned" "$STATE/owned/$1.new"
         mv "$STATE/owned/$1.new" "$STATE/owned/$1"
@@ -209,7 +209,7 @@ files_recover_interrupted() {
 }
 
 # files_list_removed_lines FILE: prints the lines that were in a replaced version of FILE but are not in the current one.
-# $INCOMING/old-trees lists the directories with the replaced versions; see settle_list_old_trees.
+# $INCOMING/old-trees lists the directories with the replaced versions; see settle_record_old_config_dirs.
 files_list_removed_lines() {
     local tree line
     while read -r tree; do

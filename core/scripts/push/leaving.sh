@@ -8,7 +8,7 @@ DRAIN_SECONDS=60 # time for open connections to finish; longer downloads are abo
 # shellcheck disable=SC2034 # used by role-app-server.sh
 WEIGHT_UPDATE_SECONDS=3 # time for every load balancer to read the new weight by agent check (plan/timers.ts: inter)
 # shellcheck disable=SC2034 # used by role-app-server.sh
-START_SECONDS=120 # time limit for an application to start; most need a few seconds
+APP_START_TIMEOUT_SECONDS=120 # time limit for an application to start; most need a few seconds
 # shellcheck disable=SC2034 # used by role-app-server.sh
 BAD_RESPONSE_SECONDS=20 # how long a started application may keep returning the wrong response
 AGENT_POLL_SECONDS=1.3 # time for every load balancer to run one HAProxy agent check (plan/timers.ts: inter)
@@ -17,7 +17,7 @@ AGENT_POLL_SECONDS=1.3 # time for every load balancer to run one HAProxy agent c
 LEAVING_MARK=/run/ha-cluster/leaving
 # shellcheck disable=SC2034 # used by the role scripts
 STOPPED=/run/ha-cluster/stopped  # exists once the current leave_service hook has stopped the daemon
-LEAVING_TABLE=ha_cluster_leaving # the nftables table that rejects new connections to the application
+DRAIN_NFT_TABLE=ha_cluster_leaving # the nftables table that rejects new connections to the application
 
 # leaving_reject_connections PORT…: makes the load balancers drain this server, then rejects new connections.
 # A load balancer that has not noticed the drain retries on another server. Established connections continue.
@@ -28,9 +28,9 @@ leaving_reject_connections() {
         sleep $AGENT_POLL_SECONDS
     fi
     nft -f - <<NFT
-table inet $LEAVING_TABLE {}
-delete table inet $LEAVING_TABLE
-table inet $LEAVING_TABLE {
+table inet $DRAIN_NFT_TABLE {}
+delete table inet $DRAIN_NFT_TABLE
+table inet $DRAIN_NFT_TABLE {
     chain input {
         type filter hook input priority -10; policy accept;
         iifname != "lo" tcp dport { $(echo "$@" | tr ' ' ',') } ct state new reject with tcp reset
@@ -41,7 +41,7 @@ NFT
 
 leaving_accept_connections() {
     rm -f "$LEAVING_MARK"
-    nft delete table inet $LEAVING_TABLE 2>/dev/null || :
+    nft delete table inet $DRAIN_NFT_TABLE 2>/dev/null || :
 }
 
 leaving_count_connections() {

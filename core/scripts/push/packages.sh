@@ -6,7 +6,7 @@ VERSIONS=/etc/ha-cluster/packages # one line "NAME VERSION" per pinned package; 
 SOURCES=/etc/apt/sources.list.d/ha-cluster.sources # the vendor's apt repository, if the role uses one
 
 POLICY_RC_FILE=/usr/sbin/policy-rc.d
-POLICY_MARK='# put here by ha-cluster while it installs packages'
+POLICY_RC_SIGNATURE='# put here by ha-cluster while it installs packages'
 
 list_missing_packages() {
     local needed installed package
@@ -21,19 +21,19 @@ list_missing_packages() {
 
 # Uses policy-rc.d to keep daemons from starting with the package's default configuration: HAProxy would serve an empty
 # page, and a database would bootstrap its own cluster. An existing policy-rc.d is the administrator's, and is kept.
-packages_forbid_starts() {
+packages_block_daemon_starts() {
     [ ! -e $POLICY_RC_FILE ] || return 0
-    printf '#!/bin/sh\n%s\nexit 101\n' "$POLICY_MARK" >$POLICY_RC_FILE
+    printf '#!/bin/sh\n%s\nexit 101\n' "$POLICY_RC_SIGNATURE" >$POLICY_RC_FILE
     chmod 0755 $POLICY_RC_FILE
 }
 
-# packages_forbid_role_starts: blocks only this role's daemons from starting; other services restart when updated.
+# packages_block_role_daemons: blocks only this role's daemons from starting; other services restart when updated.
 # nftables is blocked too, because restarting it would flush the relay's rules.
-packages_forbid_role_starts() {
+packages_block_role_daemons() {
     [ ! -e $POLICY_RC_FILE ] || return 0
     cat >$POLICY_RC_FILE <<POLICY_END
 #!/bin/sh
-$POLICY_MARK
+$POLICY_RC_SIGNATURE
 for word; do
     case \${word%.service} in $(call_role_hook daemons | paste -s -d '|') | nftables) exit 101 ;; esac
 done
@@ -43,16 +43,16 @@ POLICY_END
 }
 
 # Removes ha-cluster's policy-rc.d, including one left by a push that was killed during an installation.
-packages_allow_starts() {
-    if [ -f $POLICY_RC_FILE ] && grep -qxF "$POLICY_MARK" $POLICY_RC_FILE; then rm -f $POLICY_RC_FILE; fi
+packages_allow_daemon_starts() {
+    if [ -f $POLICY_RC_FILE ] && grep -qxF "$POLICY_RC_SIGNATURE" $POLICY_RC_FILE; then rm -f $POLICY_RC_FILE; fi
 }
 
 APT_LOG=$STATE/apt.log
 APT_LOCK_PATTERN='Could not get lock|locked by another process' # the messages of apt and dpkg
 APT_LOCK_SECONDS=240
 
-# packages_apt ARGUMENT…: runs apt-get non-interactively, waiting for its lock if necessary.
-packages_apt() {
+# packages_run_apt ARGUMENT…: runs apt-get non-interactively, waiting for its lock if necessary.
+packages_run_apt() {
     if [ -e "$INCOMING/files$SOURCES" ] && [ -z "$ROLLING_BACK" ]; then
         # Packages are installed before the configuration files, so apt must read the staged sources file.
         mkdir -p "$INCOMING/sources"
@@ -67,7 +67,7 @@ packages_apt() {
 is_package_repository_usable() {
     [ -e "$INCOMING/files$SOURCES" ] || return 0
     : >"$APT_LOG"
-    packages_apt -o "Dir::Etc::sourceparts=$INCOMING/files${SOURCES%/*}" -o Dir::Etc::sourcelist=/dev/null -o APT::Get::List-Cleanup=0 \
+    packages_run_apt -o "Dir::Etc::sourceparts=$INCOMING/files${SOURCES%/*}" -o Dir::Etc::sourcelist=/dev/null -o APT::Get::List-Cleanup=0 \
         -o APT::Update::Error-Mode=any update
 }
 
@@ -109,7 +109,7 @@ add_pinned_versions() {
 update_apt_lists() {
     local update_status
     update_status=0
-    packages_apt update || update_status=$?
+    packages_run_apt update || update_status=$?
     [ $update_status -ne 2 ] || log "apt-get update failed: $(grep -m 1 '^E: ' "$APT_LOG" || echo 'no error message')"
     [ $update_status -ne 1 ]
 }
@@ -135,10 +135,10 @@ install_packages() {
 # apt_without_daemon_starts ARGUMENT…: runs apt-get while packages are blocked from starting or restarting daemons.
 apt_without_daemon_starts() {
     local succeeded
-    packages_forbid_starts
+    packages_block_daemon_starts
     succeeded=yes
-    { repair_broken_packages && originals_record_new_packages "$@" && packages_apt "$@"; } || succeeded=no
-    packages_allow_starts
+    { repair_broken_packages && originals_record_new_packages "$@" && packages_run_apt "$@"; } || succeeded=no
+    packages_allow_daemon_starts
     [ $succeeded = yes ]
 }
 
@@ -157,7 +157,7 @@ repair_broken_packages() {
         rm -rf "$download_dir"
         mkdir "$download_dir"
         # Prefer the installed version, but the repository may no longer have it.
-        if (cd "$download_dir" && { packages_apt download "$package=$(package_version "$package")" || packages_apt download "$package"; }); then
+        if (cd "$download_dir" && { packages_run_apt download "$package=$(package_version "$package")" || packages_run_apt download "$package"; }); then
             packages_retry_while_locked dpkg --force-confold --unpack "$download_dir"/*.deb || :
         fi
     done <"$INCOMING/reinstall"
@@ -191,13 +191,13 @@ fetch_packages() {
     set --
     while read -r package version; do set -- "$@" "$package=$version"; done <"$INCOMING/packages"
     : >"$APT_LOG"
-    if ! { update_apt_lists && packages_apt install --download-only --allow-downgrades --no-install-recommends "$@"; }; then
+    if ! { update_apt_lists && packages_run_apt install --download-only --allow-downgrades --no-install-recommends "$@"; }; then
         packages_fail "install $*"
     fi
     mkdir -p "$OLD_PACKAGES"
     while read -r package _; do
         old=$package=$(package_version "$package")
-        (cd "$OLD_PACKAGES" && packages_apt download "$old") ||
+        (cd "$OLD_PACKAGES" && packages_run_apt download "$old") ||
             log "The repository no longer has $old, so the package cannot be rolled back if the new version fails."
     done <"$INCOMING/packages"
 }

@@ -40,7 +40,7 @@ lock_and_prepare() {
 start_services() {
     cancel_leaving
     running_write_unapplied_files "$INCOMING/paths"
-    settle_list_old_trees
+    settle_record_old_config_dirs
     running_apply
     require_healthy
 }
@@ -111,7 +111,7 @@ finish_patch() {
         return_to_service || code=1
     fi
     call_role_hook post_push
-    packages_allow_starts
+    packages_allow_daemon_starts
     rm -rf "$INCOMING" "$REASON"
     echo $code >"$EXIT_CODE_FILE"
     exit $code
@@ -139,5 +139,5 @@ rm -f "$EXIT_CODE_FILE"
 trap finish_patch EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-packages_allow_starts
+packages_allow_daemon_starts
 patch_server "$3"

@@ -83,7 +83,7 @@ is_initial_secrets_push() { [ "$BUNDLE" = secrets ] && [ ! -s "$STATE/owned/file
 # show_differences: on the first push to an adopted host, prints a diff of its original files, with passwords redacted.
 show_differences() {
     local kind path
-    if ! has_originals || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
+    if ! has_saved_original_files || [ -e "$HOST_MANAGED_MARKER" ] || [ "$BUNDLE" != files ]; then return 0; fi
     while read -r kind path; do
         [ "$kind" = changed ] || continue
         print_file_difference "$path" <"$INCOMING/files$path" || :
@@ -116,21 +116,21 @@ lock_and_prepare
 trap settle_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-packages_allow_starts
+packages_allow_daemon_starts
 cancel_leaving
 recover_interrupted_push
 
 settle_step receive_bundle
 register_all_secrets
-[ -z "$STEP_FAILED" ] || settle_refuse "the bundle is malformed"
+[ -z "$STEP_FAILED" ] || settle_reject_push "the bundle is malformed"
 settle_step install_packages
-[ -z "$STEP_FAILED" ] || settle_refuse "required packages could not be installed"
+[ -z "$STEP_FAILED" ] || settle_reject_push "required packages could not be installed"
 settle_step compare_with_disk
-[ -z "$STEP_FAILED" ] || settle_refuse "the bundle is incompatible with this server"
+[ -z "$STEP_FAILED" ] || settle_reject_push "the bundle is incompatible with this server"
 
 if [ ! -s "$INCOMING/changes" ]; then
     PUSH_OUTCOME='nothing to change'
-    settle_interrupted
+    settle_interrupted_push
     if [ -z "$STEP_FAILED" ]; then
         files_record_owned "$BUNDLE" "$INCOMING/list"
         files_prune_obsolete_list
@@ -142,14 +142,14 @@ if [ ! -s "$INCOMING/changes" ]; then
 fi
 # shellcheck disable=SC2046 # one word per path; paths contain no spaces
 settle_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
-[ -z "$STEP_FAILED" ] || settle_refuse "a disk is full"
+[ -z "$STEP_FAILED" ] || settle_reject_push "a disk is full"
 if [ "$BUNDLE" = files ]; then
     settle_step running_write_unapplied_files "$INCOMING/unapplied"
-    [ -z "$STEP_FAILED" ] || settle_refuse "the state of this server could not be determined"
+    [ -z "$STEP_FAILED" ] || settle_reject_push "the state of this server could not be determined"
 fi
 if ! is_initial_secrets_push; then
     settle_step validate_and_prepare
-    [ -z "$STEP_FAILED" ] || settle_refuse "the new files failed validation"
+    [ -z "$STEP_FAILED" ] || settle_reject_push "the new files failed validation"
 fi
 
 log "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
@@ -161,7 +161,7 @@ show_differences
     [ "$BUNDLE" = secrets ] || cat "$INCOMING/unapplied"
 } | sort -u >"$INCOMING/paths"
 files_save_current "$BUNDLE" "$INCOMING/changes"
-settle_list_old_trees "$STATE/previous/$BUNDLE/root"
+settle_record_old_config_dirs "$STATE/previous/$BUNDLE/root"
 record_unmanaged_network_entries
 files_open_journal "$BUNDLE" "$INCOMING/paths"
 CHANGE_IN_PROGRESS=yes

@@ -3,18 +3,18 @@
 # firewall rule or a manually added address. Sourced by push.sh and patch.sh.
 set -eu
 
-# list_unapplied: prints the installed files that are not in effect, so that the apply hook treats them as changed.
+# list_unapplied_files: prints the installed files that are not in effect, so that the apply hook treats them as changed.
 # Only files that a bundle already owns are checked, because new files are applied anyway.
-list_unapplied() {
+list_unapplied_files() {
     list_unapplied_network_files
     list_unapplied_units
     call_role_hook unapplied_files
 }
 
 list_unapplied_network_files() {
-    ! file_owned "$ADDRESSES" || { are_addresses_set && ! has_competing_network_manager; } || echo "$ADDRESSES"
-    ! file_owned "$SYSCTL" || are_sysctls_set || echo "$SYSCTL"
-    ! file_owned "$FIREWALL" || is_firewall_loaded || echo "$FIREWALL"
+    ! is_managed_file "$ADDRESSES" || { are_addresses_set && ! has_competing_network_manager; } || echo "$ADDRESSES"
+    ! is_managed_file "$SYSCTL" || are_sysctls_set || echo "$SYSCTL"
+    ! is_managed_file "$FIREWALL" || is_firewall_loaded || echo "$FIREWALL"
 }
 
 # Whether all configured addresses and gateways are set. A missing file is detected by the file comparison instead.
@@ -91,7 +91,7 @@ keep_running_at_boot() {
 # running_unit_apply UNIT: starts, restarts or removes a unit that is safe to restart, such as a socket or a timer.
 running_unit_apply() {
     local action
-    if ! file_owned "/etc/systemd/system/$1"; then
+    if ! is_managed_file "/etc/systemd/system/$1"; then
         # `systemctl disable` does not work once the unit file is deleted.
         systemctl stop "$1" 2>/dev/null || :
         rm -f /etc/systemd/system/*.target.wants/"$1"
@@ -130,7 +130,7 @@ repair_running_state() {
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
     log "$ROLE $BUNDLE: these files are up to date, but not in effect on this server:"
     while read -r path; do log "  $path"; done <"$INCOMING/paths"
-    settle_list_old_trees
+    settle_record_old_config_dirs
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
     settle_step validate_and_prepare
     [ -n "$STEP_FAILED" ] || settle_step running_apply
@@ -145,4 +145,4 @@ repair_running_state() {
     fi
 }
 
-running_write_unapplied_files() { list_unapplied | sort -u >"$1"; }
+running_write_unapplied_files() { list_unapplied_files | sort -u >"$1"; }

@@ -40,10 +40,10 @@ settle_record_push() {
     mv "$PUSH_HISTORY.new" "$PUSH_HISTORY" || :
 }
 
-# settle_refuse REASON: aborts a push that has not changed any live file.
-settle_refuse() {
+# settle_reject_push REASON: aborts a push that has not changed any live file.
+settle_reject_push() {
     cp "$REASON" "$REASON.refused"
-    settle_interrupted
+    settle_interrupted_push
     mv "$REASON.refused" "$REASON"
     save_rejected_files || settle_log_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
     settle_log_error "$ROLE $BUNDLE: refused, nothing was touched: $1"
@@ -59,13 +59,13 @@ save_rejected_files() {
     redact <"$REASON" >"$STATE/refused/$BUNDLE/reason"
 }
 
-# settle_interrupted: makes the daemons load the files that files_recover_interrupted restored. A push that installs
+# settle_interrupted_push: makes the daemons load the files that files_recover_interrupted restored. A push that installs
 # new files does not need this, because its own apply step covers those paths.
-settle_interrupted() {
+settle_interrupted_push() {
     [ -n "$RECOVERY_PENDING" ] || return 0
     RECOVERY_PENDING=
     cp "$INCOMING/carried" "$INCOMING/paths"
-    settle_list_old_trees
+    settle_record_old_config_dirs
     settle_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         files_close_journal
@@ -76,8 +76,8 @@ settle_interrupted() {
     settle_print_step_error
 }
 
-# settle_list_old_trees TREE…: records the directories with file versions that daemons may still have loaded.
-settle_list_old_trees() {
+# settle_record_old_config_dirs TREE…: records the directories with file versions that daemons may still have loaded.
+settle_record_old_config_dirs() {
     {
         [ $# -eq 0 ] || printf '%s\n' "$@"
         find "$STATE/interrupted" -mindepth 2 -maxdepth 2 -name files 2>/dev/null || :
@@ -97,7 +97,7 @@ settle_roll_back() {
     # Save the rejected files only now, because the disk may have just enough space for the rollback.
     mv "$REASON.refused" "$REASON"
     save_rejected_files || settle_log_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
-    settle_list_old_trees "$INCOMING/files"
+    settle_record_old_config_dirs "$INCOMING/files"
     settle_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         LEFT_UNHEALTHY=
@@ -142,7 +142,7 @@ settle_on_exit() {
         [ $? -eq 0 ] || LEFT_UNHEALTHY=yes
     fi
     call_role_hook post_push
-    packages_allow_starts
+    packages_allow_daemon_starts
     rm -rf "$INCOMING" "$REASON" "$REASON.refused"
     exit $code
 }

@@ -7,7 +7,7 @@ RETRY_COMMAND='ha-cluster patch'
 APT_PINS_FILE=$INCOMING/preferences # apt_preferences(5) file that holds back the packages pinned in the stack file
 
 # updates_fetch_lists: runs apt-get update. An unreachable repository is an error, because it could hide updates.
-updates_fetch_lists() { packages_apt -o APT::Update::Error-Mode=any update; }
+updates_fetch_lists() { packages_run_apt -o APT::Update::Error-Mode=any update; }
 
 updates_write_pins() {
     local package
@@ -19,16 +19,16 @@ updates_write_pins() {
 }
 
 # updates_run_apt ARGUMENT…: runs apt-get with the pinned packages held back.
-updates_run_apt() { packages_apt -o "Dir::Etc::preferences=$APT_PINS_FILE" "$@"; }
+updates_run_apt() { packages_run_apt -o "Dir::Etc::preferences=$APT_PINS_FILE" "$@"; }
 
 # updates_install: upgrades packages without starting this role's daemons. It never removes a package, but may add
 # some, because a kernel security update is a new package.
 updates_install() {
     local succeeded
-    packages_forbid_role_starts
+    packages_block_role_daemons
     succeeded=yes
     { repair_broken_packages && updates_run_apt upgrade --with-new-pkgs; } || succeeded=no
-    packages_allow_starts
+    packages_allow_daemon_starts
     [ $succeeded = yes ] || packages_fail upgrade
     # apt-get keeps all downloads by default. Don't wait for its lock here, because the daemons are stopped.
     apt-get clean 2>/dev/null || :

@@ -14,7 +14,7 @@ LIVE_DIR=${NEW_DIR%.new}
 PREVIOUS_DIR=$LIVE_DIR.former # holds the previous scripts until the new ones pass their checks
 UNVERIFIED_MARKER=.unproved # exists among the new scripts until they pass their checks
 KEEPALIVED_CONFIG=${KEEPALIVED_CONFIG:-/etc/keepalived/keepalived.conf}
-CHECK_SECONDS=2 # the same timeout that keepalived uses for a check; see SCRIPT_TIMERS
+CHECK_TIMEOUT_SECONDS=2 # the same timeout that keepalived uses for a check; see SCRIPT_TIMERS
 HEALTH_CHECK_SECONDS=30
 CHECK_ATTEMPTS=5 # the server's health can change between checking the old scripts and the new ones
 
@@ -76,12 +76,12 @@ check_script_loads() {
 list_passing_scripts() {
     local check
     sed -n "s|.*$LIVE_DIR/\(check-[a-z]*\.sh\).*|\1|p" "$KEEPALIVED_CONFIG" 2>/dev/null | sort -u | while read -r check; do
-        ! succeeds_within $CHECK_SECONDS "$1/$check" || echo "$check"
+        ! succeeds_within $CHECK_TIMEOUT_SECONDS "$1/$check" || echo "$check"
     done
     # Scripts with side effects run in separate namespaces, without the server's network and marker files.
     if grep -qs "$LIVE_DIR/notify.sh" "$KEEPALIVED_CONFIG" && [ -d /run/ha-cluster ]; then
-        ! succeeds_within $CHECK_SECONDS isolated "$1/notify.sh" GROUP trial TRIED 0 || echo notify.sh
-        ! succeeds_within $CHECK_SECONDS isolated "$1/drop-vips.sh" || echo drop-vips.sh
+        ! succeeds_within $CHECK_TIMEOUT_SECONDS isolated "$1/notify.sh" GROUP trial TRIED 0 || echo notify.sh
+        ! succeeds_within $CHECK_TIMEOUT_SECONDS isolated "$1/drop-vips.sh" || echo drop-vips.sh
     fi
     ! succeeds_within $HEALTH_CHECK_SECONDS "$1/patch.sh" "$ROLE" serves || echo patch.sh
 }

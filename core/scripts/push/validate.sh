@@ -56,8 +56,8 @@ rewrite_paths() {
 # validate_is_staged PATH: whether the file exists in the staging directory.
 validate_is_staged() { [ -e "$VIEW$1" ]; }
 
-# validate_by NAME COMMAND…: refuses the push if COMMAND fails, and prints its output with the real paths restored.
-validate_by() {
+# validate_with_command NAME COMMAND…: refuses the push if COMMAND fails, and prints its output with the real paths restored.
+validate_with_command() {
     local name="$1" exit_code
     shift
     exit_code=0
@@ -65,9 +65,9 @@ validate_by() {
     [ $exit_code -eq 0 ] || validate_refuse "$name rejected the new files (exit code $exit_code)"
 }
 
-# validate_strictly_by NAME COMMAND…: like validate_by, but also refuses the push if COMMAND prints a warning.
-validate_strictly_by() {
-    validate_by "$@"
+# validate_without_warnings NAME COMMAND…: like validate_with_command, but also refuses the push if COMMAND prints a warning.
+validate_without_warnings() {
+    validate_with_command "$@"
     [ ! -s "$INCOMING/judgement" ] || validate_refuse "$1 reported warnings for the new files"
 }
 
@@ -80,8 +80,8 @@ validate_refuse() {
 # "nft -c" takes the live ruleset into account, so rules that pass here will also load.
 # The relay's rules refer to a network device that does not exist before the first push.
 validate_nftables() {
-    ! validate_is_staged /etc/nftables.conf || validate_by nft nft -c -f "$VIEW/etc/nftables.conf"
-    if validate_is_staged "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_by nft nft -c -f "$VIEW$RELAY_RULES"; fi
+    ! validate_is_staged /etc/nftables.conf || validate_with_command nft nft -c -f "$VIEW/etc/nftables.conf"
+    if validate_is_staged "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_with_command nft nft -c -f "$VIEW$RELAY_RULES"; fi
 }
 
 validate_interfaces() {
@@ -91,7 +91,7 @@ validate_interfaces() {
             fail "this server has no interface $interface; it has: $(ls /sys/class/net). Set \`interfaces\` in the stack file."
     done <"$VIEW$ADDRESSES"
     if validate_is_staged /etc/network/interfaces && command -v ifquery >/dev/null; then
-        validate_by ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
+        validate_with_command ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
     fi
 }
 
@@ -107,7 +107,7 @@ validate_units() {
         esac
     done <"$INCOMING/view-paths"
     # shellcheck disable=SC2086 # one word per unit
-    [ -z "$units" ] || SYSTEMD_UNIT_PATH="$VIEW/etc/systemd/system:" validate_by systemd-analyze \
+    [ -z "$units" ] || SYSTEMD_UNIT_PATH="$VIEW/etc/systemd/system:" validate_with_command systemd-analyze \
         systemd-analyze verify --man=no --recursive-errors=no $units
 }
 

@@ -17,14 +17,14 @@ NETWORKD_DROPIN=/run/systemd/system/systemd-networkd.service.d/ha-cluster.conf
 
 # add_boot_network_files LIST TREE: if the bundle has /etc/network/interfaces, adds the files that ifupdown needs.
 add_boot_network_files() {
-    file_listed $INTERFACES "$1" || return 0
+    is_file_in_list $INTERFACES "$1" || return 0
     # cloud-init's file for the same interfaces would make ifup fail, so stop cloud-init from recreating it.
     if [ -d "${CLOUD_INIT_CONFIG%/*}" ]; then
         mkdir -p "$2${CLOUD_INIT_CONFIG%/*}"
         printf '# ha-cluster renders %s\nnetwork: {config: disabled}\n' $INTERFACES >"$2$CLOUD_INIT_CONFIG"
         echo "0644 root:root $CLOUD_INIT_CONFIG" >>"$1"
     fi
-    if ! file_listed $RESOLV_CONF "$1" && list_name_servers_to_keep >"$INCOMING/name-servers"; then
+    if ! is_file_in_list $RESOLV_CONF "$1" && list_name_servers_to_keep >"$INCOMING/name-servers"; then
         mv "$INCOMING/name-servers" "$2$RESOLV_CONF"
         echo "0644 root:root $RESOLV_CONF" >>"$1"
     fi
@@ -34,7 +34,7 @@ add_boot_network_files() {
 list_name_servers_to_keep() {
     local resolv_file
     resolv_file=$RESOLV_CONF
-    if ! file_owned $RESOLV_CONF; then
+    if ! is_managed_file $RESOLV_CONF; then
         case $(readlink $RESOLV_CONF) in */systemd/resolve/*) resolv_file=$RESOLVED_UPSTREAMS ;; *) return 1 ;; esac
     fi
     # After a rolled-back push and a reboot, systemd-resolved has no name servers, so fall back to the saved list.
@@ -52,7 +52,7 @@ network_has_name_server() {
 
 # list_boot_changes LIST: lists cloud-init's interfaces file for removal, in the format of files_list_changes.
 list_boot_changes() {
-    if file_listed $INTERFACES "$1" && file_exists $CLOUD_INIT_INTERFACES; then
+    if is_file_in_list $INTERFACES "$1" && file_exists $CLOUD_INIT_INTERFACES; then
         echo "removed $CLOUD_INIT_INTERFACES"
     fi
 }
@@ -60,11 +60,11 @@ list_boot_changes() {
 is_networkd_in_use() { systemctl -q is-active systemd-networkd || systemctl -q is-enabled systemd-networkd 2>/dev/null; }
 
 # Whether systemd-networkd is active or enabled although ha-cluster manages the network with ifupdown.
-has_competing_network_manager() { file_owned $INTERFACES && is_networkd_in_use; }
+has_competing_network_manager() { is_managed_file $INTERFACES && is_networkd_in_use; }
 
 # Prints the packages to install. Adopted hosts need none, because ha-cluster does not manage their network. A push of
 # secrets needs none, because it must also work while the package mirror is unreachable.
-boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_originals || echo ifupdown; }
+boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_saved_original_files || echo ifupdown; }
 
 # Refuses to replace working name servers with name servers that do not respond.
 boot_validate_name_servers() {
@@ -90,7 +90,7 @@ any_name_server_responds() {
 # Switches between systemd-networkd and ifupdown. Must run before the addresses are set, which makes expiring DHCP
 # addresses permanent. A push of secret files does not set addresses, and so never disables networkd.
 boot_network_apply() {
-    if ! file_owned $INTERFACES; then
+    if ! is_managed_file $INTERFACES; then
         if [ -e "$NETWORKD_MARKER" ]; then roll_back_to_networkd; fi
     elif [ "$BUNDLE" = files ]; then
         keep_running_at_boot networking
@@ -118,7 +118,7 @@ disable_networkd() {
 # unmasked, or the server would have no network after a reboot.
 restore_boot_network() {
     # shellcheck disable=SC2086 # one word per unit
-    [ ! -e "$NETWORKD_MARKER" ] || file_owned $INTERFACES || systemctl -q unmask $NETWORKD_UNITS
+    [ ! -e "$NETWORKD_MARKER" ] || is_managed_file $INTERFACES || systemctl -q unmask $NETWORKD_UNITS
 }
 
 # Starts networkd again, and then re-adds the unmanaged addresses and routes that networkd removes when it starts.

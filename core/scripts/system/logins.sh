@@ -15,7 +15,7 @@ list_authorized_keys_files() {
 validate_logins() {
     local config_file overridden_paths
     for config_file in $SSHD_KEYS_CONFIG $SSHD_LIMITS; do
-        ! validate_is_staged "$config_file" || validate_by sshd check_sshd_config "$VIEW$config_file"
+        ! validate_is_staged "$config_file" || validate_with_command sshd check_sshd_config "$VIEW$config_file"
     done
     validate_is_staged $SSHD_KEYS_CONFIG || return 0
     sed -n 's/^AuthorizedKeysFile //p' "$VIEW$SSHD_KEYS_CONFIG" | tr ' ' '\n' >"$INCOMING/keys"

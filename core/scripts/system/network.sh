@@ -151,7 +151,7 @@ are_ipv6_addresses_usable() {
 apply_firewall() {
     local tree family table
     while read -r tree; do network_list_nft_tables "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
-    if file_owned $FIREWALL; then
+    if is_managed_file $FIREWALL; then
         nft -f $FIREWALL
         "$HERE/connection-table.sh" 2>/dev/null || : # fails in a container, which uses the host's limit
         keep_running_at_boot nftables

@@ -4,7 +4,7 @@ set -eu
 
 APP_HEALTH_CHECKS=/etc/ha-cluster/health                   # one check per line: "http PATH HOST STATUS" or "tcp"
 APP_HEALTH_SETTINGS=/etc/ha-cluster/health-settings # health check options; see render/probes.ts
-APP_BASELINE=$STATE/health-baseline                 # lines "PATH HOST": checks that returned 2xx before this change
+HEALTH_BASELINE_FILE=$STATE/health-baseline                 # lines "PATH HOST": checks that returned 2xx before this change
 
 # app_health_setting KEY DEFAULT: prints a health check setting. During an upgrade from a version without the settings
 # file, reads the file that is about to be installed.
@@ -74,13 +74,13 @@ END
 # sample application, because the first real release may have no /healthz.
 app_record_baseline() {
     local kind path host
-    rm -f "$APP_BASELINE"
+    rm -f "$HEALTH_BASELINE_FILE"
     if [ ! -e "$APP_ENV" ] || [ "$(readlink "$CURRENT_LINK")" = "$SAMPLE_RELEASE" ] || ! systemctl -q is-active app; then return 0; fi
     app_list_checks | while read -r kind path host _; do
         [ "$path" = /healthz ] || continue
         app_run_check "$kind" "$path" "$host"
         case $APP_CHECK_RESULT in 2??) echo "$path $host" ;; esac
-    done >"$APP_BASELINE"
+    done >"$HEALTH_BASELINE_FILE"
 }
 
 # app_wait_until_up: after app_is_healthy, waits until the load balancers have counted `rise` successful checks.

@@ -7,7 +7,7 @@ set -eu
 # app_server_check_adoptable FACTS: checks the address, and looks for path and port conflicts, before the first push.
 app_server_check_adoptable() {
     local path address conflicts
-    ! has_originals || return 0
+    ! has_saved_original_files || return 0
     for path in "$APP_ROOT" "$APP_UNIT" $(setting "$1" FOLDER); do
         ! file_exists "$path" || fail "this host already has $path, which the deployment would overwrite. Move it away, or use another host."
     done

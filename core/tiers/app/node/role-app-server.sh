@@ -69,7 +69,7 @@ app_server_pre_install() {
 
 app_server_post_push() {
     release_discard_download
-    [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$APP_BASELINE"
+    [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE"
 }
 
 app_server_apply() {
@@ -79,9 +79,9 @@ app_server_apply() {
     network_apply
     running_unit_apply app-release.socket
     running_unit_apply app-agent.service
-    ! file_owned $APP_AGENT_UNIT || wait_for 20 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
+    ! is_managed_file $APP_AGENT_UNIT || wait_for 20 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
 $(recent_logs app-agent)"
-    if ! file_owned $APP_UNIT; then
+    if ! is_managed_file $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
         workers_stop_removed
         release_discard_pending
@@ -100,7 +100,7 @@ $(recent_logs app-agent)"
     fi
     was_out_of_rotation=$RELEASE_SWITCHED
     if [ -e "$LEAVING_MARK" ] || is_pending_release_linked; then was_out_of_rotation=yes; fi
-    [ -z "$ROLLING_BACK" ] || rm -f "$APP_BASELINE"
+    [ -z "$ROLLING_BACK" ] || rm -f "$HEALTH_BASELINE_FILE"
     is_healthy=yes
     app_wait_until_healthy || is_healthy=
     # Accept connections even if the health check failed: the application may recover, and a leftover firewall rule
@@ -112,18 +112,18 @@ $(app_failure_logs)"
     workers_apply
     # Wait until the load balancers send requests here again, before the rollout stops the next server.
     [ -z "$was_out_of_rotation" ] || app_wait_until_up
-    if file_owned $RELEASE_SOCKET; then
+    if is_managed_file $RELEASE_SOCKET; then
         wait_for 20 is_release_service_up || fail "app-release, which serves the release to peers, does not respond as expected on port $RELEASE_PORT: $RELEASE_SERVICE_RESPONSE
 $(recent_logs 'app-release*')"
     fi
     release_commit
-    ! has_originals || : >"$TAKEN_OVER"
+    ! has_saved_original_files || : >"$HOST_MANAGED_MARKER"
 }
 
 # Stops the HAProxy agent-check service when its installation is rolled back. Load balancers keep the last weight that
 # the agent reported, so it must report full weight first. New connections are still refused during that time.
 app_stop_removed_agent() {
-    ! file_owned $APP_AGENT_UNIT && systemctl -q is-active app-agent || return 0
+    ! is_managed_file $APP_AGENT_UNIT && systemctl -q is-active app-agent || return 0
     [ ! -e "$LEAVING_MARK" ] || mv "$LEAVING_MARK" "$INCOMING/leaving"
     sleep "$WEIGHT_UPDATE_SECONDS"
     systemctl stop app-agent
@@ -134,8 +134,8 @@ app_agent_is_listening() { tcp_listeners | grep -qF "pid=$(unit_property app-age
 
 app_server_unapplied_files() {
     local path
-    ! file_owned "$APP_UNIT" || app_is_healthy_and_current || echo "$APP_UNIT"
-    ! file_owned "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
+    ! is_managed_file "$APP_UNIT" || app_is_healthy_and_current || echo "$APP_UNIT"
+    ! is_managed_file "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
     for path in "$APP_AGENT_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
         if [ -e "$path" ] && ! is_running "${path##*/}"; then echo "$path"; fi
     done
@@ -260,12 +260,12 @@ app_address() { echo "$(setting $APP_ENV LISTEN_ADDRESS):$(setting $APP_ENV LIST
 # Waits until the application passes its health checks.
 app_wait_until_healthy() {
     BAD_STATUS_SINCE=
-    wait_for "$START_SECONDS" app_poll_health
+    wait_for "$APP_START_TIMEOUT_SECONDS" app_poll_health
 }
 
 # Runs the health checks once. Returns 2 (wait_for gives up) once the status has been wrong for BAD_RESPONSE_SECONDS.
 app_poll_health() {
-    ! app_is_healthy "$APP_BASELINE" || return 0
+    ! app_is_healthy "$HEALTH_BASELINE_FILE" || return 0
     case $APP_CHECK_RESULT in [1-5]??) ;; *) return 1 ;; esac
     BAD_STATUS_SINCE=${BAD_STATUS_SINCE:-$(uptime_centiseconds)}
     [ $(($(uptime_centiseconds) - BAD_STATUS_SINCE)) -lt $((BAD_RESPONSE_SECONDS * 100)) ] || return 2

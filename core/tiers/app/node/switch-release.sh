@@ -19,7 +19,7 @@ start_linked_release() {
     local is_healthy
     app_check_release
     app_restart
-    [ -z "$1" ] || rm -f "$APP_BASELINE"
+    [ -z "$1" ] || rm -f "$HEALTH_BASELINE_FILE"
     is_healthy=yes
     app_wait_until_healthy || is_healthy=
     if [ -n "$is_healthy$1" ]; then leaving_accept_connections; fi
@@ -52,7 +52,7 @@ clean_up_switch() {
         link_release "$previous_release"
         settle_step start_linked_release BACK
     fi
-    rm -rf "$INCOMING" "$APP_BASELINE"
+    rm -rf "$INCOMING" "$HEALTH_BASELINE_FILE"
     exit "$code"
 }
 
@@ -86,7 +86,7 @@ mkdir -p "$INCOMING/files"
 
 previous_release=$(readlink "$CURRENT_LINK")
 # A rollback may return to a release that had no health endpoint yet.
-if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$APP_BASELINE"; else app_record_baseline; fi
+if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$HEALTH_BASELINE_FILE"; else app_record_baseline; fi
 SWITCH_IN_PROGRESS=yes
 link_release "$release"
 settle_step start_linked_release ""

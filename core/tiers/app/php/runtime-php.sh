@@ -9,8 +9,8 @@ php_config_files() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /e
 
 php_validate() {
     mkdir -p /run/app # the service's runtime directory, which is missing before its first start
-    validate_by apache2 env RELEASE=/srv LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view apache2 -t -f "$VIEW/etc/app/apache.conf"
-    validate_by php-fpm "$(php_fpm_binary)" --test --fpm-config "$VIEW/etc/app/php-fpm.conf"
+    validate_with_command apache2 env RELEASE=/srv LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view apache2 -t -f "$VIEW/etc/app/apache.conf"
+    validate_with_command php-fpm "$(php_fpm_binary)" --test --fpm-config "$VIEW/etc/app/php-fpm.conf"
 }
 
 php_fpm_binary() { find /usr/sbin -name 'php-fpm*' | sort -V | tail -n 1; }

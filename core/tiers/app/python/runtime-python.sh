@@ -13,7 +13,7 @@ python_validate() {
     local path
     while read -r path; do
         case $path in
-        *.py) validate_by python3 python3 -c 'import sys; compile(open(sys.argv[1]).read(), sys.argv[1], "exec")' "$VIEW$path" ;;
+        *.py) validate_with_command python3 python3 -c 'import sys; compile(open(sys.argv[1]).read(), sys.argv[1], "exec")' "$VIEW$path" ;;
         esac
     done <"$INCOMING/view-paths"
 }

@@ -6,7 +6,7 @@ rails_packages() { printf '%s\n' puma ruby-rails "$(app_database_driver ruby-mys
 
 rails_config_files() { echo /etc/app/puma.rb; }
 
-rails_validate() { validate_by ruby ruby -c "$VIEW/etc/app/puma.rb"; }
+rails_validate() { validate_with_command ruby ruby -c "$VIEW/etc/app/puma.rb"; }
 
 rails_prepare() { :; }
 

@@ -28,7 +28,7 @@ logs_size_factor() { if logs_are_archived; then call_backup_hook log_size_factor
 
 # logs_purge_if_disk_low: deletes transaction logs when disk space is low. All database nodes log the same writes, so
 # their disks would fill up at the same time.
-logs_purge_if_disk_low() { ! logs_are_archived || [ "$(restore_free_kib)" -ge $((RESERVED_DISK_KIB * 4)) ] || call_backup_hook purge_logs || :; }
+logs_purge_if_disk_low() { ! logs_are_archived || [ "$(restore_free_disk_kib)" -ge $((RESERVED_DISK_KIB * 4)) ] || call_backup_hook purge_logs || :; }
 
 save_log_chain() { echo "$*" >"$LOG_CHAIN_FILE.new" && mv "$LOG_CHAIN_FILE.new" "$LOG_CHAIN_FILE"; }
 
@@ -52,9 +52,9 @@ logs_upload() {
 
 current_run_id() { echo "$(call_backup_hook server_run_id)@$(backup_setting PLACE)"; }
 
-# end_broken_chain: stops uploading transaction logs for the current base backup if the restic repository lost that
+# end_broken_log_chain: stops uploading transaction logs for the current base backup if the restic repository lost that
 # backup or a log part, since later parts would be useless.
-end_broken_chain() {
+end_broken_log_chain() {
     local base part stored_parts
     read -r _ base _ part _ <"$LOG_CHAIN_FILE"
     backup_snapshots 300 --tag "base=$base" >"$WORK/parts"
@@ -70,7 +70,7 @@ logs_archive() {
     local new_run start_position
     logs_are_archived || return 0
     backup_remove_stale_locks || :
-    [ ! -s "$LOG_CHAIN_FILE" ] || end_broken_chain
+    [ ! -s "$LOG_CHAIN_FILE" ] || end_broken_log_chain
     logs_upload
     [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(cut -d ' ' -f 3 "$LOG_CHAIN_FILE")" -lt "$(backup_last_due_time)" ] || return 0
     [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"To a moment\"). To retry now, run: ha-cluster backup now"
@@ -118,7 +118,7 @@ pipe_snapshot_file() {
     local id file code
     id=$1 file=$2 code=0
     shift 2
-    restore_fetch "$id" "$file" | { "$@" || code=$?; cat >/dev/null; exit $code; } >"$WORK/words" 2>&1 || code=$?
+    restore_download_dump "$id" "$file" | { "$@" || code=$?; cat >/dev/null; exit $code; } >"$WORK/words" 2>&1 || code=$?
     [ ! -e "$WORK/unread" ] || fail "Cannot read $file of snapshot $id: $(cat "$WORK/unread")"
     [ $code -eq 0 ] || fail "Cannot load $file of snapshot $id: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
 }

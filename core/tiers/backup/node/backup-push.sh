@@ -10,22 +10,22 @@ BACKUP_SECRETS_DESTINATION=/etc/ha-cluster/secrets/backup-place
 # The previous restic password, saved while the new one cannot be tested because its backup settings have not arrived.
 BACKUP_PREVIOUS_PASSWORD=$STATE/backup-former-password
 
-# incoming_or_installed PATH: prints the path of this push's version of the file, or else that of the installed file.
-incoming_or_installed() { if [ -e "$INCOMING/files$1" ]; then echo "$INCOMING/files$1"; else echo "$1"; fi; }
+# newest_config_path PATH: prints the path of this push's version of the file, or else that of the installed file.
+newest_config_path() { if [ -e "$INCOMING/files$1" ]; then echo "$INCOMING/files$1"; else echo "$1"; fi; }
 
 # backup_packages EXTRA_PACKAGE…: prints the packages to install if backups are enabled.
-backup_packages() { [ ! -e "$(incoming_or_installed "$BACKUP_SETTINGS")" ] || echo "restic openssh-client $*" | xargs -n 1; }
+backup_packages() { [ ! -e "$(newest_config_path "$BACKUP_SETTINGS")" ] || echo "restic openssh-client $*" | xargs -n 1; }
 
 # backup_validate_settings: rejects settings that would break backups. Skipped on a new server, which must be
 # deployable while the backup host is down.
 backup_validate_settings() (
     grep -qE '^(new|changed) /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" && [ -s "$STATE/owned/files" ] || exit 0
     old_password_file=$BACKUP_PASSWORD
-    BACKUP_SETTINGS=$(incoming_or_installed "$BACKUP_SETTINGS") BACKUP_HOST_KEY=$(incoming_or_installed "$BACKUP_HOST_KEY")
-    BACKUP_KEY=$(incoming_or_installed "$BACKUP_KEY") BACKUP_PASSWORD=$(incoming_or_installed "$BACKUP_PASSWORD")
+    BACKUP_SETTINGS=$(newest_config_path "$BACKUP_SETTINGS") BACKUP_HOST_KEY=$(newest_config_path "$BACKUP_HOST_KEY")
+    BACKUP_KEY=$(newest_config_path "$BACKUP_KEY") BACKUP_PASSWORD=$(newest_config_path "$BACKUP_PASSWORD")
     # Secrets arrive before settings. Credentials for a new backup destination are tested when its settings arrive.
     [ -e "$BACKUP_SETTINGS" ] || exit 0
-    if [ "$(setting "$(incoming_or_installed $BACKUP_SECRETS_DESTINATION)" PLACE)" != "$(backup_setting PLACE)" ]; then
+    if [ "$(setting "$(newest_config_path $BACKUP_SECRETS_DESTINATION)" PLACE)" != "$(backup_setting PLACE)" ]; then
         [ -e "$BACKUP_PREVIOUS_PASSWORD" ] || [ ! -e "$old_password_file" ] || cp "$old_password_file" "$BACKUP_PREVIOUS_PASSWORD"
         exit 0
     fi
@@ -43,7 +43,7 @@ repository_add_password() (
 )
 
 backup_apply() {
-    if ! file_owned "$BACKUP_SETTINGS"; then
+    if ! is_managed_file "$BACKUP_SETTINGS"; then
         file_changed "$BACKUP_SETTINGS" || return 0
         systemctl stop 'ha-cluster-backup.*'
         rm -rf "/etc/systemd/system/timers.target.wants/$BACKUP_TIMER" "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup"
@@ -57,4 +57,4 @@ backup_apply() {
     fi
 }
 
-backup_unapplied_files() { ! file_owned "$BACKUP_SETTINGS" || is_running "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }
+backup_unapplied_files() { ! is_managed_file "$BACKUP_SETTINGS" || is_running "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }

@@ -8,11 +8,11 @@ FLAVOR_KEY=database.flavor # the stack file key that disk space errors suggest c
 RESERVED_DISK_KIB=524288 # disk space that must stay free for the live database
 SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --skip-test-restore
 
-restore_free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
+restore_free_disk_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 
-# restore_fetch ID [FILE]: prints the snapshot's dump, or FILE. Writes any error to WORK/unread, because a pipeline
+# restore_download_dump ID [FILE]: prints the snapshot's dump, or FILE. Writes any error to WORK/unread, because a pipeline
 # loses the exit code. Takes no repository lock, which could not be written if the backup host's disk is full.
-restore_fetch() {
+restore_download_dump() {
     rm -f "$WORK/unread"
     repository_run_restic 0 --no-lock dump "$1" "/${2:-$DUMP_FILE}" 2>"$WORK/restic" </dev/null || backup_summarize_error <"$WORK/restic" >"$WORK/unread"
 }
@@ -34,7 +34,7 @@ restore_scratch_stop() {
 # watch_scratch_disk: stops the scratch instance before it fills the disk, and writes the error to WORK/short. The
 # space that a dump needs is not known in advance.
 watch_scratch_disk() {
-    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_kib)" -ge $RESERVED_DISK_KIB ]; do sleep 0.2; done
+    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_disk_kib)" -ge $RESERVED_DISK_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0
     echo "The scratch instance on $(uname -n) was stopped: less than $((RESERVED_DISK_KIB / 1024)) MiB of disk space was left. $SCRATCH_FULL_CODE" >"$WORK/short"
     restore_scratch_stop
@@ -42,7 +42,7 @@ watch_scratch_disk() {
 
 restore_create_scratch_dir() {
     [ ! -e $SCRATCH ] || return 0
-    [ "$(restore_free_kib)" -ge $((RESERVED_DISK_KIB * 2)) ] || fail "Cannot start a scratch instance on $(uname -n): only $(($(restore_free_kib) / 1024)) MiB of disk space is free. $SCRATCH_FULL_CODE"
+    [ "$(restore_free_disk_kib)" -ge $((RESERVED_DISK_KIB * 2)) ] || fail "Cannot start a scratch instance on $(uname -n): only $(($(restore_free_disk_kib) / 1024)) MiB of disk space is free. $SCRATCH_FULL_CODE"
     mkdir $SCRATCH
     watch_scratch_disk 8>&- 9>&- >/dev/null 2>&1 &
 }
@@ -65,7 +65,7 @@ $(recent_logs $SCRATCH_UNIT)"
     log "backup $1: restored into a scratch instance on $(uname -n) in $(seconds_since "$began") s; $VERIFIED_MESSAGE"
 }
 
-restore_check() {
+restore_test_backup() {
     restore_into_scratch "$1"
     [ "$(backup_setting APPEND_ONLY)" != true ] || check_append_only
 }
@@ -95,16 +95,16 @@ restore_require_disk_space() {
     [ $size_factor -gt 0 ] || return 0
     bytes=$(repository_run_restic 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
     needed=$((${bytes:-0} * size_factor / 1024 + RESERVED_DISK_KIB))
-    [ "$(restore_free_kib)" -ge $needed ] || fail "Restoring backup $1 may need $((needed / 1024)) MiB of disk space on every server, but $(uname -n) has $(($(restore_free_kib) / 1024)) MiB free. Set a larger \`$FLAVOR_KEY\`."
+    [ "$(restore_free_disk_kib)" -ge $needed ] || fail "Restoring backup $1 may need $((needed / 1024)) MiB of disk space on every server, but $(uname -n) has $(($(restore_free_disk_kib) / 1024)) MiB free. Set a larger \`$FLAVOR_KEY\`."
 }
 
-recreate_and_load() {
+recreate_database_from_backup() {
     call_backup_hook drop_database "$DATABASE"
     call_backup_hook create_database "$DATABASE"
     load_and_verify "$1" "$DATABASE"
 }
 
-restore_replace() {
+restore_over_live_database() {
     local began
     trap 'exit 3' EXIT
     require_backup_lock
@@ -120,11 +120,11 @@ restore_replace() {
     began=$(uptime_centiseconds)
     trap 'remove_temporary_data; exit 1' EXIT
     : >"$PARTIAL_RESTORE_MARKER"
-    run_step recreate_and_load "$1"
+    run_step recreate_database_from_backup "$1"
     # Retry after a read error. The backup was just readable, so another server has pruned the repository meanwhile.
     if [ -n "$BACKUP_STEP_FAILED" ]; then
         [ -e "$WORK/unread" ] || exit 1
-        recreate_and_load "$1"
+        recreate_database_from_backup "$1"
     fi
     call_backup_hook end_lockout
     rm "$PARTIAL_RESTORE_MARKER"

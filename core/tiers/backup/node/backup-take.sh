@@ -56,7 +56,7 @@ is_repository_unlocked() { repository_run_restic 60 cat config >"$WORK/restic" 2
 # on failure.
 backup_upload() {
     for _ in 1 2 3 4 5; do
-        ! upload_once "$@" || return 0
+        ! try_snapshot_upload "$@" || return 0
         was_repository_locked && wait_for 600 is_repository_unlocked || return 1
     done
     return 1
@@ -64,7 +64,7 @@ backup_upload() {
 
 # restic saves a snapshot as soon as its input ends. If the command fails, restic is therefore killed before the pipe
 # is closed.
-upload_once() {
+try_snapshot_upload() {
     local restic_pid
     rm -f "$WORK/dump" && mkfifo "$WORK/dump"
     repository_exec_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${SNAPSHOT_TIME:+--time "$SNAPSHOT_TIME"} --force \

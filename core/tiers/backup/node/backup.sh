@@ -233,9 +233,9 @@ case "${1-} $#" in
     ;;
 'check 2' | 'beside 2')
     require_backup_lock
-    if [ "$1" = check ]; then restore_check "$2"; else restore_as_copy "$2"; fi
+    if [ "$1" = check ]; then restore_test_backup "$2"; else restore_as_copy "$2"; fi
     ;;
-'replace 2' | 'replace 3') restore_replace "$2" "${3-}" ;;
+'replace 2' | 'replace 3') restore_over_live_database "$2" "${3-}" ;;
 'import '*)
     require_declared_database
     "$@"

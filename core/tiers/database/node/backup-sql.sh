@@ -43,14 +43,14 @@ dump_with_trailer() { call_backup_hook dump "$1" && echo "$DUMP_TRAILER"; }
 restore_verify_dump() {
     local is_complete
     is_complete=yes
-    restore_fetch "$1" | call_backup_hook checksum_tables >"$WORK/wanted" || is_complete=
+    restore_download_dump "$1" | call_backup_hook checksum_tables >"$WORK/wanted" || is_complete=
     [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
     [ -n "$is_complete" ] || fail "Backup $1 is incomplete: its dump is truncated. Choose another from: ha-cluster backup list"
 }
 
 # load_and_verify ID DB: loads the backup into an empty database, and compares its tables with WORK/wanted.
 load_and_verify() {
-    restore_fetch "$1" | call_backup_hook load "$2" >/dev/null 2>"$WORK/words" || fail "Cannot load backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
+    restore_download_dump "$1" | call_backup_hook load "$2" >/dev/null 2>"$WORK/words" || fail "Cannot load backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
     [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
     dump_with_trailer "$2" 2>"$WORK/words" | call_backup_hook checksum_tables >"$WORK/found" || fail "Cannot verify the data restored from backup $1: $(backup_summarize_error <"$WORK/words")"
     diff "$WORK/wanted" "$WORK/found" >"$WORK/differences" || fail "The restored rows differ from backup $1 (rows, checksum, table):

@@ -28,17 +28,17 @@ import() {
     esac
 }
 
-# import_store FILE: saves standard input, which must be a complete gzip stream. Leaves RESERVED_DISK_KIB free.
-import_store() {
+# import_save_dump FILE: saves standard input, which must be a complete gzip stream. Leaves RESERVED_DISK_KIB free.
+import_save_dump() {
     local kib
-    kib=$(($(restore_free_kib) - RESERVED_DISK_KIB))
+    kib=$(($(restore_free_disk_kib) - RESERVED_DISK_KIB))
     [ $kib -gt 0 ] && head -c "${kib}K" >"$1" && gzip -t "$1" 2>/dev/null && return
     rm -f "$1"
     return 1
 }
 
-# import_read LABEL: prints the stored SQL, and reports progress on descriptor 3.
-import_read() {
+# import_read_dump LABEL: prints the stored SQL, and reports progress on descriptor 3.
+import_read_dump() {
     perl -e 'my ($label, $size, $done, $shown) = ($ARGV[0], -s STDIN, 0, time);
         while (my $length = read STDIN, my $block, 65536) {
             print $block or exit 1;
@@ -49,7 +49,7 @@ import_read() {
         }' "$1" <"$IMPORT_FILE" 2>&3 | gzip -dc 2>/dev/null
 }
 
-import_random() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
+import_random_token() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
 
 import_error() { cat "$WORK/short" "$WORK/errors" 2>/dev/null | backup_summarize_error; }
 
@@ -57,8 +57,8 @@ import_try() {
     require_backup_lock
     mkdir -p "$IMPORT_DIR"
     rm -f "$IMPORT_DIR"/upload-*
-    import_store "$IMPORT_FILE" ||
-        fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_kib) / 1024)) MiB free)."
+    import_save_dump "$IMPORT_FILE" ||
+        fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_disk_kib) / 1024)) MiB free)."
     trap 'rm -f "$IMPORT_FILE"; remove_temporary_data' EXIT
     log "Loading the dump into a scratch instance on $(uname -n)"
     restore_scratch_begin

@@ -50,7 +50,7 @@ print_engine_mismatch() {
     [ -s "$STATE/owned/files" ] || return 0
     for each in "$HERE"/engine-*.sh; do
         each=${each##*/engine-}
-        ! file_owned "/etc/ha-cluster/${each%.sh}" || return 0
+        ! is_managed_file "/etc/ha-cluster/${each%.sh}" || return 0
     done
     echo "This server holds the data of a different database engine. Restore the previous value of \`database.engine\`."
 }

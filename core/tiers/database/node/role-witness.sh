@@ -14,9 +14,9 @@ for each in "$HERE"/witness-*.sh; do
     . "$each"
 done
 
-# witness_facts_path: prints the path of the witness's settings file: the installed, else the new, else the previous
+# witness_settings_path: prints the path of the witness's settings file: the installed, else the new, else the previous
 # one. Prints /dev/null on a new server, which receives its secret files first.
-witness_facts_path() {
+witness_settings_path() {
     local tree
     for tree in '' "$INCOMING/files" $(cat "$INCOMING/old-trees" 2>/dev/null); do
         [ ! -e "$tree$WITNESS_FACTS" ] || { echo "$tree$WITNESS_FACTS" && return; }
@@ -27,8 +27,8 @@ witness_facts_path() {
 # call_witness_hook NAME: calls the database engine's witness hook with the path of the witness's settings file.
 call_witness_hook() {
     local engine
-    engine=$(setting "$(witness_facts_path)" ENGINE)
-    [ -z "$engine" ] || "${engine}_witness_$1" "$(witness_facts_path)"
+    engine=$(setting "$(witness_settings_path)" ENGINE)
+    [ -z "$engine" ] || "${engine}_witness_$1" "$(witness_settings_path)"
 }
 
 witness_packages() {
@@ -36,14 +36,14 @@ witness_packages() {
     call_witness_hook packages
 }
 
-witness_daemons() { setting "$(witness_facts_path)" SERVICE; }
+witness_daemons() { setting "$(witness_settings_path)" SERVICE; }
 
 # witness_restart_files: prints the files whose change requires a restart of the witness.
 witness_restart_files() {
     local certificates
     echo "/etc/systemd/system/$(witness_daemons).service"
     # Ignore removed certificates: the secrets bundle deletes them before the unit file stops using them.
-    certificates=$(setting "$(witness_facts_path)" CERTIFICATES)
+    certificates=$(setting "$(witness_settings_path)" CERTIFICATES)
     [ ! -e "$certificates" ] || echo "$certificates"
 }
 
@@ -71,7 +71,7 @@ $(recent_logs "$(witness_daemons)")"
 }
 
 witness_apply() {
-    if file_owned $WITNESS_FACTS; then
+    if is_managed_file $WITNESS_FACTS; then
         reload_unit_files
         network_apply
         # shellcheck disable=SC2046 # one word per path
@@ -88,7 +88,7 @@ witness_apply() {
 
 witness_unapplied_files() {
     local path
-    file_owned $WITNESS_FACTS || return 0
+    is_managed_file $WITNESS_FACTS || return 0
     if ! wait_for 5 witness_is_voting; then
         witness_restart_files
         return

@@ -7,4 +7,4 @@ CONNECTIVITY_MONITOR_UNIT=/etc/systemd/system/ha-cluster-elected.service
 
 elected_apply_monitor() { running_unit_apply "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
 
-elected_unapplied_files() { ! file_owned $CONNECTIVITY_MONITOR_UNIT || is_running "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }
+elected_unapplied_files() { ! is_managed_file $CONNECTIVITY_MONITOR_UNIT || is_running "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }

@@ -12,7 +12,7 @@ elasticsearch_request() { elasticsearch_request_as peer PEER_PASSWORD "$@"; }
 elasticsearch_request_as() {
     local role="$1" url password
     password=$(setting "$STORE_SECRETS" "$2")
-    url=http://$3:$(store_fact PORT)/$4
+    url=http://$3:$(store_setting PORT)/$4
     shift 4
     echo "user = $role-$(printf %s "$password" | sha256sum | cut -c 1-8):$password" |
         curl -K - -fsS --noproxy '*' --max-time 5 "$@" "$url"
@@ -45,12 +45,12 @@ elasticsearch_node_problem() {
     fi
 }
 
-elasticsearch_has_clients() { elasticsearch_master "$(store_fact NODE)" >/dev/null; }
+elasticsearch_has_clients() { elasticsearch_master "$(store_setting NODE)" >/dev/null; }
 
-elasticsearch_is_loading_data() { elasticsearch_has_initializing_shards "$(store_fact NODE)"; }
+elasticsearch_is_loading_data() { elasticsearch_has_initializing_shards "$(store_setting NODE)"; }
 
 elasticsearch_rejects_login() {
-    elasticsearch_request_as app CLIENT_PASSWORD "$(store_fact NODE)" '_cluster/state/version?local=true' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
+    elasticsearch_request_as app CLIENT_PASSWORD "$(store_setting NODE)" '_cluster/state/version?local=true' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
 }
 
 elasticsearch_prepare() {
@@ -73,19 +73,19 @@ elasticsearch_apply_cluster_settings() {
 }
 
 elasticsearch_clear_voting_exclusions() {
-    elasticsearch_request "$(store_fact NODE)" '_cluster/voting_config_exclusions?wait_for_removal=false' -X DELETE --max-time 40
+    elasticsearch_request "$(store_setting NODE)" '_cluster/voting_config_exclusions?wait_for_removal=false' -X DELETE --max-time 40
 }
 
 # Checks each shard, not the cluster health: that stays yellow during an upgrade, because a shard on a newer version
 # cannot have a replica on an older one. A server outside the cluster is assumed to hold every shard that no peer has.
 elasticsearch_removal_blocker() {
     local peer shards
-    peer=$(store_fact PEERS | cut -d ' ' -f 1)
+    peer=$(store_setting PEERS | cut -d ' ' -f 1)
     shards=$(elasticsearch_shards "$peer") || {
         echo "    cannot read the shard allocation from $peer"
         return
     }
-    echo "$shards" | awk -v node="$(store_fact NODE)" -v in_cluster="$(elasticsearch_has_clients && echo yes)" '
+    echo "$shards" | awk -v node="$(store_setting NODE)" -v in_cluster="$(elasticsearch_has_clients && echo yes)" '
         NF { copies[$1, $2]++; index_of[$1, $2] = $1 }
         $4 == node || in_cluster == "" { on_this_node[$1, $2] }
         $3 ~ /^(STARTED|RELOCATING)$/ && $4 != node { on_peer[$1, $2] }
@@ -103,9 +103,9 @@ elasticsearch_removal_blocker() {
 
 # In a two-node cluster this node may be the only voter. Move the vote to the peer, or it would be lost with the disk.
 elasticsearch_hand_over() {
-    [ "$(store_fact PEERS | wc -w)" = 1 ] || return 0
+    [ "$(store_setting PEERS | wc -w)" = 1 ] || return 0
     elasticsearch_clear_voting_exclusions
-    elasticsearch_request "$(store_fact PEERS)" "_cluster/voting_config_exclusions?node_names=$(store_fact NODE)" -X POST --max-time 40 ||
+    elasticsearch_request "$(store_setting PEERS)" "_cluster/voting_config_exclusions?node_names=$(store_setting NODE)" -X POST --max-time 40 ||
         fail "Cannot exclude this node from the Elasticsearch voting configuration. Check the other server with: ha-cluster verify"
 }
 
@@ -113,14 +113,14 @@ elasticsearch_hand_over() {
 # reports itself as the master until it notices that its peers are gone.
 elasticsearch_is_sole_master() {
     elasticsearch_has_clients || return 2
-    elasticsearch_request "$(store_fact NODE)" _cluster/health 2>/dev/null | grep -qF '"number_of_nodes":1,'
+    elasticsearch_request "$(store_setting NODE)" _cluster/health 2>/dev/null | grep -qF '"number_of_nodes":1,'
 }
 
 # unsafe-bootstrap gives the cluster a new UUID, so that no former node can rejoin. The tool needs a configuration
 # folder. It uses the pushed one, because the daemon's runtime folder is deleted when the daemon stops.
 elasticsearch_force_quorum() {
     local output
-    elasticsearch_is_member "$(store_fact NODE)" || fail "Cannot promote this server: Elasticsearch is not running here, or never had the data. Nothing was changed."
+    elasticsearch_is_member "$(store_setting NODE)" || fail "Cannot promote this server: Elasticsearch is not running here, or never had the data. Nothing was changed."
     if ! wait_for "$STORE_SYNC_SECONDS" elasticsearch_is_sole_master; then
         # A node without a master can hang on shutdown until systemd kills it after 90 s.
         timeout 10 systemctl stop elasticsearch || store_systemctl kill -s KILL || :
@@ -141,8 +141,8 @@ elasticsearch_force_quorum() {
 # Only the master reports the cluster-wide warnings, so that each appears once.
 elasticsearch_warnings() {
     store_warn_disk_usage /var/lib/elasticsearch
-    [ "$(elasticsearch_master "$(store_fact NODE)" | tr -d ' ')" = "$(store_fact NODE)" ] || return 0
-    elasticsearch_shards "$(store_fact NODE)" | awk -v "lost=$ELASTICSEARCH_SHARD_LOST" '
+    [ "$(elasticsearch_master "$(store_setting NODE)" | tr -d ' ')" = "$(store_setting NODE)" ] || return 0
+    elasticsearch_shards "$(store_setting NODE)" | awk -v "lost=$ELASTICSEARCH_SHARD_LOST" '
         { copies[$1, $2]++; index_of[$1, $2] = $1; started[$1, $2] += $3 ~ /^(STARTED|RELOCATING)$/ }
         END {
             for (shard in copies) {

@@ -20,8 +20,8 @@ set -eu
 
 . "$HERE/role-store.sh"
 
-NODE=$(store_fact NODE)
-NODES=$(echo "$NODE $(store_fact PEERS)" | xargs -n 1 | sort -V)
+NODE=$(store_setting NODE)
+NODES=$(echo "$NODE $(store_setting PEERS)" | xargs -n 1 | sort -V)
 DEFAULT_DATABASE=$ENGINE
 TARGET_NOUN=store
 FLAVOR_KEY=stores.$ENGINE.flavor
@@ -67,7 +67,7 @@ store_backup_list_omitted() { [ -z "$OMITTED_MESSAGE" ] || run_backup_python omi
 pipe_dump_to_hook() {
     local code
     code=0
-    restore_fetch "$1" | { call_backup_hook "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
+    restore_download_dump "$1" | { call_backup_hook "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
     [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
     [ $code -eq 0 ] || fail "Cannot $3 backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
     cat "$WORK/found" 2>/dev/null || :
@@ -100,13 +100,13 @@ enable_lockout_firewall() {
 Description=Keeps applications out until a restore has come to its end
 After=nftables.service
 PartOf=nftables.service
-Before=$(store_fact UNITS)
+Before=$(store_setting UNITS)
 
 [Service]
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=/usr/sbin/nft "table ip ha_cluster_shut { chain input { type filter hook input priority -1; \
-tcp dport $(store_fact PORT) ip saddr != { $(store_fact PLACES | tr ' ' ,) } reject with tcp reset; }; }"
+tcp dport $(store_setting PORT) ip saddr != { $(store_setting PLACES | tr ' ' ,) } reject with tcp reset; }; }"
 ExecStop=-/usr/sbin/nft delete table ip ha_cluster_shut
 
 [Install]

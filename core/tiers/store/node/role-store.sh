@@ -41,9 +41,9 @@ for each in "$HERE"/kind-*.sh; do
     . "$each"
 done
 
-# store_fact KEY: prints a value from the store's installed settings file, or from the incoming one on a new server.
+# store_setting KEY: prints a value from the store's installed settings file, or from the incoming one on a new server.
 # Prints nothing while a new server receives its secret files, which arrive first.
-store_fact() {
+store_setting() {
     local tree
     for tree in '' "$INCOMING/files"; do
         if [ -e "$tree$STORE_FACTS" ]; then
@@ -55,31 +55,31 @@ store_fact() {
 
 call_store_hook() {
     local hook
-    hook=$(store_fact STORE)_$1
+    hook=$(store_setting STORE)_$1
     shift
     ! command -v "$hook" >/dev/null || "$hook" "$@"
 }
 
-store_systemctl() { store_fact UNITS | xargs -r systemctl "$@"; }
+store_systemctl() { store_setting UNITS | xargs -r systemctl "$@"; }
 
 store_packages() {
-    echo "nftables $(store_fact PACKAGES)" | xargs -n 1
+    echo "nftables $(store_setting PACKAGES)" | xargs -n 1
     backup_packages "$(call_store_hook backup_packages)"
 }
 
-store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
+store_daemons() { store_setting UNITS | xargs -n 1 | sed 's/\.service$//'; }
 
-store_version_key() { echo "stores.$(store_fact STORE).version"; }
+store_version_key() { echo "stores.$(store_setting STORE).version"; }
 
 store_check_repositories() {
     is_package_repository_usable || fail "apt cannot read the repository:
 $(tail -n 6 "$APT_LOG" | sed 's/^/    /')
-Check stores.$(store_fact STORE).repository, its repositoryKey, and this server's network access$(network_has_name_server || echo ": it has no name server, see \`nameservers\`")"
+Check stores.$(store_setting STORE).repository, its repositoryKey, and this server's network access$(network_has_name_server || echo ": it has no name server, see \`nameservers\`")"
 }
 
 store_exists_on_peers() {
     local peer
-    for peer in $(store_fact PEERS); do
+    for peer in $(store_setting PEERS); do
         ! call_store_hook is_member "$peer" || return 0
     done
     return 1
@@ -90,24 +90,24 @@ store_should_bootstrap() { [ -e "$STORE_BOOTSTRAP_PERMIT" ] && ! store_exists_on
 store_require_data_source() {
     [ -e "$STORE_DEPLOYED_MARKER" ] || store_should_bootstrap || wait_for $STORE_PEER_WAIT_SECONDS store_exists_on_peers ||
         fail "This server has no data and found no peer to copy it from. Start the other servers.
-If they are permanently lost, see \"Recover lost servers\" in docs/$(store_fact STORE).md."
+If they are permanently lost, see \"Recover lost servers\" in docs/$(store_setting STORE).md."
 }
 
 # store_warn_disk_usage PATH: prints a warning if the file system of PATH is at least 80% full.
 store_warn_disk_usage() {
-    df --output=pcent "$1" | awk -v hint="set stores.$(store_fact STORE).flavor to a flavor with a larger disk, or delete data" '
+    df --output=pcent "$1" | awk -v hint="set stores.$(store_setting STORE).flavor to a flavor with a larger disk, or delete data" '
         NR == 2 && $1 + 0 >= 80 { print "the disk is " $1 " full => " hint }
     '
 }
 
-store_health_problem() { call_store_hook node_problem "$(store_fact NODE)"; }
+store_health_problem() { call_store_hook node_problem "$(store_setting NODE)"; }
 
 store_is_healthy() { [ -z "$(store_health_problem)" ]; }
 
 # store_peers_are_healthy: succeeds if all peers are healthy. Otherwise STORE_PEER_PROBLEMS holds the reasons.
 store_peers_are_healthy() {
     local peer
-    STORE_PEER_PROBLEMS=$(for peer in $(store_fact PEERS); do call_store_hook node_problem "$peer" | sed "s/^/    $peer: /"; done)
+    STORE_PEER_PROBLEMS=$(for peer in $(store_setting PEERS); do call_store_hook node_problem "$peer" | sed "s/^/    $peer: /"; done)
     [ -z "$STORE_PEER_PROBLEMS" ]
 }
 
@@ -118,15 +118,15 @@ store_poll_syncing_peers() {
     return 1
 }
 
-store_time_left() { echo $((STORE_DEADLINE - $(uptime_centiseconds) / 100)); }
+store_seconds_until_deadline() { echo $((STORE_DEADLINE - $(uptime_centiseconds) / 100)); }
 
 # All waits share one deadline: a decommission is killed without a message after 300 s (components/oneTimeCommands.ts).
 store_require_safe_to_stop() {
     STORE_DEADLINE=$(($(uptime_centiseconds) / 100 + STORE_SYNC_SECONDS))
-    wait_for $STORE_PEER_WAIT_SECONDS store_peers_are_healthy || wait_for "$(store_time_left)" store_poll_syncing_peers || fail "Cannot stop this server while a peer is unhealthy:
+    wait_for $STORE_PEER_WAIT_SECONDS store_peers_are_healthy || wait_for "$(store_seconds_until_deadline)" store_poll_syncing_peers || fail "Cannot stop this server while a peer is unhealthy:
 $STORE_PEER_PROBLEMS
 Restore the previous stack file and repair the peers first: ha-cluster verify --repair"
-    wait_for "$(store_time_left)" store_is_removable || fail "Cannot stop this server, because it holds data that no peer has:
+    wait_for "$(store_seconds_until_deadline)" store_is_removable || fail "Cannot stop this server, because it holds data that no peer has:
 $STORE_REMOVAL_BLOCKER"
 }
 
@@ -138,7 +138,7 @@ store_is_removable() {
 
 store_is_in_service() {
     [ -e "$STORE_DEPLOYED_MARKER" ] || return 1
-    store_is_healthy || "$(store_fact STORE)_has_clients" 2>/dev/null
+    store_is_healthy || "$(store_setting STORE)_has_clients" 2>/dev/null
 }
 
 store_pre_install() {
@@ -147,12 +147,12 @@ store_pre_install() {
         fail "Cannot remove the backup configuration: an unfinished restore blocks applications on this server, and unblocking them needs that configuration. First run: ha-cluster restore --reopen"
     backup_validate_settings
     if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_check_repositories; fi
-    [ "$(store_fact ONE_WAY)" != yes ] || list_mismatched_packages "$INCOMING/files$VERSIONS" | while read -r package version; do
+    [ "$(store_setting ONE_WAY)" != yes ] || list_mismatched_packages "$INCOMING/files$VERSIONS" | while read -r package version; do
         dpkg --compare-versions "$version" gt "$(package_version "$package")" ||
             fail "Cannot downgrade $package from $(package_version "$package"): older versions cannot read its data. Set $(store_version_key) to the installed version."
     done
     fetch_packages "$INCOMING/files$VERSIONS"
-    for path in $(store_fact RESTARTS_FOR); do
+    for path in $(store_setting RESTARTS_FOR); do
         if grep -q " $path\$" "$INCOMING/changes" && store_is_in_service; then
             store_require_safe_to_stop
             return
@@ -173,7 +173,7 @@ store_apply() {
     reload_unit_files
     network_apply
     elected_apply_monitor
-    if ! file_owned $STORE_FACTS; then
+    if ! is_managed_file $STORE_FACTS; then
         store_systemctl stop 2>/dev/null || :
         store_systemctl -q disable 2>/dev/null || :
         backup_apply
@@ -181,10 +181,10 @@ store_apply() {
     fi
     list_packages
     # shellcheck disable=SC2046 # one word per path
-    if packages_differ || file_changed $(store_fact RESTARTS_FOR); then store_stop; fi
+    if packages_differ || file_changed $(store_setting RESTARTS_FOR); then store_stop; fi
     change_packages
     # Once the new version has started, a rollback must keep it, because the old version can no longer read the data.
-    [ "$(store_fact ONE_WAY)" != yes ] || rm -f "$REPLACED"
+    [ "$(store_setting ONE_WAY)" != yes ] || rm -f "$REPLACED"
     call_store_hook prepare
     for daemon in $(store_daemons); do keep_running_at_boot "$daemon"; done
     store_systemctl start --no-block
@@ -193,25 +193,25 @@ store_apply() {
     call_store_hook apply_cluster_settings
     : >"$STORE_DEPLOYED_MARKER"
     rm -f "$STORE_BOOTSTRAP_PERMIT"
-    log "$(store_fact STORE): healthy"
+    log "$(store_setting STORE): healthy"
     backup_apply
     # A server that is created during a restore must block applications as the writer does.
     # Errors are ignored, because the first servers of a store have no writer to query.
     # shellcheck disable=SC2031 # the installed file is intended, not the path that a subshell sets
-    ! file_owned "$BACKUP_SETTINGS" || "$HERE/backup.sh" follow 2>/dev/null || :
+    ! is_managed_file "$BACKUP_SETTINGS" || "$HERE/backup.sh" follow 2>/dev/null || :
 }
 
 store_wait_until_healthy() {
     local daemon
     ! wait_for $STORE_SYNC_SECONDS store_poll_startup || return 0
     ! store_background_task | grep . >&2 || exit "$EXIT_STILL_RUNNING"
-    fail "$(store_fact STORE) did not become healthy: $(store_health_problem)
+    fail "$(store_setting STORE) did not become healthy: $(store_health_problem)
 $(for daemon in $(store_daemons); do recent_logs "$daemon"; done)"
 }
 
-store_is_loading_data() { "$(store_fact STORE)_is_loading_data" 2>/dev/null; }
+store_is_loading_data() { "$(store_setting STORE)_is_loading_data" 2>/dev/null; }
 
-store_rejects_login() { [ -e "$STORE_DEPLOYED_MARKER" ] && "$(store_fact STORE)_rejects_login" 2>/dev/null; }
+store_rejects_login() { [ -e "$STORE_DEPLOYED_MARKER" ] && "$(store_setting STORE)_rejects_login" 2>/dev/null; }
 
 store_background_task() { ! store_is_loading_data || echo "This server is still loading data in the background. Run pulumi up again to wait for it."; }
 
@@ -225,7 +225,7 @@ store_poll_startup() {
 
 store_unapplied_files() {
     local daemon path
-    file_owned $STORE_FACTS || return 0
+    is_managed_file $STORE_FACTS || return 0
     backup_unapplied_files
     elected_unapplied_files
     for daemon in $(store_daemons); do
@@ -233,12 +233,12 @@ store_unapplied_files() {
             echo $STORE_FACTS
             return
         fi
-        for path in $(store_fact RESTARTS_FOR); do
+        for path in $(store_setting RESTARTS_FOR); do
             ! changed_while_running "$(running_since "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
     if ! store_is_loading_data && ! wait_for 5 store_is_healthy; then
-        store_fact RESTARTS_FOR | xargs -n 1
+        store_setting RESTARTS_FOR | xargs -n 1
     elif [ ! -e "$STORE_DEPLOYED_MARKER" ] || ! store_is_healthy || store_rejects_login; then
         echo $STORE_FACTS # makes the push wait for the server without restarting it
     fi

@@ -8,7 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-if file_owned "$STORE_FACTS"; then
+if is_managed_file "$STORE_FACTS"; then
     log "this server has already been a member of a store and will not bootstrap a new one"
     exit 0
 fi

@@ -10,15 +10,15 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 lock_server
 [ -e "$STORE_FACTS" ] || fail "This server never had the store's data, so nothing was changed. Promote a server that has the data."
-command -v "$(store_fact STORE)_force_quorum" >/dev/null || fail "$(store_fact STORE) does not use a quorum and needs no promotion, so nothing was changed."
-for peer in $(store_fact PEERS); do
-    [ "$("$HERE/ask.sh" tcp "$peer" "$(store_fact PORT)" 3)" != open ] || fail "Cannot promote this server: $peer still answers and may have more recent data. Nothing was changed."
+command -v "$(store_setting STORE)_force_quorum" >/dev/null || fail "$(store_setting STORE) does not use a quorum and needs no promotion, so nothing was changed."
+for peer in $(store_setting PEERS); do
+    [ "$("$HERE/ask.sh" tcp "$peer" "$(store_setting PORT)" 3)" != open ] || fail "Cannot promote this server: $peer still answers and may have more recent data. Nothing was changed."
 done
-for peer in $(store_fact PEERS); do
+for peer in $(store_setting PEERS); do
     case " $* " in
     *" $peer "*) ;;
     *) fail "Cannot promote this server: $peer may only be stopped or partitioned, and any data that only it has would be lost. Nothing was changed.
-Make sure in the cloud that the other servers cannot return (docs/$(store_fact STORE).md), then confirm with: $0 $(store_fact PEERS)" ;;
+Make sure in the cloud that the other servers cannot return (docs/$(store_setting STORE).md), then confirm with: $0 $(store_setting PEERS)" ;;
     esac
 done
 # An interrupted promotion may leave the daemons stopped, so start them again.

@@ -32,15 +32,15 @@ redis_reported_writers() {
 # Sets REDIS_WRITER.
 redis_peer_is_writer() {
     # shellcheck disable=SC2046 # one word per address
-    REDIS_WRITER=$(redis_reported_writers $(store_fact PEERS))
-    [ "$(echo "$REDIS_WRITER" | wc -w)" = 1 ] && [ "$REDIS_WRITER" != "$(store_fact NODE)" ] && redis_info "$REDIS_WRITER" | grep -qx role:master
+    REDIS_WRITER=$(redis_reported_writers $(store_setting PEERS))
+    [ "$(echo "$REDIS_WRITER" | wc -w)" = 1 ] && [ "$REDIS_WRITER" != "$(store_setting NODE)" ] && redis_info "$REDIS_WRITER" | grep -qx role:master
 }
 
 redis_prepare() {
     [ ! -e $REDIS_RUNTIME_CONFIG ] || return 0
     # shellcheck disable=SC2046 # one word per address
-    if [ -e "$STORE_BOOTSTRAP_PERMIT" ] && [ -z "$(redis_reported_writers $(store_fact PEERS))" ]; then
-        REDIS_WRITER=$(store_fact NODE)
+    if [ -e "$STORE_BOOTSTRAP_PERMIT" ] && [ -z "$(redis_reported_writers $(store_setting PEERS))" ]; then
+        REDIS_WRITER=$(store_setting NODE)
     elif ! wait_for $REDIS_FAILOVER_SECONDS redis_peer_is_writer; then
         fail "This server has no Redis data and found no writer to copy it from. Start the other servers.
 If they are permanently lost, see \"No writer is left\" in docs/redis.md."
@@ -64,14 +64,14 @@ redis_node_problem() {
     fi
 }
 
-redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_good_slaves:[1-9]'; }
+redis_has_clients() { redis_info "$(store_setting NODE)" | grep -q '^min_slaves_good_slaves:[1-9]'; }
 
-redis_is_loading_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
+redis_is_loading_data() { redis_info "$(store_setting NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
 
 # Redis checks permissions before syntax, so this invalid SET tests write access without writing anything.
 redis_rejects_login() {
     printf '%s\n' 'EXISTS any' 'SET any thing NX XX' |
-        REDISCLI_AUTH=$(setting "$STORE_SECRETS" CLIENT_PASSWORD) timeout 3 redis-cli -h "$(store_fact NODE)" 2>&1 | grep -qE 'WRONGPASS|NOPERM'
+        REDISCLI_AUTH=$(setting "$STORE_SECRETS" CLIENT_PASSWORD) timeout 3 redis-cli -h "$(store_setting NODE)" 2>&1 | grep -qE 'WRONGPASS|NOPERM'
 }
 
 redis_warnings() {
@@ -84,8 +84,8 @@ redis_warnings() {
 # Peers whose Redis is down are skipped, because other checks report them.
 redis_warn_unreachable_sentinels() {
     local peer
-    for peer in $(redis_sentinel "$(store_fact NODE)" SENTINELS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /s_down/ { print ip }'); do
-        case " $(store_fact PEERS) " in *" $peer "*) ;; *) continue ;; esac
+    for peer in $(redis_sentinel "$(store_setting NODE)" SENTINELS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /s_down/ { print ip }'); do
+        case " $(store_setting PEERS) " in *" $peer "*) ;; *) continue ;; esac
         [ -z "$(redis_info "$peer")" ] ||
             echo "Sentinel cannot reach the Sentinel on $peer, so a failover may lack a quorum => check that redis-sentinel runs there, and that port 26379 is open between the servers"
     done
@@ -94,12 +94,12 @@ redis_warn_unreachable_sentinels() {
 # redis_replication_field ADDRESS KEY: prints one field of INFO replication.
 redis_replication_field() { redis_info "$1" | sed -n "s/^$2://p"; }
 
-redis_has_reached_offset() { [ "$(redis_replication_field "$(store_fact NODE)" master_repl_offset)" -ge "$1" ]; }
+redis_has_reached_offset() { [ "$(redis_replication_field "$(store_setting NODE)" master_repl_offset)" -ge "$1" ]; }
 
 # Compares replication offsets, because the "lag" in INFO is only the time since the replica's last acknowledgement.
 redis_warn_replication_lag() {
     local source writer_offset
-    source=$(redis_replication_field "$(store_fact NODE)" master_host)
+    source=$(redis_replication_field "$(store_setting NODE)" master_host)
     [ -n "$source" ] && store_is_healthy || return 0
     writer_offset=$(redis_replication_field "$source" master_repl_offset)
     wait_for $REDIS_MAX_LAG_SECONDS redis_has_reached_offset "${writer_offset:-0}" ||
@@ -108,7 +108,7 @@ redis_warn_replication_lag() {
 
 # Replicas are checked too: they copy all data regardless of maxmemory, and would reject writes once promoted.
 redis_warn_memory_usage() {
-    redis_info "$(store_fact NODE)" memory | awk -F : -v backups="$([ ! -e "$BACKUP_SETTINGS" ] || echo yes)" '
+    redis_info "$(store_setting NODE)" memory | awk -F : -v backups="$([ ! -e "$BACKUP_SETTINGS" ] || echo yes)" '
         { info[$1] = $2 }
         END {
             no_eviction = info["maxmemory_policy"] == "noeviction"
@@ -125,7 +125,7 @@ redis_backup_packages() { echo python3-redis; }
 
 redis_apply_passwords() { redis_configure passwords; }
 
-redis_is_writer() { redis_info "$(store_fact NODE)" | grep -qx role:master; }
+redis_is_writer() { redis_info "$(store_setting NODE)" | grep -qx role:master; }
 
 # Hands over by stopping the writer, which pauses writes and waits for the replicas to catch up (shutdown-timeout, since
 # Redis 7). With SENTINEL FAILOVER alone, it would keep accepting writes that are then lost.
@@ -145,7 +145,7 @@ $(recent_logs redis-sentinel)"
 redis_force_quorum() {
     if [ ! -e $REDIS_RUNTIME_CONFIG ] || [ -e /var/lib/redis/empty ]; then fail "This server never had the Redis data, so nothing was changed. Promote a server that has the data."; fi
     store_systemctl stop
-    redis_configure join "$(store_fact NODE)"
+    redis_configure join "$(store_setting NODE)"
     store_systemctl start
     log "this server is the writer now, and will accept writes as soon as a replica joins"
 }

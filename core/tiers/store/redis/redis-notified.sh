@@ -12,7 +12,7 @@ local_sentinel() { sentinel_cli "$NODE" SENTINEL "$@"; }
 # downAfter counts from the first unanswered ping. Sentinel pings once a second, and no configuration directive changes
 # that. The period must not go below 300 ms: a replica is eligible only if its INFO, which is refreshed every second,
 # is less than five ping periods old (sentinelSelectSlave).
-ping_more_often() {
+shorten_sentinel_ping_period() {
     if [ "$(local_sentinel MASTER writer | sed -n '/^down-after-milliseconds$/{n;p}')" -le 1000 ]; then local_sentinel DEBUG ping-period 300; fi
 }
 
@@ -48,6 +48,6 @@ trap 'exit 0' EXIT
 # shellcheck disable=SC2086 # "slave NAME ADDRESS PORT @ writer ADDRESS PORT"
 set -f -- "$1" $2
 case $1 in
-+monitor) ping_more_often ;;
++monitor) shorten_sentinel_ping_period ;;
 +selected-slave) announce_new_writer "$4" "$8" ;;
 esac >/dev/null

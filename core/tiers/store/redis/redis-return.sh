@@ -17,7 +17,7 @@ replication_info() { REDISCLI_AUTH=none timeout 1 redis-cli --user check -h "$1"
 reconfigure_server() { printf '%s\nCONFIG REWRITE\n' "$1" | "${0%/*}/redis-configure.sh" tell_server; }
 
 # Prints the writer that at least two Sentinels report.
-agreed_writer() {
+find_sentinel_majority_writer() {
     local address
     for address in $PLACES; do
         timeout 1 redis-cli -h "$address" -p 26379 SENTINEL get-master-addr-by-name writer 2>/dev/null | sed -n 1p
@@ -44,7 +44,7 @@ try_to_resolve_role() {
     case $(replication_info "$NODE" | paste -s -d ' ') in
     *role:master*state=online* | *master_link_status:up*) return 0 ;;
     *'master_port:1 '*)
-        reported_writer=$(agreed_writer)
+        reported_writer=$(find_sentinel_majority_writer)
         case $reported_writer in
         '') ;;
         "$NODE") [ "$(last_write_time "$NODE")" = '' ] || reconfigure_server 'REPLICAOF NO ONE' ;;

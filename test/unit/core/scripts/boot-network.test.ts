@@ -12,7 +12,7 @@ after(() => folder.remove());
 test("rolling back the first push unmasks systemd-networkd, and rolling back a later push does not", () => {
   const unmasked = (ours: boolean): boolean => {
     const script = `STATE=${folder.path}; . ${join(ROOT, "core", "scripts", "system", "boot-network.sh")}
-      file_owned() { ${ours}; }
+      is_managed_file() { ${ours}; }
       systemctl() { echo "$*"; }
       restore_boot_network`;
     const { status, stdout, stderr } = spawnSync("sh", ["-euc", script], { encoding: "utf8" });

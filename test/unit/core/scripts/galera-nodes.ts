@@ -151,7 +151,7 @@ export class FakeGaleraNode {
   /** Returns "ACTION: REASON" for the decision that the node would make at boot. */
   decideAtBoot(): string {
     const { stdout, stderr } = this.run(
-      ". common.sh; . galera-history.sh; history_decide silent; echo $START_ACTION: $WAIT_REASON",
+      ". common.sh; . galera-history.sh; history_choose_start_action silent; echo $START_ACTION: $WAIT_REASON",
     );
     return stdout + stderr;
   }

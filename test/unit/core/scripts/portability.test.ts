@@ -65,7 +65,7 @@ vrrp_instance VI_1 {
     priority 100 # high
 }
 `;
-    const lowered = spawnSync("sh", ["-ec", `. ${join(SCRIPTS_FOLDER, "balancer", "theirs.sh")}; lower_priorities`], {
+    const lowered = spawnSync("sh", ["-ec", `. ${join(SCRIPTS_FOLDER, "balancer", "theirs.sh")}; lower_vrrp_priorities`], {
       encoding: "utf8",
       input: found,
     });

@@ -32,7 +32,7 @@ function lineUsing(script: string, constant: string): string {
 
 test("a store waits for peers that are syncing, and not for peers that are down", async () => {
   const verdict = async (stubs: string): Promise<number> => {
-    const facts = "store_fact() { case $1 in STORE) echo elasticsearch ;; PEERS) echo 192.0.2.1 ;; esac; }";
+    const facts = "store_setting() { case $1 in STORE) echo elasticsearch ;; PEERS) echo 192.0.2.1 ;; esac; }";
     return (await shell(["role-store.sh"], `${facts}\n${stubs}\nstore_poll_syncing_peers`)).code;
   };
   const syncing =
@@ -46,7 +46,7 @@ test("a store waits for peers that are syncing, and not for peers that are down"
 test("promoting an Elasticsearch server reports the indices that lost a shard", async () => {
   const { stdout } = await shell(
     ["role-store.sh"],
-    `store_fact() { echo 192.0.2.1; }; store_warn_disk_usage() { :; }; elasticsearch_master() { echo 192.0.2.1; }
+    `store_setting() { echo 192.0.2.1; }; store_warn_disk_usage() { :; }; elasticsearch_master() { echo 192.0.2.1; }
 elasticsearch_is_member() { :; }; elasticsearch_is_sole_master() { :; }
 elasticsearch_shards() { printf 'orders 0 UNASSIGNED\\ninvoices 0 STARTED\\n'; }
 elasticsearch_force_quorum`,
@@ -77,7 +77,7 @@ test("a probe that times out fails a push only if the service answered before", 
   const { port } = silent.address() as AddressInfo;
   const { stdout: timeout } = await shell([], `"$HERE/ask.sh" status 127.0.0.1 ${port} / 1 ''`);
   const passes = async (answeredBefore: boolean): Promise<boolean> => {
-    const stubs = `probe_all() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; did_respond_before_push() { ${answeredBefore}; }; describe_probe_baseline() { :; }; recent_logs() { :; }`;
+    const stubs = `probe_all_listeners() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; did_respond_before_push() { ${answeredBefore}; }; describe_probe_baseline() { :; }; recent_logs() { :; }`;
     return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_check_listeners`)).code === 0;
   };
   assert.deepEqual([await passes(false), await passes(true)], [true, false]);
@@ -98,7 +98,7 @@ users_reconcile stub`,
 });
 
 test("`restore` suggests --skip-test-restore when the scratch instance does not fit", async () => {
-  const stubs = "restore_free_kib() { echo 1000; }; restore_scratch_stop() { :; }";
+  const stubs = "restore_free_disk_kib() { echo 1000; }; restore_scratch_stop() { :; }";
   for (const code of [
     "SCRATCH=$WORK/absent; restore_create_scratch_dir",
     "SCRATCH=$WORK; watch_scratch_disk; fail $(cat short)",

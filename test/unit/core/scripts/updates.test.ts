@@ -15,8 +15,8 @@ const PATH = `${folder.path}:${process.env.PATH}`;
 function update(upgraded: boolean): string[] {
   writeFileSync(join(folder.path, "apt-get"), '#!/bin/sh\necho "$*"\nexit 1\n', { mode: 0o755 });
   const script = `INCOMING=/nowhere; . ${join(ROOT, "core", "scripts", "push", "updates.sh")}
-    for name in packages_forbid_role_starts repair_broken_packages packages_allow_starts; do eval "$name() { :; }"; done
-    packages_apt() { echo "$*"; ${upgraded}; }
+    for name in packages_block_role_daemons repair_broken_packages packages_allow_daemon_starts; do eval "$name() { :; }"; done
+    packages_run_apt() { echo "$*"; ${upgraded}; }
     packages_fail() { echo failed; exit 1; }
     updates_install`;
   const { status, stdout } = spawnSync("sh", ["-euc", script], { encoding: "utf8", env: { PATH } });

@@ -75,7 +75,7 @@ galera_load() {
     local limit
     limit=$(galera_admin_query 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
     if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$TRIGGERS_SECTION_MARKER\$/,\$d"; fi |
-        if grep -qs '^enforce_storage_engine ' "$GALERA_SETTINGS"; then "$HERE/galera-innodb.sh"; else cat; fi |
+        if grep -qs '^enforce_storage_engine ' "$GALERA_DYNAMIC_CONFIG"; then "$HERE/galera-innodb.sh"; else cat; fi |
         run_mariadb_client mariadb --binary-mode --skip-reconnect --init-command="SET GLOBAL max_allowed_packet = $limit" --skip-print-query-on-error "$1"
 }
 

@@ -15,7 +15,7 @@ BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 # State transfers use rsync. With TLS, or above database.mariabackupAbove, they use mariadb-backup and socat.
 galera_packages() {
     printf '%s\n' mariadb-server galera-4 rsync socat
-    ! grep -qs ^TLS= "$INCOMING/files$GALERA_FACTS" "$GALERA_FACTS" "$INCOMING/files$GALERA_TRANSFERS" "$GALERA_TRANSFERS" ||
+    ! grep -qs ^TLS= "$INCOMING/files$GALERA_NODE_FILE" "$GALERA_NODE_FILE" "$INCOMING/files$GALERA_SST_SETTINGS_FILE" "$GALERA_SST_SETTINGS_FILE" ||
         printf '%s\n' mariadb-backup openssl
 }
 
@@ -25,9 +25,9 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 # still exits with 0.
 galera_validate() {
     local options
-    for options in "$GALERA_CONFIG" "$GALERA_SETTINGS"; do
+    for options in "$GALERA_CONFIG" "$GALERA_DYNAMIC_CONFIG"; do
         validate_is_staged "$options" || continue
-        validate_by mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
+        validate_with_command mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
         sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
         [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd reports errors in the new configuration"
     done
@@ -49,7 +49,7 @@ galera_apply() {
     apply_dynamic_settings
     apply_status_service
     apply_boot_service
-    if file_owned "$GALERA_CONFIG" && file_changed "$GALERA_FACTS" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
+    if is_managed_file "$GALERA_CONFIG" && file_changed "$GALERA_NODE_FILE" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
 }
 
 # Once binary logging is off, MariaDB no longer expires the old log files.
@@ -63,8 +63,8 @@ remove_unused_binary_logs() {
 # replaced by doubling their number and halving it again: each old thread exits after its next transaction.
 apply_innodb_enforcement() {
     local wanted
-    file_owned "$GALERA_SETTINGS" || return 0
-    if grep -q '^enforce_storage_engine ' "$GALERA_SETTINGS"; then wanted="'InnoDB'"; else wanted=NULL; fi
+    is_managed_file "$GALERA_DYNAMIC_CONFIG" || return 0
+    if grep -q '^enforce_storage_engine ' "$GALERA_DYNAMIC_CONFIG"; then wanted="'InnoDB'"; else wanted=NULL; fi
     [ "$(echo "SELECT @@GLOBAL.enforce_storage_engine <=> $wanted" | galera_sql 2>/dev/null)" = 0 ] || return 0
     echo "SET GLOBAL enforce_storage_engine = $wanted; SET @threads = @@wsrep_slave_threads;
         SET GLOBAL wsrep_slave_threads = 2 * @threads; DO SLEEP(0.5); SET GLOBAL wsrep_slave_threads = @threads" | galera_sql ||
@@ -72,19 +72,19 @@ apply_innodb_enforcement() {
     log "mariadb: set enforce_storage_engine to $wanted without a restart"
 }
 
-# Each "name = value" line of GALERA_SETTINGS is valid SQL, both as an assignment and as a comparison.
+# Each "name = value" line of GALERA_DYNAMIC_CONFIG is valid SQL, both as an assignment and as a comparison.
 apply_dynamic_settings() {
     local output
-    if ! file_owned "$GALERA_SETTINGS" || are_dynamic_settings_applied; then return 0; fi
-    output=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | galera_sql 2>&1) || fail "MariaDB rejected the settings in $GALERA_SETTINGS: $output"
+    if ! is_managed_file "$GALERA_DYNAMIC_CONFIG" || are_dynamic_settings_applied; then return 0; fi
+    output=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_DYNAMIC_CONFIG" | galera_sql 2>&1) || fail "MariaDB rejected the settings in $GALERA_DYNAMIC_CONFIG: $output"
     log "mariadb: applied the settings without a restart"
 }
 
-are_dynamic_settings_applied() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
+are_dynamic_settings_applied() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_DYNAMIC_CONFIG" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
 
 apply_status_service() {
     running_unit_apply galera-status.socket
-    file_owned $STATUS_SOCKET || return 0
+    is_managed_file $STATUS_SOCKET || return 0
     wait_for 20 is_status_service_ok || fail "The Galera status service on port $STATUS_PORT does not report this node as synced: $GALERA_STATUS_RESPONSE
 $(recent_logs 'galera-status*')"
     log "galera-status: responding on port $STATUS_PORT"
@@ -92,7 +92,7 @@ $(recent_logs 'galera-status*')"
 
 # galera-boot.service is enabled but not started, because the push has already started MariaDB.
 apply_boot_service() {
-    if file_owned $BOOT_SERVICE; then
+    if is_managed_file $BOOT_SERVICE; then
         keep_running_at_boot galera-boot.service
     else
         systemctl -q disable --now galera-boot.service 2>/dev/null || :
@@ -103,21 +103,21 @@ apply_boot_service() {
 is_status_service_ok() {
     local path
     for path in / /synced; do
-        GALERA_STATUS_RESPONSE=$("$HERE/ask.sh" http "$(setting "$GALERA_FACTS" NODE)" "$STATUS_PORT" $path 3 2>&1) || return 1
+        GALERA_STATUS_RESPONSE=$("$HERE/ask.sh" http "$(setting "$GALERA_NODE_FILE" NODE)" "$STATUS_PORT" $path 3 2>&1) || return 1
     done
 }
 
 galera_unapplied_files() {
-    file_owned "$GALERA_CONFIG" || return 0
+    is_managed_file "$GALERA_CONFIG" || return 0
     if ! is_running mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor || [ -e "$DISK_FULL_MARKER" ]; then
-        echo "$GALERA_FACTS"
+        echo "$GALERA_NODE_FILE"
     elif changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
-    [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date || echo "$GALERA_FACTS"
-    ! file_owned "$GALERA_SETTINGS" || are_dynamic_settings_applied || echo "$GALERA_SETTINGS"
-    ! file_owned "$STATUS_SOCKET" || is_running galera-status.socket || echo "$STATUS_SOCKET"
-    ! file_owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
+    [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date || echo "$GALERA_NODE_FILE"
+    ! is_managed_file "$GALERA_DYNAMIC_CONFIG" || are_dynamic_settings_applied || echo "$GALERA_DYNAMIC_CONFIG"
+    ! is_managed_file "$STATUS_SOCKET" || is_running galera-status.socket || echo "$STATUS_SOCKET"
+    ! is_managed_file "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
 galera_health_problem() { is_status_service_ok || echo "MariaDB is $(mariadb_state), and not synced: $GALERA_STATUS_RESPONSE"; }

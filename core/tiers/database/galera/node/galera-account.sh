@@ -12,7 +12,7 @@ account_apply() {
     fi
     account_read_settings
     if [ -z "$ACCOUNT_DATABASE" ] || [ -z "$ACCOUNT_USER" ] || [ -z "$ACCOUNT_PASSWORD" ]; then
-        fail "Cannot create the database account: $GALERA_FACTS must set DATABASE and DATABASE_USER, and $DATABASE_SECRET must set DATABASE_PASSWORD."
+        fail "Cannot create the database account: $GALERA_NODE_FILE must set DATABASE and DATABASE_USER, and $DATABASE_SECRET must set DATABASE_PASSWORD."
     fi
     password_matches=$(account_check_password)
     [ -n "$password_matches" ] || fail "Cannot create the database account: the query for its current passwords failed. See journalctl -u mariadb."
@@ -22,8 +22,8 @@ account_apply() {
 }
 
 account_read_settings() {
-    ACCOUNT_DATABASE=$(setting "$GALERA_FACTS" DATABASE)
-    ACCOUNT_USER=$(setting "$GALERA_FACTS" DATABASE_USER)
+    ACCOUNT_DATABASE=$(setting "$GALERA_NODE_FILE" DATABASE)
+    ACCOUNT_USER=$(setting "$GALERA_NODE_FILE" DATABASE_USER)
     ACCOUNT_PASSWORD=$(setting "$DATABASE_SECRET" DATABASE_PASSWORD)
 }
 

@@ -25,7 +25,7 @@ log_if_changed() {
 }
 LAST_LOG_KEY=
 
-reset_and_start() {
+reset_and_start_mariadb() {
     systemctl reset-failed mariadb 2>/dev/null || :
     "$@" || echo "MariaDB failed to start. See journalctl -u mariadb." >&2
 }
@@ -35,12 +35,12 @@ return_to_cluster() {
     history_recover_position
     closed_port_meaning=silent
     [ $(($(uptime_centiseconds) - RUN_START_TIME)) -lt $((PEER_BOOT_SECONDS * 100)) ] || closed_port_meaning=nothing
-    history_decide $closed_port_meaning
+    history_choose_start_action $closed_port_meaning
     case $START_ACTION in
     join)
         if reason=$("$HERE/galera-guard.sh" ask 2>&1); then
             log_if_changed "Joining the running Galera cluster."
-            reset_and_start systemctl start mariadb
+            reset_and_start_mariadb systemctl start mariadb
         else
             log_if_changed "$reason"
             sleep $REFUSED_RETRY_SECONDS
@@ -48,7 +48,7 @@ return_to_cluster() {
         ;;
     bootstrap)
         log_if_changed "This node $(galera_is_safe_to_bootstrap && echo stopped last || echo has the newest data), and all other nodes are waiting. Bootstrapping the cluster."
-        reset_and_start galera_new_cluster
+        reset_and_start_mariadb galera_new_cluster
         ;;
     # Stopped nodes recover their positions at different times, so log every change of position.
     wait) log_if_changed "$WAIT_REASON" "$WAIT_REASON" ;;

@@ -11,7 +11,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 RUN_START_TIME=$(uptime_centiseconds)
 # shellcheck disable=SC2034 # for galera-tls.sh
-[ ! -e "$WITNESS_FACTS" ] || GALERA_FACTS=$WITNESS_FACTS
+[ ! -e "$WITNESS_FACTS" ] || GALERA_NODE_FILE=$WITNESS_FACTS
 
 lock_server
 cat >"$TLS_OVERRIDE_FILE.new"
@@ -19,7 +19,7 @@ cat >"$TLS_OVERRIDE_FILE.new"
 sed -i '$d' "$TLS_OVERRIDE_FILE.new"
 sync "$TLS_OVERRIDE_FILE.new"
 mv "$TLS_OVERRIDE_FILE.new" "$TLS_OVERRIDE_FILE"
-! cmp -s "$TLS_OVERRIDE_FILE" "$(tls_pushed_path)" || rm "$TLS_OVERRIDE_FILE"
+! cmp -s "$TLS_OVERRIDE_FILE" "$(tls_deployed_certs_path)" || rm "$TLS_OVERRIDE_FILE"
 if [ -e "$WITNESS_FACTS" ]; then
     witness_leave_service
     witness_start

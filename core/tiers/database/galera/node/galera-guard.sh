@@ -12,7 +12,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 . "$HERE/galera-majority.sh"
-GALERA_FACTS=${2:-$GALERA_FACTS}
+GALERA_NODE_FILE=${2:-$GALERA_NODE_FILE}
 SST_OPTIONS_FILE=/run/ha-cluster-donors # environment file of mariadb.service
 SST_OPTIONS= # state transfer options for mariadbd, saved in SST_OPTIONS_FILE
 PEER_RESPONSE_SECONDS=10
@@ -49,7 +49,7 @@ check_and_prepare_bootstrap() {
     [ -z "$primary_nodes" ] || refuse_start "a cluster is already running on $primary_nodes. To join it, run systemctl start mariadb"
     recover_own_seqno
     if [ "$OWN_POSITION" = nothing ]; then
-        history_decide nothing
+        history_choose_start_action nothing
         [ "$START_ACTION" = bootstrap ] || fail "$WAIT_REASON"
     fi
     # A stopped peer runs this guard at its next start. A peer that is already waiting would join without any check.
@@ -61,7 +61,7 @@ check_and_prepare_bootstrap() {
     echo "${OWN_POSITION#*:}" >$BOOTSTRAP_SEQNO_FILE
     if galera_has_witness && ! galera_is_safe_to_bootstrap; then
         history_recover_position
-        [ "${START_ACTION-}" = bootstrap ] || history_decide silent
+        [ "${START_ACTION-}" = bootstrap ] || history_choose_start_action silent
         [ "$START_ACTION" != bootstrap ] || galera_mark_safe_to_bootstrap
     fi
 }
@@ -108,7 +108,7 @@ exclude_newer_donors() {
 }
 
 # donor_names POSITION,…: prints the names at these positions of the configured donor list.
-donor_names() { sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$1"; }
+donor_names() { sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_DYNAMIC_CONFIG | cut -d , -f "$1"; }
 
 # avoid_writer_as_donor: a donor fails its health check, which closes its sessions. For an incremental transfer Galera
 # ignores the order of the donor list, so the writer is left out of it. The trailing comma still allows the writer as a
@@ -155,17 +155,17 @@ check_safe_to_join() {
         refuse_start "this node has transactions up to seqno $seqno, but the running cluster has different transactions from $((diverged_at + 1)) on, because one side was bootstrapped without the other"
 }
 
-# have_enough_responses: true if a cluster is running, or no peer timed out. Callers retry, because MariaDB searches
+# have_enough_peers_responded: true if a cluster is running, or no peer timed out. Callers retry, because MariaDB searches
 # for a cluster for longer than one query takes, and could join a peer that this guard has not checked.
-have_enough_responses() {
+have_enough_peers_responded() {
     PEER_STATES=$(galera_query_peers)
     [ -n "$(galera_filter_peers 'mode == "primary"')" ] || [ -z "$(galera_filter_peers 'mode == "silent"')" ]
 }
 
-# was_left_behind: whether the peers formed a later view without this node before they lost power too. Galera restores
+# have_peers_newer_membership: whether the peers formed a later view without this node before they lost power too. Galera restores
 # that view only while no other node is present, so starting this node would block their recovery indefinitely.
-was_left_behind() {
-    { history_last_view && history_peer_views 'mode == "waiting"'; } | awk '
+have_peers_newer_membership() {
+    { history_last_membership_view && history_peer_membership_views 'mode == "waiting"'; } | awk '
         NR == 1 { bootstrap_time = $1; number = $2; self = $3; next }
         { is_member = 0; for (i = 4; i <= NF; i++) if ($i == self) is_member = 1 }
         !is_member && ($1 > bootstrap_time || $1 == bootstrap_time && $2 > number) { excluded = 1 }
@@ -183,7 +183,7 @@ can_rejoin_after_crash() {
     [ -z "$(galera_filter_peers 'mode == "primary"')" ] || return 0
     [ -z "$(galera_filter_peers "$PEER_IS_BOOTSTRAPPING")" ] || return 1
     reachable_count=$(galera_filter_peers "!($PEER_IS_UNREACHABLE)" | wc -w)
-    [ "$reachable_count" -ge $(($(history_last_view | wc -w) - 4)) ] && ! was_left_behind
+    [ "$reachable_count" -ge $(($(history_last_membership_view | wc -w) - 4)) ] && ! have_peers_newer_membership
 }
 
 if [ "$1" = start ]; then
@@ -191,7 +191,7 @@ if [ "$1" = start ]; then
     ! history_has_zero_uuid || history_recover_position
 fi
 OWN_POSITION=$(history_position_on_disk)
-if [ "$OWN_POSITION" = nothing ]; then PEER_STATES=$(galera_query_peers); else wait_for $PEER_RESPONSE_SECONDS have_enough_responses || :; fi
+if [ "$OWN_POSITION" = nothing ]; then PEER_STATES=$(galera_query_peers); else wait_for $PEER_RESPONSE_SECONDS have_enough_peers_responded || :; fi
 if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$OWN_POSITION" != nothing ] && galera_has_witness; then
     until galera_can_start_with_witness; do sleep 1; done
 elif [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; then
@@ -202,7 +202,7 @@ elif [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; th
     done
 fi
 if [ "$OWN_POSITION" != nothing ] && history_has_zero_uuid; then
-    history_decide silent
+    history_choose_start_action silent
     [ "$START_ACTION" = 'join' ] || fail "$WAIT_REASON"
 fi
 if [ "$1" = start ] && [ -n "${_WSREP_NEW_CLUSTER-}" ]; then

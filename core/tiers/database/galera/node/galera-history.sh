@@ -5,9 +5,9 @@
 # shellcheck disable=SC2034 # used by the scripts that source this file
 set -eu
 
-GALERA_FACTS=/etc/ha-cluster/galera # keys: NODES, NODE, DATABASE, DATABASE_USER, [WITNESS, TLS, CERTIFICATES]
-GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # settings that apply without a restart
-GALERA_TRANSFERS=/etc/mysql/ha-cluster-transfers # state transfer settings, if database.mariabackupAbove is set
+GALERA_NODE_FILE=/etc/ha-cluster/galera # keys: NODES, NODE, DATABASE, DATABASE_USER, [WITNESS, TLS, CERTIFICATES]
+GALERA_DYNAMIC_CONFIG=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # settings that apply without a restart
+GALERA_SST_SETTINGS_FILE=/etc/mysql/ha-cluster-transfers # state transfer settings, if database.mariabackupAbove is set
 GRASTATE=/var/lib/mysql/grastate.dat
 GALERA_JOINED_MARKER=$STATE/galera-joined # this node has been synced before, so a cluster already exists
 GALERA_MAY_BOOTSTRAP_MARKER=$STATE/may-found # one-time permission to bootstrap an empty cluster; see galera-founding.sh
@@ -37,7 +37,7 @@ STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last up
 STATUS_STREAMING='streams with' # the node offers state transfers by mariadb-backup; followed by "tls=STEP"
 STATUS_HAS_DISK_SPACE='room is left'
 STATUS_WITNESS_VOTES='witness votes'
-STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_view
+STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_membership_view
 STATUS_LAST_WRITER='wrote last'
 STATUS_ROLE='role' # followed by "writer" on the node that receives the clients
 MODE_BOOTSTRAPPING='founding' # the state of a node that is about to bootstrap; galera_query_peer lists all states
@@ -49,12 +49,12 @@ galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
 # galera_free_mib: prints the free space in the data directory, in MiB.
 galera_free_mib() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }
 
-galera_transfer_setting() { [ ! -e $GALERA_TRANSFERS ] || setting $GALERA_TRANSFERS "$1"; }
+galera_transfer_setting() { [ ! -e $GALERA_SST_SETTINGS_FILE ] || setting $GALERA_SST_SETTINGS_FILE "$1"; }
 
 galera_peers() {
     local self node
-    self=$(setting "$GALERA_FACTS" NODE)
-    for node in $(setting "$GALERA_FACTS" NODES); do [ "$node" = "$self" ] || echo "$node"; done
+    self=$(setting "$GALERA_NODE_FILE" NODE)
+    for node in $(setting "$GALERA_NODE_FILE" NODES); do [ "$node" = "$self" ] || echo "$node"; done
 }
 
 # history_has_zero_uuid: whether the UUID in grastate.dat is all zeros. Galera zeroes it during an ALTER TABLE, during
@@ -135,9 +135,9 @@ history_peer_bootstraps() {
 # seqno of a record that occurs only once, if it is below SEQNO.
 history_find_divergence() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit + 0 { print $1; exit }'; }
 
-# history_last_view: prints "BOOTSTRAP_TIME VIEW_NUMBER OWN_ID MEMBER_ID…": the time of the last bootstrap, then the
+# history_last_membership_view: prints "BOOTSTRAP_TIME VIEW_NUMBER OWN_ID MEMBER_ID…": the time of the last bootstrap, then the
 # view in gvwstate.dat. The fourth part of each node ID is dropped, because it changes at every start.
-history_last_view() {
+history_last_membership_view() {
     [ ! -s $GVWSTATE ] || awk -v "bootstrap_time=$(history_last_bootstrap_time)" '
         function id(uuid) { split(uuid, part, "-"); return part[1] "-" part[2] "-" part[3] "-" part[5] }
         $1 == "my_uuid:" { self = id($2) }
@@ -147,9 +147,9 @@ history_last_view() {
     ' $GVWSTATE
 }
 
-# history_peer_views CONDITION: prints the last Galera membership view of each matching peer. Peers with older scripts
+# history_peer_membership_views CONDITION: prints the last Galera membership view of each matching peer. Peers with older scripts
 # report none.
-history_peer_views() {
+history_peer_membership_views() {
     local peer
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_VIEW"; done
 }
@@ -227,7 +227,7 @@ galera_filter_peers() {
 galera_describe_nodes() {
     local own_mode
     if history_has_zero_uuid; then own_mode=unsure; else own_mode=here; fi
-    printf '%s (this node) %s %s\n%s\n' "$(setting "$GALERA_FACTS" NODE)" $own_mode "$OWN_POSITION" "$PEER_STATES" | awk '
+    printf '%s (this node) %s %s\n%s\n' "$(setting "$GALERA_NODE_FILE" NODE)" $own_mode "$OWN_POSITION" "$PEER_STATES" | awk '
         NF {
             mode = $(NF - 1); data = $NF; sub(/ [^ ]+ [^ ]+$/, "")
             if (mode == "closed") summary = "has no status service"
@@ -243,12 +243,12 @@ galera_describe_nodes() {
     '
 }
 
-# history_decide nothing|silent: sets START_ACTION to bootstrap, join or wait, and WAIT_REASON to a message for the
+# history_choose_start_action nothing|silent: sets START_ACTION to bootstrap, join or wait, and WAIT_REASON to a message for the
 # operator. An unreachable peer blocks a bootstrap, because a second cluster would split the data.
 # The argument defines how to treat a peer whose status port is closed:
 #   nothing   as having no data, which is right during the first deployment
 #   silent    as unreachable, which is right at boot, when its status service may not have started yet
-history_decide() {
+history_choose_start_action() {
     PEER_STATES=$(galera_query_peers) OWN_POSITION=$(history_position_on_disk) WAIT_REASON=
     CLOSED_PORT_MEANING=$1
     if [ -n "$(galera_filter_peers 'mode == "primary"')" ]; then
@@ -310,7 +310,7 @@ check_bootstrap_from_data() {
     fi
 }
 
-galera_has_witness() { [ -n "$(setting "$GALERA_FACTS" WITNESS)" ]; }
+galera_has_witness() { [ -n "$(setting "$GALERA_NODE_FILE" WITNESS)" ]; }
 
 # check_bootstrap_with_witness UUID SEQNO: with a witness, no database is ever the last member, so none is marked
 # safe_to_bootstrap. A bootstrap is still safe if the other database reports a seqno that is not higher. Sets
@@ -321,7 +321,7 @@ check_bootstrap_with_witness() {
     tied_peer=$(galera_filter_peers 'seqno == own_seqno' "$@")
     if [ "$2" = unknown ] || [ -n "$unknown_peers" ]; then
         WAIT_REASON="the seqno of ${unknown_peers:-this node} is unknown"
-    elif [ -n "$tied_peer" ] && [ "$tied_peer" = "$(setting "$GALERA_FACTS" NODES | cut -d ' ' -f 1)" ]; then
+    elif [ -n "$tied_peer" ] && [ "$tied_peer" = "$(setting "$GALERA_NODE_FILE" NODES | cut -d ' ' -f 1)" ]; then
         WAIT_REASON="$tied_peer has the same data and takes precedence"
     fi
 }

@@ -12,7 +12,7 @@ CLEAR_WRITER_WAIT_SECONDS=30
 # list_peers_in_same_view: prints each waiting peer that lost power in the same Galera membership view as this node.
 list_peers_in_same_view() {
     local view peer
-    view=$(history_last_view | cut -d ' ' -f 1,2)
+    view=$(history_last_membership_view | cut -d ' ' -f 1,2)
     for peer in $(galera_filter_peers 'mode == "waiting"'); do
         [ "$(galera_peer_status_value "$peer" "$STATUS_VIEW" | cut -d ' ' -f 1,2)" != "$view" ] || echo "$peer"
     done
@@ -28,7 +28,7 @@ has_writer_returned() {
 # find_newest_node: prints the address with the highest seqno among this node and RETURNED_PEERS. Prints nothing if any
 # of them has an unknown seqno or a different UUID.
 find_newest_node() {
-    { printf '%s here %s\n' "$(setting "$GALERA_FACTS" NODE)" "$OWN_POSITION" && printf '%s\n' "$PEER_STATES"; } | sort |
+    { printf '%s here %s\n' "$(setting "$GALERA_NODE_FILE" NODE)" "$OWN_POSITION" && printf '%s\n' "$PEER_STATES"; } | sort |
         awk -v "returned=$(echo "$RETURNED_PEERS" | paste -s -d ' ')" -v "own_uuid=${OWN_POSITION%:*}" '
         $2 != "here" && index(" " returned " ", " " $1 " ") == 0 { next }
         { split($3, part, ":"); if (part[1] != own_uuid || part[2] !~ /^[0-9]+$/) incomparable = 1 }
@@ -41,7 +41,7 @@ find_newest_node() {
 find_bootstrap_blocker() {
     local members newest_node
     RETURNED_PEERS=$(list_peers_in_same_view)
-    members=$(($(history_last_view | wc -w) - 3))
+    members=$(($(history_last_membership_view | wc -w) - 3))
     if [ $((2 * ($(echo "$RETURNED_PEERS" | wc -w) + 1))) -le $members ]; then
         echo "no more than half of the $members previous members are back"
     elif history_has_zero_uuid; then
@@ -51,7 +51,7 @@ find_bootstrap_blocker() {
             "transaction. Start the missing node, or accept the possible loss and run ha-cluster recover database"
     else
         newest_node=$(find_newest_node)
-        [ "$newest_node" = "$(setting "$GALERA_FACTS" NODE)" ] || echo "${newest_node:-the node with the newest data} must bootstrap the cluster"
+        [ "$newest_node" = "$(setting "$GALERA_NODE_FILE" NODE)" ] || echo "${newest_node:-the node with the newest data} must bootstrap the cluster"
     fi
 }
 
@@ -95,10 +95,10 @@ majority_try_bootstrap() {
     galera_mark_safe_to_bootstrap
 }
 
-# can_restore_view: whether the witness (garbd) is running, or was not in Galera's last membership view. Otherwise
+# can_restore_last_membership: whether the witness (garbd) is running, or was not in Galera's last membership view. Otherwise
 # MariaDB would wait indefinitely, and could not report its replication position meanwhile.
-can_restore_view() {
-    [ "$(grep -c ^member: "$GVWSTATE")" -lt 3 ] || [ "$("$HERE/ask.sh" tcp "$(setting "$GALERA_FACTS" WITNESS)" "$GALERA_PORT" 2)" = open ]
+can_restore_last_membership() {
+    [ "$(grep -c ^member: "$GVWSTATE")" -lt 3 ] || [ "$("$HERE/ask.sh" tcp "$(setting "$GALERA_NODE_FILE" WITNESS)" "$GALERA_PORT" 2)" = open ]
 }
 
 # galera_can_start_with_witness: whether MariaDB may start now in a cluster with a witness. Sets START_ACTION.
@@ -106,8 +106,8 @@ can_restore_view() {
 # may therefore restore the last view only if the other database is still running in that same view.
 galera_can_start_with_witness() {
     history_recover_position
-    history_decide silent
-    if [ -s "$GVWSTATE" ] && [ "$(history_peer_views 'mode == "outvoted"' | cut -d ' ' -f 1,2)" = "$(history_last_view | cut -d ' ' -f 1,2)" ] && can_restore_view; then
+    history_choose_start_action silent
+    if [ -s "$GVWSTATE" ] && [ "$(history_peer_membership_views 'mode == "outvoted"' | cut -d ' ' -f 1,2)" = "$(history_last_membership_view | cut -d ' ' -f 1,2)" ] && can_restore_last_membership; then
         START_ACTION='join'
     fi
     [ -z "$(galera_filter_peers "$PEER_IS_BOOTSTRAPPING")" ] || return 1

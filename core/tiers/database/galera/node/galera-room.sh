@@ -24,7 +24,7 @@ list_other_data_nodes() { read_wsrep_status incoming_addresses | tr , '\n' | cut
 is_member_serving() { MEMBER_RESPONSE=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
 
 # Writes on the other nodes can crash this node while its disk is full, so they must have quorum without it.
-can_others_serve_alone() {
+have_peers_quorum_without_node() {
     local member
     [ "$(read_wsrep_status cluster_size)" -ge 3 ] || return 1
     for member in $(list_other_data_nodes); do ! is_member_serving "$member" || return 0; done
@@ -37,7 +37,7 @@ can_leave_rotation() {
     for member in $(list_other_data_nodes); do
         is_member_serving "$member" && echo "$MEMBER_RESPONSE" | grep -qxF "$STATUS_HAS_DISK_SPACE" || return 1
     done
-    can_others_serve_alone
+    have_peers_quorum_without_node
 }
 
 free_mib=$(galera_free_mib)
@@ -46,7 +46,7 @@ if [ ! -e $DISK_FULL_MARKER ]; then
     echo "Only $free_mib MiB of disk space are free for MariaDB. This node is out of rotation until $RESUME_FREE_MIB MiB are free."
     : >$DISK_FULL_MARKER
     run_local_sql 'SET GLOBAL wsrep_desync = ON' || rm -f $DISK_FULL_MARKER
-elif [ "$free_mib" -ge $RESUME_FREE_MIB ] || ! wait_for $PEER_RETRY_SECONDS can_others_serve_alone; then
+elif [ "$free_mib" -ge $RESUME_FREE_MIB ] || ! wait_for $PEER_RETRY_SECONDS have_peers_quorum_without_node; then
     echo "Returning this node to rotation, with $free_mib MiB of disk space free for MariaDB."
     run_local_sql 'SET GLOBAL wsrep_desync = OFF'
     rm -f $DISK_FULL_MARKER

@@ -21,9 +21,9 @@ SQL
 shorten_eviction_delay() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
 
 # galera-guard.sh may have changed the donor list for this start.
-restore_donors() { sed -n 's/^wsrep_sst_donor = .*/SET GLOBAL &;/p' $GALERA_SETTINGS | galera_sql || :; }
+restore_sst_donor_list() { sed -n 's/^wsrep_sst_donor = .*/SET GLOBAL &;/p' $GALERA_DYNAMIC_CONFIG | galera_sql || :; }
 
-trap 'shorten_eviction_delay; restore_donors' EXIT
+trap 'shorten_eviction_delay; restore_sst_donor_list' EXIT
 rm -f $BOOTSTRAP_ENV_FILE
 : >"$DATA_COMPLETE_MARKER"
 seqno=$(cat $BOOTSTRAP_SEQNO_FILE 2>/dev/null) || exit 0

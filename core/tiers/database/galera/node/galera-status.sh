@@ -109,7 +109,7 @@ case $mode,$members, in primary*,,*) text="$text
 $STATUS_WITNESS_VOTES" ;; esac
 if { [ -z "$values" ] || [ $mode = outvoted ]; } && [ -s $GVWSTATE ]; then
     text="$text
-$STATUS_VIEW $(history_last_view)"
+$STATUS_VIEW $(history_last_membership_view)"
     [ ! -e $WRITER_MARKER ] || text="$text
 $STATUS_LAST_WRITER"
 fi

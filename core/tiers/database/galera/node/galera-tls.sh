@@ -7,9 +7,9 @@ TLS_FOLDER=/etc/mysql/ha-cluster-tls
 TLS_OVERRIDE_FILE=$STATE/galera-certificates # overrides the pushed certificates; see galera-certificates.sh
 TLS_LOADED_FILE=$TLS_FOLDER/taken # the certificates that MariaDB has loaded, or will load at its next start
 
-tls_pushed_path() { [ ! -e "$GALERA_FACTS" ] || setting "$GALERA_FACTS" CERTIFICATES; }
+tls_deployed_certs_path() { [ ! -e "$GALERA_NODE_FILE" ] || setting "$GALERA_NODE_FILE" CERTIFICATES; }
 
-tls_source_path() { if [ -e "$TLS_OVERRIDE_FILE" ]; then echo "$TLS_OVERRIDE_FILE"; else tls_pushed_path; fi; }
+tls_source_path() { if [ -e "$TLS_OVERRIDE_FILE" ]; then echo "$TLS_OVERRIDE_FILE"; else tls_deployed_certs_path; fi; }
 
 # tls_extract_pem ca.pem|node.pem: prints that part of CERTIFICATES_FILE (tiers/database/tls.ts). The key and its chain
 # share one file so that they change atomically, because a state transfer may read them at any time.
@@ -22,20 +22,20 @@ tls_extract_pem() {
 
 tls_is_up_to_date() {
     local part
-    [ -n "$(tls_pushed_path)" ] || return 0
+    [ -n "$(tls_deployed_certs_path)" ] || return 0
     for part in ca.pem node.pem; do tls_extract_pem $part | cmp -s - $TLS_FOLDER/$part || return 1; done
     cmp -s "$(tls_source_path)" $TLS_LOADED_FILE
 }
 
-tls_step_number() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
+tls_rollout_step_number() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
 
 # Refuses to skip a step of the TLS rollout (off, offered, used, required). Repeats the check in
 # core/diff/checks/tls.ts, because the Pulumi state may be older than this server's files.
 tls_check_single_step() {
     local current_step
-    [ -e "$INCOMING/files$GALERA_FACTS" ] && [ -e "$GALERA_FACTS" ] && mariadb_is_synced || return 0
-    case $(($(tls_step_number "$INCOMING/files$GALERA_FACTS") - $(tls_step_number "$GALERA_FACTS"))) in -1 | 0 | 1) return ;; esac
-    current_step=$(setting "$GALERA_FACTS" TLS)
+    [ -e "$INCOMING/files$GALERA_NODE_FILE" ] && [ -e "$GALERA_NODE_FILE" ] && mariadb_is_synced || return 0
+    case $(($(tls_rollout_step_number "$INCOMING/files$GALERA_NODE_FILE") - $(tls_rollout_step_number "$GALERA_NODE_FILE"))) in -1 | 0 | 1) return ;; esac
+    current_step=$(setting "$GALERA_NODE_FILE" TLS)
     fail "This database is at \`database.tls: ${current_step:-none}\`, which can change by only one step per run. See docs/database-tls.md."
 }
 
@@ -67,14 +67,14 @@ tls_reload() {
 }
 
 # Deletes the certificates if TLS is off. Call it only after MariaDB has restarted without them.
-tls_remove_if_disabled() { [ -n "$(tls_pushed_path)" ] || rm -rf $TLS_FOLDER "$TLS_OVERRIDE_FILE"; }
+tls_remove_if_disabled() { [ -n "$(tls_deployed_certs_path)" ] || rm -rf $TLS_FOLDER "$TLS_OVERRIDE_FILE"; }
 
 # tls_lacks: prints how the TLS setup differs from what was pushed. Keep this name: on-demand/inspect.sh also calls it
 # on servers with older scripts.
 tls_lacks() {
     if ! tls_is_up_to_date; then
         echo "the certificates in $TLS_FOLDER differ from the pushed ones"
-    elif [ "$(setting "$GALERA_FACTS" TLS)" = required ] && [ "$(echo 'SELECT @@require_secure_transport' | galera_sql)" = 0 ]; then
+    elif [ "$(setting "$GALERA_NODE_FILE" TLS)" = required ] && [ "$(echo 'SELECT @@require_secure_transport' | galera_sql)" = 0 ]; then
         echo "clients can connect without TLS"
     fi
 }

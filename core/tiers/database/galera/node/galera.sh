@@ -43,7 +43,7 @@ $(galera_recovery_hint)"
 
 galera_check_restart() {
     galera_require_synced_peers "$1"
-    run_start_guard "$GALERA_FACTS"
+    run_start_guard "$GALERA_NODE_FILE"
 }
 
 # galera_require_synced_peers ERROR_PREFIX: fails unless all other nodes are synced. Retries briefly, because a busy
@@ -60,13 +60,13 @@ Repair $peer first (run systemctl status mariadb on it), then try again."
 is_galera_peer_synced() { GALERA_PEER_RESPONSE=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
 
 # galera_check_start: fails if MariaDB can neither join nor bootstrap safely. Uses the node list of the incoming
-# bundle if it has one. Call it in a subshell, because it overwrites GALERA_FACTS.
+# bundle if it has one. Call it in a subshell, because it overwrites GALERA_NODE_FILE.
 galera_check_start() {
     local facts
-    facts=$INCOMING/files$GALERA_FACTS
-    [ -e "$facts" ] || facts=$GALERA_FACTS
+    facts=$INCOMING/files$GALERA_NODE_FILE
+    [ -e "$facts" ] || facts=$GALERA_NODE_FILE
     [ -e "$facts" ] || return 0
-    GALERA_FACTS=$facts
+    GALERA_NODE_FILE=$facts
     decide_start_action
     case $START_ACTION in
     join) run_start_guard "$facts" ;;
@@ -79,13 +79,13 @@ run_start_guard() {
     reason=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$reason"
 }
 
-# decide_start_action: like history_decide, but waits for peers, which may still be booting during the first
+# decide_start_action: like history_choose_start_action, but waits for peers, which may still be booting during the first
 # deployment. A node with data also joins peers that are waiting for each other after a power failure. galera-guard.sh
 # protects its data in that case.
 decide_start_action() {
     local peer
     history_recover_position
-    history_decide nothing
+    history_choose_start_action nothing
     [ "$START_ACTION" != join ] || return 0 # a cluster is running, so unreachable peers do not matter
     for peer in $(galera_peers); do
         wait_for 60 is_galera_peer_reachable "$peer" || fail \
@@ -93,7 +93,7 @@ decide_start_action() {
 Start that server, allow port $GALERA_PORT between the database servers, and run pulumi up again."
     done
     history_recover_position
-    history_decide nothing
+    history_choose_start_action nothing
     [ "$START_ACTION" != join ] || return 0
     if [ "$OWN_POSITION" = nothing ] && [ -n "$(galera_filter_peers data)" ]; then return; fi
     for peer in $(galera_peers); do
@@ -124,7 +124,7 @@ Find the cause (mariadb -e 'SHOW PROCESSLIST'; journalctl -u mariadb), then run 
 }
 
 mariadb_apply() {
-    if ! file_owned $GALERA_CONFIG; then
+    if ! is_managed_file $GALERA_CONFIG; then
         stop_mariadb
         systemctl -q disable mariadb
         return

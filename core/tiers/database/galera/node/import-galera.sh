@@ -16,7 +16,7 @@ galera_import_replace() {
     previous=$IMPORT_DIR/previous-$DATABASE.sql.gz was_partial=
     [ ! -e "$PARTIAL_RESTORE_MARKER" ] || was_partial=yes
     # After an interrupted import, the saved dump is the only complete copy of the previous data.
-    if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save "$previous"; fi
+    if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save_previous_data "$previous"; fi
     : >"$PARTIAL_RESTORE_MARKER"
     sync "$previous" "$PARTIAL_RESTORE_MARKER"
     import_commit
@@ -36,9 +36,9 @@ The previous data is in $previous on $(uname -n)."
     fail "$error"
 }
 
-# galera_import_save FILE: dumps the current database to FILE, so that a failed import can be rolled back.
-galera_import_save() {
-    { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_store "$1" ||
+# galera_import_save_previous_data FILE: dumps the current database to FILE, so that a failed import can be rolled back.
+galera_import_save_previous_data() {
+    { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_save_dump "$1" ||
         fail "Cannot save the current data on $(uname -n): the disk is too small. Set a larger \`database.flavor\`."
     [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(import_error)
 Repair or drop the object that the error names, then run the import again."; }
@@ -53,7 +53,7 @@ galera_import_load() (
     account=${OWNER:-ha_cluster_import_$DATABASE} password='' socket=/run/mysqld/mysqld.sock
     [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
     if [ -z "$OWNER" ]; then
-        password=$(import_random)
+        password=$(import_random_token)
         printf '%s\n' "$(galera_create_user_sql "$account"); ALTER USER '$account'@'%' IDENTIFIED BY '$password';
             GRANT ALL PRIVILEGES ON $(galera_grant_target "$DATABASE") TO '$account'@'%'" | run_mariadb_client mariadb --skip-print-query-on-error || exit 1
     elif [ -z "$IN_SCRATCH" ]; then
@@ -67,7 +67,7 @@ galera_import_load() (
         galera_admin_query "ALTER USER '$account'@'%' ACCOUNT LOCK; SET GLOBAL max_allowed_packet = $limit" || exit 1
         for id in $(galera_import_sessions "$account" '<>'); do galera_admin_query "KILL $id" 2>/dev/null || :; done
         # No line break, so that error messages have the line numbers of the dump.
-        galera_create_database "$DATABASE" && printf '%s' "USE \`$DATABASE\`; " && import_read "$1" && : >"$WORK/sent"
+        galera_create_database "$DATABASE" && printf '%s' "USE \`$DATABASE\`; " && import_read_dump "$1" && : >"$WORK/sent"
     } | MYSQL_PWD=$password setpriv --reuid nobody --regid nogroup --clear-groups --no-new-privs \
         mariadb --no-defaults --socket="$socket" --user="$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
         --binary-mode --local-infile=0 --comments --skip-reconnect --skip-print-query-on-error 3>&- 8>&- 9>&- && [ -e "$WORK/sent" ]

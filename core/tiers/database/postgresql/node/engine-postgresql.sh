@@ -20,7 +20,7 @@ postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 # `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
 postgresql_validate() {
     ! validate_is_staged "$PATRONI_CONFIG" ||
-        validate_by patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
+        validate_with_command patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
 postgresql_pre_install() {
@@ -31,12 +31,12 @@ postgresql_pre_install() {
 
 # Succeeds if other nodes may depend on this one, because it is in the etcd quorum or is the primary.
 pg_is_active_member() {
-    [ -e "$PG_FACTS" ] && { etcd_has_quorum "$(pg_fact NODE)" || patroni_is "$(pg_fact NODE)" primary; }
+    [ -e "$PG_SETTINGS_FILE" ] && { etcd_has_quorum "$(pg_fact NODE)" || patroni_is "$(pg_fact NODE)" primary; }
 }
 
 postgresql_apply() {
     elected_apply_monitor
-    if ! file_owned "$PATRONI_CONFIG"; then
+    if ! is_managed_file "$PATRONI_CONFIG"; then
         pg_roll_back_first_push
         return
     fi
@@ -56,7 +56,7 @@ postgresql_apply() {
     rm -f "$PG_BOOTSTRAP_PERMIT"
     pg_remove_former_members
     pg_apply_settings
-    if file_changed "$PG_FACTS" "$DATABASE_SECRET" && [ -e "$DATABASE_SECRET" ]; then
+    if file_changed "$PG_SETTINGS_FILE" "$DATABASE_SECRET" && [ -e "$DATABASE_SECRET" ]; then
         setting "$DATABASE_SECRET" DATABASE_PASSWORD | pg_accept also
     fi
 }
@@ -64,12 +64,12 @@ postgresql_apply() {
 # Stops the node so that the cluster no longer depends on it, but keeps its data.
 pg_roll_back_first_push() {
     local facts tree
-    facts=$PG_FACTS
+    facts=$PG_SETTINGS_FILE
     while read -r tree; do
-        PG_FACTS=$tree$facts
-        [ ! -e "$PG_FACTS" ] || (pg_stop) || :
+        PG_SETTINGS_FILE=$tree$facts
+        [ ! -e "$PG_SETTINGS_FILE" ] || (pg_stop) || :
     done <"$INCOMING/old-trees"
-    PG_FACTS=$facts
+    PG_SETTINGS_FILE=$facts
     systemctl -q disable --now patroni etcd 2>/dev/null || :
 }
 
@@ -154,10 +154,10 @@ pg_settings_are_applied() {
 }
 
 postgresql_unapplied_files() {
-    file_owned "$PATRONI_CONFIG" || return 0
+    is_managed_file "$PATRONI_CONFIG" || return 0
     if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
         [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
-        echo "$PG_FACTS"
+        echo "$PG_SETTINGS_FILE"
     fi
     elected_unapplied_files
     pg_print_if_unapplied patroni "$PATRONI_CONFIG"

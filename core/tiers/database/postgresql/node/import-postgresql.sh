@@ -2,8 +2,8 @@
 # Imports a dump into PostgreSQL. Sourced by import.sh.
 set -eu
 
-PG_IMPORT=ha_cluster_import # the temporary role, and the database that it loads
-PG_REPLACED=ha_cluster_replaced
+PG_IMPORT_DATABASE=ha_cluster_import # the temporary role, and the database that it loads
+PG_REPLACED_DATABASE=ha_cluster_replaced
 
 postgresql_import_count() {
     postgresql_has_database "$DATABASE" || { echo 0 && return; }
@@ -14,41 +14,41 @@ SQL
 }
 
 postgresql_import_try() {
-    postgresql_import_load 'Scratch instance' && postgresql_admin_query "ALTER DATABASE $PG_IMPORT RENAME TO \"$DATABASE\""
+    postgresql_import_load 'Scratch instance' && postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\""
 }
 
 # The dump is loaded into a new database, which replaces the current one in a single transaction.
 postgresql_import_replace() {
-    if ! { postgresql_import_load "Database $DATABASE" && echo ANALYZE | postgresql_query_untrusted_db $PG_IMPORT; } >/dev/null 2>"$WORK/errors"; then
+    if ! { postgresql_import_load "Database $DATABASE" && echo ANALYZE | postgresql_query_untrusted_db $PG_IMPORT_DATABASE; } >/dev/null 2>"$WORK/errors"; then
         postgresql_import_clean || :
         fail "The dump failed on $(uname -n): $(import_error)"
     fi
-    postgresql_admin_query "ALTER DATABASE $PG_IMPORT CONNECTION LIMIT 0;
-        SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname IN ('$DATABASE', '$PG_IMPORT')" >/dev/null
+    postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE CONNECTION LIMIT 0;
+        SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname IN ('$DATABASE', '$PG_IMPORT_DATABASE')" >/dev/null
     import_commit
-    postgresql_admin_query "BEGIN; ALTER DATABASE \"$DATABASE\" RENAME TO $PG_REPLACED; ALTER DATABASE $PG_IMPORT RENAME TO \"$DATABASE\"; COMMIT"
+    postgresql_admin_query "BEGIN; ALTER DATABASE \"$DATABASE\" RENAME TO $PG_REPLACED_DATABASE; ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\"; COMMIT"
     postgresql_import_clean
 }
 
 postgresql_import_clean() {
-    postgresql_admin_query "SET client_min_messages = error; DROP DATABASE IF EXISTS $PG_IMPORT WITH (FORCE);
-        DROP DATABASE IF EXISTS $PG_REPLACED WITH (FORCE); DROP ROLE IF EXISTS $PG_IMPORT"
+    postgresql_admin_query "SET client_min_messages = error; DROP DATABASE IF EXISTS $PG_IMPORT_DATABASE WITH (FORCE);
+        DROP DATABASE IF EXISTS $PG_REPLACED_DATABASE WITH (FORCE); DROP ROLE IF EXISTS $PG_IMPORT_DATABASE"
 }
 
-# postgresql_import_load LABEL: loads the stored SQL into the new database PG_IMPORT.
+# postgresql_import_load LABEL: loads the stored SQL into the new database PG_IMPORT_DATABASE.
 #
 # The session logs in as an unprivileged role, because a superuser's SET ROLE can be undone. \restrict disables psql's
 # meta-commands.
 postgresql_import_load() (
-    password=$(import_random) host=$NODE
+    password=$(import_random_token) host=$NODE
     [ -z "$IN_SCRATCH" ] || host=$SCRATCH
     rm -f "$WORK/sent"
-    postgresql_import_clean && postgresql_create_database $PG_IMPORT && postgresql_admin_query "SET log_statement = none; SET log_min_error_statement = panic;
-        CREATE ROLE $PG_IMPORT LOGIN PASSWORD '$password' IN ROLE $OWNER; ALTER ROLE $PG_IMPORT SET role = $OWNER" || exit 1
+    postgresql_import_clean && postgresql_create_database $PG_IMPORT_DATABASE && postgresql_admin_query "SET log_statement = none; SET log_min_error_statement = panic;
+        CREATE ROLE $PG_IMPORT_DATABASE LOGIN PASSWORD '$password' IN ROLE $OWNER; ALTER ROLE $PG_IMPORT_DATABASE SET role = $OWNER" || exit 1
     # \\ ends the meta-command without a line break, so that error messages have the line numbers of the dump.
-    { printf '\\restrict %s \\\\ ' "$(import_random)" && import_read "$1" && : >"$WORK/sent"; } |
+    { printf '\\restrict %s \\\\ ' "$(import_random_token)" && import_read_dump "$1" && : >"$WORK/sent"; } |
         PGPASSWORD=$password PGOPTIONS='-c client_min_messages=error' setpriv --reuid postgres --regid postgres --clear-groups --no-new-privs \
             "$(pg_bin_dir)/psql" --no-psqlrc --no-password --quiet --set ON_ERROR_STOP=1 --file - \
-            --host "$host" --username $PG_IMPORT $PG_IMPORT 3>&- 8>&- 9>&- &&
-        [ -e "$WORK/sent" ] && postgresql_admin_query "DROP ROLE $PG_IMPORT"
+            --host "$host" --username $PG_IMPORT_DATABASE $PG_IMPORT_DATABASE 3>&- 8>&- 9>&- &&
+        [ -e "$WORK/sent" ] && postgresql_admin_query "DROP ROLE $PG_IMPORT_DATABASE"
 )

@@ -5,7 +5,7 @@
 # shellcheck disable=SC2034 # the variables are used by the scripts that source this file
 set -eu
 
-PG_FACTS=/etc/ha-cluster/postgresql
+PG_SETTINGS_FILE=/etc/ha-cluster/postgresql
 PG_DATA=/var/lib/postgresql/ha-cluster
 PG_BOOTSTRAP_PERMIT=$STATE/postgresql-may-found
 PATRONI_CONFIG=/etc/patroni/config.yml
@@ -16,7 +16,7 @@ PG_MAX_LAG_SECONDS=30 # a standby with more replay lag is unhealthy
 # the database owner has defined (CVE-2018-1058).
 PG_SAFE_SEARCH_PATH='-c search_path=pg_catalog,pg_temp'
 
-pg_fact() { setting "$PG_FACTS" "$1"; }
+pg_fact() { setting "$PG_SETTINGS_FILE" "$1"; }
 
 pg_peers() {
     local each

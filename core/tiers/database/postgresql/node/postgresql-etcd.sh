@@ -13,8 +13,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 JOIN_ENV_FILE=/run/etcd-joining # the EnvironmentFile of etcd.service
 
-# find_cluster: sets QUORUM_PEER to a peer that has a quorum, and OWN_MEMBERSHIP to this node's "ID IS_LEARNER".
-find_cluster() {
+# find_etcd_quorum_peer: sets QUORUM_PEER to a peer that has a quorum, and OWN_MEMBERSHIP to this node's "ID IS_LEARNER".
+find_etcd_quorum_peer() {
     local members
     for QUORUM_PEER in $(pg_peers); do
         etcd_has_quorum "$QUORUM_PEER" || continue
@@ -27,7 +27,7 @@ find_cluster() {
 
 join_cluster() {
     : >$JOIN_ENV_FILE
-    if find_cluster; then
+    if find_etcd_quorum_peer; then
         if [ -z "$OWN_MEMBERSHIP" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_as_learner; fi
     elif [ ! -d $ETCD_DATA/member/wal ] && [ ! -e "$PG_BOOTSTRAP_PERMIT" ]; then
         fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Two are lost\" in docs/postgresql.md."
@@ -60,14 +60,14 @@ join_as_learner() {
 
 # promote_learner: makes this node a voting member. etcd refuses until the learner has caught up.
 promote_learner() {
-    if find_cluster; then
+    if find_etcd_quorum_peer; then
         [ "${OWN_MEMBERSHIP#* }" != true ] || run_etcdctl "$QUORUM_PEER" member promote "${OWN_MEMBERSHIP% *}" >/dev/null 2>&1
     else
         [ ! -s $JOIN_ENV_FILE ]
     fi
 }
 
-PG_FACTS=${2:-$PG_FACTS}
+PG_SETTINGS_FILE=${2:-$PG_SETTINGS_FILE}
 NODE=$(pg_fact NODE)
 case ${1-} in
 join) join_cluster ;;

@@ -7,7 +7,7 @@ set -eu
 
 . "$HERE/postgresql-ask.sh"
 
-PG_MEMBERS='pg_auth_members JOIN pg_roles u ON u.oid = member JOIN pg_roles r ON r.oid = roleid'
+PG_ROLE_MEMBERS_SQL='pg_auth_members JOIN pg_roles u ON u.oid = member JOIN pg_roles r ON r.oid = roleid'
 
 pg_owner_of() { if [ "$1" = "$(pg_fact DATABASE)" ]; then pg_fact DATABASE_USER; else echo "$1_owner"; fi; }
 
@@ -31,12 +31,12 @@ postgresql_users_actual_state() (
     app_database=$(pg_fact DATABASE)
     name="CASE r.rolname WHEN '$(pg_owner_of "$app_database")' THEN '$app_database' ELSE substring(r.rolname FROM '^(\\w+)_owner\$') END"
     actual=$(pg_users_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
-        SELECT 'user', u.rolname FROM $PG_MEMBERS WHERE r.rolname = 'ha_cluster_users';
-        SELECT 'login', u.rolname FROM $PG_MEMBERS WHERE r.rolname = 'ha_cluster_users' AND u.rolcanlogin;
+        SELECT 'user', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users';
+        SELECT 'login', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND u.rolcanlogin;
         SELECT CASE WHEN EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
                 WHERE setrole = u.oid AND datname = $name AND 'role=' || r.rolname = ANY (setconfig)) THEN 'writes' ELSE 'changes' END,
-            u.rolname, $name FROM $PG_MEMBERS WHERE $name IS NOT NULL;
-        SELECT 'reads', u.rolname, left(r.rolname, -7) FROM $PG_MEMBERS WHERE r.rolname ~ '^\\w+_reader\$';") || exit 1
+            u.rolname, $name FROM $PG_ROLE_MEMBERS_SQL WHERE $name IS NOT NULL;
+        SELECT 'reads', u.rolname, left(r.rolname, -7) FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname ~ '^\\w+_reader\$';") || exit 1
     printf '%s\n' "$actual"
     # shellcheck disable=SC2016 # $$ is SQL dollar quoting
     pg_users_sql "$(printf '%s\n' "$actual" | sed -n 's/^database \(.*\)/\\connect \1\
@@ -92,6 +92,6 @@ postgresql_users_is_locked_out() { false; }
 
 # Queries the writer for the locked users, because the change may not have replicated to this node yet.
 postgresql_users_end_sessions() (
-    locked=$(pg_users_sql "SELECT quote_literal(coalesce(array_agg(u.oid), '{}')) FROM $PG_MEMBERS WHERE r.rolname = 'ha_cluster_users' AND NOT u.rolcanlogin;")
+    locked=$(pg_users_sql "SELECT quote_literal(coalesce(array_agg(u.oid), '{}')) FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND NOT u.rolcanlogin;")
     echo "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usesysid = ANY ($locked)" | pg_sql "$(pg_fact NODE)" >/dev/null
 )

@@ -1,7 +1,7 @@
 #!/bin/sh
 # The witness hooks for PostgreSQL, whose witness is a third etcd member.
 # Sourced by role-witness.sh, after engine-postgresql.sh.
-# shellcheck disable=SC2034 # postgresql-ask.sh uses PG_FACTS
+# shellcheck disable=SC2034 # postgresql-ask.sh uses PG_SETTINGS_FILE
 set -eu
 
 postgresql_witness_packages() { printf '%s\n' etcd-server etcd-client; }
@@ -21,7 +21,7 @@ postgresql_witness_check_removable() {
 # The witness rejoins at its next start.
 postgresql_witness_leave_cluster() {
     local peer
-    PG_FACTS=$1
+    PG_SETTINGS_FILE=$1
     # Stay a member if one database is down, because the other would be left without a quorum.
     for peer in $(pg_peers); do etcd_has_quorum "$peer" || return 0; done
     etcd_step_down 3
