@@ -1,6 +1,6 @@
 import type { DrillMetrics } from "../operations/measure/figures";
 
-/** One run of one fault. */
+/** The measurements from injecting one fault once in the failover benchmark. */
 export interface FaultRunResult {
   fault: string;
   figures: DrillMetrics;

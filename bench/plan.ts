@@ -15,9 +15,9 @@ export interface PlanBenchmarkResult {
   servers: number;
   /** The total size of all rendered files, in characters. */
   characters: number;
-  /** Milliseconds per run in a process that has already run it once. */
+  /** Milliseconds to plan and render the cluster in a process that has already done so once. */
   warm: Spread;
-  /** Milliseconds for the first run in a new process, excluding module loading. */
+  /** Milliseconds to plan and render the cluster in a new process, excluding module loading. */
   cold: Spread;
 }
 

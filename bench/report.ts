@@ -22,7 +22,7 @@ export function computeSpread(values: readonly number[]): Spread {
   return { min: sorted[0]!, median, max: sorted.at(-1)! };
 }
 
-/** Formats a spread as `median (min–max)` with the given number of decimals. */
+/** Formats measurements as `median (min–max)` with the given number of decimals. */
 export function formatSpread({ min, median, max }: Spread, decimals: number): string {
   return `${median.toFixed(decimals)} (${min.toFixed(decimals)}–${max.toFixed(decimals)})`;
 }

@@ -24,9 +24,9 @@ export interface ProjectRequest {
 export interface NewProject {
   createdFiles: string[];
   stackFile: string;
-  /** Set if the state is stored in the project folder. */
+  /** The folder of the Pulumi state. Undefined if a backend URL was given. */
   stateFolder?: string;
-  /** Set if the environment has no passphrase. */
+  /** The file that holds the Pulumi passphrase. Undefined if the environment already provides a passphrase. */
   passphraseFile?: string;
   /** The configuration paths of the secrets in `sourceFile` that the new stack could not decrypt. */
   removedSecrets: string[];
@@ -76,7 +76,7 @@ export async function createProject({
       createdPaths.push(stateFolder);
     }
     await stack.runOrThrow(["stack", "init", stackName]);
-    // On standard input, the secret stays out of the process list.
+    // Pass the new `rootSecret` on standard input, to keep it out of the process list.
     const input = `v2.${randomBytes(33).toString("base64")}`;
     await stack.runOrThrow(["config", "set", "--secret", ROOT_SECRET_KEY, "--stack", stackName], { input });
   } catch (error) {
@@ -94,13 +94,13 @@ function templatePath(name: string): string {
   return join(__dirname, "templates", name);
 }
 
-/** The new project gets the same runtime settings as a checkout. */
+/** Renders the new project's Pulumi.yaml, with the same runtime settings as ha-cluster's own Pulumi.yaml. */
 function renderProjectFile(backendUrl: string | undefined): string {
   const project = parse(readFileSync(join(PACKAGE_ROOT, "Pulumi.yaml"), "utf8")) as object;
   return stringify({ ...project, ...(backendUrl && { backend: { url: backendUrl } }) }, { lineWidth: 0 });
 }
 
-/** Copies a stack file without its root secret, and without other secrets if the new stack cannot decrypt them. */
+/** Copies a stack file without `rootSecret`, and without other secrets if the new stack cannot decrypt them. */
 function renderStackFile(sourceFile: string, hasPassphrase: boolean): { text: string; removedSecrets: string[] } {
   const { problems } = readStackFile(sourceFile);
   if (problems.length > 0) throw new Error(formatProblems(problems, sourceFile));
@@ -127,7 +127,7 @@ function removeSecrets(map: YAMLMap, prefix = ""): string[] {
   });
 }
 
-/** Adds the aliases that a checkout has, so that advice such as `npm run verify` works in the new project too. */
+/** Adds npm scripts for the subcommands to package.json, so that `npm run verify` and the like work. */
 function withNpmScripts(manifestText: string): string {
   const manifest = JSON.parse(manifestText) as { scripts?: object; type?: string };
   if (manifest.type === "module")

@@ -29,7 +29,7 @@ export function yesOption(): Option {
   return new Option("-y, --yes", "do not ask for confirmation");
 }
 
-/** The former name of a flag. It still sets `property`, but is not shown in the help. */
+/** Defines a hidden alias for the old name of a renamed flag. The alias sets the option `property`. */
 export function formerFlag(flag: string, property: string): Option {
   return new Option(flag).hideHelp().implies({ [property]: true });
 }

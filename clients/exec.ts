@@ -19,9 +19,9 @@ export interface ExecOptions {
   /** Run the process in its own session, so that Ctrl-C in the terminal reaches only the caller. */
   ownSession?: boolean;
   /**
-   * Marks a program that must shut down gracefully. The text is shown after "waiting for" on an interrupt. If signal
-   * handlers are installed (interruption.ts), the program runs in its own session and signals are forwarded to it.
-   * After a signal, it is not started at all.
+   * For a program that must shut down gracefully, the text to print after "waiting for" on an interrupt. If signal
+   * handlers are installed (interruption.ts), such a program runs in its own session and receives forwarded signals.
+   * The program is not started if a signal has already arrived.
    */
   gracefulShutdown?: string;
 }

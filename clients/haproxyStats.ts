@@ -6,7 +6,7 @@ import { shellFunction } from "../core/base/shell";
  */
 export const STATUS_LINE_FILTER = shellFunction("core/scripts/balancer/haproxy-state.sh", "haproxy_statuses");
 
-/** A shell command that prints these lines on a load balancer. */
+/** A shell command for a load balancer that prints a `BACKEND SERVER STATUS` line for each HAProxy backend server. */
 export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINE_FILTER}`;
 
 /** The status of a backend server, as seen by one load balancer. */
@@ -14,19 +14,19 @@ export interface ServerStatus {
   backend: string;
   server: string;
   /**
-   * `UP`, `DOWN`, `DRAIN` or `MAINT`, with a count during a transition, as in `UP 1/2`. `DRAIN 0%` means that the
-   * server's agent asked for the drain.
+   * HAProxy's status: `UP`, `DOWN`, `DRAIN` or `MAINT`, with a health check count while the status is changing, as in
+   * `UP 1/2`. `DRAIN 0%` means that the server's agent check requested the drain.
    */
   status: string;
 }
 
-/** Parses one line of the output of {@link SHOW_BACKENDS}. */
+/** Parses one line of the output of {@link SHOW_BACKENDS_COMMAND}. */
 export function parseStatusLine(line: string): ServerStatus {
   const [backend = "", server = "", ...status] = line.split(" ");
   return { backend, server, status: status.join(" ") };
 }
 
-/** Parses the output of {@link SHOW_BACKENDS}, omitting the summary line of each backend. */
+/** Parses the output of {@link SHOW_BACKENDS_COMMAND}, omitting the summary line of each backend. */
 export function parseServerStatuses(output: string): ServerStatus[] {
   return output
     .split("\n")
@@ -34,7 +34,7 @@ export function parseServerStatuses(output: string): ServerStatus[] {
     .filter(({ server }) => server !== "" && server !== "BACKEND");
 }
 
-/** Prints the server that a backend's stick table records as the writer, or nothing if there is no such table or entry. */
+/** Returns a shell command that prints the database writer recorded in an HAProxy backend's stick table, if any. */
 export function showStickyWriter(backend: string): string {
   return `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show table ${backend}' | sed -n 's/.* server_key=\\([^ ]*\\).*/\\1/p'`;
 }

@@ -29,7 +29,7 @@ const controller = new AbortController();
 // Node.js warns about more than ten listeners, but all servers of a large cluster are inspected in parallel.
 setMaxListeners(0, controller.signal);
 
-/** Aborted by the first handled signal, with {@link InterruptedError} as the reason. */
+/** An AbortSignal that fires at the first SIGINT, SIGTERM or SIGHUP, with {@link InterruptedError} as the reason. */
 export const interruption: AbortSignal = controller.signal;
 
 const runningChildren = new Map<ChildProcess, string>();

@@ -15,7 +15,7 @@ import type { ReleaseArchive, RecordedReleases, PackedArchive, Release } from ".
 export interface DeployedReleases {
   servers: readonly { id: string }[];
   releases: RecordedReleases;
-  /** The release last deployed to each server, by server ID. */
+  /** The application release last deployed to each server, by server ID. */
   uploadedReleases: Readonly<Record<string, string>>;
 }
 
@@ -25,7 +25,7 @@ export interface ReleaseReadResult {
   warnings: Problem[];
 }
 
-/** A file, link or empty folder of a release. */
+/** A file, link or empty folder of an application release. */
 interface ReleaseEntry {
   path: string;
   /** The file's digest, or `-> TARGET` for a link. Empty for a folder. */
@@ -40,7 +40,7 @@ interface ReleaseContents {
 
 const SUPPORTED_FORMATS = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
 
-/** The longest file listing worth reading. A larger release is summarized by folder. */
+/** The most lines in the file listing of an application release. A larger release is summarized by folder. */
 const MAX_LISTING_LINES = 400;
 
 /**
@@ -203,8 +203,8 @@ async function readZipRelease(file: string): Promise<ReleaseContents> {
 }
 
 /**
- * Returns the release's path on the servers. Earlier versions named a zip by the hash of the whole file. An unchanged
- * zip keeps that name, because a new name would rerun its migration and undo a rollback.
+ * Returns the application release's path on the servers. Older ha-cluster versions named a zip by the hash of the whole
+ * file. An unchanged zip keeps that name, because a new name would rerun its database migration and undo a rollback.
  */
 async function chooseReleasePath(
   file: string,
@@ -243,7 +243,7 @@ function formatReleaseListing(parts: readonly ReleaseEntry[]): string {
     .join("");
 }
 
-/** Collapses everything below `depth` into one entry per folder. */
+/** Shortens a file listing by merging all paths deeper than `depth` into one entry per folder. */
 function collapseFolders(parts: readonly ReleaseEntry[], depth: number): ReleaseEntry[] {
   const folders = new Map<string, ReleaseEntry[]>();
   for (const part of parts) {

@@ -9,7 +9,7 @@ export const SHOW_ADDRESSES = shellFunction("core/scripts/keepalived/vips.sh", "
 /**
  * Whether a server holds a VIP.
  *
- * @param addressLines the output of {@link SHOW_ADDRESSES}
+ * @param addressLines the output of {@link SHOW_ADDRESSES_COMMAND}
  * @param vip an address, or a line of /etc/ha-cluster/vips, in which case the interface and prefix length must match
  * too
  */

@@ -7,7 +7,7 @@ import { parse } from "yaml";
 /** A certificate and its key, in the format of the stack file. */
 export interface StackCertificate {
   certificate: string;
-  /** Encrypted with the stack's passphrase. */
+  /** The certificate's private key, encrypted with the stack's passphrase. */
   privateKey: { secure: string };
 }
 

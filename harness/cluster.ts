@@ -14,7 +14,7 @@ export interface LabClusterOptions {
   internalVip: string;
   /** The addresses of the test client in the project's external network. */
   client: AddressByFamily;
-  /** Defaults to `dc1`, `dc2` and `dc3`. */
+  /** The names of the cluster's datacenters. Defaults to `dc1`, `dc2` and `dc3`. */
   datacenters?: readonly string[];
 }
 
@@ -77,7 +77,7 @@ export class LabCluster {
     assert.deepEqual([...names].sort(), this.appServers);
   }
 
-  /** Writes a row through one datacenter and reads it through another. Returns the names of both. */
+  /** Writes a database row through one datacenter and reads it through another. Returns both datacenters' names. */
   async writeAndReadAcrossDatacenters(token: string): Promise<{ written: string; read: string }> {
     interface RowAnswer {
       datacenter: string;

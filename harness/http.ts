@@ -24,7 +24,7 @@ export interface HttpOptions {
   hostname?: string;
 }
 
-/** Sends one request with curl from the lab's external client. */
+/** Sends one request with curl from the lab cloud's client network namespace, which simulates the internet. */
 export async function requestFromClient(lab: Lab, url: string, options: HttpOptions = {}): Promise<CurlResponse> {
   const { code, stdout, stderr } = await lab.client("curl", ...curlArguments(url, options));
   if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);

@@ -14,7 +14,7 @@ export interface LabDrillSetup extends DrillSetup {
 }
 
 /**
- * Prepares a drill on a stack in the lab cloud. The caller must close the returned `fleet`.
+ * Prepares a failover drill on a stack in the lab cloud. The caller must close the SSH connections in `fleet`.
  *
  * @param configFile the path of the stack file
  * @param folder the directory to which the certificates that clients trust are written

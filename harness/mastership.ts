@@ -2,7 +2,7 @@ import type { LabCluster } from "./cluster";
 
 /** A state change of a load balancer's VRRP sync group, as logged by its notify script. */
 export interface VrrpTransition {
-  /** Milliseconds since the epoch. All lab servers share one clock. */
+  /** When the VRRP state changed, in milliseconds since the epoch. All lab servers share one clock. */
   at: number;
   name: string;
   state: string;
@@ -11,9 +11,9 @@ export interface VrrpTransition {
 /** The state changes of a VRRP sync group during a period. */
 export interface VrrpHistory {
   transitions: VrrpTransition[];
-  /** How often a load balancer became master. */
+  /** How many times a load balancer became VRRP master. */
   handovers: number;
-  /** Milliseconds for which more than one load balancer was master. */
+  /** Milliseconds for which more than one load balancer was VRRP master. */
   splitBrainMs: number;
 }
 

@@ -1,7 +1,7 @@
 /** An installed package to rebuild with a suffix appended to its version. */
 export interface PackageRebuild {
   package: string;
-  /** Empty to keep the installed version. */
+  /** The text to append to the package's version. Empty to keep the installed version. */
   suffix: string;
   /** Replaces the package's program with one that fails immediately. */
   broken?: boolean;
@@ -10,8 +10,8 @@ export interface PackageRebuild {
 }
 
 /**
- * Returns a root script that replaces a server's apt sources with a local repository of the given builds. They include
- * Debian's maintainer scripts, which restart the daemon unless policy-rc.d forbids it.
+ * Returns a script, to run as root, that replaces a server's apt sources with a local repository of rebuilt packages.
+ * The packages include Debian's maintainer scripts, which restart the daemon unless policy-rc.d forbids it.
  */
 export function localRepositoryScript(builds: readonly PackageRebuild[]): string {
   return `set -eu

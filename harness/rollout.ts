@@ -10,11 +10,11 @@ import { type VrrpHistory, readVrrpHistory } from "./mastership";
 export interface MeasuredRollout {
   attempts: RequestAttempt[];
   mastership: VrrpHistory;
-  /** When the change started, in milliseconds since the epoch. */
+  /** When the measured operation, such as `pulumi up`, started, in milliseconds since the epoch. */
   begin: number;
-  /** The duration of the change. */
+  /** How long the measured operation, such as `pulumi up`, took. */
   seconds: number;
-  /** The output of the change. */
+  /** The text that the measured operation, such as `pulumi up`, printed. */
   output: string;
   /** The longest delay of the traffic generator behind its schedule, in milliseconds. */
   lag: number;
@@ -25,7 +25,7 @@ export interface RolloutTrafficOptions {
   families: readonly IpFamily[];
   /** New connections per second to each target. */
   perSecond: number;
-  /** Certificates that the client trusts. */
+  /** The path of a PEM file with the certificates that the test client trusts. */
   caFile: string;
   /** The request path. Defaults to `/healthz`, the application's cheapest endpoint. */
   path?: string;
@@ -35,7 +35,7 @@ export interface RolloutTrafficOptions {
    * The total new connections per second and IP family. Any beyond `perSecond` per target go to `/healthz` over HTTP.
    */
   totalPerSecond?: number;
-  /** Explicit targets, which replace those derived from the other options. */
+  /** The URLs to send test traffic to, instead of those derived from the other options. */
   targets?: readonly TrafficTarget[];
 }
 
@@ -107,5 +107,5 @@ export async function waitForSteadyTraffic(traffic: Traffic, perSecond: number):
   await until("two seconds without a failure", () => Promise.resolve(isSteady()), Boolean, { seconds: 60 });
 }
 
-/** Long enough that a request whose SYN was lost twice (1 s + 2 s) counts as slow rather than failed. */
+/** The request timeout, long enough that a request whose SYN was lost twice (1 s + 2 s) counts as slow, not failed. */
 const REQUEST_TIMEOUT_MS = 5000;

@@ -15,7 +15,7 @@ const INVENTORY_GROUP_BY_ROLE = {
   "app-server": "app_servers",
 } as const;
 
-/** Runs ansible-playbook with a generated virtualenv, inventory, SSH configuration and the files of every variant. */
+/** Runs ansible-playbook with a generated virtualenv, inventory, SSH configuration and server files. */
 export class AnsibleRunner {
   private constructor(
     private readonly bin: string,
@@ -45,7 +45,7 @@ export class AnsibleRunner {
     return (await execOrThrow(join(this.bin, "ansible-playbook"), ["--version"])).split("\n")[0]!;
   }
 
-  /** Runs the playbook for a variant. `args` are passed on to ansible-playbook. */
+  /** Deploys one variant of the configuration files with Ansible. `args` are passed on to ansible-playbook. */
   async push(variant: PushVariant, args: readonly string[] = []): Promise<string> {
     return execOrThrow(
       join(this.bin, "ansible-playbook"),
@@ -61,7 +61,7 @@ export class AnsibleRunner {
           ANSIBLE_CONFIG: join(PUSH_BENCH_DIRECTORY, "playbook", "ansible.cfg"),
           ANSIBLE_HOME: join(this.folder, "home"),
           ANSIBLE_SSH_ARGS: `-F ${join(this.folder, "ssh_config")} -o ControlMaster=auto -o ControlPersist=60s`,
-          // Ansible applies Python's % formatting to this value.
+          // Escape % in the SSH control path, because Ansible applies Python's % formatting to it.
           ANSIBLE_SSH_CONTROL_PATH: this.controlPath().replace("%", "%%"),
           LC_ALL: "C.UTF-8",
         },

@@ -18,7 +18,7 @@ export interface PushCase {
 
 export interface PushComparison {
   name: string;
-  /** Seconds, in the order of the runs. */
+  /** The duration of each `pulumi up` in seconds, in the order of the runs. */
   pulumi: number[];
   ansible: number[];
 }
@@ -72,8 +72,8 @@ export class PushBenchmark {
   }
 
   /**
-   * Runs a case for the given number of rounds. In each round, both tools apply the change and revert it. The tool that
-   * goes first alternates between rounds.
+   * Runs a benchmark case for the given number of rounds. In each round, Pulumi and Ansible each apply the change and
+   * revert it. The tool that goes first alternates between rounds.
    */
   async run({ name, variant, ansible }: PushCase, rounds: number): Promise<PushComparison> {
     const result: PushComparison = { name, pulumi: [], ansible: [] };

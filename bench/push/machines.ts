@@ -4,7 +4,7 @@ import { until } from "../../clients/poll";
 import type { PushTarget } from "./files";
 import { type PushVariant, applyVariant } from "./variant";
 
-/** Throws unless the content and mode of every file on every server match the variant. */
+/** Throws unless every deployed file has the content and mode that the given configuration variant specifies. */
 export async function assertFilesMatchVariant(
   fleet: Fleet,
   machines: readonly PushTarget[],
@@ -37,7 +37,8 @@ export async function resetVrrpState(fleet: Fleet): Promise<void> {
   const preferredMaster = balancers[0]!;
   await waitForStableVrrp(fleet, balancers);
   if ((await listVrrpMasters(fleet, balancers)).join() === preferredMaster) return;
-  // Put all others into maintenance, because a draining `preferredMaster` has a lower priority than any healthy backup.
+  // Put the other load balancers into maintenance mode, because `preferredMaster` has a lower VRRP priority than any
+  // healthy backup while it drains connections.
   const onOthers = (script: string): Promise<string[]> =>
     Promise.all(balancers.slice(1).map((name) => fleet.runOrThrow(name, script)));
   try {
@@ -53,7 +54,7 @@ export async function resetVrrpState(fleet: Fleet): Promise<void> {
   await waitForStableVrrp(fleet, balancers);
 }
 
-/** Waits until there is one master, all others are backups, and none is in maintenance. */
+/** Waits until one load balancer is the VRRP master, all others are backups, and none is in maintenance mode. */
 async function waitForStableVrrp(fleet: Fleet, balancers: readonly string[]): Promise<void> {
   const script = "cat /run/ha-cluster/group-VG_1; [ ! -e /run/ha-cluster/maintenance ] || echo maintenance";
   await until(

@@ -1,7 +1,7 @@
 import type { ConfigFile } from "../../core/base/file";
 import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../../core/render/bundle";
 
-/** `base` is the unchanged configuration. The other variants are changes that both tools apply and revert. */
+/** A version of the configuration files to deploy: unchanged, with every file changed, or with one line changed. */
 export type PushVariant = "base" | "full" | "line";
 
 /** Files of space-separated fields that cannot contain comments. Repeating a line changes them without any effect. */
@@ -29,7 +29,7 @@ export function applyVariant(file: ConfigFile, variant: PushVariant): ConfigFile
   }
 }
 
-/** Applies the variant to every file of a bundle. */
+/** Applies the benchmark's test change to every file in a server's file bundle. */
 export function applyVariantToBundle(text: string, variant: PushVariant): string {
   return bundleFiles(parseBundleFiles(text).map((file) => applyVariant(file, variant)));
 }

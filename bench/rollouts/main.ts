@@ -40,7 +40,7 @@ class DevStackFactory {
   private constructor(
     private readonly folder: string,
     private readonly material: RolloutStepInputs,
-    /** A CA file that trusts the certificates of every step. */
+    /** A CA file with every TLS certificate that the benchmark deploys, for the test client to trust. */
     readonly caFile: string,
   ) {}
 
@@ -83,7 +83,7 @@ async function benchmarkRollouts(
   const dev = await DevStackFactory.open(folder);
   const rows: string[] = [];
   const notes: string[] = [];
-  /** The change that is currently deployed, or undefined if that is unknown. */
+  /** The stack file edit that is currently deployed, or undefined if that is unknown. */
   let current: StackFileEdit | undefined;
   try {
     for (const { name, families, before, after } of selectedSteps) {

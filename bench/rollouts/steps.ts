@@ -3,9 +3,9 @@ import type { StackFile } from "../../harness/stackFile";
 import type { StackCertificate } from "../../harness/certificate";
 import { NEWER_VERSION_SUFFIX, type BalancerPackageVersions } from "./versions";
 
-/** Values that are generated at run time for steps to put into the stack file. */
+/** Values that are generated at run time, and that the benchmark steps write into the stack file. */
 export interface RolloutStepInputs {
-  /** A certificate that differs from the stack's. */
+  /** A new TLS certificate, for the step that replaces the stack's certificate. */
   certificate: StackCertificate;
   /** The package versions currently installed on the load balancers. */
   versions: BalancerPackageVersions;
@@ -54,7 +54,10 @@ const pinUpgradedPackages: StackFileEdit = (file, { versions: { haproxy, keepali
 
 const ipv4OnlyWithTwoSecondAdverts: StackFileEdit = (file) => file.withoutIpv6().set("vrrp", { advertInterval: 2 });
 
-/** Ordered so that each step starts from the result of the previous one, and the last restores the original stack. */
+/**
+ * The configuration changes to benchmark, ordered so that each starts from the result of the previous one, and the last
+ * restores the original stack.
+ */
 export const ROLLOUT_STEPS: readonly RolloutBenchmarkStep[] = [
   { name: "remove IPv6", families: ["ipv4"], before: unchanged, after: ipv4Only },
   {

@@ -50,7 +50,7 @@ async function backup(options: BackupOptions, [action, id]: string[]): Promise<n
   if (id !== undefined && action !== "check") throw new UsageError(`\`backup ${action!}\` takes no backup ID`);
   if (options.json && action !== "list") throw new UsageError("--json works only with `backup list`");
   return withBackupServers(options, async ({ databaseNodes, engine, stores, findNodes }) => {
-    // `undefined` stands for the databases. They go first because they create the repository.
+    // `undefined` stands for the SQL databases, which go first because their backup creates the restic repository.
     const targets = [undefined, ...stores];
     if (action === "now") return runForEach(targets, async (store) => runBackupScript(await findNodes(store), "now"));
     const entries = await unlessInterrupted(fetchSnapshotsJson(databaseNodes));

@@ -100,7 +100,7 @@ interface DrillContext {
   /** The settings of the OpenStack provider. */
   provider: Record<string, unknown>;
   fleet: Fleet;
-  /** A temporary folder. */
+  /** A temporary folder for the certificates that the test client trusts. */
   folder: string;
 }
 
@@ -166,13 +166,13 @@ function loadStackFile(
   return { plan, provider: { cloud: config?.["openstack:cloud"], region: config?.["openstack:region"] } };
 }
 
-/** Recognizes the lab by the cloud names in its clouds.yaml. The installed package does not include the lab. */
+/** Returns a client for the local lab cloud if `cloud` names it. The installed package does not include the lab. */
 function findLab(cloud: unknown): Lab | undefined {
   const project = /^lab-(dev|test)$/.exec(String(cloud))?.[1] as "dev" | "test" | undefined;
   return project === undefined || IS_INSTALLED ? undefined : new Lab(project);
 }
 
-/** Uses the lab's state folder and passphrase for a lab stack, unless the environment names a backend. */
+/** Opens the Pulumi stack. A lab cloud stack uses the lab's state and passphrase unless PULUMI_BACKEND_URL is set. */
 async function openStack(name: string, lab: Lab | undefined): Promise<Stack> {
   if (!lab || process.env.PULUMI_BACKEND_URL !== undefined) return Stack.existing({ name });
   const environment = await lab.environment();

@@ -76,7 +76,7 @@ async function preflight(options: PreflightOptions): Promise<number> {
   }
 }
 
-/** Prints the diffs in rollout order, without passwords. */
+/** Prints how the first deployment would change each host's files, in rollout order and without passwords. */
 async function printDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<number> {
   const { samples } = readNodeFiles();
   const hosts = await unlessInterrupted(

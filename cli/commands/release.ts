@@ -19,7 +19,7 @@ interface ReleaseOptions extends StackSelection {
   json?: boolean;
 }
 
-/** Long enough for a drain, a start and the health checks. */
+/** The time limit for one server to drain, start another application release and pass its health checks. */
 const SWITCH_TIMEOUT_SECONDS = 600;
 
 export const subcommand: Subcommand<ReleaseOptions> = {
@@ -67,13 +67,13 @@ async function release(options: ReleaseOptions): Promise<number> {
   }
 }
 
-/** Returns the releases of a server, or an error message. */
+/** Returns the application releases installed on a server, or an error message. */
 async function listReleases(fleet: Fleet, { name }: DeployedMachine): Promise<ServerReleases | string> {
   const { code, stdout, stderr } = await fleet.run(name, `${SCRIPTS}/switch-release.sh --list`);
   return code === 0 ? parseServerReleases(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
 }
 
-/** A server that is unreachable or lacks the release does not stop the other servers from switching. */
+/** Switches each server to an application release in turn, skipping servers that are unreachable or lack it. */
 async function switchRelease(
   fleet: Fleet,
   reachable: readonly ServerReleases[],

@@ -122,7 +122,10 @@ async function reopenDatabase(servers: BackupServers, options: RestoreOptions): 
   return finish("Applications can connect again.", 0);
 }
 
-/** Returns the named database, or else the first locked database, or else the first locked store. */
+/**
+ * Chooses the target of `--reopen`: the named database, or else the first database or store that a restore has locked
+ * applications out of.
+ */
 async function findLockedTarget({ databaseNodes, stores, findNodes }: BackupServers, named: string | undefined) {
   const writerFlags = databaseNodes.reachable.flatMap(({ flags }) => (flags.includes("writer") ? flags : []));
   const [locked] = writerFlags

@@ -45,7 +45,7 @@ async function ssh(options: SshOptions, [name, ...args]: string[]): Promise<numb
     throw new Error(
       `Cannot connect to ${server}: it is not provisioned yet. Run: pulumi up --stack ${stack.options.name}`,
     );
-  // A signal ends the session at once, so there is nothing to announce.
+  // A signal ends the SSH session at once, so suppress the default "finishing the current step" message.
   setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
   const jumpHosts = machines.filter(({ role }) => role === "load-balancer").map((machine) => machine.name);
   return runSshSession(sshAccess, { server, command, jumpHosts, forceTty: options.tty });

@@ -5,7 +5,7 @@ import { ROOT } from "./paths";
 
 export const LAB_SCRIPT = join(ROOT, "lab", "lab.sh");
 
-/** The resource types of a project, in deletion order, and the names of the resources that it has from the start. */
+/** The OpenStack resource types to clean up, in deletion order, and the names of the built-in resources to keep. */
 const RESOURCE_TYPES = ["server", "server group", "keypair", "port", "network", "security group"];
 const INITIAL_RESOURCE_NAMES = ["external", "default"];
 
@@ -17,7 +17,10 @@ interface LabResource {
 
 /** A client for one project of the lab, the embedded OpenStack cloud. */
 export class Lab {
-  /** @param project `dev`, `test`, or a project created by a test. {@link environment} supports only the first two. */
+  /**
+   * @param project the OpenStack project: `dev`, `test`, or one created by a test. {@link environment} supports only
+   * `dev` and `test`.
+   */
   constructor(readonly project: string) {}
 
   up(options: ExecOptions = {}): Promise<string> {
@@ -35,7 +38,7 @@ export class Lab {
     );
   }
 
-  /** Runs a script as root on a server, over a path that does not depend on the cluster. */
+  /** Runs a script as root on a lab server, regardless of the server's network and firewall. */
   ssh(machine: string, script: string): Promise<ExecResult> {
     return exec(LAB_SCRIPT, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
   }
@@ -59,7 +62,7 @@ export class Lab {
     return execOrThrow(LAB_SCRIPT, ["power", "--project", this.project, machine, state]);
   }
 
-  /** Makes the next such action fail halfway, leaving the server powered off and in ERROR. */
+  /** Makes the server's next resize fail halfway, leaving the server powered off and in Nova's ERROR state. */
   failNextAction(machine: string, action: "resize"): Promise<string> {
     return execOrThrow(LAB_SCRIPT, ["fail", "--project", this.project, machine, action]);
   }
@@ -82,14 +85,14 @@ export class Lab {
       input: `${commands.join("\n")}\n`,
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
     });
-    // A session always exits with 1, so check stderr. Keep stdout out of the error, because it contains the passwords
-    // of new servers.
+    // The interactive OpenStack client always exits with 1, so check stderr. Keep stdout out of the error, because it
+    // contains the passwords of new servers.
     if (complete && stderr.trim() !== "") throw new Error(`openstack: ${stderr.trim()}`);
     return stdout;
   }
 
   /**
-   * Deletes all resources of the project except the initial ones. Throws if any remain.
+   * Deletes all resources of the OpenStack project except those named `external` or `default`. Throws if any remain.
    *
    * @param namePrefix delete the resources of all projects whose names start with this instead. Requires the admin
    * project.

@@ -4,10 +4,7 @@ export const ROOT = join(__dirname, "..", "..");
 
 const LAB_STATE = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
 
-/**
- * Returns the Pulumi state folder of a lab stack. It is stored next to the lab's own state, without which it is
- * useless.
- */
+/** Returns the Pulumi state folder of a stack in the lab cloud, next to the lab cloud's own state folder. */
 export function getLabStackStateFolder(name: string): string {
   return join(LAB_STATE, "..", `${name}-stack`);
 }

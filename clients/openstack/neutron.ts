@@ -21,7 +21,7 @@ export interface NeutronPort {
   fixed_ips: { ip_address: string }[];
 }
 
-/** The source addresses that a port may use. */
+/** The source addresses that a Neutron port may send from: its fixed IPs and allowed address pairs. */
 export interface PortAddresses {
   fixed_ips: { subnet_id: string; ip_address: string }[];
   allowed_address_pairs: { ip_address: string; mac_address?: string }[];
@@ -32,7 +32,7 @@ export interface Subnet {
   cidr: string;
 }
 
-/** The number of IDs per request. Web servers accept URLs of about 8 KB. */
+/** The most IDs to put in one Neutron query string. Web servers accept URLs of about 8 KB. */
 const MAX_IDS_PER_REQUEST = 100;
 
 /**

@@ -2,7 +2,7 @@ import { type CloudSession, httpStatusOf } from "./session";
 
 export interface NovaServer {
   id: string;
-  /** E.g. `ACTIVE`, `SHUTOFF`, `ERROR`. */
+  /** The server's Nova status, such as `ACTIVE`, `SHUTOFF` or `ERROR`. */
   status: string;
   fault?: { message: string };
   name?: string;
@@ -11,7 +11,10 @@ export interface NovaServer {
   "OS-SRV-USG:launched_at"?: string | null;
 }
 
-/** The metadata key that marks a capacity probe server. Its value is the cluster's original name. */
+/**
+ * The Nova metadata key that marks a temporary server created to test a zone's free capacity. The value is the
+ * cluster's original name.
+ */
 export const PROBE_METADATA_KEY = "ha-cluster-room";
 
 /**
@@ -26,7 +29,7 @@ export function describeCapacityProbes(clusterName: string) {
   };
 }
 
-/** Nova responds only after the port is attached. */
+/** The timeout for attaching a Neutron port. Nova responds only after the port is attached. */
 const ATTACH_TIMEOUT_SECONDS = 120;
 
 /** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
@@ -39,8 +42,9 @@ export class Nova {
   }
 
   /**
-   * Returns the server's status, or undefined if it does not exist. It looks up the ID first and then the name: the
-   * list omits servers in a cell that is down, and the ID misses a server recreated since the state was saved.
+   * Returns the server's Nova status, or undefined if the server does not exist. Looks up the ID first and then the
+   * name: the server list omits Nova cells that are down, and the ID misses a server recreated since the Pulumi state
+   * was saved.
    */
   statusOrNone(server: string, name: string): Promise<string | undefined> {
     return this.status(server).catch(async (error: unknown) => {
@@ -58,19 +62,19 @@ export class Nova {
     await this.runAction(server, { "os-start": null });
   }
 
-  /** Requests a graceful shutdown. */
+  /** Requests a graceful shutdown of the server. */
   async stop(server: string): Promise<void> {
     await this.runAction(server, { "os-stop": null });
   }
 
-  /** Lists the IDs of the ports attached to the server. */
+  /** Lists the IDs of the Neutron ports attached to the server. */
   async portsOf(server: string): Promise<string[]> {
     const path = `servers/${server}/os-interface`;
     const response = await this.session.read<{ interfaceAttachments: { port_id: string }[] }>("compute", path);
     return response.interfaceAttachments.map(({ port_id }) => port_id);
   }
 
-  /** Attaches a port as the server's last interface. */
+  /** Attaches a Neutron port as the server's last network interface. */
   async attach(server: string, port: string): Promise<void> {
     const body = { interfaceAttachment: { port_id: port } };
     await this.session.call("compute", `servers/${server}/os-interface`, "POST", {
@@ -79,7 +83,7 @@ export class Nova {
     });
   }
 
-  /** Detaches a port without deleting it. */
+  /** Detaches a Neutron port from the server without deleting the port. */
   async detach(server: string, port: string): Promise<void> {
     await this.session.call("compute", `servers/${server}/os-interface/${port}`, "DELETE");
   }

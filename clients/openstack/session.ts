@@ -17,9 +17,9 @@ export class CloudSession {
     private readonly access: CloudAccess,
     private readonly catalog: readonly CatalogService[],
     private token: string,
-    /** The project that the token is scoped to. */
+    /** The OpenStack project that the Keystone token is scoped to. */
     readonly projectId: string | undefined,
-    /** The names of the user's roles in that project. */
+    /** The names of the user's Keystone roles in the OpenStack project. */
     readonly roles: readonly string[],
   ) {}
 

@@ -30,14 +30,16 @@ import {
 import type { RunAuthor } from "../../core/diff/deployed";
 
 export interface DeployedPort {
-  /** The Neutron ID. Empty if the state no longer records it. */
+  /** The ID of the Neutron port. Empty if the Pulumi state no longer records it. */
   id: string;
-  /** The name in Neutron. */
+  /** The name of the Neutron port. */
   name: string;
   addresses: string[];
   /** The ID of the Neutron network. Undefined if the port is missing from the state. */
   network?: string;
-  /** Undefined if the port is missing from the state and only its server refers to it. */
+  /**
+   * The Neutron port's Pulumi URN. Undefined if the port is missing from the state and only its server refers to it.
+   */
   urn?: string;
 }
 
@@ -49,21 +51,24 @@ export interface DeployedMachine {
   role: Role;
   files: PushedFile[];
   /**
-   * The version of the scripts last deployed to the server. Undefined if an earlier release deployed them. {@link
-   * files} includes the scripts only if this is the newest version.
+   * The version of the scripts last deployed to the server. Undefined if an older ha-cluster deployed them without a
+   * version. {@link files} includes the scripts only if their version is the newest.
    */
   scripts?: string;
-  /** The URN of the Command that deploys each part. A missing part never finished on the current instance. */
+  /**
+   * The URNs of the Pulumi Commands that deploy the server's scripts, secrets and configuration. An entry is missing if
+   * its Command never finished on the current Nova instance.
+   */
   commands: Partial<Record<DeploymentPart, string>>;
   /** When the configuration was last deployed, in RFC 3339 format. */
   pushedAt?: string | undefined;
   /** The URN of the CopyToRemote resource that uploads the scripts. */
   copy?: string;
-  /** True if Pulumi creates the server, and false for an existing host. */
+  /** True if Pulumi creates the server in OpenStack, and false for a pre-existing host. */
   isCloudServer: boolean;
-  /** The Nova instance. Undefined if the state has none. */
+  /** The server's Nova instance. Undefined if the Pulumi state has none. */
   server?: { id: string; urn: string };
-  /** The ports, in interface order. */
+  /** The server's Neutron ports, in the order of its network interfaces. */
   ports: DeployedPort[];
 }
 
@@ -71,17 +76,15 @@ export interface DeployedMachine {
 export interface DeployedCluster {
   machines: DeployedMachine[];
   /**
-   * The script versions of the last run, one per tier, whether or not every server received them. Undefined after a run
-   * of an earlier release.
+   * The versions of the server scripts in the last `pulumi up`, one per runtime, database engine or store, whether or
+   * not every server received them. Undefined if an older ha-cluster recorded none.
    */
   scripts?: Record<Role, string[]>;
-  /** The URLs of the last plan. Undefined if the first `up` stopped before saving its outputs. */
+  /** The cluster's public URLs. Undefined if the first `pulumi up` stopped before saving its stack outputs. */
   urls?: string[];
-  /** The last plan's warning about quorum, if the cluster has only two datacenters. */
+  /** The `quorumRisk` stack output: a warning that a cluster with only two datacenters can lose its quorum. */
   quorumRisk?: string;
-  /**
-   * The last `pulumi up` and whether it finished. Undefined after a run of an earlier release that recorded no author.
-   */
+  /** The last `pulumi up` and whether it finished. Undefined if an older ha-cluster recorded no author. */
   last?: { number: number; by: RunAuthor; ended: boolean };
   sshAccess: SshAccess;
   cloud: {
@@ -99,7 +102,7 @@ export async function readDeployedCluster(stack: Stack): Promise<DeployedCluster
   return parseDeployedCluster(await readDecryptedResources(stack));
 }
 
-/** The state resources that belong to one server. */
+/** The resources in the Pulumi state that belong to one server. */
 interface MachineResources {
   role?: Role;
   instance?: DecryptedStateResource;
@@ -158,11 +161,11 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
   };
 }
 
-/** The script bundles that the last run deployed for one role. */
+/** The server scripts that the last `pulumi up` deployed for one server role, as file bundles. */
 interface RoleScriptBundles {
-  /** The bundle of each tier, by version. */
+  /** The file bundle with the scripts of each runtime, database engine or store, keyed by script version. */
   versions: Map<string, string>;
-  /** One bundle with the scripts of all tiers. */
+  /** One file bundle with the role's scripts for all runtimes, database engines and stores. */
   texts: string;
 }
 
@@ -238,8 +241,8 @@ function buildDeployedMachine(
 }
 
 /**
- * Whether the Command ran on the current instance. If deploying to a recreated server fails, the state keeps the old
- * instance's Commands.
+ * Whether a Pulumi Command ran on the server's current Nova instance. If deploying to a recreated server fails, the
+ * state keeps the old instance's Commands.
  */
 function ranOnInstance(command: DecryptedStateResource, instance: DecryptedStateResource | undefined): boolean {
   const [server] = (unwrapSecrets(command.inputs?.triggers) ?? []) as unknown[];
@@ -263,8 +266,8 @@ function asString(value: unknown): string | undefined {
 }
 
 /**
- * Returns the server's ports. `pulumi refresh` removes a deleted port from the state, but the instance's inputs may
- * still have its ID, unless the instance was refreshed too.
+ * Returns the server's Neutron ports. `pulumi refresh` removes a deleted port from the state, but the Nova instance's
+ * inputs may still have the port's ID, unless the instance was refreshed too.
  */
 function listDeployedPorts(
   id: string,
@@ -295,7 +298,7 @@ function listDeployedPorts(
   });
 }
 
-/** Returns the SSH connection of the latest deployment step, even if that step ran on a previous instance. */
+/** Returns the SSH connection last used to deploy to a server, even if the server was recreated since. */
 function findConnection({ commands }: MachineResources): Connection | undefined {
   const command = commands.get("config") ?? commands.get("secrets") ?? commands.get("scripts");
   return unwrapSecrets(command?.inputs?.connection) as Connection | undefined;

@@ -7,7 +7,7 @@ export type DeploymentPart = "scripts" | "secrets" | "config";
 /** A file that the last deployment installed on a server. */
 export interface PushedFile {
   path: string;
-  /** Octal without leading zeros, as stat(1) prints it. */
+  /** The file's permissions, in octal without leading zeros, as stat(1) prints them. */
   mode: string;
   owner: string;
   text: string;
@@ -17,10 +17,10 @@ export interface PushedFile {
 const BUNDLE_FILE_HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
 
 /**
- * Parses a bundle into its files; the inverse of core/render/bundle.ts.
+ * Splits a file bundle, the text that carries a server's files, into those files. See core/render/bundle.ts.
  *
- * @param texts the contents of files that the bundle only names. Named files that are not in it come from an earlier
- * release and are skipped.
+ * @param texts the contents of files that the bundle refers to only by name. A file missing from `texts` comes from an
+ * older ha-cluster version and is skipped.
  */
 export function parseBundleFiles(
   bundle: string,
@@ -40,7 +40,7 @@ export function parseBundleFiles(
 
 const LEGACY_SCRIPT_PATTERN = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/gm;
 
-/** Extracts the scripts from the installer that earlier releases stored in each server's Command. */
+/** Extracts the server scripts from the installer that older ha-cluster versions stored in the Pulumi state. */
 export function parseLegacyScripts(text: string): PushedFile[] {
   return [...text.matchAll(LEGACY_SCRIPT_PATTERN)].map(([, name, , script]) => ({
     path: `${SCRIPTS}/${name!}`,

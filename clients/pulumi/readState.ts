@@ -3,9 +3,9 @@ import type { Deployed, PendingOperation, StateResource } from "../../core/diff/
 import { parseDeployedState } from "../../core/diff/parseState";
 
 /**
- * Reads the deployed cluster with `pulumi stack export`. This works inside a running `up` or `preview`, and needs no
- * passphrase because secrets stay encrypted. It ignores the stack outputs, because a failed `up` still writes those of
- * its plan.
+ * Reads the deployed cluster with `pulumi stack export`. The export works inside a running `up` or `preview`, and needs
+ * no passphrase because secrets stay encrypted. Stack outputs are ignored, because after a failed `up` they describe
+ * the planned cluster instead of the deployed one.
  *
  * @throws if the stack does not exist or pulumi is not on PATH
  */

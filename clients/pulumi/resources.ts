@@ -56,8 +56,8 @@ export const REMOTE_COMMAND_TYPE = "command:remote:Command";
 export const COPY_TYPE = "command:remote:CopyToRemote";
 
 /**
- * Pulumi's signature for secrets (sdk/go/common/resource). A decrypted export has `{ [SIGNATURE]: SECRET, plaintext:
- * JSON }`.
+ * The key and value that mark a secret in the Pulumi state (sdk/go/common/resource). In a decrypted export, the marked
+ * object also has the secret's JSON in `plaintext`.
  */
 const SIGNATURE = "4dabf18193072939515e22adb298388d";
 const SECRET = "1b47061264138c4ac30d75fd1eb44270";

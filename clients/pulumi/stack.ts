@@ -9,7 +9,7 @@ import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
 
 export interface StackOptions {
   name: string;
-  /** The folder of the Pulumi program, to run a different version of it. */
+  /** The folder of the Pulumi project to run. Default: the current project. */
   checkout?: string;
   /** The stack file. Default: `Pulumi.<name>.yaml` in the checkout. */
   configFile?: string;

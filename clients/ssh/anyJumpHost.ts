@@ -1,9 +1,9 @@
 import type { ExecResult } from "../exec";
 import { type Fleet, type ScriptOptions, SSH_FAILED } from "./fleet";
 
-/** The result of a first command on a server, and a way to run more commands over the same route. */
+/** The result of an SSH command on a server, and a function to run more commands through the same jump host. */
 export interface ServerRoute {
-  /** The result of the first command. */
+  /** The result of the SSH command that was used to find a working jump host. */
   firstResult: ExecResult;
   /**
    * Runs another command through the same jump host. The timeout is long, because SSH keepalives detect a lost
@@ -16,7 +16,7 @@ const COMMAND_TIMEOUT_SECONDS = { first: 120, later: 24 * 3600 };
 
 /**
  * Runs a command on a server. If SSH fails, retries with each load balancer as the jump host. If every route fails,
- * `first.code` is the exit code of ssh.
+ * `firstResult.code` is the exit code of ssh.
  */
 export async function runViaAnyJumpHost(
   fleet: Pick<Fleet, "run">,

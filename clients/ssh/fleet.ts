@@ -54,7 +54,7 @@ export class Fleet {
   }
 
   /**
-   * Creates a fleet from the given outputs. For a stack that is not deployed yet, they can be derived from the plan.
+   * Sets up SSH access to the servers from stack outputs. An undeployed stack's outputs can be derived from its plan.
    *
    * @param options.ownSession keep remote commands running after Ctrl-C, for callers that wait for them to finish
    * @param options.keys additional private keys to try. By default, sshd allows six attempts in total.
@@ -93,13 +93,13 @@ export class Fleet {
 
   /** Whether the server's sshd refuses SFTP. False if the server is unreachable. */
   async refusesSftp(name: string): Promise<boolean> {
-    // Use a separate connection, because a multiplexed one may print the error on the master's stderr.
+    // Use a separate SSH connection, because a multiplexed one may print the error on the ControlMaster's stderr.
     const args = ["-o", "ControlPath=none", "-s", ...this.sshArguments(name), "sftp"];
     const { stderr } = await exec("ssh", args, { input: "", timeout: 30_000 });
     return stderr.includes("subsystem request failed");
   }
 
-  /** Like {@link execOrThrow}, but returns stdout and throws on failure. */
+  /** Runs a script as root on a server and returns stdout. Throws on a non-zero exit code. */
   runOrThrow(name: string, script: string, { input = "", seconds = 60 }: ScriptOptions = {}): Promise<string> {
     const args = [...this.sshArguments(name), `sudo -n sh -c ${quoteForShell(script)}`];
     return execOrThrow("ssh", args, { input, timeout: seconds * 1000 });

@@ -8,7 +8,7 @@ import { createPrivateFolder } from "../privateFolder";
 import { interruption } from "../interruption";
 import type { SshAccess } from "../pulumi/sshAccess";
 
-/** The agent drops the key after this time, even if this process is killed. The key is only needed to log in. */
+/** How long ssh-agent keeps the private key, even if this process is killed. The key is only needed to log in. */
 const KEY_LIFETIME_SECONDS = 120;
 
 export interface SshTarget {
@@ -67,7 +67,7 @@ async function findRoute({ ssh }: SshAccess, { server, jumpHosts }: SshTarget, c
   return usual;
 }
 
-/** ssh passes a configuration file on to the jump host's connection, but not command-line options. */
+/** Writes an ssh configuration file, because command-line options would not apply to the jump host connection. */
 function writeSshConfig(folder: string, agentSocket: string, knownHosts: readonly string[]): string {
   const [configFile, knownHostsFile] = [join(folder, "config"), join(folder, "known_hosts")];
   writeFileSync(knownHostsFile, `${knownHosts.join("\n")}\n`);

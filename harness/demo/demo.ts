@@ -204,7 +204,7 @@ function summarizePreview(preview: string): string {
   for (const line of preview.split("\n")) {
     const name = /\[urn=.*::([^:\]]+)\]/.exec(line)?.[1];
     const header = /^\s*([+~-]) \S+: \((\w+)\)$/.exec(line);
-    // These lines only reflect how the state stores list elements, not a change in the cloud.
+    // Hide diff lines that only reflect how the Pulumi state stores list elements, not a change in the cloud.
     const isNoise = /__defaults: \[\]|macAddress: ""|~ \[\d+\]: \{$/.test(line);
     if (header) shown.push(`${header[1]!} (${header[2]!})`);
     else if (name !== undefined && shown.at(-1)?.endsWith(")")) shown.push(`${shown.pop()!} ${name}`);

@@ -5,7 +5,7 @@ import { type PushVariant, applyVariantToBundle } from "../variant";
 
 const { scripts } = readNodeFiles();
 
-/** The variant to apply to every file bundle that is pushed to a server. */
+/** The benchmark's test change, which is applied to the configuration files sent to each server. */
 const variant = (process.env.HA_CLUSTER_BENCH_VARIANT ?? "base") as PushVariant;
 
 pulumi.runtime.registerStackTransformation(({ type, name, props, opts }) => {
