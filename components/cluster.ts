@@ -31,13 +31,13 @@ import { Witness } from "./witness";
 
 export interface ClusterArgs {
   plan: Plan;
-  /** In plain text. Every value is marked as a Pulumi secret before it is passed to a resource. */
+  /** The stack file's secrets, in plain text. Each is marked as a Pulumi secret before a resource receives it. */
   secrets: Secrets;
   nodeFiles: NodeFiles;
   change: Change;
-  /** The rollout record, saved in the state before anything is pushed; see core/diff/rollout.ts. */
+  /** The record of this run's planned steps, saved in the state before any server changes; see core/diff/rollout.ts. */
   begun: RolloutRecord;
-  /** The public key that identifies the cluster's first root secret. Absent while that secret is still in use. */
+  /** The SSH public key derived from the stack's original `rootSecret`. Absent while that secret is still in use. */
   publicKey?: string | undefined;
   /** The author of the last change to each server's files, by server id; see core/diff/author.ts. */
   signatures?: Readonly<Record<string, string>>;
@@ -45,7 +45,7 @@ export interface ClusterArgs {
   releases?: Releases;
   /** Whether this is a `pulumi up --target`; see core/base/switches.ts. */
   inPart?: boolean;
-  /** Whether `pulumi destroy` may delete it. */
+  /** Whether `pulumi destroy` may delete the cluster. */
   mayDestroy: boolean;
 }
 
@@ -126,7 +126,7 @@ export class Cluster extends pulumi.ComponentResource {
     this.clientKey = keysRotated.apply(() => machines.clientKey);
     this.knownHosts = keysRotated.apply(() => machines.knownHosts);
     const texts = extractSharedTexts(inputs.texts);
-    // Outputs, because the engine saves them immediately and a preview does not show them.
+    // The rollout record is an output, because Pulumi saves outputs immediately and a preview does not show them.
     const rollout = mapRecordBundles(args.begun, (text) => compactBundle(text, texts));
     this.registerOutputs({ rollout, publicKey: args.publicKey ?? secrets.clientKey(1).publicKey });
   }

@@ -20,7 +20,7 @@ export interface ClusterContext {
   signatures: Readonly<Record<string, string>>;
   /** Whether a database server was configured before. If so, the database cluster exists and must not be bootstrapped again. */
   isBootstrapped: boolean;
-  /** Renders the files that are pushed to a server. The secrets are in plain text. */
+  /** Renders a server's configuration files and secret files. The secrets are in plain text. */
   content: (node: PlannedServer) => { files: ConfigFile[]; secrets: ConfigFile[] };
   /** The application releases that the stack file specifies, by group. */
   releases: Releases;

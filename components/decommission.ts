@@ -11,8 +11,8 @@ import type { DeployedServer } from "../core/diff/deployed";
 import type { ServerPair } from "../core/diff/matched";
 
 /**
- * Declares the steps that precede stopping a server: authorizing the configured SSH user, and draining the server if
- * that is needed now or was declared in an earlier run.
+ * Declares the steps that run before a server is stopped: updating its SSH access, and draining it. A drain command
+ * from an earlier run stays declared, but does not run again.
  */
 export function prepareForStop(
   { id, role }: PlannedServer,

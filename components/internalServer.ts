@@ -11,7 +11,10 @@ import type { SshConnection } from "./machines/machine";
 export interface InternalServerArgs<Node> {
   context: ClusterContext;
   node: Node;
-  /** The load balancer that serves as its jump host. Absent for an existing host, whose route is in the stack file. */
+  /**
+   * The load balancer that is the server's SSH jump host. Absent for a pre-existing host, whose SSH route is in the
+   * stack file.
+   */
   jump: LoadBalancer | undefined;
   /** The resources that must complete before this server is changed. */
   gate: Dependencies;

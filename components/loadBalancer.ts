@@ -22,7 +22,10 @@ export class LoadBalancer extends pulumi.ComponentResource {
   readonly ssh: SshConnection;
   /** Completes when this load balancer serves the planned configuration, with relaxed health checks if `finishTransition` is set. */
   readonly done: pulumi.Resource;
-  /** Set during a health check transition: declares the push of the planned configuration, after `dependencies`. */
+  /**
+   * Declares the push of the final configuration, after `dependencies`. Set only while health checks are relaxed
+   * because an application release and its health check change together.
+   */
   readonly finishTransition?: (dependencies: Dependencies) => pulumi.Resource;
 
   constructor(name: string, args: LoadBalancerArgs, opts?: pulumi.ComponentResourceOptions) {

@@ -31,7 +31,10 @@ export function afterHostKeyInstalled(
   });
 }
 
-/** Returns a logger that shows each reason once. Unlike pulumi.log, it throws if the engine was killed, so that the program stops too. */
+/**
+ * Returns a logger that shows each reason for waiting for SSH once. Unlike pulumi.log, the logger throws if the Pulumi
+ * engine was killed, so that this program stops too.
+ */
 function createWaitLogger(id: string): (reason: string) => Promise<void> {
   const logged = new Set<string>();
   return (reason) => {
@@ -46,7 +49,7 @@ function createWaitLogger(id: string): (reason: string) => Promise<void> {
   };
 }
 
-/** Authorizes the connection's user on a deployed server and installs the host key that it expects, before the connection is used. */
+/** Declares the commands that authorize a new SSH user or key on a deployed server, and install its new host key. */
 export function updateSshAccess(
   id: string,
   ssh: SshConnection,

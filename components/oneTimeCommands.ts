@@ -8,10 +8,10 @@ import { CONNECT_ATTEMPTS, type OneTimeStep, runOnce } from "./remote";
 
 /* Commands that run once on a server, before or after other servers change. */
 
-/** Longer than a handover and a drain take together. */
+/** The time limit for taking a server out of service. Longer than a failover and a connection drain together. */
 const DECOMMISSION_TIMEOUT_SECONDS = 300;
 
-/** Makes a server hand over and drain before a dependent resource stops or deletes it. */
+/** Moves a server's work to its peers and drains its connections, before Pulumi stops or deletes the server. */
 export function drainServer(
   name: string,
   { role, ...step }: OneTimeStep & { role: Role },
@@ -103,7 +103,10 @@ export function setPasswords(
   return runOnce(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
 }
 
-/** Pushes transitional files, which apply until the other servers have changed. {@link pushToServer} delivers the final ones. */
+/**
+ * Installs the temporary configuration files of a two-step rollout, which apply until the other servers have changed.
+ * {@link pushToServer} installs the final files.
+ */
 export function pushTransitionalFiles(
   name: string,
   { role, files, ...step }: OneTimeStep & { role: Role; files: ConfigFile[] },

@@ -73,7 +73,7 @@ export function revokeOldPasswords(
     opts,
     dependencies,
   );
-  // These wait for the password change, because the database server that performs it may restart in this step.
+  // The per-server updates wait for the password change, because they may restart the database that performs it.
   const perServer = updateLocalCredentials("password", context, opts, [...dependencies, done], ({ planned }) =>
     machines.connectionTo(planned.id, { host: planned.internal, jump }),
   );
@@ -82,7 +82,10 @@ export function revokeOldPasswords(
 
 type RotationStep = "passwords" | "password";
 
-/** Sends each server the credentials that are not replicated. Servers of one tier go one at a time, because they may restart. */
+/**
+ * Sends each server the credentials that are not replicated. The servers of one database cluster or data store are
+ * updated one at a time, because they may restart.
+ */
 function updateLocalCredentials(
   step: RotationStep,
   context: ClusterContext,

@@ -8,18 +8,21 @@ import { uploadRelease, type ReleaseDelivery } from "./release";
 import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, withTimeout, runOnCreateOnly, runRemote } from "./remote";
 import type { NodeScripts } from "./scripts";
 
-/** Everything that is pushed to one server. */
+/** The scripts, configuration files, secrets and application release to install on one server. */
 export interface PushArgs {
   role: Role;
   machine: Machine;
   scripts: NodeScripts;
   files: ConfigFile[];
   secrets: ConfigFile[];
-  /** The events since the server's creation, such as a resize, that force another push. */
+  /** The events, such as a resize, after which a server's files are pushed again even if they are unchanged. */
   change: Pick<Change, "pushTriggers" | "preliminaryPushTriggers">;
-  /** The author of the last change to the files, which the server records. */
+  /** Who last changed the configuration files, for the change history on the server. */
   signature: string | undefined;
-  /** Set for the database node that bootstraps the cluster, and for the first server of an application group or store. */
+  /**
+   * The step that lets this server initialize a new database cluster, application group or data store. Set only for the
+   * first server of each.
+   */
   bootstrapStep?: BootstrapStep;
   /** The release for an application server, if the stack file specifies one. */
   delivery?: ReleaseDelivery;
@@ -56,11 +59,11 @@ export function pushToServer(
 export interface PreparedPush {
   /** The steps that precede any push of the configuration. */
   prerequisites: pulumi.Resource[];
-  /** Declares the last step, which also waits for `dependencies`. */
+  /** Declares the command that installs the configuration files, after `prerequisites` and `dependencies`. */
   pushConfig: (dependencies: pulumi.Resource[]) => pulumi.Resource;
 }
 
-/** Declares all steps of {@link pushToServer} except the last. */
+/** Declares the uploads of scripts, secrets and the release. The caller declares the configuration push later. */
 export function preparePush(
   name: string,
   args: PushArgs,
@@ -100,10 +103,10 @@ export function preparePush(
   return { prerequisites, pushConfig };
 }
 
-/** Relative to the login user's home directory. */
+/** Where the script installer is uploaded on a server, relative to the SSH user's home directory. */
 const SCRIPTS_UPLOAD_PATH = ".ha-cluster-scripts";
 
-/** Copies and installs the scripts. The state holds only a hash of the copy; the install command names the version. */
+/** Uploads and installs a server's scripts. The Pulumi state holds only the upload's hash and the script version. */
 function installScripts(
   name: string,
   args: PushArgs,
@@ -145,8 +148,9 @@ function permitBootstrap(
 }
 
 /**
- * Makes an existing host save its configuration before the takeover, and restore it when the stack is destroyed. The
- * resource is never replaced, because deleting the old one would release the host.
+ * Makes a pre-existing host save its original configuration before ha-cluster manages it, and restore that
+ * configuration when the stack is destroyed. The resource is never replaced, because deleting the old resource would
+ * trigger the restore.
  */
 function adoptExistingHost(
   name: string,
@@ -162,7 +166,10 @@ function adoptExistingHost(
   return runRemote(`${name}-adoption`, { script, stdin: adoption, onDelete: releaseCommand }, args.machine, opts);
 }
 
-/** A shell comment that changes the command, so that it runs again. A drained server must pass its health check again even if it was never stopped. */
+/**
+ * Formats an event as a shell comment. Appending the comment changes a command's text, so Pulumi runs the command
+ * again. For example, a drained server must repeat its health check even if it was never stopped.
+ */
 function rerunComment(event: string | undefined): string {
   return event === undefined ? "" : ` # after: ${event}`;
 }

@@ -9,7 +9,7 @@ export interface ReleaseDelivery {
   isAlreadyUploaded: boolean;
 }
 
-/** Relative to the login user's home directory. */
+/** Where the release archive is uploaded on a server, relative to the SSH user's home directory. */
 const RELEASE_UPLOAD_PATH = ".ha-cluster-release";
 
 interface UploadSteps {

@@ -2,23 +2,26 @@ import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import type { SshConnection, Machine } from "./machines/machine";
 
-/** Longer than any step of push.sh may take. Without a limit, a hung server would block `up` forever. */
+/**
+ * The time limit for a remote command, longer than any step of push.sh. Without a limit, a hung server would block
+ * `pulumi up` forever.
+ */
 const STEP_TIMEOUT_SECONDS = 900;
 
-/** The time that a terminated push has to roll back, which includes restarting daemons. */
+/** The time that push.sh has after SIGTERM to restore the previous files and restart the daemons. */
 const ROLLBACK_SECONDS = 300;
 
-/** A command that runs only when its label changes. */
+/** A remote command that runs once, and again only when the `label` text appended to it changes. */
 export interface OneTimeStep {
   ssh: SshConnection;
-  /** The label, appended to the command as a shell comment. */
+  /** The reason for running the command, appended as a shell comment. A new text makes Pulumi rerun the command. */
   label: string;
   /** Whether the command is to run in this update. If not, Pulumi ignores changes to its inputs. */
   isDue: boolean;
 }
 
 export interface RemoteScript {
-  /** Must be idempotent: it runs on creation and on every update. */
+  /** The shell command. Must be idempotent, because Pulumi runs it on creation and on every update. */
   script: pulumi.Input<string>;
   stdin?: pulumi.Input<string>;
   /** The command that runs when the resource is deleted. */

@@ -25,12 +25,14 @@ interface DeclaredServer {
 }
 
 export interface ServerFactories<Balancer, Database, Store, App> {
-  /** Declares a delay, run on a load balancer, that application servers must wait for. */
+  /**
+   * Declares the wait for old connections to close, which runs on a load balancer before application servers change.
+   */
   pause: (dependencies: Dependencies, by: Balancer | undefined) => Dependencies;
   balancer: (node: PlannedLoadBalancer, dependencies: Dependencies) => Balancer;
   database: (node: PlannedDatabase | WitnessServer, jump: Balancer, dependencies: Dependencies) => Database;
   store: (node: PlannedStoreServer, jump: Balancer, dependencies: Dependencies) => Store;
-  /** @param jump absent for an existing host, whose route is in the stack file */
+  /** @param jump the SSH jump host. Absent for a pre-existing host, whose SSH route is in the stack file. */
   app: (node: PlannedAppServer, jump: Balancer | undefined, dependencies: Dependencies) => App;
 }
 

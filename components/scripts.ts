@@ -18,17 +18,17 @@ import {
 /** The directory in which a server records its pushes; see core/scripts/push/common.sh. */
 const PUSH_STATE_DIRECTORY = "/var/lib/ha-cluster";
 
-/** The set of scripts that is installed on the servers of one role and tier. */
+/** The scripts that are installed on all servers with the same role and the same runtime, database engine or store. */
 export class NodeScripts {
   readonly version: string;
   /** The shared text files that are installed together with the scripts, by name. */
   private readonly texts: Readonly<Record<string, string>>;
   private readonly text: string;
-  /** The paths that {@link file} has written, by comment. */
+  /** The paths of the installer files written so far, keyed by the shell comment at the end of each file. */
   private readonly paths = new Map<string, string>();
   private static folder: string | undefined;
 
-  /** Returns a function that looks up a server's scripts. Servers of the same role and tier share an instance. */
+  /** Returns a function that looks up a server's scripts. Servers with the same role and software share an instance. */
   static of(all: AllScripts, plan: Plan): (node: PlannedServer) => NodeScripts {
     const cache: Record<string, NodeScripts> = {};
     return (node) => {
@@ -44,7 +44,7 @@ export class NodeScripts {
     this.text = renderScriptInstaller(scripts, SCRIPTS, PUSH_STATE_DIRECTORY);
   }
 
-  /** Shortens a bundle by replacing the texts that are installed with these scripts by references. */
+  /** Shortens a file bundle: file contents that are already installed with the scripts become references. */
   abridgeBundle(bundle: string): string {
     return compactBundle(bundle, this.texts);
   }

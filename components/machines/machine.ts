@@ -4,14 +4,17 @@ import type { InternalServer, PlannedLoadBalancer } from "../../core/plan/plan";
 /** The parameters of an SSH connection. Host keys are always verified, including the jump host's. */
 export interface SshConnection {
   host: string;
-  /** Defaults to 22. */
+  /** The SSH port. Defaults to 22. */
   port?: number;
   user: string;
-  /** The login as the state records it, if that includes key versions in addition to the user; see core/diff/logins.ts. */
+  /** The SSH user and key versions, encoded as one string for the Pulumi state; see core/diff/logins.ts. */
   login?: string;
   /** The machine's public host key, one line. */
   hostKey: string;
-  /** In plain text; remote.ts marks it secret. Use the shortest encoding: the state holds up to 16 copies per server. */
+  /**
+   * The SSH private key in plain text, which remote.ts marks as secret. Use the shortest encoding, because the Pulumi
+   * state holds up to 16 copies per server.
+   */
   privateKey: string;
   /** The jump host, which may be a load balancer. */
   jump?: SshConnection;
@@ -19,10 +22,10 @@ export interface SshConnection {
 
 /** A server that configuration can be pushed to: either created in the cloud or an existing host. */
 export interface Machine {
-  /** A changed id means a different machine, to which everything is pushed again. */
+  /** The Nova server ID, or the host key of a pre-existing host. When the ID changes, all files are uploaded again. */
   id: pulumi.Input<string>;
   ssh: SshConnection;
-  /** The input of adopt.sh, which runs before an existing host is taken over. Absent for a cloud server. */
+  /** The standard input of adopt.sh, which prepares a pre-existing host to be managed. Absent for a cloud server. */
   adoption?: string;
   /** The fingerprint of the first-boot host key, if the server may still be using it. */
   firstHostKey?: pulumi.Output<string | undefined>;
@@ -39,7 +42,7 @@ export interface MachineSource {
   readonly knownHosts: string[];
   /** The resources that the servers share, such as networks and security groups. */
   readonly shared: pulumi.Resource[];
-  /** @param dependencies the resources that must complete before its addresses change */
+  /** @param dependencies the resources that must complete before the load balancer's IP addresses change */
   loadBalancer(
     node: PlannedLoadBalancer,
     before: BeforeStop,

@@ -34,7 +34,7 @@ export class OpenStackMachines implements MachineSource {
     name: string,
     private readonly plan: CloudPlan,
     private readonly change: Change,
-    /** The number of this `pulumi up`, and whether it is a targeted run, which pushes no configuration. */
+    /** The sequence number of this `pulumi up`, and whether it uses `--target` and so configures no server. */
     private readonly run: { number: number; inPart: boolean },
     private readonly secrets: DerivedSecrets,
     parent: pulumi.Resource,
@@ -130,7 +130,7 @@ export class OpenStackMachines implements MachineSource {
         serverGroup: this.serverGroups[node.role],
         ports,
         held,
-        // A server that a repair may replace is not held, so it also gets the settings of the stack file.
+        // A server that `ha-cluster replace` recreates also gets the current settings of the stack file.
         mayRecreate: [...replaced, ...remade].some(isThisServer) || (kept.some(isThisServer) && !held),
         defersResize: postponed.some(isThisServer),
         before: before(ssh),

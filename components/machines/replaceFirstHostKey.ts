@@ -12,7 +12,7 @@ import type { SshConnection } from "./machine";
 // one host key, and after an interrupted run or a lost state the server may have either.
 
 export interface HostKeyReplacement {
-  /** Its `hostKey` is the public half of `own`, the permanent host key. */
+  /** The connection to the server. `ssh.hostKey` is the public half of `permanentKey`. */
   ssh: SshConnection;
   permanentKey: KeyPair;
   /** {@link sshFingerprint} of the first-boot host key in the user data. */
@@ -21,7 +21,7 @@ export interface HostKeyReplacement {
   script: string;
 }
 
-/** Matches the time that a Command waits for a booting server. */
+/** How long to wait for SSH on a booting server. Pulumi's remote commands wait equally long. */
 const BOOT_SECONDS = 270;
 
 const ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp256"];

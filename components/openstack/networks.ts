@@ -21,10 +21,10 @@ export interface NetworksArgs {
 export class Networks extends pulumi.ComponentResource {
   readonly externalId: pulumi.Output<string>;
   readonly externalSubnet4Id: pulumi.Output<string>;
-  /** Absent until the IPv6 rollout. */
+  /** The Neutron ID of the external IPv6 subnet. Absent if `external.ipv6` is not configured. */
   readonly externalSubnet6Id?: pulumi.Output<string>;
   readonly internalId: pulumi.Output<string>;
-  /** The ports that reserve the VIPs. */
+  /** The unattached Neutron ports that reserve the VIPs. */
   readonly reserved: pulumi.Resource[];
   private readonly internalSubnets: [cidr: string, id: pulumi.Output<string>][] = [];
 

@@ -15,11 +15,14 @@ export interface SecurityGroupsArgs {
   plan: CloudPlan;
   /** The resources that must exist before the groups are created. */
   after: pulumi.Resource[];
-  /** Resolves when the load balancers' external addresses are allocated. Everything waits for it except the group of those ports. */
+  /**
+   * Resolves when the load balancers' external IP addresses are allocated. All rules and security groups wait for the
+   * allocation, except the `lb-external` group, which the external ports need.
+   */
   addressed: pulumi.Output<unknown>;
 }
 
-/** One security group per zone of the plan, and one rule per flow and sender. */
+/** The Neutron security groups: one per firewall zone, with one rule for each allowed protocol, port and source. */
 export class SecurityGroups extends pulumi.ComponentResource {
   readonly ids: Record<FirewallZone, pulumi.Output<string>>;
   private readonly addressed: pulumi.Output<pulumi.Resource[]>;

@@ -21,11 +21,11 @@ interface NovaServerArgs {
   /** The SSH user, who logs in with `publicKey`. */
   user: string;
   publicKey: string;
-  /** Undefined for the only server of its role. */
+  /** The ID of the Nova anti-affinity server group. Undefined for the only server of its role. */
   serverGroup: pulumi.Input<string> | undefined;
   /** Commands that complete the network setup before the first push. Undefined if Nova's network data is sufficient. */
   firstNetwork: string | undefined;
-  /** In the order of the machine's interfaces. */
+  /** The server's Neutron ports, in the order of its network interfaces. */
   ports: PortArgs[];
   /** Whether the server must not be replaced. */
   held: boolean;
@@ -38,7 +38,7 @@ interface NovaServerArgs {
 }
 
 export interface PortArgs {
-  /** The suffix after the server's name, such as `external`. */
+  /** The suffix that follows the server's name in the Neutron port's name, such as `external`. */
   name: string;
   networkId: pulumi.Input<string>;
   securityGroup: pulumi.Input<string>;
@@ -60,7 +60,7 @@ export class NovaServer extends pulumi.ComponentResource {
   readonly serverId: pulumi.Output<string>;
   /** The metadata that Nova reports. Undefined if a targeted run has not created the server. */
   readonly metadata: pulumi.Output<Record<string, unknown> | undefined>;
-  /** In the order of `args.ports`. */
+  /** The server's Neutron ports, in the order of `args.ports`. */
   readonly ports: pulumi.Resource[];
 
   constructor(name: string, args: NovaServerArgs, opts?: pulumi.ComponentResourceOptions) {

@@ -4,5 +4,8 @@
  */
 export const NEUTRON_TIMEOUTS = { create: "2m", delete: "2m" };
 
-/** The same for security groups and their rules. The provider supports no create timeout for them, and would warn about each one. */
+/**
+ * Timeouts for security groups and their rules. The OpenStack provider supports no create timeout for these resources,
+ * and would warn about each one.
+ */
 export const SECURITY_GROUP_TIMEOUTS = { delete: NEUTRON_TIMEOUTS.delete };

@@ -16,7 +16,7 @@ export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): NetworkU
   };
 }
 
-/** All VIPs in a load balancer's bundle, including the internal VIP. */
+/** Lists all VIPs in a load balancer's configuration files, including the internal VIP. */
 export function parseBundleVips(text: string): string[] {
   return captureAll(fileInBundle(text, "/etc/ha-cluster/vips"), /^\S+ (\S+)\/\d+$/gm);
 }

@@ -65,7 +65,7 @@ export function plannedAdverts({ instances, release }: SyncGroup): AdvertsByInst
   );
 }
 
-/** Selects the settings in which a transitional configuration may differ from the plan. */
+/** Selects the VRRP settings that may temporarily differ from the plan during a two-step rollout. */
 export function pickAdvertFields({ routerId, addresses, transport }: TransitionAdvert): TransitionAdvert {
   return { routerId, addresses, transport };
 }
@@ -113,9 +113,7 @@ function areAdvertsCompatible(
   return sharesMember && JSON.stringify(settings) === JSON.stringify(other);
 }
 
-/**
- * Every combination of wanted and current settings per instance, sorted so that those closest to `wanted` come first.
- */
+/** Lists every combination of planned and current settings per VRRP instance, those closest to `wanted` first. */
 function candidateAdverts(found: readonly AdvertsByInstance[], wanted: AdvertsByInstance): AdvertsByInstance[] {
   let all: { adverts: AdvertsByInstance; differences: number }[] = [{ adverts: {}, differences: 0 }];
   for (const [name, want] of Object.entries(wanted)) {

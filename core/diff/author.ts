@@ -11,7 +11,7 @@ export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): str
  * The author of each server's configuration, by server ID, for the server's push history. An unchanged configuration
  * keeps its previous author, because Pulumi would otherwise rerun the Command.
  *
- * @param texts the bundle that each configuration push will carry
+ * @param texts the configuration files that each server will receive, by server ID
  */
 export function configAuthors(
   texts: Readonly<Record<string, string>>,
@@ -35,7 +35,10 @@ export function toShellWord(text: string): string {
   return text.replaceAll(/[^A-Za-z0-9@.:+_-]/g, "_");
 }
 
-/** Begins a run note. Notes stay in the cloud and are read by other releases, so this value must never change. */
+/**
+ * The prefix of the note that each `pulumi up` stores in OpenStack. Other ha-cluster releases read these notes, so the
+ * value must never change.
+ */
 const NOTE_PREFIX = "pulumi up";
 
 /** The run number and the operator of a note from {@link formatRunNote}. Undefined for any other text. */
@@ -45,8 +48,8 @@ export function parseRunNote(text: string): { number: number; who: string } | un
 }
 
 /**
- * The note that a run stores in the cloud. It omits the author's full name, which may contain characters that the cloud
- * rejects.
+ * Formats the note in OpenStack that records who ran `pulumi up`, and when. The note omits the author's full name,
+ * which may contain characters that OpenStack rejects.
  */
 export function formatRunNote(number: number, by: RunAuthor): string {
   const unnamed = { ...by };

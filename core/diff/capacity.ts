@@ -12,7 +12,7 @@ import type { ServerPair } from "./matched";
  * applications first, and a decrease reaches the load balancers first.
  */
 
-/** The application's concurrent request capacity in each of the bundles that the server may have. */
+/** Reads how many concurrent requests the application handles, from each configuration that the server may have. */
 export function parseRequestCapacities(node: PlannedAppServer, texts: readonly string[]): number[] {
   const paths = runtimeFiles(node).map(({ path }) => path);
   const { capacityPatterns: says, capacity } = runtimeOf(node);
@@ -27,7 +27,7 @@ export function parseRequestCapacities(node: PlannedAppServer, texts: readonly s
   });
 }
 
-/** Describes a planned capacity increase. Empty if there is none. */
+/** Describes a planned increase in an application server's concurrent requests. Empty if there is none. */
 export function describeCapacityIncrease(node: PlannedAppServer, texts: readonly string[]): string[] {
   return formatCapacityChange(
     Math.min(...parseRequestCapacities(node, texts)),
@@ -36,7 +36,7 @@ export function describeCapacityIncrease(node: PlannedAppServer, texts: readonly
   );
 }
 
-/** Describes a planned capacity decrease. Empty if there is none. */
+/** Describes a planned decrease in an application server's concurrent requests. Empty if there is none. */
 export function describeCapacityDecrease(node: PlannedAppServer, texts: readonly string[]): string[] {
   return formatCapacityChange(
     Math.max(...parseRequestCapacities(node, texts)),

@@ -44,7 +44,7 @@ export interface OperatorIntent {
   unhealthy?: readonly string[];
 }
 
-/** Facts that come from the cloud. Where one was not queried, the names in the state are compared instead. */
+/** Live data from the OpenStack API. If an image or zone was not queried, its name in the Pulumi state is used. */
 export interface CloudFacts {
   /** Glance image IDs, by image name. */
   images: Record<string, string>;
@@ -72,36 +72,36 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    * Server name prefixes of the application groups that were ever configured, even if their servers no longer exist.
    */
   bootstrappedGroups: string[];
-  /** IDs of the kept servers that are protected from replacement, even if their ports were lost. */
+  /** IDs of the deployed servers that must not be recreated merely because their Neutron ports were deleted. */
   protectedServers: string[];
   /**
-   * IDs of the unreachable servers: kept servers that are stopped or that `ha-cluster replace` will recreate, and
-   * departing servers that are lost.
+   * IDs of the unreachable servers: those that are stopped, that `ha-cluster replace` will recreate, or that are being
+   * removed and were reported as lost.
    */
   unreachable: string[];
-  /** Kept servers that Nova stops in order to resize them. */
+  /** The deployed servers that Nova stops in order to resize them. */
   resized: Replacement[];
-  /** Kept servers that are deleted and recreated, in replacement order. */
+  /** The deployed servers that are deleted and recreated, in replacement order. */
   replaced: Replacement[];
   /** The replaced load balancers and databases that move to a new zone. */
   zoneMoves: ZoneMovePlan;
-  /** Kept servers whose resize or replacement is postponed until every lost or unfinished server is back in service. */
+  /** The servers whose resize or replacement waits until every missing or partly configured server is in service. */
   postponed: Replacement[];
-  /** Unfinished servers that are recreated because their configured image or zone changed. They serve no traffic. */
+  /** The servers that were never fully configured, and are recreated because their image or zone changed. */
   recreatedUnfinished: Replacement[];
   /** Glance IDs of the queried images, by name. Two builds of an image may share a name. */
   images: Record<string, string>;
   /**
-   * IDs of the kept servers that have an outdated prefix length for the internal network. Until they are updated, they
-   * route traffic for the new addresses through their gateway.
+   * IDs of the deployed servers that have an outdated prefix length for the internal network. Until these servers are
+   * updated, they route traffic for the new addresses through their gateway.
    */
   outdatedPrefixLength: string[];
   /**
-   * IDs of the kept servers that an interrupted run had already decommissioned. Their peers may have removed them, and
-   * must add them again before they return to service.
+   * IDs of the servers that an interrupted run decommissioned, but that are back in the plan. Their peers may have
+   * removed them, and must add them again before they return to service.
    */
   rejoining: string[];
-  /** IDs of the kept servers that are known to be unhealthy. */
+  /** IDs of the servers that stay in the plan and that `ha-cluster verify` found unhealthy. */
   unhealthy: string[];
   /**
    * IDs of the departing servers that an interrupted run had already decommissioned, and that a peer may have removed
@@ -116,17 +116,18 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    */
   decommissionReasons: Record<string, string>;
   /**
-   * The trigger of each server's configuration push, by ID: a decommissioning, a transition or an interrupted run after
-   * which the server must be health-checked again. Entries for departing servers are unused.
+   * The events that make Pulumi repeat each server's configuration push and health check, by server ID: a
+   * decommissioning, a two-step rollout or an interrupted run. Entries for servers being removed are unused.
    */
   pushTriggers: Record<string, string>;
   /**
-   * The triggers of the other pushes, which are repeated only after an interrupted run. Includes unfinished servers.
+   * The events that make Pulumi repeat the steps before a configuration push, such as the script upload, by step and
+   * server ID. Only an interrupted run is such an event. Includes partly configured servers.
    */
   preliminaryPushTriggers: Record<PreliminaryPush, Record<string, string>>;
-  /** The current or most recent transitional configuration of each server, by ID. */
+  /** Each server's temporary configuration in the current or most recent two-step rollout, by server ID. */
   transitions: Record<string, ServerTransition>;
-  /** The wait between the load balancer updates and the application updates during a transition. */
+  /** The wait for old connections to close, after the load balancers are updated and before the applications are. */
   pause?: TransitionPause;
   healthTransition?: HealthTransition;
   versions: ActiveSecretVersions;
@@ -300,7 +301,7 @@ export function describeImmutableChanges(
   ];
 }
 
-/** Includes the ID, because providers reuse an image's name for newer builds. */
+/** Formats an image's name with its short ID, because cloud providers reuse the name for newer builds. */
 function formatImage(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
 }

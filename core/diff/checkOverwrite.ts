@@ -3,7 +3,7 @@ import type { Problem } from "../config/problems";
 import { parseRunNote, formatAuthor } from "./author";
 import type { RunAuthor, LastRollout } from "./deployed";
 
-/** Which inputs of the last run are missing from this checkout's Git history. */
+/** Whether this checkout's Git history lacks the commit or the stack file that the last `pulumi up` deployed. */
 export interface MissingHistory {
   commit: boolean;
   file: boolean;
@@ -75,7 +75,8 @@ export function checkOverwrite(
 }
 
 /**
- * Finds the newest cloud note from a different or newer state. There is none if the cloud has this state's last note.
+ * Finds the newest `pulumi up` that left a note in OpenStack but is unknown to this Pulumi state. Returns undefined if
+ * OpenStack still has the note of this state's last run.
  */
 function findUnknownRun(
   { number, note }: Pick<LastRollout, "number" | "note">,

@@ -18,7 +18,7 @@ export function stringInput(resource: StateResource | undefined, key: string): s
   return typeof value === "string" ? value : "";
 }
 
-/** The label of a Command, which is stored as a trailing shell comment; see components/remote.ts. */
+/** Reads a Pulumi Command's label: the trailing shell comment that gives the reason for its last run. */
 export function readCommandLabel(commands: CommandsByName, name: string): string | undefined {
   return / # (.*)$/.exec(stringInput(commands.get(name), "create"))?.[1];
 }
@@ -91,7 +91,10 @@ export function readUploadedReleases(commands: CommandsByName): Record<string, s
   );
 }
 
-/** The machine on which each Command of a step ran, by server ID: a Nova ID, or the host key of an existing host. */
+/**
+ * Reads the machine on which each `<server ID>-<step>` Command ran, by server ID: a Nova ID, or the host key of a
+ * pre-existing host.
+ */
 export function readCommandMachines(commands: CommandsByName, step: string): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, { inputs }]) => {
@@ -103,7 +106,7 @@ export function readCommandMachines(commands: CommandsByName, step: string): Rec
   );
 }
 
-/** The trigger of each Command of a step, by server ID. */
+/** Reads the events that last forced each `<server ID>-<step>` Command to run again, by server ID. */
 export function readPushTriggers(commands: CommandsByName, step: string): Record<string, string | undefined> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
@@ -120,8 +123,8 @@ export function readPushTriggers(commands: CommandsByName, step: string): Record
 }
 
 /**
- * The Commands that were interrupted. A create stays pending until a refresh, so it is ignored once the resource
- * exists.
+ * Finds the remote Commands that were running when Pulumi was killed. A pending create is ignored once the resource
+ * exists, because Pulumi only clears the entry on a refresh.
  */
 export function findInterruptedCommands(
   pending: readonly PendingOperation[],

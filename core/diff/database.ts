@@ -5,7 +5,7 @@ import { fileInBundle } from "./files";
 
 export const formatEndpoint = ({ address, port }: Bind): string => `${address}:${port}`;
 
-/** The distinct database endpoints that these bundles configure, except for the planned one. */
+/** Lists the distinct database endpoints in these servers' configuration files, except for the planned endpoint. */
 export function findOldDatabaseEndpoints(bundles: readonly string[], { database }: Plan): Bind[] {
   return parseDatabaseEndpoints(bundles, "DATABASE_PORT").filter(
     (each) => !database || formatEndpoint(each) !== formatEndpoint(database),

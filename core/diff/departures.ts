@@ -4,7 +4,7 @@ import { fileInBundle } from "./files";
 import type { ServerPair } from "./matched";
 import { possibleBundlesOf } from "./pushedBundles";
 
-/** Marks the permanent removal of a server. It is stored in the state, so the value must never change. */
+/** The decommissioning reason of a server that is removed permanently. Stored in the state, so it must never change. */
 export const REMOVAL_REASON = "leaves";
 
 /** Whether the server was decommissioned for removal and has not returned to service since. */

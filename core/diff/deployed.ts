@@ -26,7 +26,7 @@ export interface PendingOperation {
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
 export interface Deployed {
-  /** Sorted by ID. */
+  /** The Nova servers in the Pulumi state, sorted by ID. */
   servers: DeployedServer[];
   /** IDs of the servers that have ports but no instance, because it was deleted or could not be created. */
   serversWithoutInstance: string[];
@@ -49,9 +49,9 @@ export interface Deployed {
    * user.
    */
   sshUser?: string;
-  /** Label of the last wait between the load balancer updates and the application updates. */
+  /** The reason recorded for the last wait between the load balancer updates and the application updates. */
   pause?: string;
-  /** Label of the last run of each step of a database password rotation; see secretVersions.ts. */
+  /** The password versions that each step of a database password rotation last set, as text; see secretVersions.ts. */
   passwords: Partial<Record<PasswordStep, string>>;
   /**
    * The program's SSH public key, recorded at the start of the last run. For earlier releases, it is read from the Nova
@@ -65,28 +65,28 @@ export interface Deployed {
    * exist.
    */
   bootstrappedGroups: string[];
-  /** The bundle of each server's last configuration push, by server ID. */
+  /** The configuration files that each server last received, as one text bundle per server ID. */
   bundles: Record<string, string>;
-  /** The author of each bundle, by server ID. Earlier releases did not record one; see author.ts. */
+  /**
+   * Who last changed each server's configuration, by server ID. Earlier releases did not record this; see author.ts.
+   */
   bundleAuthors: Record<string, string>;
-  /** The bundle of each server's last transitional push, by server ID. */
+  /** The temporary configuration files that each server last received during a two-step rollout, by server ID. */
   transitionalBundles: Record<string, string>;
-  /** IDs of the load balancers that have the Command of a health check transition; see healthTransition.ts. */
+  /** IDs of the load balancers whose health checks an earlier run temporarily relaxed; see healthTransition.ts. */
   relaxedChecks?: string[];
   /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
   pendingCreates: string[];
-  /**
-   * The trigger of each server's last configuration push, by server ID: the events that required a new health check.
-   */
+  /** The events, such as a resize, that last forced a server's configuration push and health check, by server ID. */
   pushTriggers: Record<string, string | undefined>;
-  /** The triggers of the script, takeover and secret pushes. */
+  /** The events that last forced a rerun of each step before the configuration push, by step and server ID. */
   preliminaryPushTriggers: Record<PreliminaryPush, Record<string, string | undefined>>;
   rollout: LastRollout;
   /** The release that the last run deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
   uploadedReleases: Record<string, string>;
-  /** The machine that received each upload, by server ID: a Nova ID, or the host key of an existing host. */
+  /** The machine that received each release upload, by server ID: a Nova ID, or the host key of a pre-existing host. */
   uploadTargets: Record<string, string>;
   /** The script version on each server, by server ID. Undefined for scripts from an earlier release. */
   versions: Record<string, string | undefined>;
@@ -115,18 +115,22 @@ export interface DeployedServer {
   image: string;
   imageId: string;
   /**
-   * Fixed IP addresses by port, in Neutron's order. For a lost port, the addresses in the server's last configuration.
+   * The fixed IP addresses of each Neutron port, in Neutron's order. For a deleted port, the addresses come from the
+   * server's last configuration.
    */
   addresses: Partial<Record<PortName, string[]>>;
   /** The address for SSH connections to a load balancer. Absent if its external port is lost. */
   sshAddress?: string;
   /** Neutron ID of a load balancer's external port. */
   externalPort?: string;
-  /** Ports that are missing from the state and will be recreated. */
+  /** The server's Neutron ports that are missing from the Pulumi state and will be recreated. */
   lostPorts: PortName[];
   /** Whether the server has been fully configured at least once. If so, it may serve traffic and hold data. */
   pushed: boolean;
-  /** Set if the server was imported from the cloud. It may hold data even though the state records no push. */
+  /**
+   * Whether the server was imported from OpenStack into the state. Such a server may hold data even though the state
+   * records no configuration for it.
+   */
   adopted?: true;
   /**
    * Fingerprint of the temporary host key in the user data. Absent if an earlier release put the permanent key there.
@@ -141,21 +145,21 @@ export interface DeployedServer {
    * record them.
    */
   user?: string;
-  /** Label of the last Command that authorized a new SSH user or key. */
+  /** The trailing shell comment of the last remote command that authorized a new SSH user or key. */
   login?: string;
-  /** Label of the last Command that revoked an SSH key. */
+  /** The trailing shell comment of the last remote command that revoked an SSH key. */
   keyRevocationLabel?: string;
-  /** Label of the last Command that added a host key. */
+  /** The trailing shell comment of the last remote command that added an SSH host key. */
   hostKeyAdditionLabel?: string;
-  /** Label of the last Command that removed old host keys. */
+  /** The trailing shell comment of the last remote command that removed old SSH host keys. */
   hostKeyRemovalLabel?: string;
   /** The reason for the server's last decommissioning, if there was one. */
   decommissionReason?: string;
-  /** Label of the server's last transitional push, if there was one. */
+  /** The description of the server's last two-step change, such as "port 8080 to 9090", if there was one. */
   transitionLabel?: string;
   /**
-   * Store servers only: labels of the last Commands that enabled several passwords and that went back to one
-   * (`revokePasswordsLabel`).
+   * The trailing shell comment of the last remote command that made the server accept both old and new credentials.
+   * `revokePasswordsLabel` belongs to the command that revoked the old ones.
    */
   acceptPasswordsLabel?: string;
   revokePasswordsLabel?: string;
@@ -173,13 +177,13 @@ export interface LastRollout {
   /** Whether the run completed. */
   isComplete: boolean;
   /**
-   * After an interrupted run: the bundles that each server may have instead of the one in the state, by ID. Empty for
-   * new servers.
+   * The configuration files that an interrupted run may have left on each server, instead of those in the state, by
+   * server ID. Empty for new servers.
    */
   possibleBundles: Record<string, string[]>;
   /** Who started the run. Absent for releases that did not record this. */
   by?: RunAuthor;
-  /** The note that the run stored in the cloud; see program/cloud/runNotes.ts. */
+  /** The text stored in OpenStack to record the run's number and author; see program/cloud/runNotes.ts. */
   note?: string;
   /** The secret versions that servers may have; see secretVersions.ts. */
   versions?: ActiveSecretVersions;
@@ -191,11 +195,11 @@ export interface LastRollout {
 
 /** Who started a `pulumi up`, when, and from which checkout. */
 export interface RunAuthor {
-  /** E.g. `ann@admin1`. */
+  /** The operator's user name and host name, such as `ann@admin1`. */
   who: string;
   /** The user's name in the Git configuration. */
   name?: string;
-  /** ISO 8601, to the second. */
+  /** The start time of the run in ISO 8601 format, to the second. */
   at: string;
   /** The checked-out commit. Absent outside a Git repository. */
   commit?: string;
@@ -217,15 +221,15 @@ export interface RunAuthor {
  * {@link DerivedSecrets.fingerprints}.
  */
 export interface SecretFingerprints {
-  /** Identifies the root secret with which the fingerprints were computed. */
+  /** The fingerprint of the stack's `rootSecret`, which is the key for all other fingerprints. */
   root: string;
-  /** Absent if the stack file sets no VRRP password. */
+  /** The fingerprint of `vrrp.password`. Absent if the stack file does not set that key. */
   vrrpPassword?: string;
-  /** The backup secrets, by configuration key. Absent if backups are not configured. */
+  /** Fingerprints of the backup secrets, by stack file key. Absent if backups are not configured. */
   backup?: Record<string, string>;
-  /** The passwords of `database.users`, by user name. Absent if there are no users. */
+  /** Fingerprints of the passwords of `database.users`, by user name. Absent if there are no users. */
   users?: Record<string, string>;
-  /** The applications' secret variables, by group and variable name. */
+  /** Fingerprints of the applications' secret environment variables, by application group and variable name. */
   environments: Record<string, Record<string, string>>;
 }
 
@@ -238,7 +242,10 @@ export type ActiveSecretVersions = Record<keyof SecretVersions, SecretVersion[]>
 /** The two steps of a database password rotation. The values are also the names of their Commands. */
 export type PasswordStep = "database-passwords" | "database-password";
 
-/** The pushes that precede a server's configuration, in order. Only existing hosts get `adoption`. */
+/**
+ * The steps that run before a server receives its configuration files, in order. `adoption` saves the original
+ * configuration of a pre-existing host, and does not run on cloud servers.
+ */
 export const PRELIMINARY_PUSHES = ["scripts", "adoption", "secrets"] as const;
 
 export type PreliminaryPush = (typeof PRELIMINARY_PUSHES)[number];

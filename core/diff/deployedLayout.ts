@@ -4,7 +4,10 @@ import { SERVERS_PER_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec";
 import { type ServerPosition, positionOfAddress } from "../plan/addresses";
 import type { Deployed, DeployedServer } from "./deployed";
 
-/** Derives the slots of the deployed servers from their port addresses. No slot is guessed. */
+/**
+ * Derives the slots (positions in the internal address range) of datacenters and application groups from the deployed
+ * servers' IP addresses.
+ */
 export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): DeployedLayout {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
   const built = Object.keys(bundles).length > 0;

@@ -3,7 +3,7 @@ import { type Plan, listServers } from "../plan/plan";
 import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../render/bundle";
 import { renderServerFiles } from "../render/files";
 
-/** Renders the bundle that each server's configuration push will carry, by server ID. */
+/** Renders each server's configuration files and joins them into one text bundle, by server ID. */
 export function renderBundles(plan: Plan, samples: Samples): Record<string, string> {
   return Object.fromEntries(
     listServers(plan).map((node) => [node.id, bundleFiles(renderServerFiles(plan, node, samples))]),

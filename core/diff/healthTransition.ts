@@ -12,11 +12,14 @@ import type { HttpCheck } from "../plan/health";
  * the load balancers get their planned configuration.
  */
 export interface HealthTransition {
-  /** Backends that accept any status during this run. Empty if the run needs no transition. */
+  /** Names of the HAProxy backends whose health checks accept any HTTP status during this run. May be empty. */
   backends: string[];
-  /** Load balancers whose state has the resource of an earlier transition. It is kept, so that later previews show no change. */
+  /**
+   * IDs of the load balancers whose health checks an earlier run relaxed. That Pulumi resource stays declared, so that
+   * later previews show no change.
+   */
   previouslyTransitioned: string[];
-  /** Differs for each run, so that Pulumi runs the Command again. */
+  /** A shell comment that contains the run number, so that Pulumi runs the remote command again. */
   label: string;
 }
 
@@ -39,7 +42,9 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
   return { backends, previouslyTransitioned, label: `rollout ${rollout.number + 1}` };
 }
 
-/** Whether the release in this bundle may fail the check, because it was only validated against other checks. */
+/**
+ * Whether the deployed application release may fail this health check, because it was only tested with other checks.
+ */
 function isNewCheck(check: HttpCheck, bundle: string): boolean {
   if (fileInBundle(bundle, HEALTH_FILE) === "") return false;
   if (!linesOf(bundle, HEALTH_FILE).includes(formatHealthCheckLine(check))) return true;
@@ -55,7 +60,7 @@ export function isTransitionDue(transition: HealthTransition | undefined): boole
   return transition !== undefined && transition.backends.length > 0;
 }
 
-/** The load balancer as it is configured during the transition. */
+/** Returns a copy of the load balancer in which the affected backends' health checks accept any HTTP status. */
 export function withRelaxedChecks(node: PlannedLoadBalancer, transition: HealthTransition): PlannedLoadBalancer {
   const backends = node.haproxy.backends.map((backend) =>
     backend.check.kind === "http" && transition.backends.includes(backend.name)
@@ -65,7 +70,7 @@ export function withRelaxedChecks(node: PlannedLoadBalancer, transition: HealthT
   return { ...node, haproxy: { ...node.haproxy, backends } };
 }
 
-/** For the preview. */
+/** Returns a preview line for each service whose health check is relaxed during this run. */
 export function describeHealthTransition(transition: HealthTransition | undefined): string[] {
   return (transition?.backends ?? [])
     .filter((name) => !isWebSocketBackend(name))

@@ -18,7 +18,7 @@ export interface SshAccessChanges {
 }
 
 /**
- * @param servers.reachable the servers in `made`, except for those that `ha-cluster replace` is about to delete
+ * @param servers.reachable the servers in `existing`, except for those that `ha-cluster replace` is about to delete
  * @param servers.rebuilt see `rebuiltServers` in core/base/switches.ts
  */
 export function planSshAccess(
@@ -41,9 +41,9 @@ export function planSshAccess(
 
 /** A step that authorizes a new SSH user or key on a server, or adds a new host key. */
 export interface LoginStep {
-  /** The login that works before this step; see {@link encodeLogin}. */
+  /** The encoded SSH user and key versions that the server accepts before this step. */
   previousLogin: string;
-  /** The Command's label. It differs from the previous label only if the step is due. */
+  /** The shell comment appended to the remote command. The text changes only when the command must run again. */
   label: string;
   isDue: boolean;
 }
@@ -112,8 +112,8 @@ function planSteps(
 }
 
 /**
- * Makes the label differ from the last one, so that Pulumi reruns the Command. The earlier step may have been undone
- * since.
+ * Appends ", again" to an unchanged command label, so that Pulumi reruns the command. The earlier SSH change may have
+ * been undone since.
  */
 function distinctStepLabel(label: string, last: string | undefined): string {
   return last === label ? `${label}, again` : label;
@@ -122,7 +122,7 @@ function distinctStepLabel(label: string, last: string | undefined): string {
 /** Old SSH keys or host keys to remove from a server once the new keys work on all servers. */
 export interface KeyRemoval {
   versions: SecretVersion[];
-  /** The Command's label. It differs from the previous label only if the step is due. */
+  /** The shell comment appended to the key removal command. The text changes only when the command must run again. */
   label: string;
   isDue: boolean;
 }

@@ -10,12 +10,12 @@ export interface ServerPair {
 /** The planned and the deployed servers, matched by ID. */
 export interface MatchedServers {
   created: PlannedServer[];
-  /** Servers that have been fully configured at least once. */
+  /** The deployed servers that stay in the plan and have been fully configured at least once. */
   kept: ServerPair[];
   /** Servers that were created but never fully configured. They serve no traffic yet. */
   unfinished: ServerPair[];
   /** Servers that are no longer in the plan. They are deleted at the end of the run. */
   leaving: DeployedServer[];
-  /** Kept servers whose configured zone differs from the zone in the state. */
+  /** The deployed servers whose availability zone in the stack file differs from the zone in the Pulumi state. */
   rezoned: ServerPair[];
 }

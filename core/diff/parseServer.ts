@@ -73,7 +73,7 @@ export function parseDeployedServer(
   };
 }
 
-/** The login of the last push to this instance or, before its first push, the login with which it was created. */
+/** Reads the SSH user and key versions of the instance's last script upload or, without one, of its creation. */
 function readLogin(instance: StateResource, scripts: StateResource | undefined): string | undefined {
   if (hasRunOnInstance(instance, scripts)) return / # as (\S+)$/.exec(stringInput(scripts, "create"))?.[1];
   return ((instance.inputs?.["metadata"] ?? {}) as Partial<Record<string, string>>)["sshUser"];

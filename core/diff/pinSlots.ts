@@ -3,8 +3,8 @@ import type { Spec } from "../config/spec";
 import { allDatacenters } from "../config/slots";
 
 /**
- * Writes all slots and the internal network's original CIDR into a stack file, preserving its comments. The server
- * addresses then no longer depend on the state.
+ * Writes the slots (positions in the internal address range) and the internal network's original CIDR into a stack
+ * file, preserving its comments. The server addresses then no longer depend on the Pulumi state.
  */
 export function pinSlots(file: Document, spec: Spec): Document {
   const { appServers, machines, internal } = spec;

@@ -21,7 +21,10 @@ export function computePushTrigger(
   return trigger === previous ? `${trigger}; again` : trigger;
 }
 
-/** Marks a push that follows an interrupted run. The text is stored in the state and compared later, so it must never change. */
+/**
+ * Returns the text that makes Pulumi repeat a configuration push after an interrupted run. The text is stored in the
+ * state and compared later, so it must never change.
+ */
 export function interruptedRunTrigger(number: number): string {
   return `rollout ${number} was cut`;
 }

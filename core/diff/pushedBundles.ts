@@ -1,6 +1,6 @@
 import type { Deployed, DeployedServer } from "./deployed";
 
-/** Whether the server still has its transitional configuration, according to the state. */
+/** Whether the server still has the temporary configuration of a two-step rollout, according to the Pulumi state. */
 export function isInTransition(
   { id, transitionLabel }: Pick<DeployedServer, "id" | "transitionLabel">,
   { pushTriggers }: Deployed,
@@ -8,7 +8,10 @@ export function isInTransition(
   return transitionLabel !== undefined && !(pushTriggers[id] ?? "").split("; ").includes(transitionLabel);
 }
 
-/** All bundles that a server may have: the one in the state, and any that an interrupted run was pushing. */
+/**
+ * Lists each set of configuration files that a server may have: the set in the Pulumi state, and any that an
+ * interrupted run was installing.
+ */
 export function possibleBundlesOf(
   server: Pick<DeployedServer, "id" | "transitionLabel">,
   deployed: Deployed,

@@ -19,9 +19,9 @@ import { jumpDatacenterOf } from "../plan/servers";
  */
 export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets"> {
   number: number;
-  /** Bundles that earlier interrupted runs may have left on the servers. */
+  /** The configuration files that earlier interrupted runs may have left on each server, by server ID. */
   left: LastRollout["possibleBundles"];
-  /** The pushes to already deployed servers, in rollout order. */
+  /** The configuration updates of already deployed servers, in rollout order. */
   steps: RolloutStep[];
   /** IDs of the servers that have never been configured. */
   made: string[];
@@ -35,13 +35,16 @@ export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secret
 
 interface RolloutStep {
   id: string;
-  /** For a transitional push: its label, which differs from the previous one. */
+  /** The description of a two-step change, if this step installs its temporary files. Differs from the previous one. */
   between?: string;
-  /** For a push of an unchanged bundle: the trigger that the state contains once the push has completed. */
+  /**
+   * The rerun reason that the Pulumi state contains once this step has completed. Set only if the files are unchanged,
+   * and so cannot show completion.
+   */
   after?: string;
   /**
-   * The step starts only after all earlier steps of the same chain, and of all chains with a lower number, have
-   * completed.
+   * The stage number and name of the sequence that this step belongs to. A step starts only after the earlier steps of
+   * its sequence, and all steps of lower stages, have completed.
    */
   chain: [number: number, name: string];
   text: string;
@@ -49,7 +52,10 @@ interface RolloutStep {
   partly?: true;
 }
 
-/** The completed pushes in the state, by server ID: the bundle, the transition label and the push trigger. */
+/**
+ * What the Pulumi state records about completed configuration pushes, by server ID: the files, the description of the
+ * last two-step change, and the rerun reason.
+ */
 type CompletedPushes = Record<
   "bundles" | "transitionalBundles" | "after",
   Readonly<Record<string, string | undefined>>
@@ -95,7 +101,8 @@ function possiblyServedCertificates(
 }
 
 /**
- * Shrinks a record for the state by storing each step as a diff. The servers' own pushes already hold the full bundles.
+ * Shrinks a rollout record by storing only the changed files of each step. The Pulumi state already holds each server's
+ * full configuration.
  */
 export function compactRolloutRecord(record: RolloutRecord, { bundles }: Pick<Deployed, "bundles">): RolloutRecord {
   const steps = record.steps.map((step) => ({
@@ -106,7 +113,7 @@ export function compactRolloutRecord(record: RolloutRecord, { bundles }: Pick<De
   return { ...record, steps };
 }
 
-/** Applies a function to every bundle in the record. */
+/** Applies a function to every bundle of configuration files in a rollout record. */
 export function mapRecordBundles(record: RolloutRecord, transform: (text: string) => string): RolloutRecord {
   const left = Object.entries(record.left).map(([id, texts]) => [id, texts.map(transform)]);
   return {

@@ -22,7 +22,7 @@ import { decodeLogin } from "./logins";
 
 type ClusterIdentity = Pick<Deployed, "publicKey" | "clusterName">;
 
-/** Returns the plan with its secret versions tagged with the fingerprint of the root secret. */
+/** Returns the plan with each secret version tagged with the fingerprint of the stack's `rootSecret`. */
 export function withSecretVersions(plan: Plan, { root }: Pick<Secrets, "root">, deployed: ClusterIdentity): Plan {
   const fingerprint = fingerprintRootSecret(root, plan, deployed);
   if (fingerprint === undefined) return plan;
@@ -50,7 +50,7 @@ function fingerprintRootSecret(
   return derivedKey === publicKey ? undefined : createHash("sha256").update(derivedKey).digest("hex").slice(0, 8);
 }
 
-/** Fingerprints of the root secrets that servers may still use, except for the configured one. */
+/** Lists the fingerprints of earlier `rootSecret` values whose derived keys and passwords may still be on servers. */
 function oldRootFingerprints(
   { secretVersions }: Pick<Plan, "secretVersions">,
   { servers }: Pick<Deployed, "servers">,

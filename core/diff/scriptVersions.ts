@@ -3,7 +3,7 @@ import { groupBy } from "../plan/lint/report";
 import { type AllScripts, selectScripts, computeScriptsVersion } from "../render/scripts";
 import type { Deployed } from "./deployed";
 
-/** Summary lines for servers that get new scripts, one line for each affected role and tier. */
+/** Returns preview lines for servers that get new scripts: one per role and runtime, database engine or store. */
 export function describeScriptUpgrade(all: AllScripts, plan: Plan, { versions }: Pick<Deployed, "versions">): string[] {
   const servers = listServers(plan).filter(({ id }) => id in versions);
   const kinds = [...groupBy(servers, (each) => [each.role, tierOf(plan, each)].join()).values()];

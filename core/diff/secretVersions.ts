@@ -40,7 +40,7 @@ export function activeSecretVersions(
   ]);
 }
 
-/** A kind of secret that did not exist when the versions were recorded is at its first version. */
+/** Returns the recorded versions of one kind of secret, or its initial version if the record predates that kind. */
 function recordedVersions(
   versions: Partial<ActiveSecretVersions> | undefined,
   kind: keyof ActiveSecretVersions,
@@ -59,7 +59,7 @@ function mapSecretKinds(versionsFor: (kind: keyof ActiveSecretVersions) => Secre
 export interface PasswordRotation {
   /** The versions that the databases accept during the rotation, with the new one last. */
   versions: SecretVersion[];
-  /** The Commands' labels. They differ from the previous labels only if the rotation is due. */
+  /** The shell comment appended to each rotation command. The texts change only when the commands must run again. */
   labels: Record<PasswordStep, string>;
   isDue: boolean;
 }
@@ -86,7 +86,7 @@ export function planPasswordRotation(
   };
 }
 
-/** Makes the label differ from the last one, because Pulumi only reruns a Command whose text has changed. */
+/** Appends ", again" to an unchanged command label, because Pulumi only reruns a command whose text has changed. */
 export function distinctLabel(label: string, last: string | undefined): string {
   return last === label ? `${label}, again` : label;
 }

@@ -6,7 +6,10 @@ import { fileInBundle } from "./files";
 import { possibleBundlesOf } from "./pushedBundles";
 import type { MatchedServers, ServerPair } from "./matched";
 
-/** The addresses that a bundle configures, by port. The internal address is listed last; see core/render/network.ts. */
+/**
+ * Reads a server's IP addresses from its configuration files, by Neutron port. The internal address is listed last; see
+ * core/render/network.ts.
+ */
 export function parseBundleAddresses(role: Role, bundle: string): Partial<Record<PortName, string[]>> {
   const all = [...fileInBundle(bundle, "/etc/ha-cluster/addresses").matchAll(/^\S+ ([0-9a-f.:]+)\/\d+ \S+$/gm)].map(
     ([, address]) => address!,
@@ -25,7 +28,7 @@ export function chooseSshAddress(server: DeployedServer, found: Deployed): strin
   return portAddresses.find((each) => texts.length > 0 && texts.every((all) => all.includes(each))) ?? portAddresses[0];
 }
 
-/** The kept servers, and the IDs of the unreachable ones. */
+/** The deployed servers that stay in the plan, and the IDs of the unreachable servers. */
 type KeptServers = Pick<MatchedServers, "kept"> & { unreachable: readonly string[] };
 
 /**
@@ -52,7 +55,7 @@ export function findPasswordRotationTarget(
   return jumpHost && { database: found.current, jumpHost };
 }
 
-/** IDs of the kept servers that may have an outdated prefix length for the internal network. */
+/** Lists the IDs of the deployed servers that may have an outdated prefix length for the internal network. */
 export function findOutdatedPrefixLengths(
   { internal }: Plan,
   kept: readonly ServerPair[],

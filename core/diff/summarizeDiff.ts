@@ -60,7 +60,7 @@ const HANDOVER_SUMMARY = "if active, it hands over the VIPs and drains first";
  * The preview summary: what happens to each server, grouped by datacenter, and the impact on customers. Empty if
  * nothing changes.
  *
- * @param bundles the bundle that each server's configuration push will carry
+ * @param bundles the configuration files that each server will receive, by server ID
  */
 export function summarizeDiff(change: Change, deployed: Deployed, bundles: Record<string, string>): string[] {
   const replaced = new Set(change.replaced.map(({ planned }) => planned.id));
@@ -267,7 +267,7 @@ function describeRepeatedPushes(
     ]);
 }
 
-/** After an interrupted run, any server may have files that differ from the state. */
+/** Returns the preview line announcing that all files are pushed again, because the last run was interrupted. */
 function describeInterruptedRollout({ bundles, rollout: { number, isComplete } }: Deployed): string[] {
   if (isComplete || Object.keys(bundles).length === 0) return [];
   return [

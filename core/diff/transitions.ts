@@ -29,14 +29,14 @@ import { appServerFiles, renderServerFiles } from "../render/files";
  * applications also answering on their old port. Finally every server gets its planned configuration.
  */
 export interface ServerTransition {
-  /** Application servers only: old ports that the load balancers may still use. */
+  /** An application server's old TCP ports, to which the load balancers may still connect. Empty for other roles. */
   previousPorts: number[];
-  /** Load balancers only. */
+  /** The old settings that a load balancer keeps supporting during the rollout. Absent for other roles. */
   transition?: Transition;
-  /** The Command's label. It differs from the previous label only if the transition is due. */
+  /** A description of the change, appended to the remote command. A new text makes Pulumi rerun the command. */
   label: string;
   isDue: boolean;
-  /** Whether the server has yet to receive its final configuration after this transition. */
+  /** Whether the server has yet to receive the final configuration that replaces the temporary one. */
   open: boolean;
 }
 
@@ -57,7 +57,7 @@ interface CurrentSettings {
   endpoints: Bind[];
   readers: Bind[] | undefined;
   gateways: string[];
-  /** A working port of each application that may not listen on the planned port yet, by address. */
+  /** The TCP port on which each application answers now, by IP address, if it may not use the planned port yet. */
   ports: Record<string, number>;
   /**
    * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
@@ -68,7 +68,7 @@ interface CurrentSettings {
   previousAddresses: Record<string, InterfaceAddress[]>;
 }
 
-/** Computes the transition of each kept server, by server ID. */
+/** Plans the temporary configuration that each deployed server needs for a two-step rollout, by server ID. */
 export function planTransitions(
   plan: Plan,
   kept: readonly ServerPair[],
@@ -149,7 +149,7 @@ function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): Curr
   return found.some(([, own]) => own.length > 0) ? Object.fromEntries(found) : {};
 }
 
-/** @returns an empty `why` if the planned configuration can be applied directly */
+/** Plans one server's temporary configuration. `why` lists the reasons, and is empty if the server needs none. */
 function planServerTransition(
   node: PlannedServer,
   texts: readonly string[],
@@ -208,8 +208,8 @@ function planServerTransition(
 }
 
 /**
- * Also labels a load balancer that has only its new address, as after an interrupted run, because its peers still
- * change theirs.
+ * Describes a load balancer's part in a change of external IP addresses. A load balancer that already has only its new
+ * address also gets a description, because its peers still change theirs.
  */
 function labelAddressChange(id: string, previousAddresses: CurrentSettings["previousAddresses"]): string[] {
   const own = previousAddresses[id];
@@ -217,7 +217,7 @@ function labelAddressChange(id: string, previousAddresses: CurrentSettings["prev
   return [own.length > 0 ? `${own.map(({ address }) => address).join(" and ")} as well` : "neighbours that move"];
 }
 
-/** Whether the transition changes the addresses of this load balancer or of a peer. */
+/** Whether a two-step rollout in this run changes the external IP addresses of this load balancer or of a peer. */
 export function changesAddresses(move: ServerTransition | undefined): boolean {
   return move?.isDue === true && Object.keys(move.transition?.previousAddresses ?? {}).length > 0;
 }
@@ -269,7 +269,7 @@ function parseBackendPorts(bundles: readonly string[]): Map<string, Set<number>>
   return asked;
 }
 
-/** The ports on which an application answers with every one of these bundles. */
+/** Lists the TCP ports on which an application answers, whichever of these configurations its server has. */
 function parseListeningPorts(bundles: readonly string[]): number[] {
   const [first = [], ...others] = bundles.map((text) => {
     const [, listens] = /^LISTEN_PORT=(\d+)$/m.exec(fileInBundle(text, "/etc/ha-cluster/app.env")) ?? [];
@@ -291,7 +291,7 @@ function findOldGateways(bundles: readonly string[], { internal }: Plan): string
   return [...new Set(found.map(([, gateway]) => gateway!))].filter((each) => each !== internal.vip);
 }
 
-/** Renders the files of a transitional push. */
+/** Renders a server's temporary configuration files for the first step of a two-step rollout. */
 export function renderTransitionFiles(
   plan: Plan,
   node: PlannedServer,

@@ -14,9 +14,9 @@ export interface ZoneMove {
 
 /** The order in which servers move between zones. */
 export interface ZoneMovePlan {
-  /** The moves that are possible, in order. */
+  /** The availability zone moves that are possible, in execution order. */
   steps: ZoneMove[];
-  /** The steps that depend on zone capacity that has not been probed yet. */
+  /** The moves that need spare capacity in an availability zone that has not been checked yet. */
   unprobed: ZoneMove[];
   /** The moves that are impossible, because the target zone has no capacity for another server of that role. */
   blocked: ZoneMove[];

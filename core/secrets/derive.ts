@@ -15,10 +15,13 @@ import { createCaCertificate, createServerCertificate } from "./x509";
  */
 export const ROOT_SECRET_V2_PREFIX = "v2.";
 
-/** Each guess costs 64 MiB and about 0.2 s. Every server exposes a public host key, which allows offline guessing. */
+/**
+ * The scrypt parameters, which make each guess of `rootSecret` cost 64 MiB and about 0.2 s. Offline guessing is
+ * possible because every server exposes a derived public host key.
+ */
 const SCRYPT_COST = { N: 2 ** 16, r: 8, p: 1, maxmem: 2 ** 27 };
 
-/** The key material of one root secret. For version 2 secrets, it is specific to the cluster. */
+/** The key material from the stack's `rootSecret`. With the `v2.` prefix, the material is specific to the cluster. */
 class RootSecret {
   private readonly material: string | Buffer;
   private readonly salt: string;
@@ -93,7 +96,9 @@ export class DerivedSecrets {
     );
   }
 
-  /** Has eight characters, because keepalived ignores the rest (see auth_pass in keepalived.conf(5)). */
+  /**
+   * Derives the VRRP password: eight characters, because keepalived ignores the rest (auth_pass in keepalived.conf(5)).
+   */
   vrrpPassword(version = this.versions.vrrpPassword): string {
     return this.derivePassword("vrrp-password", version, 8);
   }

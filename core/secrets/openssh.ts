@@ -6,7 +6,7 @@ export interface KeyPair {
   privateKey: string;
   /** The private key in PKCS #8 format (RFC 8410), a third of the size. Go and OpenSSH 9.6 or later can read it. */
   pkcs8: string;
-  /** One line, as in authorized_keys and ssh_host_*_key.pub. */
+  /** The public key as one line, as in authorized_keys and ssh_host_*_key.pub. */
   publicKey: string;
 }
 
@@ -101,7 +101,7 @@ function encodeUint32(value: number): Buffer {
   return buffer;
 }
 
-/** RFC 4251 section 5: a length, then the bytes. */
+/** Encodes an SSH string (RFC 4251 section 5): a 32-bit length, then the bytes. */
 function encodeSshString(value: string | Buffer): Buffer {
   const bytes = Buffer.from(value);
   return Buffer.concat([encodeUint32(bytes.length), bytes]);

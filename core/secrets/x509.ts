@@ -67,7 +67,10 @@ function createExtension(extnID: string, value: object, critical = false): x509.
   return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
-/** Derives the name from the key, because chains are built by name and two CAs coexist during a rotation. */
+/**
+ * Derives a certificate's distinguished name from its key, because certificate chains are built by name and two
+ * certificate authorities coexist during a rotation.
+ */
 function distinguishedNameForKey(key: KeyObject): x509.Name {
   const value = new x509.AttributeValue({
     utf8String: `ha-cluster-${truncatedSha256(exportPublicKey(key)).toString("hex")}`,

@@ -9,8 +9,8 @@ import { parseBundleVips } from "../addressesInUse";
 import { possibleBundlesOf } from "../pushedBundles";
 
 /**
- * The configuration key that moves a load balancer away from this address: either the subnet or the position in the
- * subnet.
+ * Returns the stack file key to report when a load balancer's external IP address changes: the key of either the subnet
+ * or the position in the subnet.
  */
 export function keyOfAddressChange(
   { address, prefixLength }: PreviousAddress,
@@ -31,7 +31,7 @@ interface PreviousAddress {
   prefixLength?: number;
 }
 
-/** The load balancer that had each address. */
+/** Maps each old external IP address to the load balancer that had it. */
 type AddressOwners = ReadonlyMap<string, PreviousAddress & { owner: string }>;
 
 /**

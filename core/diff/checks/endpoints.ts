@@ -6,7 +6,7 @@ import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { isStoreSection } from "../../tiers/store/stores";
 
-/** The database backend is skipped here, because departures.ts checks its servers. */
+/** The name of HAProxy's database backend. This file skips that backend, because departures.ts checks its servers. */
 const DATABASE_BACKEND = "database";
 
 /**
@@ -54,7 +54,7 @@ function deployedBackendNames({ bundles }: Deployed): string[] {
   ];
 }
 
-/** Whether the backend has a deployed, configured server in the deployed haproxy.cfg. */
+/** Whether a backend in the deployed haproxy.cfg lists at least one server that exists and is fully configured. */
 function hasDeployedServer(backend: string, { bundles, servers }: Deployed): boolean {
   const section = new RegExp(`^backend ${backend}\\n((?: .*\\n)*)`, "m");
   const members = Object.values(bundles).flatMap((text) => [

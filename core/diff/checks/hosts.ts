@@ -56,8 +56,8 @@ function checkListenAddress({ group, hostname, internal, port }: PlannedAppServe
 }
 
 /**
- * Refuses a new ID for a managed host. The run would take the host over under the new ID and then release it under the
- * old one.
+ * Refuses a new server ID for a pre-existing host. The run would start managing the host under the new ID, and then
+ * restore the host's original configuration when it deletes the old ID.
  */
 function checkHostIdChange(
   { id, group, hostname, internal }: PlannedAppServer,

@@ -34,7 +34,10 @@ export function checkClusterName(plan: Plan, { clusterName }: Deployed): Problem
   ];
 }
 
-/** The internal network may be enlarged. It may shrink again as long as no server is in the removed range. */
+/**
+ * Refuses internal network changes that would alter server addresses. The network may be enlarged, and may shrink again
+ * as long as no server is in the removed range.
+ */
 export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers }: Deployed): Problem[] {
   if (internalCidr === undefined) return [];
   const plannedNetwork = parseNetworkOrThrow(internal.cidr);
@@ -78,7 +81,7 @@ export function checkInternalAddresses({ kept }: Change): Problem[] {
   return slotProblems(readdressed);
 }
 
-/** Reports one problem for each changed slot. */
+/** Reports one problem for each `slot` or `slots` setting that would change a server's internal IP address. */
 function slotProblems(moved: ServerPair[]): Problem[] {
   const found = new Map<string, Problem>();
   for (const { planned, current } of moved) {
@@ -109,7 +112,7 @@ export function checkRuntimes({ kept }: Change, { bundles }: Deployed): Problem[
   );
 }
 
-/** @param bundles the last bundle pushed to each server, by ID */
+/** @param bundles the configuration files that each server last received, by server ID */
 export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundles: Deployed["bundles"]): Problem[] {
   const found = new Map<string, Problem>();
   for (const planned of servers) {

@@ -35,8 +35,8 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
 }
 
 /**
- * Refuses to stop servers while a datacenter is removed or a transition runs. A database is only decommissioned while
- * all others are synced, and a transition needs all servers running.
+ * Refuses to stop servers during a datacenter removal or a two-step rollout. A database is only decommissioned while
+ * all others are synced, and a two-step rollout needs all servers running.
  */
 export function checkConcurrentStops({ resized, replaced, leaving, transitions }: Change): Problem[] {
   const path = keyThatStopsServers({ resized, replaced });

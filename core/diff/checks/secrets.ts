@@ -138,7 +138,7 @@ const DEV_ROOT_SECRET_HASH = "f5149dccc4fce3c2932f7cb4342a015005af9cf6078b7890d1
 /** The documentation ranges of RFC 5737. The lab cloud uses them, and no production cluster does. */
 const DOCUMENTATION_RANGES = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map((each) => parseNetwork(each)!);
 
-/** Checks the strength of a new cluster's root secret. A deployed cluster may keep its current one. */
+/** Refuses a weak `rootSecret` for a new cluster. A deployed cluster may keep its current `rootSecret`. */
 export function checkNewRootSecret(plan: Plan, secrets: Pick<Secrets, "root">, deployed: Deployed): Problem[] {
   return isNewCluster(deployed) ? checkRootSecretStrength(plan, secrets) : [];
 }

@@ -45,8 +45,8 @@ export function checkStoreRemoval(
 }
 
 /**
- * Whether an application bundle uses the store. The host must be the internal VIP, because a user-defined variable of
- * the same name may point elsewhere.
+ * Whether an application server's configuration files point to this data store. The store's host variable must be the
+ * internal VIP, because a user-defined variable of the same name may point elsewhere.
  */
 function bundleUsesStore(name: string, bundle: string): boolean {
   const [, vip] = /^DATABASE_HOST=(.+)$/m.exec(bundle) ?? [];

@@ -35,7 +35,7 @@ export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Ch
   ];
 }
 
-/** Refuses to change all VRRP instances at once on existing hosts, which get no transitional configuration. */
+/** Refuses to change all VRRP instances at once on pre-existing hosts, which do not support a two-step VRRP rollout. */
 export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[] {
   const fingerprints = (adverts: AdvertsByInstance): string[] =>
     Object.entries(adverts).map(([name, { routerId, addresses, transport, requiresHopLimit }]) =>
@@ -59,9 +59,9 @@ export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[
 }
 
 /**
- * Refuses a transition that needs something which does not exist yet, because it runs before other resources are
- * updated. A new certificate is not on disk yet. A new VIP is not allowed on the ports yet, unless the ports are
- * updated first for new addresses.
+ * Refuses a two-step rollout whose temporary configuration needs a new certificate or VIP. That configuration is
+ * installed before certificates are uploaded, and before the Neutron ports allow a new VIP. A new VIP is accepted if
+ * the load balancer addresses also change, because the ports are then updated first.
  */
 export function checkTransitionPrerequisites(
   plan: Plan,
@@ -115,8 +115,8 @@ export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem
 }
 
 /**
- * Refuses to change an application's variables or workers during a transition. The transitional push precedes the
- * secrets and the release that they may need.
+ * Refuses to change an application's environment variables or workers during a two-step rollout. The temporary
+ * configuration is installed before the secrets and the release that the new settings may need.
  */
 export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, transitions }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {

@@ -4,7 +4,7 @@ import type { Change, CloudFacts } from "../change";
 import { zoneCapacityKey } from "../zoneMoves";
 import type { PlannedServer } from "../../plan/plan";
 
-/** A hint that always works, because a server that moves to an unused zone needs no second hypervisor there. */
+/** The advice for a move into a full availability zone. Moving through an unused zone needs no spare hypervisor. */
 export const FREE_ZONE_HINT =
   "move through an unused zone: move one server there and run `pulumi up`, then move the other";
 
