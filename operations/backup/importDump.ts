@@ -18,7 +18,7 @@ import {
 import { checkDumpFile, readDump } from "./readDump";
 import { areApplicationsLockedOut, readmitApplications } from "./restore";
 
-/** Exit code of `backup.sh import replace`: it failed, and the database has its previous data. */
+/** The exit code of `backup.sh import replace` when the import failed and the database has its previous data. */
 const DATA_UNCHANGED = 3;
 const PROGRESS_MS = 5000;
 
@@ -33,13 +33,13 @@ export interface ImportOptions {
   replace: boolean;
   skipEndCheck: boolean;
   print: (text: string) => void;
-  /** Called before a database that is not empty is replaced. */
+  /** Prompts the operator before a non-empty database is overwritten. Resolves to true to proceed. */
   confirm: (warning: string) => Promise<boolean>;
-  /** Stops the import until applications are locked out. After that, the import runs to its end. */
+  /** Aborts the import. Ignored once applications have been locked out of the database. */
   signal: AbortSignal;
 }
 
-/** Queries the database servers, whether or not the stack has backups. */
+/** Finds the database engine and the servers to import a dump into. Also works for a stack without backups. */
 export async function findImportTarget(
   fleet: Pick<Fleet, "run">,
   machines: readonly BackupServer[],
@@ -48,13 +48,16 @@ export async function findImportTarget(
   const servers = machines.filter(({ role }) => role === "database");
   const deployed = deployedEngine(servers.flatMap(({ files }) => files));
   if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
-  const outdated = "its scripts do not support imports yet. Run pulumi up first.";
+  const outdated = "the scripts installed on this server do not support database imports yet. Run pulumi up first.";
   const script = `[ -e ${SCRIPTS}/import.sh ] || { echo '${outdated}' >&2; exit 1; }; ${SCRIPTS}/backup.sh --engine ${deployed.name}`;
   const nodes = scopeToDatabase(database, await queryNodes(fleet, machines, servers, script));
   return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
 }
 
-/** Loads a dump in place of a database, after a trial in a scratch instance. @throws with the state of the database and the next step */
+/**
+ * Replaces a database with an SQL dump, after test-loading the dump into a temporary database instance. An error
+ * reports the state of the database and the next step.
+ */
 export async function importDump(file: string, target: ImportTarget, options: ImportOptions): Promise<void> {
   const { database, nodes } = target;
   const { print, signal } = options;
@@ -95,14 +98,14 @@ export async function importDump(file: string, target: ImportTarget, options: Im
   print(`Imported ${file} into database ${database}. Applications can connect again.`);
 }
 
-/** Lets applications in after an interrupted import. @returns a message */
+/** Unblocks application connections to the database after an interrupted import. Returns the message to print. */
 export async function reopenDatabase({ database, nodes }: ImportTarget): Promise<string> {
   if (!areApplicationsLockedOut(nodes)) return `Applications are not locked out of database ${database}.`;
   await readmitApplications(nodes);
   return `Applications can connect to database ${database} again.`;
 }
 
-/** @returns whether the database is empty @throws if it must not be replaced */
+/** Returns whether the database is empty. Throws if it has contents that the operator did not agree to overwrite. */
 async function checkTarget(
   writer: BackupNode,
   target: ImportTarget,
@@ -155,7 +158,10 @@ async function uploadAndTry(file: string, id: string, target: ImportTarget, opti
   if (code !== 0) throw readError ?? new Error(stderr.trim() || `Lost the connection to ${writer.name}.`);
 }
 
-/** An earlier restore or import may have left the database incomplete. Then it stays locked. */
+/**
+ * Unblocks application connections after a failed import, and returns the error to throw. A database that an earlier
+ * restore or import had locked stays locked, because its data may be incomplete.
+ */
 async function unlockAfterFailure(cause: string, { database, nodes }: ImportTarget): Promise<Error> {
   const isOpen =
     !areApplicationsLockedOut(nodes) && (await requireNodeWithRole("writer", nodes).run("resume")).code === 0;

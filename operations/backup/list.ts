@@ -5,12 +5,12 @@ import { STORES } from "../../core/tiers/store/stores";
 
 /** A restic snapshot: either a backup or a segment of a transaction log. */
 export interface RepositoryEntry {
-  /** Eight hexadecimal digits. */
+  /** The short restic snapshot ID: eight hexadecimal digits. */
   id: string;
   time: Date;
   /** The name of the cluster that created the snapshot. */
   cluster: string;
-  /** The database engine, or the name of a store. */
+  /** The database engine or data store that the snapshot was taken from. */
   engine: string;
   /** The ID of the cluster's data set. It distinguishes a cluster from a rebuilt one with the same name. */
   data: string;

@@ -10,15 +10,15 @@ import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 export interface BackupNode {
   name: string;
   /**
-   * The flags printed by `backup.sh part`: `writer`, `taker` (takes the backups) and `shut` (applications are locked
-   * out). For an additional database, the last one is `shut NAME`.
+   * The node's status flags, printed by `backup.sh part`: `writer` (accepts writes), `taker` (takes the backups) and
+   * `shut` (application connections are blocked; `shut NAME` for an additional database).
    */
   flags: string[];
   run: ServerRoute["run"];
 }
 
 export interface BackupNodes {
-  /** The name of the store, or absent for the databases. Each server of a store locks out applications separately. */
+  /** The name of the data store that these nodes run. Absent for database nodes. */
   store?: string;
   reachable: BackupNode[];
   /** One error message for each server that could not be queried. */
@@ -61,7 +61,7 @@ export async function queryBackupNodes(
   return { ...(store !== undefined && { store }), ...nodes };
 }
 
-/** Queries the role of each of `servers`. @param script the command line of backup.sh, up to its subcommand */
+/** Reads each server's backup status flags over SSH. `script` is the backup.sh command, without a subcommand. */
 export async function queryNodes(
   fleet: Pick<Fleet, "run">,
   machines: readonly BackupServer[],

@@ -3,8 +3,8 @@ import { type RepositoryEntry, fetchSnapshotsJson, parseRepositoryEntries, forma
 import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackupFailure } from "./nodes";
 
 /**
- * A base backup and the unbroken sequence of log segments that follows it. Times are seconds since the epoch. See
- * core/tiers/backup/node/backup-logs.sh.
+ * A base backup and the unbroken sequence of transaction log segments that follows it. Times are seconds since the
+ * epoch. See core/tiers/backup/node/backup-logs.sh.
  */
 export interface LogChain extends Pick<RepositoryEntry, "cluster" | "data"> {
   base: string;
@@ -17,7 +17,7 @@ export async function listLogChains(nodes: BackupNodes): Promise<LogChain[]> {
   return parseLogChains(await fetchSnapshotsJson(nodes));
 }
 
-/** Parses the JSON of `restic snapshots` into log chains, oldest first. */
+/** Groups the JSON of `restic snapshots` into base backups with their transaction log segments, oldest first. */
 export function parseLogChains(json: string): LogChain[] {
   const all = parseRepositoryEntries(json);
   return all
@@ -48,7 +48,7 @@ export function listRecoveryWindows(chains: readonly LogChain[]): RecoveryWindow
   return windows;
 }
 
-/** Returns one line for each recovery window. */
+/** Formats one line for each period that point-in-time recovery can restore to. */
 export function describeRecoveryWindows(chains: readonly LogChain[]): string[] {
   return listRecoveryWindows(chains).map(
     ({ cluster, data, from, until }) =>
@@ -74,12 +74,12 @@ export function parseRecoveryTime(input: string): number {
   return timestamp / 1000;
 }
 
-/** Finds the chain that covers the given time with the least log to replay. */
+/** Finds the newest base backup whose transaction log covers `targetTime`, which minimizes the replay. */
 export function findChainCovering(targetTime: number, chains: readonly LogChain[]): LogChain | undefined {
   return chains.findLast(({ from, until }) => from <= targetTime && targetTime <= until);
 }
 
-/** Formats the arguments "SECOND BASE PART…" for backup.sh. */
+/** Formats the log replay arguments for backup.sh: the target time, the base backup's ID and the log segment IDs. */
 export function formatReplayArguments({ base, parts }: LogChain, targetTime: number): string {
   const needed = parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1);
   return [targetTime, base, ...needed.map(({ id }) => id)].join(" ");
@@ -98,10 +98,11 @@ export async function createPointInTimeBackup(
   sourceDataId: string | undefined,
   log: (text: string) => void,
 ): Promise<string> {
-  // The last few minutes of the log are not in the repository yet, and may be on a node that no longer takes backups.
+  // Upload the last few minutes of the transaction log from every node, because the node that has them may no longer be
+  // the one that takes backups.
   for (const node of nodes.reachable) {
     const sent = await node.run("send");
-    if (sent.code !== 0) log(`${node.name} failed to upload its latest log: ${describeBackupFailure(node, sent)}`);
+    if (sent.code !== 0) log(`${node.name} failed to upload its latest transaction log: ${describeBackupFailure(node, sent)}`);
   }
   const backupNode =
     nodes.reachable.find(({ flags }) => flags.includes("taker")) ?? requireNodeWithRole("writer", nodes);
@@ -118,7 +119,7 @@ export async function createPointInTimeBackup(
       `No log covers ${formatEpochSeconds(targetTime)} for data set ${dataId}. To use the log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
     );
   }
-  log(`replaying the log of cluster ${chain.cluster} on ${backupNode.name}`);
+  log(`replaying the transaction log of cluster ${chain.cluster} on ${backupNode.name}`);
   const output = await runBackupCommand(
     backupNode,
     `moment ${chain.cluster} ${chain.data} ${formatReplayArguments(chain, targetTime)}`,
@@ -129,7 +130,7 @@ export async function createPointInTimeBackup(
 
 const TAKEN_TOKEN = shellConstant("core/tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
 
-/** The id of the snapshot that `backup.sh` reports as taken. */
+/** Extracts the ID of the newly created restic snapshot from the output of `backup.sh`. */
 export function newSnapshotId(output: string): string {
   const [, id] = new RegExp(`\\b(\\w{8})${TAKEN_TOKEN}`).exec(output) ?? [];
   if (id === undefined)

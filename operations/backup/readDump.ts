@@ -13,13 +13,13 @@ const GZIP_MAGIC = "\x1f\x8b";
 const UNSUPPORTED_MAGIC = /^(PK\x03\x04|BZh\d|\xfd7zXZ|\x28\xb5\x2f\xfd|\xff\xfe|toc\.dat\0)/;
 
 export interface ReadOptions {
-  /** Accepts a dump without the dump program's end marker. */
+  /** Whether to accept a dump that lacks the closing comment by which a complete dump is recognized. */
   skipEndCheck: boolean;
   /** Called with the number of bytes of the file that have been read. */
   onProgress: (bytes: number) => void;
 }
 
-/** @returns its size in bytes @throws unless it is a regular file or a pipe */
+/** Returns the size of a dump file in bytes. Throws if the path is missing or is a directory. */
 export function checkDumpFile(file: string): number {
   const stats = statSync(file, { throwIfNoEntry: false });
   if (!stats) throw new Error(`Cannot read ${file}: the file does not exist.`);
@@ -27,7 +27,7 @@ export function checkDumpFile(file: string): number {
   return stats.size;
 }
 
-/** Streams the adapted SQL of a dump file. @throws if the dump is truncated, damaged or refused */
+/** Streams a dump file's SQL, rewritten for the target database. Throws if the dump is damaged or unsupported. */
 export async function* readDump(file: string, engine: Engine, adapter: DumpAdapter, options: ReadOptions): Chunks {
   let [head, chunks] = await peek(readFile(file, options.onProgress));
   if (head.startsWith(GZIP_MAGIC)) [head, chunks] = await peek(gunzip(file, chunks));
@@ -60,7 +60,7 @@ async function* readFile(file: string, onProgress: ReadOptions["onProgress"]): C
   }
 }
 
-/** @returns the start of the first chunk, and all chunks */
+/** Returns up to 512 leading bytes of a stream for format detection, and a stream that still yields all the data. */
 async function peek(chunks: Chunks): Promise<[string, Chunks]> {
   const iterator = chunks[Symbol.asyncIterator]();
   const first = await iterator.next();
@@ -93,7 +93,7 @@ async function* convertArchive(file: string, archive: NonNullable<DumpFormat["ar
   const closed = once(child, "close");
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
-  // A read error ends the program's input early, which it reports.
+  // Read errors need no handling here: they truncate the converter's input, and the converter reports that.
   pipeline(Readable.from(chunks), child.stdin, () => undefined);
   try {
     yield* child.stdout as Chunks;

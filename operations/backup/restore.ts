@@ -5,7 +5,10 @@ import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackup
 /** The exit code of `backup.sh replace` when it fails before changing any data. */
 const EXIT_DATA_UNCHANGED = 3;
 
-/** Marks a scratch instance that does not fit on the disk. Older scripts and one store print "no room" instead of the code. */
+/**
+ * Error texts that mean the disk is too full for a test restore. Older scripts and one data store print "no room"
+ * instead of the error code.
+ */
 const DISK_FULL_MARKERS = [shellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
 
 /**
@@ -92,7 +95,7 @@ export async function restoreFromBackup(
   );
 }
 
-/** Whether applications were locked out when the nodes were queried. */
+/** Whether a restore or import was blocking application connections when the nodes were queried. */
 export function areApplicationsLockedOut(nodes: BackupNodes): boolean {
   return (nodes.store === undefined ? [requireNodeWithRole("writer", nodes)] : nodes.reachable).some(({ flags }) =>
     flags.includes("shut"),
@@ -106,7 +109,7 @@ export async function readmitApplications(nodes: BackupNodes): Promise<void> {
   if (stillLocked !== undefined) throw new Error(stillLocked);
 }
 
-/** Reopens a store's replicas after its writer has reopened. Returns an error message if any stay locked. */
+/** Unblocks application connections on a data store's replicas. Returns an error message if any stay blocked. */
 async function reopenStoreReplicas({ store, reachable }: BackupNodes): Promise<string | undefined> {
   const replicas = store === undefined ? [] : reachable.filter(({ flags }) => !flags.includes("writer"));
   const stillLocked = await Promise.all(

@@ -3,9 +3,9 @@ import { splitIntoSpans } from "../measure/spans";
 import { formatMilliseconds } from "./markup";
 
 export interface DrillEvent {
-  /** Milliseconds since the epoch. */
+  /** When the event happened, in milliseconds since the epoch. */
   at: number;
-  /** Relative to the fault, e.g. `+3.08 s`. */
+  /** The event's time since the start of the fault, formatted for display, such as `+3.08 s`. */
   when: string;
   what: string;
 }

@@ -84,7 +84,7 @@ function listTrafficCharts(
   ];
 }
 
-/** Renders attempts over time as stacked columns, with the failed share on top of the successful share. */
+/** Renders requests over time as stacked SVG columns, with the failed share on top of the successful share. */
 function renderTrafficChart(
   attempts: readonly RequestAttempt[],
   name: string,

@@ -4,8 +4,9 @@ import { COLOUR_STYLES, laneClass } from "./colours";
 import { escapeMarkup } from "./markup";
 
 export interface DrillRoles {
-  /** The load balancer that held the VIPs before the fault. `after` is the one that held them after the drill. */
+  /** The load balancer that held the VIPs before the fault. */
   before: string;
+  /** The load balancer that held the VIPs after the drill. */
   after: string | undefined;
   /** The servers affected by the fault. */
   affectedServers: readonly string[];

@@ -8,7 +8,7 @@ export interface FaultContext {
   cloud?: PowerControl;
   /** The load balancer that holds the VIPs. */
   active: string;
-  /** For faults of the kind `writer`. */
+  /** The primary database or data store server to disrupt. Set only for faults of the kind `writer`. */
   writer?: WriterServer;
 }
 
@@ -19,7 +19,7 @@ export interface WriterServer {
 }
 
 export interface Fault {
-  /** The name on the command line, in lowercase letters and hyphens. */
+  /** The fault's name as passed to `--fault`, in lowercase letters and hyphens. */
   name: string;
   /** A description for the operator, as a lowercase clause such as "the active load balancer loses power". */
   description: string;

@@ -41,7 +41,7 @@ END_OF_RULES`,
 /** Shell code that sets `$devices` to all interfaces except loopback, in nftables list syntax. */
 const LIST_DEVICES_SCRIPT = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
 
-/** Installs chains for all interfaces in a netdev table, which filters frames of every protocol. */
+/** Returns scripts that add and remove an nftables netdev table, which filters Ethernet frames of every protocol. */
 function frameFilterScripts(chains: string): FaultScripts {
   return {
     begin: `${LIST_DEVICES_SCRIPT}

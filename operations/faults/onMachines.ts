@@ -56,7 +56,7 @@ async function awaitAllThenThrow(steps: Promise<unknown>[]): Promise<void> {
   await Promise.all(steps);
 }
 
-/** Assigns the same scripts to every server. */
+/** Maps each server's name to the same pair of scripts that inject and revert a fault. */
 export function assignScripts(machines: readonly string[], scripts: FaultScripts): Map<string, FaultScripts> {
   return new Map(machines.map((machine) => [machine, scripts]));
 }

@@ -1,17 +1,17 @@
 /** The shell scripts that inject and revert a fault. Both run as root. */
 export interface FaultScripts {
   begin: string;
-  /** Always runs, even if `begin` failed halfway, so it must tolerate missing state. */
+  /** The script that reverts the fault. Runs even if the injection failed halfway, so must tolerate missing state. */
   end: string;
 }
 
-/** On tmpfs, so that no fault survives a reboot. */
+/** The server directory for a fault's scripts and timestamps. It is on tmpfs, so that no fault survives a reboot. */
 export const FAULT_DIRECTORY = "/run/ha-cluster-fault";
 const FAULT_UNIT = "ha-cluster-fault.service";
 
 /**
  * Returns shell code that installs a systemd unit for the fault. The unit reverts the fault after `seconds` or when
- * stopped, even if the server has become unreachable. Use {@link startFaultScript} to start it.
+ * stopped, even if the server has become unreachable. See also {@link renderFaultStartScript}.
  */
 export function prepareFaultScript({ begin, end }: FaultScripts, seconds: number): string {
   const graceSeconds = 15;

@@ -4,14 +4,12 @@ import { mergeBalancerSpans, type TimeSpan } from "./spans";
 
 /** The measured impact of a fault. Times are in milliseconds. */
 export interface DrillMetrics {
-  /** External requests by IP family, HTTP and HTTPS combined. */
+  /** Request counts and the longest outage for external IPv4 clients, HTTP and HTTPS combined. */
   ipv4?: IpFamilyMetrics;
   ipv6?: IpFamilyMetrics;
-  /**
-   * The longest gap in an internal server's pings to an external address. `internalVip` is the same for pings to the
-   * internal VIP.
-   */
+  /** The longest outage of an internal server's pings to an external address, in milliseconds. */
   gateway?: number;
+  /** The longest outage of an internal server's pings to the internal VIP, in milliseconds. */
   internalVip?: number;
   writes?: WriteMetrics;
   /** The total time during which a VIP was on more than one load balancer. */
@@ -28,7 +26,7 @@ export interface DrillMetrics {
 }
 
 export interface IpFamilyMetrics extends TrafficGap {
-  /** By scheme: http, https. */
+  /** Request counts and the longest outage for each URL scheme (http, https). */
   byScheme: { [scheme: string]: TrafficGap };
 }
 
@@ -36,7 +34,7 @@ export interface WriteMetrics {
   acknowledged: number;
   /** The number of acknowledged writes that were missing afterwards. Absent if the writes could not be read back. */
   lost?: number;
-  /** Longest time without an acknowledgement. */
+  /** The longest time without an acknowledged test write, in milliseconds. */
   longest: number;
 }
 
@@ -77,8 +75,9 @@ export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
 }
 
 /**
- * Measures gaps between acknowledgement times, because a write may wait for the next writer and then succeed. If writes
- * never resume, the gap extends to the end of the observation.
+ * Counts acknowledged and lost test writes, and measures the longest write outage. The outage is measured between
+ * acknowledgements, because a write may block during a failover and then succeed. If writes never resume, the outage
+ * lasts until the end of the drill.
  */
 export function computeWriteMetrics(
   { attempts, kept }: Pick<WriteProbeResults, "attempts" | "kept">,

@@ -6,7 +6,7 @@ import { WRITE_INTERVAL_MS } from "./writes";
 export interface Guarantee {
   text: string;
   isMet: boolean;
-  /** Marks a timing guarantee, whose result depends on the load on the servers. */
+  /** Set if the guarantee is a time limit, which heavily loaded servers can miss. */
   speed?: true;
 }
 

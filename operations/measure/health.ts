@@ -14,8 +14,8 @@ export interface ClusterHealth {
 }
 
 /**
- * Prints the state of a load balancer. A store's writer backend only has to be up as a whole. In all other backends,
- * every server must be up.
+ * Shell code that prints a load balancer's VRRP state, VIPs and failed HAProxy backend servers. A backend that routes
+ * to an elected primary needs only one server up. In all other backends, every server must be up.
  */
 const HEALTH_SCRIPT = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
 ${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
@@ -58,8 +58,8 @@ export async function checkClusterHealth(fleet: Fleet, vips: readonly DrillVip[]
 }
 
 /**
- * Checks each server of a role directly. Load balancers only track the writer, so a fault could otherwise take down the
- * last working replica.
+ * Health-checks each database, data store or witness server over SSH. HAProxy only tracks the primary, so a drill could
+ * otherwise take down the last working replica.
  */
 async function checkClusterMembers(fleet: Fleet, role: Role): Promise<string[]> {
   const problems = fleet.listServers(role).map(async (name) => {

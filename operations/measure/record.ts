@@ -10,15 +10,15 @@ export interface DrillRecord extends FaultTimes {
   /** The servers affected by the fault. */
   affectedServers: string[];
   vips: DrillVip[];
-  /** Requests from outside. */
+  /** The HTTP and HTTPS test requests sent to the external VIPs. */
   attempts: RequestAttempt[];
-  /** Echo requests from an internal server; `url` is the address. */
+  /** The pings sent by an internal server. In each entry, `url` holds the pinged IP address. */
   pings: RequestAttempt[];
-  /** Set only for faults that target a writer. */
+  /** The results of the test writes. Set only if the fault targets the primary of the database or a data store. */
   writes?: WriteProbeResults;
-  /** The samples of each load balancer, sorted by host name. */
+  /** The VRRP and HAProxy states that each load balancer recorded during the drill, sorted by host name. */
   balancerSamples: BalancerSamples[];
-  /** When the observation ended. */
+  /** When the drill stopped measuring, in milliseconds since the epoch. */
   endedAt: number;
   /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
   lag: number;
@@ -28,9 +28,9 @@ export interface DrillRecord extends FaultTimes {
 export interface WriteProbeResults {
   tier: string;
   guarantee: FailoverGuarantee;
-  /** In each attempt, `url` holds the written value. */
+  /** One entry per test write. The `url` field holds the written value. */
   attempts: RequestAttempt[];
-  /** The values read back after the drill. Absent if they could not be read. */
+  /** The written test values that were still stored after the drill. Absent if they could not be read back. */
   kept?: string[];
 }
 
@@ -44,18 +44,18 @@ export interface BalancerSamples {
   samples: BalancerSample[];
 }
 
-/** The state that a load balancer reported at one time. Valid until the next sample, or for at most {@link SAMPLE_TIMEOUT_MS}. */
+/** A load balancer's state at one moment. Valid until the next sample, for at most {@link SAMPLE_TIMEOUT_MS}. */
 export interface BalancerSample {
   at: number;
   /** The keepalived state: MASTER, BACKUP, FAULT or STOP. "-" if keepalived has no state yet or is not running. */
   state: string;
   /** Whether HAProxy responded. */
   haproxy: boolean;
-  /** VIPs on its interfaces. */
+  /** The VIPs assigned to the load balancer's network interfaces. */
   heldVips: string[];
 }
 
-/** A server with no sample for this long is off, paused or booting. Samples normally arrive five times a second. */
+/** A load balancer that records no state for this long is off, paused or booting. The usual interval is 200 ms. */
 export const SAMPLE_TIMEOUT_MS = 1500;
 
 /** Returns the IP family of a URL whose host is an IP address. */
@@ -63,19 +63,22 @@ export function ipFamilyOfUrl(url: string): "ipv4" | "ipv6" {
   return new URL(url).hostname.startsWith("[") ? "ipv6" : "ipv4";
 }
 
-/** Parses the output of holders.pl. `offset` is how many milliseconds the server's clock is ahead of the local one. */
+/**
+ * Parses the load balancer states recorded by probes/holders.pl. `offset` is how many milliseconds the server's clock
+ * is ahead of the local one.
+ */
 export function parseBalancerSamples(text: string, offset: number): BalancerSample[] {
   return splitCompleteLines(text).flatMap(([at, state, haproxy, ...holds]) =>
     state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", heldVips: holds }],
   );
 }
 
-/** Parses the output of pings.pl. */
+/** Parses the ping results that probes/pings.pl recorded during a drill. */
 export function parsePings(text: string, offset: number): RequestAttempt[] {
   return parseAttempts(splitCompleteLines(text), offset);
 }
 
-/** Parses the output of writes.sh. */
+/** Parses the test write results that probes/writes.sh recorded during a drill. */
 export function parseWrites(text: string, offset: number): Pick<WriteProbeResults, "attempts" | "kept"> {
   const all = splitCompleteLines(text);
   const kept = all.at(-1)?.[0] === "kept" ? all.pop()!.slice(1) : undefined;

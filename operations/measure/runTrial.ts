@@ -20,7 +20,7 @@ export interface DrillSetup {
   perSecond?: number;
   /** The addresses that an internal server pings: an external one, and the gateway. */
   pings: string[];
-  /** The database or store whose writer is targeted. Set only for faults of the kind `writer`. */
+  /** The database or data store whose primary server the drill disrupts. Set only for faults of the kind `writer`. */
   tier?: DrilledTier;
   /** The duration of the fault in seconds. See {@link faultDurationSeconds}. */
   hold?: number;
@@ -106,7 +106,8 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
       endedAt: ended,
       lag: traffic.lag,
     };
-    // The cloud carries out a request after a delay, so the server's last sample gives a more exact start time.
+    // OpenStack powers off or pauses a server after a delay, so the last state that the server recorded dates the fault
+    // more exactly than the API call does.
     const startedAt =
       (fault.needs === "cloud" && findLastSampleBeforeOutage(probeResults.balancerSamples, active, faultTimes)) ||
       faultTimes.startedAt;

@@ -1,13 +1,13 @@
 import type { BalancerSamples, DrillRecord, BalancerSample } from "./record";
 import { SAMPLE_TIMEOUT_MS } from "./record";
 
-/** A period during which no state changed. */
+/** A period of a drill during which a load balancer's state did not change. */
 export interface TimeSpan {
   from: number;
   to: number;
 }
 
-/** The state of a load balancer during a span. `sample` is undefined if it reported nothing. */
+/** A load balancer's state during one period of a drill. `sample` is undefined if the server recorded nothing. */
 export interface BalancerSpan extends TimeSpan {
   sample: BalancerSample | undefined;
 }

@@ -6,8 +6,8 @@ import { parsePings, parseBalancerSamples, parseWrites, type DrillRecord } from 
 import { type DrilledTier, buildWriteProbe } from "./writes";
 
 /**
- * Probes write to disk so that their output survives a lost connection or power loss. The path is not world-writable,
- * so other users cannot create it first.
+ * The server directory for the output of a drill's monitoring scripts. It is on disk to survive a lost connection or
+ * power loss, and its parent is not world-writable, so other users cannot create it first.
  */
 const PROBE_DIRECTORY = "/var/lib/ha-cluster-watch";
 const PROBE_UNIT = "ha-cluster-watch";
@@ -20,16 +20,19 @@ export interface DrillMonitorOptions {
   pingSource: string | undefined;
   /** The IPv4 addresses to ping. */
   pings: readonly string[];
-  /** The tier to write to, and which of its servers sends the writes. Those servers have a client and the password. */
+  /**
+   * The database or data store that receives test writes, and the server that sends them. The sender is one of its own
+   * servers, because those have a client program and the password.
+   */
   writeProbe?: { tier: DrilledTier; from: string };
-  /** The probes stop by themselves after this many seconds. */
+  /** The maximum run time of the monitoring scripts on the servers, in seconds. */
   seconds: number;
 }
 
 interface ProbeScript {
   interpreter: "perl" | "sh";
   text: string;
-  /** The arguments that follow OUTPUT and SECONDS on the command line. */
+  /** The monitoring script's extra arguments, which follow the output path and the run time. */
   args: readonly (string | number)[];
 }
 
@@ -71,7 +74,7 @@ export class DrillMonitor {
     return watch;
   }
 
-  /** Restarts the probe on a load balancer that lost power. Does nothing if the probe is still running. */
+  /** Restarts the monitoring script on a load balancer that lost power. Does nothing if the script is running. */
   async restartProbeIfStopped(name: string, seconds: number): Promise<void> {
     const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${PROBE_UNIT}`);
     if (code !== 0) await this.startProbe(name, loadPerlProbe("holders.pl", SAMPLE_INTERVAL_MS), seconds, true);
@@ -102,7 +105,7 @@ export class DrillMonitor {
     };
   }
 
-  /** Starts the write probe and waits for the first acknowledged write, from which gaps are measured. */
+  /** Starts the test writes and waits for the first acknowledgement, the starting point for measuring outages. */
   private async startWriteProbe(tier: DrilledTier, from: string, seconds: number): Promise<void> {
     await this.startProbe(from, { interpreter: "sh", ...buildWriteProbe(tier) }, seconds);
     await until(

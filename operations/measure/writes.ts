@@ -9,18 +9,18 @@ import { storeBackendOf, storeOf } from "../../core/tiers/store/stores";
 import type { WriterServer } from "../faults/fault";
 import type { Fleet } from "../../clients/ssh/fleet";
 
-/** The database or store that a drill writes to while failing its writer. */
+/** The database or data store that receives test writes while a drill disrupts its primary server. */
 export interface DrilledTier {
-  /** `database`, or a store's name. */
+  /** The name passed to `ha-cluster drill --of`: `database`, or the name of a data store. */
   name: string;
-  /** Host names. */
+  /** The host names of the servers that run the database or data store. */
   servers: string[];
-  /** The name of the tier's HAProxy backend. */
+  /** The name of the HAProxy backend that routes writes to the database or data store. */
   backend: string;
   address: string;
   port: number;
   daemons: Daemon[];
-  /** The path of the engine-specific part of the write probe. */
+  /** The path of the shell script that performs test writes for this database engine or data store. */
   script: string;
   guarantee: FailoverGuarantee;
 }
@@ -28,7 +28,7 @@ export interface DrilledTier {
 /** The interval between test writes. Each write starts a new client process. */
 export const WRITE_INTERVAL_MS = 200;
 
-/** Finds the database or store to drill. Throws if the stack has no such tier, or if failing its writer is unsafe. */
+/** Finds the database or data store to drill. Throws if the stack lacks it, or if disrupting its primary is unsafe. */
 export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
   const all = [...listDrillableDatabases(plan), ...listDrillableStores(plan)];
   const found = all.find((each) => each.name === name);
@@ -92,7 +92,7 @@ function listDrillableStores({ stores, internal }: Plan): DrilledTier[] {
 }
 
 /**
- * Finds the server to which a load balancer sends the tier's clients.
+ * Finds the database or data store server to which a load balancer currently routes writes.
  *
  * @throws if there is no such server, or if a server that might have to take over is out of rotation
  */
@@ -120,7 +120,7 @@ export async function findWriterServer(
   return { machine, units: services.map(({ unit }) => unit) };
 }
 
-/** Returns the write probe's script, and its arguments after OUTPUT and SECONDS. See probes/writes.sh. */
+/** Returns the script that sends test writes during a drill, with its interval, address and port arguments. */
 export function buildWriteProbe({ script, address, port }: DrilledTier): { text: string; args: (string | number)[] } {
   const text = readScripts([script, join(__dirname, "probes", "writes.sh")]).join("");
   return { text, args: [WRITE_INTERVAL_MS / 1000, address, port] };

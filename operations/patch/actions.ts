@@ -10,11 +10,12 @@ import type { PatchTarget } from "./order";
 import { type PatchActions, type PatchHealth, EXIT_NOT_STARTED } from "./rollout";
 
 /**
- * The `ha-cluster verify` checks that must pass on the servers. Files are included because restarted daemons read them.
+ * The `ha-cluster verify` checks that must pass before a server is patched. The `files` check is included because
+ * restarted daemons reread their configuration files.
  */
 const REQUIRED_CHECKS: readonly VerifyCheck[] = [...SERVING_CHECKS, "files", "backends", "disk"];
 
-/** Must exceed the combined time to download packages, drain the server, update it and rejoin a database cluster. */
+/** The time limit for patching one server: downloading, draining, updating and rejoining a database cluster. */
 const PATCH_TIMEOUT_SECONDS = 3600;
 
 const INSPECT_TIMEOUT_SECONDS = 400;

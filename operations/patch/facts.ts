@@ -7,7 +7,7 @@ export interface PatchFacts {
   held: HeldPackage[];
   /** Packages that an earlier update left partly installed. */
   partlyInstalled: string[];
-  /** The role's daemons that still run from replaced files and will be restarted. */
+  /** The cluster daemons on this server that still use replaced binaries or libraries, and will be restarted. */
   stale: string[];
   /** The reasons why the server needs a reboot. Empty if it needs none. */
   reboot: string[];

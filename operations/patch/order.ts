@@ -2,7 +2,7 @@ import { type Role, ROLES } from "../../core/plan/servers";
 
 /** The properties of a server that determine its position in the patch order. */
 export interface PatchTarget {
-  /** The host name. */
+  /** The server's host name. */
   name: string;
   /** The server ID, such as `lb-dc1`. */
   id: string;

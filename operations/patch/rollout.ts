@@ -19,8 +19,8 @@ export interface PatchActions {
   /** Runs `patch.sh ROLE run`. Exit code 255 or 128 means that the connection was lost and the result is unknown. */
   run: (server: PlannedPatch, rebootPolicy: RebootPolicy) => Promise<ExecResult>;
   /**
-   * Returns the server's boot ID and the exit code of the patch run in this boot, which is {@link EXIT_NOT_STARTED} if the run
-   * never started. Returns undefined while the server is unreachable.
+   * Returns the server's boot ID and the exit code of patch.sh in this boot, which is {@link EXIT_NOT_STARTED} if the
+   * script never started. Returns undefined while the server is unreachable.
    */
   state: (server: PlannedPatch) => Promise<{ boot: string; ended?: number } | undefined>;
   /** Returns the reason why the server is not serving, or undefined if it is. */
@@ -40,13 +40,13 @@ export interface PatchOutcome {
 
 /** Timeouts of a patch run, in seconds. */
 export interface PatchTimeouts {
-  /** For patch.sh to finish after the connection was lost. */
+  /** Seconds to wait for patch.sh to finish after the SSH connection was lost. */
   lost: number;
-  /** For a server to be reachable again after a reboot. */
+  /** Seconds to wait for a server to be reachable again after a reboot. */
   reboot: number;
-  /** For a patched server to serve again. A database may need a full state transfer first. */
+  /** Seconds to wait for a patched server to be healthy, by role. A database may need a full state transfer first. */
   serve: Record<Role, number>;
-  /** For the whole cluster to be healthy again after a server was patched. */
+  /** Seconds to wait for the whole cluster to be healthy again after a server was patched. */
   clusterHealthy: number;
 }
 
@@ -60,7 +60,7 @@ export const DEFAULT_PATCH_TIMEOUTS: PatchTimeouts = {
 /** 255 is an error of ssh itself, not of the remote command. 128 means that the local ssh process was killed. */
 const CONNECTION_LOST_EXIT_CODES = [255, 128];
 
-/** The placeholder in the exit code file until `patch.sh` starts. */
+/** The placeholder exit code that is saved on a server before `patch.sh` starts, to detect that it never ran. */
 export const EXIT_NOT_STARTED = 255;
 
 /**
@@ -113,7 +113,7 @@ export async function runPatchRollout(
   }
 }
 
-/** Begins the line that a server prints just before it reboots. */
+/** The prefix of the line that patch.sh prints just before it reboots the server. */
 const REBOOT_TOKEN = shellConstant("core/scripts/push/patch.sh", "REBOOT_TOKEN");
 
 async function patchServer(

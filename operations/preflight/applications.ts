@@ -10,14 +10,14 @@ import {
 } from "../../program/hosts/findings";
 import { readHostFacts } from "./inspectHosts";
 
-/** The inspection result of an existing host that will run an application. */
+/** The inspection result of a pre-existing host (not created by ha-cluster) that will run an application. */
 export interface AppHostInspection {
   host: ExpectedAppHost;
   unreachable?: string;
   facts?: HostFacts;
 }
 
-/** The required tools, and enough disk space for a runtime's packages and a few releases. */
+/** The commands that an application host needs, and the free MiB for the language runtime and a few releases. */
 const APP_HOST_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "python3", "sftp"], mib: 500 };
 
 export function inspectAppHosts(fleet: Fleet, hosts: readonly ExpectedAppHost[]): Promise<AppHostInspection[]> {
@@ -38,7 +38,7 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
       `does not have the address ${host.internal}`,
       "set the host's `internal` in the stack file to its actual address",
     );
-  // On an adopted host, the existing files and listeners belong to ha-cluster.
+  // If ha-cluster already manages this host, the files and listening ports are its own and are not conflicts.
   if (facts.adopted) return findings;
   for (const conflict of [...facts.conflictingNames, ...facts.caches.filter((path) => path === host.folder)])
     problem(

@@ -16,7 +16,7 @@ const LOAD_BALANCER_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "o
 const CLOCK_LIMIT_MS = 1000;
 
 /**
- * Evaluates the inspected hosts and the VRRP test packets.
+ * Returns the preflight problems and warnings for pre-existing hosts, from their settings and the VRRP packet test.
  *
  * @param applications the hosts that will run an application
  */
@@ -127,8 +127,8 @@ function checkHostAddresses(
 }
 
 /**
- * Warns about forged router and VRRP advertisements. ha-cluster blocks them on servers that it creates; on existing
- * hosts, the operator must.
+ * Warns if a host would accept forged IPv6 router advertisements or VRRP advertisements. ha-cluster blocks them on
+ * servers that it creates; on pre-existing hosts, the operator must.
  */
 function checkSpoofingExposure(
   { hosts }: HostRequirements,
@@ -156,7 +156,10 @@ function checkSpoofingExposure(
   return findings;
 }
 
-/** Reports HAProxy timeouts that the takeover would shorten. The first deployment repeats this check in adopt.sh. */
+/**
+ * Reports timeouts in a host's current HAProxy configuration that the generated configuration would shorten. The first
+ * deployment repeats this check in adopt.sh.
+ */
 function checkHaproxyTimeouts(expected: HostRequirements, host: ExpectedLoadBalancer, facts: HostFacts): HostFinding[] {
   return Object.entries(expected.timeouts).flatMap(([name, planned]) => {
     const current = facts.timeouts[name] ?? 0;
@@ -205,9 +208,7 @@ function checkVridConflicts(
   return [...seen.values()];
 }
 
-/**
- * IPv6 advertisements without a configured source come from a link-local address, which cannot be attributed to a host.
- */
+/** Whether a VRRP advertisement came from an IPv6 link-local address, the default source, which identifies no host. */
 function isLinkLocalSource(source: string): boolean {
   return source.toLowerCase().startsWith("fe80:");
 }

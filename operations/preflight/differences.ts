@@ -7,7 +7,7 @@ import type { ConfigFile } from "../../core/base/file";
 import { renderServerFiles, renderRoleSecretFiles } from "../../core/render/files";
 import type { Samples } from "../../core/tiers/app/samples";
 
-/** The diff functions that deployments use too. They redact passwords before any output leaves the host. */
+/** The shell script that diffs a host's files, here and in deployments. It redacts passwords on the host itself. */
 const DIFF_SCRIPT = join(__dirname, "..", "..", "core", "scripts", "adopt", "differences.sh");
 
 /** The changes that the first deployment makes to the files of one host. */

@@ -12,7 +12,10 @@ const FACTS_SCRIPTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) 
 const VRRP_PROBE = join(SERVER_SCRIPTS_FOLDER, "preflight", "vrrp-probe.pl");
 const SOCKET_CLIENT_SCRIPT = join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl");
 
-/** Long enough for all test packets and for three advertisements of a slow keepalived. The default interval is 1 s. */
+/**
+ * How long each host captures VRRP packets: enough for all test packets and for three advertisements of a keepalived
+ * that is slower than the default of one per second.
+ */
 const LISTEN_SECONDS = 8;
 
 /**
@@ -50,7 +53,7 @@ async function inspectHost(fleet: Fleet, host: ExpectedLoadBalancer): Promise<Ho
 }
 
 /**
- * Runs facts.sh on a host.
+ * Reads a host's addresses, listening ports, clock and other settings by running facts.sh over SSH.
  *
  * @param interfaces the interface names, as shell text that is expanded on the host
  */
@@ -83,7 +86,7 @@ async function findUnreachableBackends(
   return backends.filter((_, index) => answers[index] !== "open").map(endpoint);
 }
 
-/** Starts a capture on every host, then sends the test packets. Returns each host's capture. */
+/** Starts a packet capture on every host, then sends the VRRP test packets. Returns the captures by host name. */
 async function captureVrrpPackets(
   fleet: Fleet,
   hosts: readonly ExpectedLoadBalancer[],
@@ -100,7 +103,7 @@ async function captureVrrpPackets(
   });
   try {
     await until(
-      "all hosts to listen",
+      "all hosts to start capturing VRRP packets",
       () => Promise.resolve(ready.size),
       (count) => count === hosts.length,
       { seconds: LISTEN_SECONDS / 2, intervalMs: 50 },

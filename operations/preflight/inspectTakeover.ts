@@ -4,7 +4,7 @@ import type { HostFinding } from "../../program/hosts/findings";
 import { checkTakeover, type TakeoverHost } from "../../program/hosts/takeover/checkTakeover";
 import { readHostConfig } from "../../program/hosts/takeover/hostConfig";
 
-/** The findings of `preflight` about rules that a takeover of these load balancers would drop. */
+/** Reports the HAProxy and keepalived rules on pre-existing load balancers that the first deployment would drop. */
 export async function inspectTakeover(fleet: Fleet, plan: Plan, names: readonly string[]): Promise<HostFinding[]> {
   const findings: HostFinding[] = [];
   const readable: TakeoverHost[] = [];

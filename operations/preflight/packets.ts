@@ -10,7 +10,7 @@ export interface VrrpTestPacket {
   target: string;
   /** The network path, as shown in messages. */
   path: "external IPv4" | "external IPv6" | "internal";
-  /** Whether the source is a VIP. Such a packet tests the hypervisor's ACL. */
+  /** Whether the packet's source address is a VIP, to test that the hypervisor's anti-spoofing filter allows it. */
   vip: boolean;
 }
 

@@ -25,7 +25,7 @@ const STATUS_DELETED = "gone";
 const START_ONE_AT_A_TIME_HINT =
   "start them one at a time, and wait for each to join. Two nodes that cannot reach the recovered node would form their own cluster from their old data";
 
-/** The recovery changed nothing, because the operator has to investigate or confirm first. */
+/** Thrown before a database recovery changes anything, if the operator has to investigate or confirm first. */
 export class RecoveryRefusedError extends Error {}
 
 /**
@@ -33,7 +33,7 @@ export class RecoveryRefusedError extends Error {}
  * the unreachable nodes. Those may still be running, so the cloud or the operator must confirm that each is down.
  *
  * @returns the final message for the operator
- * @throws an {@link RecoveryRefusedError} if recovery is unsafe and nothing was changed, or another error if it failed
+ * @throws a {@link RecoveryRefusedError} if recovery is unsafe and nothing was changed, or another error if it failed
  */
 export async function recoverDatabase(
   machines: readonly RecoveryServer[],
@@ -68,7 +68,8 @@ export async function recoverDatabase(
   if (failedQuery) throw refuse(`${failedQuery.name} is reachable, but cannot report the state of its data`);
   const isNamed = ({ id, name }: RecoveryServer): boolean =>
     actions.lostServers.includes(id) || actions.lostServers.includes(name);
-  // If the engine requires lost nodes to be deleted, the witness must not rejoin with its old state either.
+  // If the database engine requires lost nodes to be deleted, the quorum witness must not rejoin with its old state
+  // either.
   const witness = without.lost === "deleted" ? await reachWitness(machines, actions) : undefined;
   const unreachableWitnesses = witness?.firstResult.code === SSH_FAILED ? [witness] : [];
   const invalidName = actions.lostServers.find(

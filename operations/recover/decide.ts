@@ -8,7 +8,7 @@ import type { AdoptedResource, ExportedDeployment, ExportedResource } from "./st
 export interface RecoveryDecision {
   /** Resources to import: they exist in the cloud, but the state lacks them or has an obsolete ID. */
   adopted: AdoptedResource[];
-  /** Resources that match more than one cloud object. */
+  /** Pulumi resources that cannot be imported, because several OpenStack objects match each of them. */
   ambiguous: { urn: string; typeName: string; ids: string[] }[];
   /** The URNs of interrupted creates that left nothing in the cloud. */
   abandonedCreates: string[];
@@ -21,7 +21,7 @@ export function emptyRecoveryDecision(): RecoveryDecision {
 }
 
 /**
- * Looks in the cloud for the resources of interrupted creates, and for resources whose ID in the state no longer exists.
+ * Searches OpenStack for resources whose creation was interrupted, or whose ID in the Pulumi state no longer exists.
  *
  * @param plannedCreates further resources to look for: those that a preview of the next run would create
  */
@@ -67,14 +67,14 @@ export function findMissingResources(
   });
 }
 
-/** The state belongs to a different cloud or project, or all of its resources were deleted. */
+/** Thrown if the Pulumi state belongs to a different cloud or project, or if all of its resources were deleted. */
 export class WrongCloudError extends Error {
   constructor(readonly reason: string) {
     super(`Nothing was changed: ${reason}`);
   }
 }
 
-/** Throws {@link WrongCloudError} if none of the state's resource IDs exist in the cloud. IDs are unique across clouds. */
+/** Throws {@link WrongCloudError} if no resource ID in the Pulumi state exists in this cloud. */
 export function assertStateMatchesCloud(deployment: ExportedDeployment, cloud: CloudInventory): void {
   const { resources = [], pending_operations: pending = [] } = deployment;
   const deleted = new Set(pending.flatMap(({ type, resource }) => (type === "deleting" ? [resource.urn] : [])));
@@ -83,7 +83,7 @@ export function assertStateMatchesCloud(deployment: ExportedDeployment, cloud: C
       isPendingDelete !== true && id !== undefined && RESOURCE_MATCHERS[type]?.ids(cloud) !== undefined,
   );
   const lost = findMissingResources(deployment, cloud);
-  // A new cluster starts with only a few resources, which may all have been deleted individually.
+  // Require more than three missing resources: a new cluster has only a few, which may all have been deleted by hand.
   if (lost.length === all.length && lost.filter(({ urn }) => !deleted.has(urn)).length > 3)
     throw new WrongCloudError(
       `none of the ${all.length} resources in the Pulumi state exist in this cloud. Check OS_CLOUD, the region and the project. If they are correct and everything was deleted, empty the state with: pulumi destroy`,
@@ -95,7 +95,7 @@ export function hasNeverBooted({ status, metadata, "OS-SRV-USG:launched_at": lau
   return status === "ERROR" && (launched ?? null) === null && CUSTOMER_METADATA_KEY in metadata;
 }
 
-/** Describes a decision for the operator, one line per finding. */
+/** Describes the planned corrections to the Pulumi state, as lines to print for the operator. */
 export function describeRecoveryDecision({
   adopted,
   ambiguous,

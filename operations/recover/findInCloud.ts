@@ -3,12 +3,12 @@ import type { CloudInventory } from "./inventory";
 import { type ExportedDeployment, withAdoptedResources } from "./state";
 
 /**
- * Each adopted resource can identify more, as a network identifies its ports. A lost state needs four rounds: network,
- * subnet, port, server.
+ * The maximum number of passes that import OpenStack resources into the Pulumi state. Each imported resource can
+ * identify others, so rebuilding a lost state takes four passes: network, subnet, Neutron port, server.
  */
 export const MAX_ADOPTION_ROUNDS = 6;
 
-/** Adopts every resource that can be identified without the stack file, repeating until no more are found. */
+/** Imports into the Pulumi state every OpenStack resource that can be identified without the stack file. */
 export function adoptFromCloud(
   before: ExportedDeployment,
   cloud: CloudInventory,

@@ -9,9 +9,9 @@ export interface CloudInventory {
   groups: NamedCloudResource[];
   rules: NeutronRule[];
   servers: InventoryServer[];
-  /** Absent if the user is not allowed to list them. */
+  /** The project's Nova server groups. Absent if the OpenStack user may not list them. */
   serverGroups?: Omit<NamedCloudResource, "description">[];
-  /** Key pairs are identified by name and belong to the current user. Absent if the user may not list them. */
+  /** The current OpenStack user's SSH key pairs, identified by name. Absent if the user may not list them. */
   keyPairs?: { name: string; public_key: string }[];
 }
 
@@ -24,7 +24,7 @@ export interface NamedCloudResource {
 export interface InventoryServer {
   id: string;
   name: string;
-  /** E.g. `ACTIVE`, `BUILD`, `ERROR`. */
+  /** The server's Nova status, such as `ACTIVE`, `BUILD` or `ERROR`. */
   status: string;
   /** The time of the first boot, or null if the server never booted. */
   "OS-SRV-USG:launched_at"?: string | null;

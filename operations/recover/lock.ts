@@ -32,7 +32,7 @@ export function parseStackLocks(output: string): StackLock[] {
  */
 export type LockHolderStatus = "works" | "gone" | "another" | "unseen";
 
-/** Allows for rounding in the timestamps of Linux and Pulumi. */
+/** The rounding error allowed when a process's start time is compared with the timestamp of a Pulumi stack lock. */
 const CLOCK_TOLERANCE_SECONDS = 2;
 
 export function checkLockHolder(
@@ -48,7 +48,7 @@ export function checkLockHolder(
   return local.all && user === local.user ? "gone" : "unseen";
 }
 
-/** What this process can see of the local machine. */
+/** The local host name, user and running Pulumi processes, used to decide whether a stack lock is stale. */
 export interface LocalProcesses {
   host: string;
   user: string;
@@ -105,7 +105,7 @@ function readProcFile(path: string): string {
   }
 }
 
-/** Describes who holds a lock, and what to do if it is not known to be stale. */
+/** Describes who holds a Pulumi stack lock, and what to do if the lock may still be in use. */
 export function describeStackLock(
   { user, host, pid, since }: StackLock,
   holder: LockHolderStatus,

@@ -9,13 +9,13 @@ export type ResourceInputs = Readonly<Record<string, unknown>>;
 interface ResourceMatcher {
   /** The name of the resource type in messages. */
   typeName: string;
-  /** Lists the IDs of all objects of this type. Returns undefined if the listing may be incomplete. */
+  /** Lists the IDs of all OpenStack objects of this type. Returns undefined if the listing may be incomplete. */
   ids: (cloud: CloudInventory) => string[] | undefined;
-  /** Returns the IDs of the objects that were created from these inputs. Names alone are not unique in OpenStack. */
+  /** Returns the IDs of the OpenStack objects that match a Pulumi resource's inputs. Names alone are not unique. */
   find: (inputs: ResourceInputs, cloud: CloudInventory) => string[];
 }
 
-/** The matcher for each Pulumi resource type token. */
+/** The functions that find a Pulumi resource's object in OpenStack, by Pulumi resource type. */
 export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
   "openstack:networking/network:Network": {
     typeName: "network",
@@ -31,8 +31,7 @@ export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
   "openstack:networking/port:Port": {
     typeName: "port",
     ids: ({ ports }) => ports.map(({ id }) => id),
-    // An unrelated port may have the same name, or the same address in another network, but will not match on all
-    // three.
+    // Match a Neutron port by name, network and IP address together, because an unrelated port may share some of them.
     find: (inputs, { ports }) =>
       idsOf(
         ports.filter(
@@ -58,7 +57,7 @@ export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
   "openstack:compute/serverGroup:ServerGroup": {
     typeName: "server group",
     ids: ({ serverGroups }) => serverGroups?.map(({ id }) => id),
-    // The name contains the cluster name, which is unique in the project.
+    // Matching by name is enough: a server group's name contains the cluster name, which is unique in the project.
     find: (inputs, { serverGroups = [] }) => idsOf(serverGroups.filter(({ name }) => name === inputs.name)),
   },
   "openstack:compute/keypair:Keypair": {
@@ -100,12 +99,12 @@ function findServer(inputs: ResourceInputs, { servers, ports }: CloudInventory):
   );
 }
 
-/** Matches on the name and on the description that identifies the cluster. Both are set when the object is created. */
+/** Whether an OpenStack object has the Pulumi resource's name, and the description that identifies the cluster. */
 function matchesNameAndDescription(inputs: ResourceInputs, { name, description = "" }: NamedCloudResource): boolean {
   return name === inputs.name && stringOrEmpty(inputs.description) !== "" && description === inputs.description;
 }
 
-/** Matches on all fields of a rule. Neutron rejects duplicate rules in a group, so at most one matches. */
+/** Whether a security group rule equals the Pulumi inputs. Neutron rejects duplicates, so at most one rule does. */
 function matchesSecurityGroupRule(inputs: ResourceInputs, rule: NeutronRule): boolean {
   return (
     rule.security_group_id === inputs.securityGroupId &&

@@ -4,7 +4,7 @@ import { readInventory } from "./inventory";
 import type { ExportedDeployment } from "./state";
 
 /**
- * Describes what {@link recoverStackState} must do before the next deployment. Returns an empty list if the state matches the cloud.
+ * Lists the Pulumi state corrections that {@link recoverStackState} must make before the next deployment, if any.
  *
  * @param exported the output of `pulumi stack export`, with or without secrets
  */

@@ -27,7 +27,7 @@ import { waitForServerBuilds, waitUntilServersDeleted, waitForPendingDeletes } f
 const UNKNOWN_VALUE = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
 export interface RecoverOptions {
-  /** Whether to remove a lock whose holder cannot be checked from this machine. */
+  /** Whether to remove a Pulumi stack lock even if this machine cannot confirm that its process has exited. */
   unlock: boolean;
   /** Whether to treat an empty state as lost, and search the cloud for the cluster that the stack file describes. */
   lost: boolean;
@@ -39,8 +39,7 @@ export interface RecoveryResult {
   /** Whether the operator has to resolve something before the recovery can finish. */
   needsOperator: boolean;
   /**
-   * Whether the state was older than the cloud or the servers. Their configuration may then be newer than the state
-   * too.
+   * Whether the Pulumi state was outdated. If so, the servers' configuration files may also be newer than the state.
    */
   wasStateOutdated: boolean;
 }
@@ -68,8 +67,8 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
   });
   if (!hasCloudResources(initial.deployment)) {
     await removeStaleLock(stack, initial, options);
-    // An interrupted recovery may already have created the provider. Command resources indicate a stack of existing
-    // hosts.
+    // Check for remote Command resources, which indicate a stack of pre-existing hosts. The state need not be empty
+    // otherwise, because an interrupted recovery may already have created the OpenStack provider.
     const hasConfiguredHosts = (initial.deployment.resources ?? []).some(({ type }) => type === REMOTE_COMMAND_TYPE);
     if (hasConfiguredHosts || !options.lost || !(await createCloudProvider(stack)))
       return { needsOperator: false, wasStateOutdated: false };
@@ -132,9 +131,7 @@ async function exportState(stack: Stack): Promise<ExportedState> {
   return { text, ...(JSON.parse(text) as Omit<ExportedState, "text">) };
 }
 
-/**
- * Imports the state. Call it even if nothing changed, because the import detects a lock and clears pending operations.
- */
+/** Runs `pulumi stack import`. Even with an unchanged state, that detects a lock and clears pending operations. */
 async function importState(
   stack: Stack,
   { text, version, deployment }: ExportedState,
@@ -184,9 +181,9 @@ async function removeReportedLocks(stack: Stack, errorOutput: string, options: R
 }
 
 /**
- * Refreshes the adopted resources, which stay marked in the state until then, including those of an interrupted
- * recovery. Adopted servers are also tagged in the cloud, because they may hold data that the state has no record of.
- * A server in ERROR that never booted holds no data, and is deleted.
+ * Runs `pulumi refresh` on the resources that this or an interrupted recovery imported and marked as incomplete.
+ * Imported servers are also tagged in Nova, because they may hold data that the state has no record of. A server in
+ * ERROR that never booted holds no data, and is deleted.
  *
  * @param missing resources that the cloud no longer lists. The refresh drops them if a direct lookup also fails.
  */
@@ -258,8 +255,8 @@ async function previewCreates(stack: Stack): Promise<ExportedResource[] | Error>
 }
 
 /**
- * Whether all inputs are known. The provider cannot read a resource with unknown inputs, so its dependencies are
- * adopted first.
+ * Whether the preview resolved all inputs of a resource. The OpenStack provider cannot read a resource with unknown
+ * inputs, so its dependencies are imported first.
  */
 function hasKnownInputs({ type, inputs }: ExportedResource): boolean {
   return !(type in RESOURCE_MATCHERS) || !JSON.stringify(inputs).includes(UNKNOWN_VALUE);

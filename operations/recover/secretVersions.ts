@@ -26,7 +26,7 @@ import { parseDeployedState } from "../../core/diff/parseState";
  * Every version can be derived from the root secret, so the versions in use can be detected on the servers.
  */
 
-/** Versions 1 to this number are tried, in addition to those in the state and the stack file. */
+/** The highest secret version to look for on servers, apart from the versions in the Pulumi state and stack file. */
 const MAX_SEARCHED_VERSION = 20;
 
 /** sshd allows at most six authentication attempts by default (MaxAuthTries). */
@@ -40,19 +40,19 @@ export interface ServerSecretFiles {
 
 /** The logins and secret versions found on the servers, to be written to the state. */
 export interface DetectedSecretVersions {
-  /** The working login (see core/diff/logins.ts) by server ID, only for servers where it differs from the state. */
+  /** The working SSH user and key version (see core/diff/logins.ts) by server ID, where the Pulumi state differs. */
   logins: Record<string, string>;
   versions: ActiveSecretVersions;
 }
 
 export interface SecretVersionProbeResult {
-  /** The deployment updated with the detected versions. Absent if the state is already correct. */
+  /** The Pulumi state, updated with the secret versions found on the servers. Absent if no update is needed. */
   deployment?: ExportedDeployment;
   /** Whether load balancers are reachable, but none accepted any of the SSH keys that were tried. */
   lockedOut: boolean;
 }
 
-/** Detects which secret versions each server has. Changes nothing on the servers. */
+/** Detects which versions of the rotatable SSH key and passwords each server has. Changes nothing on the servers. */
 export async function probeSecretVersions(
   stack: Stack,
   deployment: ExportedDeployment,
@@ -148,7 +148,7 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
 /** Lists the versions of a secret to try, most likely first. */
 function listCandidateVersions(wanted: SecretVersion, known: readonly SecretVersion[] = [1]): SecretVersion[] {
   const mark = rootFingerprintOf(wanted);
-  // Versions of another root secret cannot be derived from the stack file.
+  // Skip secret versions from a different `rootSecret`, because the current stack file cannot derive them.
   const derivable = known.filter((version) => rootFingerprintOf(version) === mark);
   return [
     ...new Set([
@@ -208,8 +208,8 @@ export function detectSecretVersions(
 }
 
 /**
- * Records the detected versions as if a run that rotated them had been interrupted. Other changes since the state was
- * saved are unknown, so this makes the next run reconfigure every server.
+ * Records the servers' secret versions in the Pulumi state as an interrupted rotation. The next `pulumi up` then
+ * reconfigures every server, which is needed because other changes since the state was saved are unknown.
  */
 export function withDetectedVersions(
   deployment: ExportedDeployment,

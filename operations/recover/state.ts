@@ -92,8 +92,8 @@ function insertAfterDependencies(resources: ExportedResource[], entry: ExportedR
 }
 
 /**
- * Builds provisional outputs for the first refresh. Without any outputs, the provider would treat the inputs as unknown
- * too.
+ * Builds provisional outputs for an imported resource's first `pulumi refresh`. Without any outputs, the OpenStack
+ * provider would treat the inputs as unknown too.
  */
 function deriveOutputsFromInputs({ type, inputs = {} }: ExportedResource): Record<string, unknown> {
   const known = withoutDefaults(inputs) as Record<string, unknown>;
@@ -106,8 +106,8 @@ function deriveOutputsFromInputs({ type, inputs = {} }: ExportedResource): Recor
 }
 
 /**
- * Replaces obsolete IDs in a resource. Commands keep the old ID, because they are not known to have run on the new
- * server.
+ * Replaces obsolete OpenStack IDs in a Pulumi resource. Remote Command resources keep the old server ID, because they
+ * are not known to have run on the new server.
  */
 function withReplacedIds(resource: ExportedResource, newIds: ReadonlyMap<string, string>): ExportedResource {
   if (newIds.size === 0 || resource.type === REMOTE_COMMAND_TYPE) return resource;

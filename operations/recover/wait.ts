@@ -9,8 +9,8 @@ type LogLine = (line: string) => void;
 const NOVA_TIMEOUT_MS = 600_000;
 
 /**
- * Polls until no server is busy, for at most ten minutes. Returns the last inventory and the servers that are still
- * busy.
+ * Polls Nova until no server matches `isBusy`, for at most ten minutes. Returns the project's resources and the names
+ * of the servers that still match.
  */
 async function waitForNova(
   session: CloudSession,

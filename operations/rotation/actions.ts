@@ -4,7 +4,7 @@ import { SCRIPTS } from "../../core/base/file";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import type { RotationActions } from "./drain";
 
-/** Must exceed the time that `rotation.sh` waits for a running configuration push to finish. */
+/** The time limit for one `rotation.sh` call. Must exceed the script's wait for a running configuration push. */
 const ROTATION_TIMEOUT_SECONDS = 150;
 
 /** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */

@@ -17,7 +17,7 @@ export interface RotationActions {
   /** Runs core/scripts/balancer/rotation.sh on a load balancer with the given arguments. */
   runRotationScript: (balancer: string, args: string) => Promise<ExecResult>;
   log: (text: string) => void;
-  /** Aborts waiting. A change that has started always runs to completion. */
+  /** Aborts the wait for connections to close or health checks to pass. Load balancer updates are never aborted. */
   signal: AbortSignal;
 }
 
@@ -45,7 +45,7 @@ export async function queryRotationStates({
   );
 }
 
-/** Returns the rotation state of a load balancer, or an error message. */
+/** Parses a load balancer's backend server states from `rotation.sh show`, or returns an error message. */
 function parseRotationResult(result: ExecResult): RotationState | string {
   if (result.code !== 0) return describeScriptFailure(result);
   try {
@@ -258,7 +258,7 @@ async function pollUntilResolved(
 ): Promise<string[]> {
   let remaining: string[] = [];
   await until(
-    "the rotation change to take effect",
+    "the servers to finish draining or to pass their health checks",
     async () => (remaining = findRemaining(await queryRotationStates(actions))),
     () => remaining.length === 0 || actions.signal.aborted,
     { seconds, intervalMs: 500 },
@@ -276,8 +276,8 @@ export function collectDrainRecords(states: RotationStates): DrainRecord[] {
 }
 
 /**
- * Updates the rotation after a server was recreated. A new load balancer receives the existing drain records. Any other
- * new server is put back into rotation.
+ * Updates the lists of drained servers after a server was recreated. A new load balancer receives the other load
+ * balancers' list. Any other new server is put back into rotation.
  */
 export async function syncRotationAfterReplace(
   { name, role }: { name: string; role: string },

@@ -7,8 +7,8 @@ export interface RotationTarget {
   /** The cloud ID of the server, or `-` if this stack does not manage it. */
   machine: string;
   /**
-   * Set for servers that cannot be drained, such as load balancers and members of a cluster that elects its writer.
-   * Explains why, and what to do instead.
+   * A message that explains why the server cannot be drained and what to do instead. Set for load balancers, data store
+   * servers and database servers that elect their primary.
    */
   undrainableHint?: string;
 }
@@ -37,7 +37,7 @@ export function resolveRotationTarget(
       ...{ server, machine: "-" },
       undrainableHint: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
-  // The election ignores HAProxy's drain state, so it could pick a writer that receives no connections.
+  // The database's leader election ignores HAProxy's drain state, so a drained server could become the primary.
   if (found && deployedEngine(found.files)?.engine.writer === "elected")
     return {
       ...{ server, machine: "-" },

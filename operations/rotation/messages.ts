@@ -2,7 +2,7 @@ import { formatColumns } from "../../core/base/columns";
 import { type DrainRecord, isUp, type BackendServerStatus, type RotationState } from "./rotationState";
 import { isWriterBackend } from "../../core/tiers/store/stores";
 
-/** The rotation state of each load balancer, or an error message if it could not be queried. */
+/** The backend server states by load balancer name, or an error message if that load balancer could not be queried. */
 export type RotationStates = ReadonlyMap<string, RotationState | string>;
 
 export function formatServerCommand(action: "drain" | "ready" | "status", ...servers: readonly string[]): string {
@@ -81,7 +81,7 @@ export function isDrained({ backendServers, drained }: RotationState, server: st
   );
 }
 
-/** Normal states are lowercase. Abnormal states keep HAProxy's uppercase spelling, so that they stand out. */
+/** Formats a backend server's status. Normal states are lowercase; abnormal ones stay uppercase to stand out. */
 function formatServerState(place: BackendServerStatus): string {
   return isUp(place) ? "up" : isStandbyReplica(place) ? "not the writer" : place.status;
 }

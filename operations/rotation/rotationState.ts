@@ -9,7 +9,7 @@ export interface BackendServerStatus {
   status: string;
   /** The number of active and queued requests or connections. */
   open: number;
-  /** Seconds since its status changed. */
+  /** Seconds since the backend server's HAProxy status last changed. */
   since: number;
   /** The result of the last health check, as reported by HAProxy. */
   check: string;
@@ -18,7 +18,7 @@ export interface BackendServerStatus {
 /** The record that load balancers store when an operator drains a server. See core/scripts/balancer/rotation.sh. */
 export interface DrainRecord {
   server: string;
-  /** ISO 8601, to the second. */
+  /** When the server was drained, in ISO 8601 format with whole seconds. */
   since: string;
   /** The operator who drained the server, such as `ann@admin1`. */
   who: string;
@@ -53,7 +53,7 @@ export function parseRotationState(text: string): RotationState {
   const entries = rows.map((row) => parseBackendServerStatus(columns, parseCsvRow(row)));
   return {
     backendServers: entries,
-    // Ignore records of removed servers. The next push that changes the HAProxy configuration deletes them.
+    // Ignore drain records of removed servers. The next deployment that changes HAProxy's configuration deletes them.
     drained: section("drained")
       .map(parseDrainRecord)
       .filter(({ server }) => entries.some((entry) => entry.server === server)),
@@ -71,7 +71,7 @@ export function isUp({ status }: BackendServerStatus): boolean {
   return /^(UP|no check)/.test(status);
 }
 
-/** Looks up columns by name, because new HAProxy versions add columns. */
+/** Parses one row of HAProxy's statistics CSV. Columns are found by name, because new HAProxy versions add some. */
 function parseBackendServerStatus(columns: readonly string[], cells: readonly string[]): BackendServerStatus {
   const cell = (name: string): string => cells[columns.indexOf(name)] ?? "";
   const checkDetails = [cell("check_status").replace(/^\* /, ""), cell("check_code"), cell("last_chk")];

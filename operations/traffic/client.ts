@@ -7,8 +7,8 @@ import type { AttemptBatch, ClientTarget, TrafficClientConfig, AttemptRow } from
 
 /**
  * The load generator process. It opens connections at a fixed rate, without waiting for earlier responses (open loop).
- * When its standard input closes, it waits for the open requests and exits. Its only argument is an {@link TrafficClientConfig}
- * object as JSON.
+ * When its standard input closes, it waits for the open requests and exits. Its only argument is a {@link
+ * TrafficClientConfig} object as JSON.
  */
 class TrafficClient {
   private rows: AttemptRow[] = [];
@@ -28,7 +28,7 @@ class TrafficClient {
   run(): void {
     const sending = setInterval(() => this.send(), TICK_MS);
     const flushing = setInterval(() => this.flush(), FLUSH_INTERVAL_MS);
-    // The parent process has exited.
+    // A write error on stdout means that the parent process has exited.
     process.stdout.on("error", () => process.exit(1));
     process.stdin.resume().on("end", () => {
       this.ended = true;
@@ -139,7 +139,7 @@ function raisePriority(): void {
     setPriority(constants.priority.PRIORITY_HIGH);
     writeFileSync("/proc/self/autogroup", String(constants.priority.PRIORITY_HIGH));
   } catch {
-    // This needs root, and autogroups need Linux. Any lag is still measured and reported.
+    // Raising the CPU priority needs root, and autogroups need Linux. Late requests are still measured and reported.
   }
 }
 

@@ -1,4 +1,4 @@
-/** One request, sent over a new connection. */
+/** The result of one test request, sent over a new connection. */
 export interface RequestAttempt {
   url: string;
   /** When the request was due, in Unix milliseconds. An overloaded client may send it later. */
@@ -37,7 +37,7 @@ export function measureGap(attempts: readonly RequestAttempt[]): TrafficGap {
   return { sent: attempts.length, failed: attempts.length - successful.length, longest: Math.round(longest) };
 }
 
-/** Measures the gap for each URL, in the order of their first requests. */
+/** Measures the failed requests and the longest outage for each URL, in the order of their first requests. */
 export function measureGapsByUrl(attempts: readonly RequestAttempt[]): Map<string, TrafficGap> {
   const byUrl = new Map<string, RequestAttempt[]>();
   for (const attempt of attempts) {

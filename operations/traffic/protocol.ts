@@ -1,7 +1,4 @@
-/**
- * The configuration of the traffic client, passed as JSON in its only argument. The client prints one JSON line per
- * batch. Attempts are arrays, because at 800 per second, objects would cost more CPU than the requests.
- */
+/** The configuration of the load generator process, passed as JSON in its only argument. */
 export interface TrafficClientConfig {
   targets: ClientTarget[];
   perSecond: number;
@@ -20,9 +17,13 @@ export interface ClientTarget {
   contains?: string;
 }
 
-/** One attempt: the target's index, the due time, the sending delay, the duration, and the error if it failed. */
+/**
+ * The result of one request: the target's index, the scheduled time, the sending delay, the duration and any error. An
+ * array is used because, at 800 requests per second, objects would cost more CPU than the requests.
+ */
 export type AttemptRow = [target: number, at: number, late: number, milliseconds: number, error?: string];
 
+/** The request results that the load generator prints as one line of JSON. */
 export interface AttemptBatch {
   rows: AttemptRow[];
   /** The CPU time that the client has used so far, in seconds. */

@@ -22,12 +22,12 @@ export interface FailureSeries {
   url: string;
   error: string;
   count: number;
-  /** When the first request was due, in Unix milliseconds. */
+  /** When the first failed request of the series was scheduled, in Unix milliseconds. */
   first: number;
   last: number;
 }
 
-/** Groups failed attempts into series. The attempts must be sorted by due time. */
+/** Groups repeated request failures by URL and error. The requests must be sorted by scheduled time. */
 export function groupFailures(attempts: readonly RequestAttempt[]): FailureSeries[] {
   const failures: FailureSeries[] = [];
   for (const { url, at, ok, error = "" } of attempts) {

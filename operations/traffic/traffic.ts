@@ -17,7 +17,7 @@ export interface TrafficTarget {
   status?: number;
   /** A regular expression for the accepted statuses; overrides `status`. */
   statusPattern?: string;
-  /** Text that the body has to contain. */
+  /** Text that the HTTP response body must contain for the request to count as successful. */
   contains?: string;
 }
 
@@ -29,11 +29,11 @@ export interface TrafficOptions {
    * would otherwise make an outage look shorter than it is.
    */
   timeout?: number;
-  /** Wraps the client command to run it elsewhere, such as in the lab's client namespace. Default: run it locally. */
+  /** Wraps the load generator's command to run it elsewhere, such as in a network namespace. Default: run locally. */
   via?: (...command: string[]) => [file: string, args: string[]];
 }
 
-/** The arguments that make Node.js run the client: compiled in the installed package, or from its source. */
+/** The Node.js arguments that start the load generator: compiled in the installed package, otherwise from source. */
 const CLIENT_ARGUMENTS = IS_INSTALLED
   ? [join(__dirname, "client.js")]
   : ["--import", "tsx", join(__dirname, "client.ts")];
@@ -47,7 +47,7 @@ export class Traffic {
   readonly attempts: RequestAttempt[] = [];
   /** The CPU time that the client has used so far, in seconds. */
   cpu = 0;
-  /** Successes since the last failure, by target. */
+  /** The number of successful requests since the last failure, for each target URL. */
   private readonly streaks: number[];
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
   private readonly closed: Promise<void>;
@@ -75,7 +75,7 @@ export class Traffic {
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],
       cwd: join(__dirname, "..", ".."),
-      // Give the client its own session, so that it can raise the session's priority.
+      // Give the load generator its own process session, so that it can raise that session's CPU priority.
       detached: true,
     });
     this.child.stdin.on("error", () => undefined);
@@ -91,7 +91,7 @@ export class Traffic {
         else reject(new Error(`The traffic client exited unexpectedly with ${signal ?? code ?? "no status"}`));
       });
     });
-    // stop() reports the error.
+    // Avoid an unhandled rejection if the load generator crashes. stop() rethrows the error.
     this.closed.catch(() => undefined);
   }
 
@@ -104,7 +104,7 @@ export class Traffic {
     return this.streaks.every((streak) => streak >= count);
   }
 
-  /** The client's worst sending delay, in milliseconds. Longer gaps were caused by the cluster. */
+  /** The load generator's longest delay in sending a request, in milliseconds. Any longer outage is the cluster's. */
   get lag(): number {
     return this.attempts.reduce((worst, { sendDelayMs }) => Math.max(worst, sendDelayMs), 0);
   }

@@ -13,14 +13,14 @@ import {
   getUrnType,
 } from "../../clients/pulumi/resources";
 
-/** The effect of a Pulumi run on one server. */
+/** The action that a `pulumi up` would take on one server, such as deleting, resizing or reconfiguring it. */
 export interface ServerEffect {
   name: string;
   role: Role;
   action: "delete" | "replace" | "make" | "resize" | "push";
 }
 
-/** Reduces the steps of a preview to one effect per affected server, sorted by server name. */
+/** Reduces the steps of a Pulumi preview to one action per affected server, sorted by server name. */
 export function listServerEffects(steps: readonly PreviewStep[], { machines }: DeployedCluster): ServerEffect[] {
   const byServer = new Map<string, ServerEffect>();
   for (const { op, urn, diffReasons = [] } of steps) {

@@ -7,9 +7,9 @@ export type RepairMethod =
   | { kind: "push-all" }
   /** Restore cloud resources with `pulumi up --refresh`. */
   | { kind: "refresh" }
-  /** Remove the maintenance marker from the server. A deployment does not manage that file. */
+  /** Delete /run/ha-cluster/maintenance, which keeps VIPs off a load balancer. Deployments do not manage that file. */
   | { kind: "unmark" }
-  /** Reattach ports to their server. `needsNewPort` means that Pulumi must recreate a port first. */
+  /** Reattach Neutron ports to their server. `needsNewPort` means that Pulumi must recreate a port first. */
   | { kind: "attach"; needsNewPort: boolean }
   /** Delete a security group rule that Pulumi does not manage, through the Neutron API. */
   | { kind: "delete-rule"; id: string };
@@ -39,7 +39,7 @@ export const VERIFY_CHECKS = [
 
 export type VerifyCheck = (typeof VERIFY_CHECKS)[number];
 
-/** Drift in one of these checks means that the server may be unable to carry the service alone. */
+/** The `ha-cluster verify` checks that a server must pass before it can be trusted to serve while a peer is down. */
 export const SERVING_CHECKS: readonly VerifyCheck[] = [
   "reachability",
   "daemons",
@@ -54,7 +54,7 @@ export const SERVING_CHECKS: readonly VerifyCheck[] = [
 /** One difference between the deployed and the actual state. It never contains a secret. */
 export interface Finding {
   check: VerifyCheck;
-  /** A server's host name, a URL, `cloud` or `stack`. */
+  /** Where the problem was found: a server's host name, a URL, `cloud` or `stack`. */
   where: string;
   /** The affected file, unit, address, port or rule. */
   what: string;
@@ -67,16 +67,16 @@ export interface Finding {
   repair?: RepairMethod;
 }
 
-/** The `what` of a finding about an interrupted `pulumi up` that leaves nothing but unchanged files to redeploy. */
+/** The subject shown in the verify report if `pulumi up` was interrupted with only unchanged files left to deploy. */
 export const LAST_RUN_SUBJECT = "last pulumi up";
 
-/** The `what` of a finding about a Pulumi state that does not match the cloud. `ha-cluster recover run` fixes that. */
+/** The subject shown in the verify report if the Pulumi state does not match the cloud. */
 export const STATE_SUBJECT = "state";
 
-/** The `what` of a finding about a cloud server as a whole. */
+/** The subject shown in the verify report if a cloud server is missing or in Nova's ERROR status. */
 export const SERVER_SUBJECT = "server";
 
-/** The `what` of a finding about a server that has lost all deployed files. */
+/** The subject shown in the verify report if a server has lost all deployed files. */
 export const DISK_SUBJECT = "disk";
 
 export const REPAIR_COMMAND = "ha-cluster verify --repair";
@@ -86,7 +86,7 @@ export const LOST_DATABASE_HINT = "See docs/recover-a-database.md";
 export const DATABASE_OUTAGE_HINT =
   "If no database accepts writes, start any stopped database servers, then run `ha-cluster recover database`. See docs/recover-a-database.md";
 
-/** Creates a drift finding that `--repair` fixes by redeploying `part` to the server. */
+/** Creates a drift finding that `--repair` fixes by redeploying the server's scripts, secrets or configuration. */
 export function createRedeployFinding(
   part: DeploymentPart,
   finding: Omit<Finding, "severity" | "hint" | "repair">,

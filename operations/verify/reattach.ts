@@ -11,7 +11,7 @@ import {
 import { openCloud } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 
-/** A server and the ports that it should have, in interface order. */
+/** A server and the IDs of the Neutron ports that it should have, in network interface order. */
 export interface ServerPorts {
   name: string;
   server: string;
@@ -32,7 +32,7 @@ const CLOUD_INIT_WORKAROUND = `if [ -d /var/lib/cloud/data ]; then
     systemctl reset-failed cloud-init-local.service cloud-init.service 2>/dev/null || :
 fi`;
 
-/** Longer than Nova's timeout for a graceful shutdown. */
+/** How long to wait for a server to stop or start. Exceeds Nova's timeout for a graceful shutdown. */
 const POWER_TIMEOUT_SECONDS = 300;
 
 /**
@@ -89,8 +89,8 @@ export async function reattachPorts(
 }
 
 /**
- * Attaches the ports recorded in the Pulumi state, one server at a time. Each server must be reachable again before the
- * next is stopped. A failure on a database server ends the loop; other failures do not.
+ * Attaches the Neutron ports recorded in the Pulumi state, one server at a time. Each server must be reachable again
+ * before the next is stopped. Only a failure on a database server skips the remaining servers.
  *
  * @throws if a port was not created, a cloud request fails, or a server is unreachable afterwards
  */

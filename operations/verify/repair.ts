@@ -14,17 +14,15 @@ import { restoreServerPorts } from "./reattach";
 import type { VerifyResult } from "./verify";
 import { ROLES } from "../../core/plan/servers";
 
-/** The actions of one repair round. */
+/** The actions that one pass of `ha-cluster verify --repair` takes. */
 export interface RepairPlan {
   /** IDs of the security group rules to delete. */
   rules: string[];
-  /** Servers whose maintenance marker must be removed. */
+  /** The load balancers to take out of maintenance mode. */
   inMaintenance: string[];
   /** Arguments for `pulumi up`. Undefined if no Pulumi run is needed. */
   up?: string[];
-  /**
-   * Servers whose ports must be reattached. Load balancers come first, because they are the jump hosts for the others.
-   */
+  /** The servers whose Neutron ports must be reattached. Load balancers come first, as the others' SSH jump hosts. */
   attach: string[];
 }
 
@@ -52,7 +50,7 @@ export function planRepairs(findings: readonly Finding[], { machines }: Deployed
     if (repair?.kind !== "push" && repair?.kind !== "push-all") continue;
     const { commands = {}, copy } = machines.find(({ name }) => name === where) ?? {};
     const urns = repair.kind === "push" ? [commands[repair.part]] : Object.values(commands);
-    // The scripts are installed from the uploaded copy, which may be missing too.
+    // Reinstalling the server scripts also repeats their upload, because the uploaded files may be missing too.
     if (urns.includes(commands.scripts)) urns.push(copy);
     for (const urn of urns) if (urn !== undefined) replaced.add(urn);
   }
@@ -76,8 +74,8 @@ function hasPendingChanges(findings: readonly Finding[]): boolean {
 }
 
 /**
- * Plans a run that only creates ports. With pending changes, a full `pulumi up` would deploy to all servers and fail on
- * the disconnected ones. Ports that are missing from the state come first, because a refresh cannot target them.
+ * Plans a `pulumi up` that only creates Neutron ports. With pending changes, a full run would deploy to all servers and
+ * fail on the disconnected ones. Ports that the state lacks come first, because a refresh cannot target them.
  */
 function planPortRepairs(
   { rules, inMaintenance, attach }: RepairPlan,
@@ -102,15 +100,15 @@ function listPortUrns({ name, server, ports }: DeployedMachine): string[] {
 }
 
 /**
- * Returns the reason to refuse a repair that would also roll out pending changes. Missing ports can be repaired
- * regardless.
+ * Returns the reason to refuse a repair that would also deploy pending stack file changes. Missing Neutron ports can be
+ * repaired regardless.
  */
 export function describeRepairRefusal(findings: readonly Finding[]): string | undefined {
   const reason = describeStackMismatch(findings, "a repair");
   return reason === undefined ? undefined : `Repair refused: ${reason}`;
 }
 
-/** How the stack file or the state differs from the deployed cluster, if that rules out the action. */
+/** Describes a pending stack file change or Pulumi state problem that blocks a repair or server replacement. */
 export function describeStackMismatch(
   findings: readonly Finding[],
   action: "a repair" | "a replacement",
@@ -126,7 +124,7 @@ export function describeStackMismatch(
     : `the stack file or the program has changed since the last deployment, or that deployment did not finish (${stack.found}), and ${action} would roll out those changes too. Review them with pulumi preview --diff, then run pulumi up`;
 }
 
-/** Explains why the repair skips the databases, if an operator must decide about their data. */
+/** Explains why `--repair` skips the databases, if the operator must first choose which node's data to keep. */
 export function describeSkippedDatabases({ deployed, observations }: VerifyResult): string | undefined {
   const reason = describeDataRisk(listDatabaseCopies(deployed, observations.inspections));
   return reason === undefined ? undefined : `The databases will not be repaired: ${reason}. ${DATABASE_OUTAGE_HINT}`;
@@ -181,7 +179,7 @@ function isOutage({ check, expected, repair: method }: Finding): boolean {
   return method.kind === "push-all" || check === "databases" || check === "stores" || expected === UNIT_ACTIVE;
 }
 
-/** Returns environment variables that pass the Pulumi program what it cannot detect itself. */
+/** Returns the environment variables that flag a `--target` run and list rebuilt and unhealthy servers for Pulumi. */
 export function buildRepairEnvironment(
   findings: readonly Finding[],
   { up = [], attach }: Pick<RepairPlan, "up" | "attach">,
@@ -196,7 +194,7 @@ export function buildRepairEnvironment(
   };
 }
 
-/** Describes the planned reattachment of a server's ports. */
+/** Describes the planned reattachment of a server's Neutron ports. */
 function describePortRepair(name: string, findings: readonly Finding[]): string {
   const portFindings = findings.filter(({ where, repair: method }) => where === name && method?.kind === "attach");
   const needsNewPort = portFindings.some(({ repair: method }) => method?.kind === "attach" && method.needsNewPort);

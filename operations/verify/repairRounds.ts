@@ -12,13 +12,13 @@ export interface TimedVerification {
 export interface RepairActions {
   verify: () => Promise<TimedVerification>;
   repair: (verdict: VerifyResult) => Promise<void>;
-  /** Prints refusals and errors. */
+  /** Prints why a repair was refused or failed. */
   log: (text: string) => void;
 }
 
 /**
- * Several rounds may be needed. For example, drift on a server only shows after the missing rule that blocked SSH is
- * restored.
+ * The maximum number of verify-and-repair passes. One repair can reveal more drift: for example, a server can only be
+ * inspected after its missing SSH security group rule is restored.
  */
 const MAX_REPAIR_ROUNDS = 3;
 

@@ -16,13 +16,13 @@ import { datacenterOf } from "../../core/diff/checks/departures";
 import { isWriterBackend, storeName } from "../../core/tiers/store/stores";
 import type { RunAuthor } from "../../core/diff/deployed";
 
-/** Slightly longer than the time limit of the decommission script, farewell.sh. */
+/** The SSH time limit for decommissioning a server. Slightly exceeds the 300 s limit of the script on the server. */
 const DECOMMISSION_TIMEOUT_SECONDS = 310;
 
 /**
  * Finds the server to replace by host name or ID.
  *
- * @throws if it is unknown, is missing from the state, or is an existing host
+ * @throws if it is unknown, is missing from the state, or is a pre-existing host that ha-cluster did not create
  */
 export function findReplacementTarget(name: string, { machines }: DeployedCluster): DeployedMachine {
   const found = machines.find((each) => each.name === name || each.id === name);
@@ -47,8 +47,8 @@ export function checkReplacementSafety(
   const [lock] = observations.drift instanceof Error ? parseStackLocks(observations.drift.message) : [];
   if (lock)
     return `the stack has been locked by ${lock.user} on ${lock.host} since ${lock.since}. Wait for that run to finish. If it is no longer running, run: ha-cluster recover run`;
-  // The replacement also completes an interrupted run. Otherwise a server that died during that run could never be
-  // replaced.
+  // Allow pending changes from an interrupted `pulumi up`, which replacing the server completes. Otherwise a server
+  // that died during that run could never be replaced.
   const stackMismatch = describeStackMismatch(
     wasLastRunInterrupted(deployed)
       ? findings.filter(({ check, severity }) => check !== "stack" || severity !== "warning")
@@ -127,7 +127,7 @@ export function checkReplacementSafety(
   return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is healthy. Repair one first (ha-cluster verify --repair)${drained.length > 0 ? ", or put a drained server back into rotation (see ha-cluster server status)" : ""}${reason}`;
 }
 
-/** Whether a synced node reports more cluster members than there are synced nodes in `copies`. */
+/** Whether a synced database node reports a cluster size larger than the number of synced nodes in `copies`. */
 function hasOtherMembers(copies: readonly DatabaseCopy[]): boolean {
   const synced = copies.filter((each) => each.synced);
   return synced.some(({ size }) => size > synced.length);
@@ -187,7 +187,7 @@ export async function previewReplacement(
     deployed,
   );
   const { last } = deployed;
-  // Allow the resizes of an interrupted run, so that the operator need not revert them first.
+  // Allow server resizes left over from an interrupted `pulumi up`, so that the operator need not revert them first.
   const allowedActions = wasLastRunInterrupted(deployed) ? ["push", "resize"] : ["push"];
   const others = effects.filter(({ name, action }) => name !== target.name && !allowedActions.includes(action));
   if (others.length > 0)
@@ -280,7 +280,7 @@ function buildReplaceArguments({ server }: DeployedMachine): string[] {
   return ["--replace", server!.urn];
 }
 
-/** The Pulumi program only replaces a server that is named in this variable. */
+/** Returns the environment for `pulumi up`, with the variable that permits replacing this server. */
 function buildReplaceEnvironment(stack: Stack, { name }: DeployedMachine): NodeJS.ProcessEnv {
   return { ...stack.env, [SWITCHES.serversToReplace]: name };
 }

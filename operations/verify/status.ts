@@ -26,19 +26,19 @@ export interface BackendStatus {
   name: string;
   /** Whether only one server is meant to be up, because the servers elect a writer. */
   singleWriter: boolean;
-  /** `status` is HAProxy's: UP, DOWN, DRAIN or MAINT. */
+  /** The backend's servers, each with its HAProxy status: UP, DOWN, DRAIN or MAINT. */
   servers: { name: string; status: string }[];
 }
 
 export interface DatabaseStatus {
   server: string;
   role: "writer" | "replica" | "witness" | "unknown";
-  /** `healthy`, or what is wrong with the node. */
+  /** The database node's health: `healthy`, or a description of its problems. */
   state: string;
 }
 
 export interface BackupStatus {
-  /** `database`, `database NAME` for an additional database, or the name of a store. */
+  /** What was backed up: `database`, `database NAME` for an additional database, or the name of a data store. */
   name: string;
   /** When the newest backup was taken, in RFC 3339 format. Null if there is none, or if `error` is set. */
   takenAt: string | null;
@@ -48,7 +48,7 @@ export interface BackupStatus {
 export interface StatusObservations {
   inspections: readonly InspectedServer[];
   unreachable: readonly UnreachableServer[];
-  /** The database writer that the load balancer has recorded, if it chooses the writer itself. */
+  /** The database server that HAProxy has pinned writes to, for database engines that do not elect a primary. */
   recordedWriter?: string;
 }
 
@@ -125,7 +125,7 @@ function databaseBackend({ machines }: Pick<DeployedCluster, "machines">): strin
   return engine === undefined ? undefined : databaseBackendOf({ engine });
 }
 
-/** HAProxy sends writes to the recorded writer while that server is up, and otherwise to the first server that is up. */
+/** Finds the database server that HAProxy sends writes to: the pinned server if it is up, else the first that is. */
 function findWriter(backends: BackendStatus[], backend?: string, recordedWriter?: string): string | undefined {
   const up = backends.find(({ name }) => name === backend)?.servers.filter(({ status }) => status.startsWith("UP"));
   return (up?.find(({ name }) => name === recordedWriter) ?? up?.[0])?.name;
@@ -140,7 +140,7 @@ function describeDatabaseState(look: InspectedServer | undefined): string {
   return state.problems.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
 }
 
-/** Every node of a database or store reads the same repository, so the first node that can read it is used. */
+/** Lists the newest backup of each database and data store, from the first node that can read the repository. */
 function listBackups(looks: readonly InspectedServer[]): BackupStatus[] {
   const backups = new Map<string, BackupStatus>();
   for (const { machine, facts } of looks.filter((look) => look.facts.backup.size > 0)) {

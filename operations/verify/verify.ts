@@ -47,11 +47,11 @@ export interface ClusterObservations {
   unreachable: UnreachableServer[];
   urlProbes: UrlProbeResult[];
   drift: PreviewStep[] | Error;
-  /** `rules`, `servers` and `ports` are undefined if the stack has no OpenStack provider. */
+  /** The cluster's security group rules. Undefined, like `servers` and `ports`, if the stack does not use OpenStack. */
   rules?: NeutronRule[] | Error;
   servers?: NovaServer[] | Error;
   ports?: NeutronPort[] | Error;
-  /** Cloud resources that the state lacks or records under another ID. `ha-cluster recover run` adopts them. */
+  /** Cloud resources that the Pulumi state lacks or has under another ID. `ha-cluster recover run` imports them. */
   unknown?: string[] | Error;
   pendingSteps: PreviewStep[] | Error;
 }
@@ -71,7 +71,7 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
   const fleet = openDeployedFleet(deployed);
   try {
     const observations = await observeCluster(stack, fleet, deployed);
-    // After a signal, aborted queries would be reported as unreachable servers.
+    // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.
     interruption.throwIfAborted();
     return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
   } finally {
@@ -247,7 +247,7 @@ function findBrokenMachines({ machines }: DeployedCluster, seen: ClusterObservat
   );
 }
 
-/** Counts the databases whose absence from the cluster is explained by a finding of their own. */
+/** Counts the database nodes that are already reported as unsynced or down, which explains a smaller cluster size. */
 function countAbsentDatabases(deployed: DeployedCluster, { inspections, unreachable }: ClusterObservations): number {
   const synced = listDatabaseCopies(deployed, inspections).filter((copy) => copy.synced);
   const notInspected = unreachable.filter(({ jump }) => jump !== undefined).map(({ name }) => name);

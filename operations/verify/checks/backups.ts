@@ -3,7 +3,7 @@ import { type Finding, createRedeployFinding } from "../finding";
 import type { InspectedServer } from "./vrrp";
 import { deployedStore } from "../../../core/tiers/store/stores";
 
-/** Extra time for a backup to finish or to be retried. */
+/** How many hours a backup may be overdue before it is reported, which leaves time to finish or retry it. */
 const GRACE_HOURS = 2;
 
 /** The transaction log is uploaded every ten minutes, except while a backup is running. */
@@ -12,8 +12,8 @@ const MAX_LOG_AGE_MINUTES = 60;
 const BACKUP_NOW_COMMAND = "ha-cluster backup now";
 
 /**
- * Checks that every database and store server with backups can take one, and that the newest backup is on schedule. The
- * facts come from `look` in backup.sh.
+ * Checks that every database and data store server with backups enabled can take one, and that the newest backup is on
+ * schedule. The status comes from the `backup.sh look` subcommand.
  */
 export function checkBackups(looks: readonly InspectedServer[]): Finding[] {
   const withBackups = looks.filter(({ facts }) => facts.backup.size > 0);
@@ -24,7 +24,7 @@ export function checkBackups(looks: readonly InspectedServer[]): Finding[] {
 }
 
 function checkTierBackups(withBackups: readonly InspectedServer[]): Finding[] {
-  // Findings that apply to the whole tier are reported for one server only.
+  // Problems that affect a whole database cluster or data store are reported for only one of its servers.
   const first = (key: string): InspectedServer[] =>
     withBackups.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
   return [
@@ -70,7 +70,7 @@ function checkOmittedData({ machine, facts: { backup } }: InspectedServer): Find
   if (!tables) return [];
   const base = { check: "backups", where: machine.name, severity: "warning" } as const;
   if (deployedStore(machine)) {
-    const hint = "keep the source data needed to rebuild them; see docs/backups.md";
+    const hint = "keep the source data needed to rebuild what the backups omit; see docs/backups.md";
     return [{ ...base, what: "contents", expected: "everything is backed up", found: `backups omit ${tables}`, hint }];
   }
   const { replicates } = deployedEngine(machine.files)!.engine;

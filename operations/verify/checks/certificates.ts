@@ -12,8 +12,8 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
 
 /**
- * A certificate that expires in fewer days than this counts as drift. The warning starts earlier, at {@link
- * RENEW_BEFORE} days.
+ * A certificate that expires in fewer days than this fails `ha-cluster verify`. The warning starts earlier, at {@link
+ * EXPIRY_WARNING_DAYS} days.
  */
 const EXPIRY_DRIFT_DAYS = 7;
 

@@ -6,8 +6,8 @@ import { PROBE_METADATA_KEY, type NovaServer } from "../../../clients/openstack/
 import { REMOTE_COMMAND_TYPE, COPY_TYPE, getUrnName, getUrnType } from "../../../clients/pulumi/resources";
 
 /**
- * Earlier releases created a key pair. Only the user who created it can see it, and no server needs it, so it is not
- * checked.
+ * The Pulumi type of the Nova key pair that earlier releases created. The drift check skips the key pair, because only
+ * its creator can see it and no server needs it.
  */
 const KEY_PAIR_TYPE = "openstack:compute/keypair:Keypair";
 
@@ -62,10 +62,7 @@ export function checkUnmanagedRules(
     }));
 }
 
-/**
- * Reports capacity probe servers left behind by a killed `pulumi up`. They use up the capacity that they were testing
- * for.
- */
+/** Reports temporary servers that a killed `pulumi up` created to test zone capacity. They still use that capacity. */
 export function checkLeftoverProbes(servers: readonly NovaServer[], hostnames: ReadonlySet<string>): Finding[] {
   return servers
     .filter(
@@ -122,7 +119,7 @@ export function checkOutdatedState(lines: readonly string[]): Finding[] {
   return [{ ...base, expected: "matches the cloud", found, hint: "ha-cluster recover run" }];
 }
 
-/** Reports the changes that the next `pulumi up` would make. A repair would roll them out too. */
+/** Reports the changes that the next `pulumi up` would make, which `verify --repair` would also deploy. */
 export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
   if (steps.length === 0) return [];
   const base = { check: "stack", where: "stack", severity: "warning" } as const;
@@ -146,7 +143,8 @@ export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
 }
 
 /**
- * Whether the step redeploys unchanged files: only the `# after:` comment of its command differs (see core/diff/pushTriggers.ts).
+ * Whether a Pulumi preview step only redeploys unchanged files. In that case, its shell command differs only in the `#
+ * after:` comment that forces a rerun (see core/diff/pushTriggers.ts).
  */
 function isUnchangedRedeploy({ urn, diffReasons = [], oldState, newState }: PreviewStep): boolean {
   const [before, after] = [oldState, newState].map((state) =>

@@ -20,7 +20,8 @@ const FIREWALL_DAEMON: Daemon = {
 };
 
 /**
- * An application that reads the database password from a file needs no restart when only the password variable changes.
+ * Returns the application's systemd service and the files whose change requires a restart. An application that reads
+ * the database password from a file needs no restart when only the password's environment variable changes.
  */
 function getApplicationDaemon(files: DeployedMachine["files"]): Daemon {
   const configPaths = files.some(({ path }) => path === DATABASE_PASSWORD_FILE)
@@ -68,9 +69,7 @@ export const UNIT_ACTIVE = "active";
 /** Tolerance for comparing times: file times have the resolution of a kernel tick, and process start times of 10 ms. */
 const TIME_TOLERANCE_SECONDS = 0.1;
 
-/**
- * Lists every daemon that may run on the server. {@link Daemon.requiresFile} limits some to servers that have a certain file.
- */
+/** Lists every daemon that may run on the server, including those that run only if a certain file is deployed. */
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const workers = files.flatMap(({ path }): Daemon[] => {
     const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];

@@ -5,8 +5,8 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { InspectedServer } from "./vrrp";
 
 /**
- * Reports drained servers as warnings. It is drift if the load balancers disagree, or if the server was recreated after
- * the drain.
+ * Reports each drained backend server as a warning. The severity is `drift` instead if only some load balancers have
+ * drained the server, or if the server was recreated after the drain.
  */
 export function checkDrained(balancers: readonly InspectedServer[], machines: readonly DeployedMachine[]): Finding[] {
   return listDrainedServers(balancers).map((drained) => {

@@ -8,7 +8,7 @@ import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
 /** Checks that every deployed file is unchanged, and that the scripts folder contains no other files. */
 export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   const deployedPaths = new Set(machine.files.map(({ path }) => path));
-  // The state only has the script contents of the last run's version. Older scripts are compared by version hash.
+  // The Pulumi state holds only the latest version of the server scripts. Older scripts are compared by version hash.
   const hasScriptContents = machine.files.some(({ part }) => part === "scripts");
   return [
     ...machine.files.flatMap((file) =>
@@ -46,7 +46,7 @@ function checkScriptVersion({ name, scripts }: DeployedMachine, { version }: Mac
   ];
 }
 
-/** Reports the parts that the last deployment did not finish on this server. It uses only the Pulumi state. */
+/** Reports a server whose scripts, secrets or configuration were never installed, according to the Pulumi state. */
 export function checkUnfinishedParts(machine: DeployedMachine): Finding[] {
   const parts = (["scripts", "secrets", "config"] as const).filter((part) => machine.commands[part] === undefined);
   if (parts.length === 0) return [];

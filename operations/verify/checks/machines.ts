@@ -5,7 +5,7 @@ import type { MachineFacts } from "../gather/facts";
 import type { UnreachableServer } from "../gather/machine";
 import type { NovaServer } from "../../../clients/openstack/nova";
 
-/** A server with a fault that affects it as a whole. */
+/** A server that is missing, in Nova's ERROR status, never configured, or rebuilt with an empty disk. */
 export interface BrokenServer {
   finding: Finding;
   /** Whether this fault explains everything else that is wrong with the server, so that other findings are omitted. */
@@ -90,8 +90,8 @@ function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: NovaServer | und
 }
 
 /**
- * Folders that only deployments write to. Elsewhere the image may have files of the same name, such as
- * /etc/nftables.conf.
+ * Matches the folders that only ha-cluster writes to. Elsewhere, the operating system image may ship a file at the path
+ * of a deployed one, such as /etc/nftables.conf.
  */
 const MANAGED_FOLDERS = /^\/(opt|etc)\/ha-cluster\//;
 

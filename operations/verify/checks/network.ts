@@ -9,8 +9,8 @@ const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
 export const FIREWALL_FILE = "/etc/nftables.conf";
 
 /**
- * Whether ha-cluster deploys this file to the server. On existing hosts, the firewall and the sysctls belong to the
- * operator.
+ * Whether ha-cluster deploys this file to the server. On pre-existing hosts, the operator manages the firewall and
+ * sysctl files.
  */
 export function managesFile(machine: DeployedMachine, path: string): boolean {
   return machine.files.some((file) => file.path === path);
@@ -43,7 +43,7 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
     }
   }
   for (const [name, value] of getDeployedSysctls(machine)) {
-    // A wildcard matches nothing on a kernel without IPv6, which is not drift.
+    // A sysctl name with a wildcard matches nothing on a kernel without IPv6, which is not drift.
     const found = facts.sysctls.get(name) ?? (name.includes("*") ? value : "unknown");
     if (found !== value) findings.push(createFinding(name, value, found));
   }

@@ -17,8 +17,8 @@ export function checkPorts(machines: readonly DeployedMachine[], ports: readonly
 }
 
 /**
- * Returns the URNs of missing ports and of servers with port findings, so that the Pulumi refresh does not report them
- * again.
+ * Returns the URNs of missing Neutron ports and of servers with a missing or detached port, so that the general drift
+ * check does not report them again.
  */
 export function listUrnsWithPortFindings(
   machines: readonly DeployedMachine[],
@@ -35,7 +35,8 @@ export function listUrnsWithPortFindings(
 }
 
 /**
- * Whether the step creates a missing port that a refresh has removed from the state. Such a port already has a finding.
+ * Whether a Pulumi preview step recreates a deleted Neutron port that a refresh has removed from the state. Such a port
+ * is already reported as missing.
  */
 export function createsMissingPort(
   { op, urn }: PreviewStep,
@@ -48,7 +49,7 @@ export function createsMissingPort(
   return machine?.ports.some((port) => port.urn === undefined && isPortMissing(port, ports)) === true;
 }
 
-/** Returns the names of the servers that lack a port. That may cause any other problem on those servers. */
+/** Lists the servers with a missing or detached Neutron port, which may be the cause of their other problems. */
 export function listDisconnectedServers(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): string[] {
   return machines.filter((machine) => isDisconnected(machine, ports)).map(({ name }) => name);
 }
@@ -88,7 +89,8 @@ function createMissingPortFinding(
       hint: `${detachCommand}openstack port delete ${substitute.id}; then ${REPAIR_COMMAND} recreates the original port${disconnectNote}`,
     };
   }
-  // An unconfigured server has nothing to preserve, and a missing server gets its ports when it is created.
+  // The Neutron port needs no reattaching: an unconfigured server has nothing to preserve, and a missing server gets
+  // its ports when it is created.
   if (server === undefined || commands.config === undefined)
     return { ...finding, hint: "pulumi up --refresh", repair: { kind: "refresh" } };
   return {
@@ -98,7 +100,7 @@ function createMissingPortFinding(
   };
 }
 
-/** Finds an unmanaged port that holds this port's address, or that is attached to the server in its place. */
+/** Finds a Neutron port created outside Pulumi that has taken a deployed port's IP address or place on the server. */
 function findSubstitutePort(
   { server, ports: deployedPorts }: DeployedMachine,
   port: DeployedPort,

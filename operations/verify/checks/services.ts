@@ -32,8 +32,8 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
 }
 
 /**
- * Checks the health of store servers and witnesses, and that a load balancer sees exactly one writer per single-writer
- * backend.
+ * Checks the health of a data store server or quorum witness. On a load balancer, checks that exactly one server is UP
+ * in each HAProxy backend that routes to an elected primary.
  */
 export function checkStores(
   { name: where, role }: DeployedMachine,
@@ -64,7 +64,7 @@ function listElectedWriters(backends: MachineFacts["backends"]): { what: string;
     .map((what) => ({ what, up: up.filter(({ backend }) => backend === what).map(({ server }) => server) }));
 }
 
-/** Checks that all load balancers see the same writer. During a partition, each datacenter may have its own. */
+/** Checks that all load balancers route writes to the same primary. In a network partition, they may differ. */
 export function checkWriters(balancers: readonly InspectedServer[]): Finding[] {
   const writers = balancers.flatMap(({ machine, facts }) =>
     listElectedWriters(facts.backends).flatMap(({ what, up }) =>
@@ -81,7 +81,7 @@ export function checkWriters(balancers: readonly InspectedServer[]): Finding[] {
   });
 }
 
-/** The end of the `found` text for a database that does not respond on a reachable server. */
+/** The suffix of the message that reports an unresponsive database on a reachable server. */
 export const NOT_RESPONDING = "does not answer";
 
 /**

@@ -7,8 +7,8 @@ import type { InspectedServer } from "./vrrp";
 import { deployedStore } from "../../../core/tiers/store/stores";
 
 /**
- * Less free space than this fraction is drift, and less than twice as much is a warning. A full disk breaks
- * deployments, databases and logging.
+ * The fraction of a disk that must be free for `ha-cluster verify` to pass. Less than twice this fraction is a warning.
+ * A full disk breaks deployments, databases and logging.
  */
 export const MIN_FREE_RATIO = 0.05;
 
@@ -85,10 +85,7 @@ export function checkFailedUnits(machine: DeployedMachine, facts: MachineFacts):
     }));
 }
 
-/**
- * Reports pending updates and reboots for `ha-cluster patch`. Existing hosts are skipped, because their owners update
- * them.
- */
+/** Reports pending package updates and reboots. Skips pre-existing hosts, because their owners update them. */
 export function checkUpdates({ name, isCloudServer }: DeployedMachine, { updates, reboot }: MachineFacts): Finding[] {
   if (!isCloudServer) return [];
   const base = { check: "updates", where: name, severity: "warning", hint: "ha-cluster patch" } as const;

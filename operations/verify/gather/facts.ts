@@ -1,7 +1,7 @@
 import { type DrainRecord, parseDrainRecord } from "../../rotation/rotationState";
 import { type ServerStatus, parseStatusLine } from "../../../clients/haproxyStats";
 
-/** The facts collected from one server. inspect.sh prints one section for each. */
+/** The observed state of one server, parsed from the sections that inspect.sh prints. */
 export interface MachineFacts {
   name: string;
   /** The local time just before and after the inspection, in Unix seconds. */
@@ -11,15 +11,15 @@ export interface MachineFacts {
   /** Whether the server is a container, which uses its host's clock, and whether its clock is synchronized. */
   sync: { container: boolean; synchronized: boolean };
   files: Map<string, FileFacts>;
-  /** The file names in /opt/ha-cluster. */
+  /** The names of the script files installed in /opt/ha-cluster. */
   scripts: string[];
   /** The version hash of the installed scripts, as computed in core/render/scripts.ts. */
   version: string;
   /** Previously deployed files that are now missing. */
   missingManagedFiles: string[];
-  /** The bundle of a deployment step that was killed and has not been rolled back yet. */
+  /** The set of files (configuration or secrets) whose installation was killed and has not been rolled back yet. */
   interrupted?: string;
-  /** The first line of each marker file in /run/ha-cluster, by file name. */
+  /** The first line of each status file in /run/ha-cluster, such as the VRRP state, by file name. */
   markerFiles: Map<string, string>;
   units: Map<string, UnitFacts>;
   /** Process start times by PID, in Unix seconds. */
@@ -28,7 +28,7 @@ export interface MachineFacts {
   /** Free and total capacity per mount: `disk` in KiB, `inodes` as counts. */
   disk: SpaceFacts[];
   inodes: SpaceFacts[];
-  /** Current values of the deployed and the forbidden sysctls. A wildcard name maps to all its distinct values. */
+  /** The current values of the checked sysctls, by name. A name with a wildcard maps to all its distinct values. */
   sysctls: Map<string, string>;
   /** Addresses as `DEVICE ADDRESS/LENGTH`, and default routes as `DEVICE GATEWAY`. */
   addresses: Set<string>;
@@ -55,7 +55,7 @@ export interface MachineFacts {
   database: Map<string, string>;
   /** The backup status reported by the server. Empty if backups are not configured. */
   backup: Map<string, string>;
-  /** Health problems of a store server or a witness. */
+  /** The health problems reported by a data store server or a quorum witness. */
   store: string[];
   /** Problems that will make the store server or witness fail later, as `PROBLEM => HINT`. */
   storeWarnings: string[];
@@ -64,7 +64,7 @@ export interface MachineFacts {
 export type FileFacts =
   | { state: "absent" }
   | { state: "other" }
-  /** `text` is set if the content differs and is not secret. `changed` is in Unix seconds. */
+  /** A regular file. `text` is its content, if modified and not secret. `changed` is a time in Unix seconds. */
   | { state: "present"; mode: string; owner: string; changed: number; isUnchanged: boolean; text?: string };
 
 export interface UnitFacts {
@@ -73,7 +73,7 @@ export interface UnitFacts {
   enabled: string;
   needsDaemonReload: boolean;
   mainPid: number;
-  /** The time of the start or the latest reload, in Unix seconds. */
+  /** When the systemd unit was started or last reloaded, in Unix seconds. */
   changed: number;
 }
 

@@ -14,7 +14,7 @@ import { listComparedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type MachineFacts, parseMachineFacts } from "./facts";
 
-/** Long enough for a server under load. A server that hangs longer is reported as unreachable. */
+/** The time limit for inspecting one server over SSH, even under load. A slower server is reported as unreachable. */
 const INSPECTION_TIMEOUT_SECONDS = 30;
 
 const SERVER_SCRIPTS_FOLDER = join(__dirname, "..", "..", "..", "core", "scripts");
