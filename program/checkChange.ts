@@ -20,14 +20,17 @@ import { failOn, failUpOn, warn } from "./report";
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
 export interface CheckedDiff {
   change: Change;
-  /** What the operator has allowed. With `cloud`, it lets `prepareCloud` recompute the change. */
+  /** The server deletions and replacements that the operator allows. `prepareCloud` recomputes the change with them. */
   intent: OperatorIntent;
   cloud: CloudFacts;
   newAddresses: NewAddress[];
   history: RunHistory;
 }
 
-/** Compares the plan with the deployed state and the cloud, and fails if the change is unsafe or cannot succeed. Read-only. */
+/**
+ * Compares the plan with the deployed state and the cloud, and fails if the change is unsafe or cannot succeed.
+ * Read-only.
+ */
 export async function checkChange(stack: LoadedStack, options: RunOptions): Promise<CheckedDiff> {
   const { plan, secrets, deployed } = stack;
   const { isRecoveryRun, openCloudSession } = options;
@@ -36,7 +39,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   const change = computeChange(plan, deployed, intent, cloud);
   const changeWithFaults = await withNovaFaults(change, openCloudSession);
 
-  // A cluster whose state is lost looks new, but has to keep its root secret.
+  // A cluster whose Pulumi state is lost looks new, but has to keep its `rootSecret`.
   const isStateLost = isRecoveryRun && change.isFirstDeployment;
   failOn([
     ...(isStateLost ? [] : checkDiff(plan, intent, secrets, deployed, changeWithFaults, cloud)),

@@ -38,8 +38,9 @@ export interface LoadedStack {
 /**
  * Reads the deployed state, validates the configuration and plans the cluster. Sends no request to the cloud.
  *
- * @param givenConfig the `ha-cluster:*` keys without their namespace, secrets in plain text. By default they are read from
- * the stack file, which is then also checked for unencrypted secrets and compared with the project's other stack files.
+ * @param givenConfig the `ha-cluster:*` keys without their namespace, secrets in plain text. By default they are read
+ * from the stack file, which is then also checked for unencrypted secrets and compared with the project's other stack
+ * files.
  */
 export async function loadStack(options: RunOptions, givenConfig?: Record<string, unknown>): Promise<LoadedStack> {
   const name = pulumi.getStack();

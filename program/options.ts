@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { SWITCH_ALIASES, SWITCHES } from "../core/base/switches";
 import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 
-/** Everything that controls one run and is not cluster configuration. core/base/switches.ts describes each switch. */
+/** The options of one Pulumi run, mostly from the environment variables that core/base/switches.ts describes. */
 export interface RunOptions {
   isPreview: boolean;
   isRecoveryRun: boolean;
@@ -23,7 +23,7 @@ export interface RunOptions {
 
 const OFF = ["0", "false", "no", "off"];
 
-/** Reads the run's switches from the environment. An empty variable counts as unset. */
+/** Reads the options of this Pulumi run from environment variables. An empty variable counts as unset. */
 export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
   type Switch = keyof typeof SWITCHES;
   const text = (key: Switch): string | undefined =>

@@ -12,7 +12,9 @@ import type { RunOptions } from "./options";
 import { failOn, warn } from "./report";
 
 export interface PreparedDiff extends CheckedDiff {
-  /** The record of the latest run, as it is stored in the servers' descriptions. Absent in a read-only run. */
+  /**
+   * The latest deployment's number and author, as stored in the Nova server descriptions. Absent in a read-only run.
+   */
   runNote?: string;
 }
 

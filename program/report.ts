@@ -8,7 +8,7 @@ export function failOn(problems: readonly Problem[]): void {
   if (problems.length > 0) throw new pulumi.RunError(formatProblems(problems, `stack ${pulumi.getStack()}`));
 }
 
-/** These problems fail `up`, but are only warnings in `preview`. */
+/** Fails `pulumi up` if there are problems. In `pulumi preview`, only logs them as warnings. */
 export function failUpOn(problems: readonly Problem[], { isPreview }: Pick<RunOptions, "isPreview">): void {
   if (!isPreview) failOn(problems);
   for (const problem of problems) void pulumi.log.warn(`${REFUSAL_WARNING_PREFIX}\n${formatProblem(problem)}`);

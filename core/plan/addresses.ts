@@ -16,18 +16,17 @@ import { type AppServers, SERVERS_PER_SLOT, MAX_DATACENTERS, type Spec } from ".
 import type { Role } from "./servers";
 
 /**
- * The offset of each role's first address in a network. A server's offset depends only on its datacenter's slot and its
- * row, so adding or removing another server never changes it. An application server's row depends on its group's slots
- * and its number.
+ * The offset of each role's first IP address in a network. A server's offset depends only on its
+ * {@link ServerPosition}, so adding or removing another server never changes its address.
  */
 const FIRST_OFFSET_BY_ROLE = { "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
 
-/** The first offset of each row of store servers. These rows use the gaps between the other roles. */
+/** The first IP address offset for each kind of data store. The offsets use the gaps between the other server roles. */
 const STORE_ROW_OFFSETS = [14, 17, 24, 27];
 
 /**
- * A server's position: the slot of its datacenter (from 1), and its row among that datacenter's servers of its role
- * (from 0).
+ * The two numbers that determine a server's IP address: `slot` is the permanent number of its datacenter (from 1), and
+ * `row` is its index among that datacenter's servers of the same role (from 0).
  */
 export interface ServerPosition {
   slot: number;
@@ -41,8 +40,8 @@ function addressOffset(role: Role, { slot, row }: ServerPosition): bigint {
 }
 
 /**
- * The inverse of {@link internalAddress}. `builtAs` is the internal network's original range, which may have been
- * enlarged since.
+ * Finds the server position that an internal IP address belongs to: the inverse of {@link internalAddress}. `builtAs`
+ * is the internal network's original range, which may have been enlarged since.
  */
 export function positionOfAddress(
   role: keyof typeof FIRST_OFFSET_BY_ROLE,
@@ -64,7 +63,10 @@ function positionAtOffset(role: keyof typeof FIRST_OFFSET_BY_ROLE, offset: bigin
     : { slot: (distance % MAX_DATACENTERS) + 1, row: Math.floor(distance / MAX_DATACENTERS) };
 }
 
-/** The row of a group's application server. `index` counts the group's servers in one datacenter from 0. */
+/**
+ * The index that determines an application server's IP address, computed from the address blocks (`slots`) of its
+ * group. `index` counts the group's servers in one datacenter from 0.
+ */
 export function appServerRow({ slots }: Pick<AppServers, "slots">, index: number): number {
   return (slots[Math.floor(index / SERVERS_PER_SLOT)]! - 1) * SERVERS_PER_SLOT + (index % SERVERS_PER_SLOT);
 }

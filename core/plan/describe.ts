@@ -14,7 +14,7 @@ export interface ClusterSummary {
   listeners: Record<string, string[]>;
   /** For each server, the SSH command that logs in to it. */
   ssh: Record<string, string>;
-  /** With two datacenters: a description of the risk that the customer has accepted. */
+  /** A description of the accepted risk of losing quorum. Present only for a cluster with two datacenters. */
   quorumRisk?: string;
 }
 
@@ -46,7 +46,7 @@ export function describePlan(plan: Plan): ClusterSummary {
   };
 }
 
-/** The text is a stack output. */
+/** Builds the `quorumRisk` stack output: what can fail with only two datacenters, and who accepted that risk. */
 function describeQuorumRisk({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
   const storesNeedingQuorum = [...new Set(stores.map(({ store }) => store))].filter(
     (name) => storeOf(name).needsMajority,

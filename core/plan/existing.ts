@@ -6,7 +6,7 @@ import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
 import { storeOf, storeVariableName } from "../tiers/store/stores";
 
-/** The load balancers on existing hosts, with the hosts' own addresses, in the order of their datacenters' slots. */
+/** Plans the load balancers on pre-existing hosts, which keep their own IP addresses. Sorted by datacenter number. */
 export function planExistingLoadBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
   const hosts = new Map(machines.hosts.map((host) => [host.datacenter, host]));
   return spec.datacenters.map(({ name, availabilityZone, slot }) => {
@@ -32,7 +32,7 @@ export function planExistingLoadBalancers(spec: Spec, machines: ExistingMachines
 
 /**
  * The default timeouts, in seconds, that haproxy.cfg will use because the stack file sets none. A host's hand-written
- * configuration may have longer ones, which a takeover must not shorten.
+ * configuration may have longer ones, which ha-cluster must not shorten when it replaces that configuration.
  */
 export function defaultTimeoutsInUse({ backends, timers }: HaproxyPlan): { server?: number; tunnel?: number } {
   return {
@@ -47,7 +47,7 @@ function ipv6SubnetOfHost({ external: { ipv6 } }: ExistingBalancer): { ipv6Subne
   return ipv6 === undefined ? {} : { ipv6Subnet: formatNetwork(parseNetwork(`${ipv6}/64`)!) };
 }
 
-/** Backend servers that ha-cluster does not manage. They are named after their group. */
+/** Plans the haproxy backend servers that ha-cluster does not manage. Each is named after its `appServers` group. */
 export function planUnmanagedBackends(spec: Spec): BackendServer[] {
   return spec.appServers.flatMap(({ name, serversNamed, port, addresses }) =>
     addresses.map((internal, index) => ({ group: name, hostname: `${serversNamed}-${index + 1}`, internal, port })),
@@ -55,7 +55,8 @@ export function planUnmanagedBackends(spec: Spec): BackendServer[] {
 }
 
 /**
- * The application servers on existing hosts. Their ids cannot be changed after creation, so they depend only on names.
+ * Plans the application servers on pre-existing hosts. A server's id cannot be changed after creation, so it depends
+ * only on the group's name prefix and the host name.
  */
 export function planExistingAppServers(spec: Spec): AppServer[] {
   const zones = new Map(spec.datacenters.map(({ name, availabilityZone }) => [name, availabilityZone]));

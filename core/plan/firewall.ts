@@ -25,16 +25,16 @@ export function firewallZoneOf(node: DatabaseServer | WitnessServer | StoreServe
 export interface FirewallRule {
   family: "ipv4" | "ipv6";
   protocol: "tcp" | "udp" | "icmp" | "vrrp" | "any";
-  /** TCP and UDP only. */
+  /** The destination port of a TCP or UDP rule. */
   port?: number;
   /** The allowed sources, as networks or single addresses. An empty list allows any source. */
   from: string[];
   /**
-   * Set if `from` lists all addresses of a zone, so that the cloud rule can name the security group instead of each
-   * address.
+   * The firewall zone whose addresses `from` lists in full, if any. The cloud rule can then name that zone's security
+   * group instead of each address.
    *
-   * Never the zone of the gateways. Neutron allows every source address that the group's ports may use, including their
-   * allowed address pairs, and a gateway forwards packets from any source.
+   * `lb-internal` is excluded because the load balancers are gateways. Neutron allows every source address that the
+   * group's ports may use, including their allowed address pairs, and a gateway forwards packets from any source.
    */
   fromZone?: Exclude<FirewallZone, "lb-internal">;
   /** The rule's description. It is stored in the security group and in nftables.conf. */
@@ -59,7 +59,10 @@ export interface Firewall {
   cloudFlows: Record<FirewallZone, FirewallRule[]>;
   /** The network whose packets the load balancers forward and masquerade. */
   masquerade: string;
-  /** Set for database engines whose nodes trust every connection from another node's address. */
+  /**
+   * The database ports that only certain local users may connect to. Set for database engines whose nodes trust every
+   * connection from another node's address.
+   */
   reserved?: RestrictedPorts;
 }
 
@@ -147,7 +150,11 @@ function planRestrictedPorts(database: DatabaseCluster): RestrictedPorts | undef
   );
 }
 
-/** @param cidr the internal network */
+/**
+ * The firewall rule that lets internal servers reach haproxy's database port.
+ *
+ * @param cidr the internal network
+ */
 export function databaseFrontendRule(port: number, cidr: string): FirewallRule {
   return { family: "ipv4", protocol: "tcp", port, from: [cidr], why: "database frontend" };
 }
@@ -189,7 +196,7 @@ function allowFromNetworks(networks: string[], family: "ipv4" | "ipv6", port: nu
   return [{ family, protocol: "tcp", port, from: allowsAnySource ? [] : from, why }];
 }
 
-/** Ports that at least one VIP of this family serves. */
+/** The TCP ports that services listen on at any VIP of this IP address family. */
 function servicePorts(spec: Spec, family: "ipv4" | "ipv6"): number[] {
   const served = new Set(spec.vips.filter((vip) => vip[family] !== undefined).map((vip) => vip.name));
   const ports = spec.services

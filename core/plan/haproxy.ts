@@ -12,15 +12,15 @@ export interface HaproxyPlan {
   release: HaproxyFeatures;
   metrics: MetricsListener;
   timers: HaproxyTimers;
-  /** `option abortonclose`, for HTTP only. */
+  /** Whether haproxy aborts an HTTP request when its client disconnects (`option abortonclose`). */
   abortOnClose: boolean;
-  /** Present if a backend has {@link Backend.stickyWriter}. */
+  /** The `peers` section of haproxy.cfg. Present if a backend has {@link Backend.stickyWriter}. */
   peers?: Peers;
 }
 
 /** The load balancers that synchronize their stick tables. */
 export interface Peers {
-  /** The name of this load balancer among the members. */
+  /** This load balancer's own name in the haproxy `peers` section. */
   local: string;
   members: { name: string; address: string; port: number }[];
 }
@@ -39,31 +39,34 @@ export interface MetricsListener {
 export interface Frontend {
   name: string;
   mode: "http" | "tcp";
-  /** Only in mode http. */
+  /** The URL scheme that the frontend serves. Absent in TCP mode. */
   scheme?: "http" | "https";
   binds: Bind[];
-  /** In seconds. Overrides the value in {@link HaproxyPlan.timers}. */
+  /** The frontend's `timeout client`, in seconds. Overrides the default in {@link HaproxyPlan.timers}. */
   clientTimeout?: number;
   /** While this backend has no server, new clients wait for up to `seconds` instead of being refused. */
   waitsFor?: { backend: string; seconds: number };
-  /** Closes the connections of clients that have died, so that the server releases their locks. */
+  /**
+   * TCP keepalive towards clients. Closes the connections of clients that have died, so that the database releases
+   * their locks.
+   */
   clientKeepalive?: TcpKeepalive;
-  /** Only on public frontends. */
+  /** The limits on concurrent client connections. Only public frontends have them. */
   limits?: ConnectionLimits;
   /**
-   * Applied in order. A rule without `destinations` matches all remaining requests. If services share an address and
-   * port, every rule has a `match`, and a request that matches none gets a 404.
+   * The frontend's routing rules, applied in order. A rule without `destinations` matches all remaining requests. If
+   * services share an address and port, every rule has a `match`, and a request that matches none gets a 404.
    */
   rules: RoutingRule[];
 }
 
 /** Limits on concurrent connections. */
 export interface ConnectionLimits {
-  /** For all clients together. Further connections wait. */
+  /** The maximum number of concurrent connections from all clients together. Further connections wait. */
   total: number;
-  /** For one client, which is an IPv4 address or an IPv6 /64. Further connections are refused. */
+  /** The maximum concurrent connections from one IPv4 address or IPv6 /64. Further connections are refused. */
   perClient: number;
-  /** Networks that are exempt from `perClient`. */
+  /** Client networks that are exempt from the per-client connection limit. */
   unlimited: string[];
 }
 
@@ -79,7 +82,7 @@ export interface Bind {
 }
 
 export interface RoutingRule {
-  /** Name of the service. */
+  /** The name of the stack file service that this rule routes requests to. */
   service: string;
   destinations?: { addresses: string[]; port: number };
   match?: RequestMatch;
@@ -87,12 +90,13 @@ export interface RoutingRule {
 }
 
 /**
- * A request occupies a worker thread while its body arrives. haproxy buffers small bodies before it connects to a server.
+ * Protects application servers from slow uploads. A request occupies a worker thread while its body arrives. haproxy
+ * buffers small bodies before it connects to a server.
  */
 export interface UploadLimits {
-  /** Concurrent larger bodies from one client. No limit unless given. */
+  /** The maximum concurrent uploads from one client that are too large for haproxy to buffer. Unlimited if absent. */
   perClient?: number;
-  /** Networks that are exempt from `perClient`. */
+  /** Client networks that are exempt from the per-client upload limit. */
   unlimited: string[];
 }
 
@@ -100,17 +104,17 @@ export interface Backend {
   name: string;
   mode: "http" | "tcp";
   check: HttpCheck | { kind: "tcp" } | StatusCheck | ProtocolCheck;
-  /** Only in mode http. */
+  /** How haproxy treats client-identifying headers such as X-Forwarded-For. Absent in TCP mode. */
   headers?: ClientHeaders;
-  /** Set if the servers have a connection limit, or the service limits uploads. */
+  /** The protection against slow uploads. Set if the servers have a connection limit, or the service limits uploads. */
   uploads?: UploadLimits;
-  /** This and the next two timeouts are in seconds, and override the values in {@link HaproxyPlan.timers}. */
+  /** The backend's server, tunnel and queue timeouts, in seconds. Each overrides {@link HaproxyPlan.timers}. */
   serverTimeout?: number;
   tunnelTimeout?: number;
   queueTimeout?: number;
-  /** Set if the servers' `most` is computed from their threads. */
+  /** Whether each server's `maxConnections` is computed from the application's process and thread counts. */
   hasComputedLimit?: true;
-  /** Overrides the value in {@link HaproxyPlan.timers}. */
+  /** The number of connection retries. Overrides the default in {@link HaproxyPlan.timers}. */
   retries?: number;
   /** A server is marked down after this many consecutive failed connections, without waiting for a health check. */
   errorLimit?: number;
@@ -135,11 +139,11 @@ export interface Backend {
 export interface StatusCheck {
   kind: "status";
   port: number;
-  /** Method and path. */
+  /** The HTTP method and path of the health check request. */
   request: string;
   inter: number;
   fastInter: number;
-  /** Overrides the value in {@link HaproxyPlan.timers}. */
+  /** The number of consecutive failed checks that mark a server down. Overrides {@link HaproxyPlan.timers}. */
   fall?: number;
 }
 
@@ -147,9 +151,9 @@ export interface StatusCheck {
 export interface ProtocolCheck {
   kind: "dialogue";
   steps: TcpCheckStep[];
-  /** Seconds. */
+  /** The interval between health checks, in seconds. */
   inter: number;
-  /** Overrides `timeout check`, in seconds. */
+  /** Seconds to wait for the health check's response. Overrides haproxy's default `timeout check`. */
   timeout?: number;
 }
 
@@ -162,7 +166,7 @@ export function findRoutingRule({ rules }: Frontend, bind: Bind, host: string, p
   );
 }
 
-/** Ends the name of a service's second backend, which has the same servers without a connection limit. */
+/** The name suffix of a service's WebSocket backend, which has the same servers but no connection limit. */
 export const WEBSOCKET_SUFFIX = "_websockets";
 
 export function isWebSocketBackend(name: string): boolean {

@@ -24,13 +24,14 @@ const SPOOFABLE_HEADERS = [
   ...["host", "port", "prefix", "protocol", "scheme", "server", "ssl"].map((suffix) => `x-forwarded-${suffix}`),
 ];
 
-/** Spelled with an underscore, some application servers read these as the path at which the application is mounted. */
+/** Headers that some application servers read as the application's mount path, if spelled with an underscore. */
 const MOUNT_PATH_HEADERS = ["path-info", "script-name"];
 
 /**
- * Applications cannot tell `X_Real_IP` from `X-Real-IP`, because RFC 3875 section 4.1.18 maps both to one variable. So
- * the spellings with underscores are deleted too. Unless the service sets `underscoresInHeaders`, so is every header
- * whose name contains anything but letters, digits and hyphens.
+ * Plans which request headers haproxy deletes to prevent spoofing. Applications cannot tell `X_Real_IP` from
+ * `X-Real-IP`, because RFC 3875 section 4.1.18 maps both to one variable. So the spellings with underscores are deleted
+ * too. Unless the service sets `underscoresInHeaders`, so is every header whose name contains anything but letters,
+ * digits and hyphens.
  */
 export function planHeaders(service: HttpService, { deleteByExpression }: HaproxyFeatures): ClientHeaders {
   const { trustedProxies, underscoresInHeaders } = service;

@@ -5,11 +5,14 @@ import { HTTP_CHECK } from "./timers";
 /** A health check with its defaults applied. Without `status` and `accepts`, haproxy accepts 200 to 399. */
 export interface HttpCheck extends Required<Omit<HealthCheck, "status">>, Pick<HealthCheck, "status"> {
   kind: "http";
-  /** Widens the accepted statuses: `default` adds 401, 403 and 404; `any` is for core/diff/healthTransition.ts. */
+  /**
+   * Additional HTTP statuses that count as healthy: `default` adds 401, 403 and 404. `any` accepts every status, and is
+   * used while a rollout changes the health check (core/diff/healthTransition.ts).
+   */
   accepts?: "default" | "any";
 }
 
-/** A regular expression for the statuses that pass the check. */
+/** A regular expression for the HTTP status codes that pass the health check. */
 export function statusPattern({ accepts, status }: HttpCheck): string {
   if (accepts === "any") return "^[1-5]";
   // An application without a health endpoint still proves that it is running by these statuses.

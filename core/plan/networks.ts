@@ -4,11 +4,11 @@ import type { LoadBalancer } from "./servers";
 /** A network that a load balancer is attached to, with the addresses that should answer its pings. */
 export interface MonitoredNetwork {
   name: "external-ipv4" | "external-ipv6" | "internal";
-  /** The load balancer's own address. */
+  /** The load balancer's own IP address on this network, from which it sends the pings. */
   source: string;
-  /** Absent on the internal network, whose gateway is the internal VIP. */
+  /** The gateway address to ping. Absent on the internal network, whose gateway is the internal VIP. */
   gateway?: string;
-  /** The other load balancers. */
+  /** The IP addresses of the other load balancers on this network. */
   peers: string[];
 }
 

@@ -17,8 +17,8 @@ import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/slots";
 
 /**
- * Everything that is decided before any resource is created. The same spec always gives the same plan. It contains no
- * secrets.
+ * The complete design of a cluster: its servers, addresses, routing and firewall rules. The same validated stack file
+ * always gives the same plan. A plan contains no secrets.
  */
 export type Plan = CloudPlan | ExistingHostsPlan;
 
@@ -28,17 +28,17 @@ export interface CloudPlan extends BasePlan {
   database: DatabaseCluster;
 }
 
-/** The plan of a cluster on existing hosts. ha-cluster does not manage its database. */
+/** The plan of a cluster on pre-existing hosts instead of OpenStack servers. Such a cluster has no managed database. */
 interface ExistingHostsPlan extends BasePlan {
   source: "existing";
   database?: never;
-  /** Digests of the lists of rules that the takeover may drop. */
+  /** Digests of the hand-written HAProxy and keepalived rules that the operator allows ha-cluster to discard. */
   acceptLostRules: string[];
 }
 
 interface BasePlan {
   customer: string;
-  /** Used in the names of resources that cannot be renamed, so it cannot be changed after creation. */
+  /** The cluster's name. It cannot be changed after creation, because resources that cannot be renamed contain it. */
   clusterName: string;
   quorumRisk?: NonNullable<Spec["quorumRisk"]>;
   sshUser: string;
@@ -46,7 +46,8 @@ interface BasePlan {
   authorizedKeys: AuthorizedKey[];
   nameservers: string[];
   /**
-   * The versions from the stack file. For a deployed cluster, `withSecretVersions` adds the root secret's fingerprint.
+   * The rotation counters of the generated keys and passwords, from the stack file. For a deployed cluster,
+   * `withSecretVersions` adds the fingerprint of the stack's `rootSecret`.
    */
   secretVersions: PlannedSecretVersions;
   external: Spec["external"];
@@ -55,26 +56,27 @@ interface BasePlan {
   certificates: Spec["certificates"];
   /** Versions that the load balancers' packages must have, sorted by name. */
   packages: { name: string; version: string }[];
-  /** In rollout order: lowest base priority first, so that the usual master is changed last. */
+  /** The load balancers in rollout order: lowest VRRP priority first, so that the usual master is changed last. */
   loadBalancers: PlannedLoadBalancer[];
   /**
-   * In rollout order, which is that of the load balancers they are reached through. The first node bootstraps the
-   * cluster.
+   * The database servers in rollout order, which follows the order of their SSH jump hosts (the load balancers). The
+   * first node bootstraps the database cluster.
    */
   databases: PlannedDatabase[];
   witness?: WitnessServer;
   /**
-   * In rollout order, with the servers in the witness datacenter last. The first server of each store bootstraps it.
+   * The data store servers in rollout order, with the servers in the witness datacenter last. The first server of each
+   * store bootstraps it.
    */
   stores: PlannedStoreServer[];
-  /** In rollout order. The first server of each group bootstraps the group. */
+  /** The application servers in rollout order. The first server of each group is its bootstrap node. */
   appServers: PlannedAppServer[];
   /** The allowed incoming traffic. Both the security groups and each server's nftables rules are generated from it. */
   firewall: Firewall;
 }
 
 export interface PlannedLoadBalancer extends LoadBalancer {
-  /** Previous external addresses that the load balancer keeps during a transition. */
+  /** Old external IP addresses that the load balancer keeps until an address change has been rolled out. */
   previousAddresses?: InterfaceAddress[];
   syncGroup: SyncGroup;
   haproxy: HaproxyPlan;
@@ -127,7 +129,7 @@ export function listInternalServers(
   return [...plan.databases, ...(plan.witness ? [plan.witness] : []), ...plan.stores, ...plan.appServers];
 }
 
-/** Returns the existing host of a server. Throws if the server is a cloud server. */
+/** Returns the pre-existing host that a planned server runs on. Throws for a server created in OpenStack. */
 export function requireExistingHost(node: { id: string; host?: ExistingHost }): ExistingHost {
   if (!node.host) throw new Error(`${node.id} is not an existing host`);
   return node.host;
@@ -238,8 +240,8 @@ function planWitnessServer(spec: Spec, datacenter: Datacenter): WitnessServer {
 }
 
 /**
- * The witness datacenter gets a full store server too. A store acknowledges a write once two servers have it, so a
- * member that only votes would not keep it available.
+ * Plans one server per data store in every datacenter, including the quorum witness's datacenter. A store acknowledges
+ * a write once two servers have it, so a member that only votes would not keep it available.
  */
 function planCloudStoreServers(spec: Spec): StoreServer[] {
   return spec.stores.flatMap((store) =>
@@ -303,17 +305,27 @@ function planCloudServer(
 }
 
 export interface PlannedAppServer extends AppServer {
-  /** Whether this server may start with the sample application when its group is created. Later it copies from its peers. */
+  /**
+   * Whether this server may start with the sample application when its group is created. Later it copies the
+   * application from the group's other servers.
+   */
   isBootstrapNode: boolean;
   /** Whether this server runs the `migrate` command for each new release, before any server of the group starts it. */
   migrates: boolean;
-  /** The internal addresses of the group's other servers, in the order in which they are tried for a release. */
+  /**
+   * The internal addresses of the group's other servers, in the order in which this server tries to copy the
+   * application release from them.
+   */
   neighbours: string[];
-  /** The path of the release to run, relative to /srv/app. Absent if releases are deployed manually. */
+  /** The path of the application release to run, relative to /srv/app. Absent if releases are deployed manually. */
   release?: string;
 }
 
-/** @param servers in rollout order */
+/**
+ * Assigns each application server its peers, and picks the server of each group that runs migrations.
+ *
+ * @param servers in rollout order
+ */
 function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
   const groups = new Map<string, AppServer[]>(servers.map(({ group }) => [group, []]));
   for (const node of servers) groups.get(node.group)!.push(node);
@@ -331,13 +343,20 @@ function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
 export interface PlannedStoreServer extends StoreServer {
   /** Whether this server may start without data when its store is first deployed. */
   isBootstrapNode: boolean;
-  /** Internal addresses of the other servers of its store. */
+  /** The internal IP addresses of the other servers of the same data store. */
   peers: string[];
-  /** The store's address in every possible datacenter, so that adding or removing a datacenter needs no restart. */
+  /**
+   * The IP address reserved for this data store's server in every possible datacenter, so that adding or removing a
+   * datacenter needs no restart.
+   */
   possiblePeers: string[];
 }
 
-/** @param servers in rollout order */
+/**
+ * Assigns each data store server its peers, and picks the server that bootstraps each data store.
+ *
+ * @param servers in rollout order
+ */
 function planStoreServers(spec: Spec, servers: readonly StoreServer[]): PlannedStoreServer[] {
   return servers.map((node) => {
     const members = servers.filter(({ store }) => store === node.store);

@@ -54,7 +54,10 @@ export function planHaproxy(
   };
 }
 
-/** The exporter listens on an external address only if `monitoring.from` has a network of that address family. */
+/**
+ * haproxy's Prometheus exporter listens on an external address only if `monitoring.from` has a network of that address
+ * family.
+ */
 function planMetrics({ monitoring: { from } }: Spec, { internal, external }: LoadBalancer): MetricsListener {
   const ipv4 = from.some((network) => parseNetwork(network)!.family === "ipv4");
   const ipv6 = from.some((network) => parseNetwork(network)!.family === "ipv6");
@@ -70,7 +73,8 @@ function planMetrics({ monitoring: { from } }: Spec, { internal, external }: Loa
 const CONNECTION_CAPACITY = { byDescriptors: 25_000, byNumber: 20_000 };
 
 /**
- * The public frontends share 80% of the capacity equally, so that connections remain for the database and the metrics.
+ * The public frontends share 80% of haproxy's connection capacity equally, so that connections remain for the database
+ * and the metrics.
  */
 function withConnectionLimits(
   spec: Spec,
@@ -159,7 +163,10 @@ function mergeBinds(binds: Bind[]): Bind[] {
   );
 }
 
-/** haproxy reads at most 64 words per line, and each certificate takes two. */
+/**
+ * The maximum number of additional certificates on a `bind` line. haproxy reads at most 64 words per line, and each
+ * certificate takes two.
+ */
 const MAX_INLINE_CERTIFICATES = 20;
 
 /** Raises a frontend's client timeout to the longest server timeout of its services. */
@@ -261,8 +268,8 @@ function planUploadLimits(
 }
 
 /**
- * A server that is about to stop reports this through its agent. It then refuses connections, in case a load balancer
- * missed the report.
+ * Plans how haproxy drains an application server. A server that is about to stop reports this through haproxy's agent
+ * check. The server then refuses connections, in case a load balancer missed the report.
  *
  * If the other servers are at their connection limit, only the refusing server has free slots, so it gets every retry
  * and the whole queue. It must therefore be marked down before a request runs out of retries. With a single server,
@@ -275,7 +282,10 @@ function planDrainSettings(apps: BackendServer[]): Pick<Backend, "errorLimit" | 
     : {};
 }
 
-/** The service's backend, and a second one for WebSockets if the first has a computed limit that does not apply to them. */
+/**
+ * Plans a service's haproxy backend. Adds an unlimited backend for WebSockets if the connection limit is computed from
+ * the application's threads and the runtime handles WebSockets asynchronously.
+ */
 function serviceBackends(
   spec: Spec,
   service: Service,

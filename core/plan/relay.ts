@@ -7,8 +7,9 @@ export const RELAY_PORT = 4789;
 export const DRAIN_PORT = 8405;
 
 /**
- * The relay keeps connections alive when the VIPs move. The new master forwards packets of TCP connections that it has
- * no state for to the draining former master, which still serves the connections that it accepted.
+ * A VXLAN tunnel between the load balancers that keeps connections alive when the VIPs move. The new master forwards
+ * packets of TCP connections that it has no state for to the draining former master, which still serves the connections
+ * that it accepted.
  */
 export interface Relay {
   self: RelayEndpoint;

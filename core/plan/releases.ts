@@ -6,20 +6,24 @@ export interface KeepalivedFeatures {
   /** `keepalived -t` validates a configuration without running it (from 2.0.19). */
   configTest: boolean;
   /**
-   * Logs "Reload complete" (from 2.2). Older versions do not report the result of a reload, so they are restarted
-   * instead.
+   * Whether keepalived logs "Reload complete" (from 2.2). Older versions do not report the result of a reload, so they
+   * are restarted instead.
    */
   reloadReport: boolean;
-  /** Supports `script_user` and `enable_script_security`. Versions that support them fail `-t` without them. */
+  /**
+   * Whether keepalived supports `script_user` and `enable_script_security`. Versions that support them fail
+   * `keepalived -t` without them.
+   */
   scriptSecurity: boolean;
-  /** Supports `vrrp_garp_master_refresh`. */
+  /** Whether keepalived supports `vrrp_garp_master_refresh`. */
   garpRefresh: boolean;
   /**
-   * Supports `track_script` in a sync group (from 2.0). Older versions ignore it there, 1.2 silently. For those, each
-   * instance tracks the scripts, and the group needs `global_tracking` for the weights to have any effect.
+   * Whether keepalived supports `track_script` in a sync group (from 2.0). Older versions ignore it there, 1.2
+   * silently. For those, each instance tracks the scripts, and the group needs `global_tracking` for the weights to
+   * have any effect.
    */
   groupTracking: boolean;
-  /** An instance needs `native_ipv6` before its unicast peers may be IPv6 addresses. */
+  /** Whether a VRRP instance needs `native_ipv6` before its unicast peers may be IPv6 addresses. */
   nativeIpv6: boolean;
   /**
    * IPv6 adverts carry a link-local address instead of a VIP, so that VIPs can be added and removed without changing
@@ -29,8 +33,8 @@ export interface KeepalivedFeatures {
    */
   linkLocalFirst: boolean;
   /**
-   * A backup adds the VIPs as soon as it preempts the master (from 2.0). Older versions add them one to three adverts
-   * later.
+   * Whether a VRRP backup adds the VIPs as soon as it preempts the master (from keepalived 2.0). Older versions add
+   * them one to three adverts later.
    */
   preemptsImmediately: boolean;
   /**
@@ -39,13 +43,13 @@ export interface KeepalivedFeatures {
    */
   acceptsByDefault: boolean;
   /**
-   * The package ships Debian's systemd unit. The upstream unit has `KillMode=process`, so the children of a killed
-   * keepalived keep the VIPs.
+   * Whether the keepalived package ships Debian's systemd unit. The upstream unit has `KillMode=process`, so the
+   * children of a killed keepalived keep the VIPs.
    */
   hasDebianUnit: boolean;
   /**
-   * Supports `unicast_ttl` and a unicast peer's `min_ttl` (from 2.1). Older versions send IPv6 unicast adverts with the
-   * host's default hop limit.
+   * Whether keepalived supports `unicast_ttl` and a unicast peer's `min_ttl` (from 2.1). Older versions send IPv6
+   * unicast adverts with the host's default hop limit.
    */
   unicastTtl: boolean;
 }
@@ -55,32 +59,38 @@ export interface HaproxyFeatures {
   version: string;
   /** `haproxy -c -dW` treats warnings as errors. */
   strictCheck: boolean;
-  /** The package's systemd unit runs a master process that listens on /run/haproxy-master.sock. */
+  /** Whether the haproxy package's systemd unit runs a master process that listens on /run/haproxy-master.sock. */
   masterSocket: boolean;
   /** The package's systemd unit provides /dev/log in /var/lib/haproxy, so haproxy can chroot there and still log. */
   chroot: boolean;
-  /** Supports `expose-fd listeners` on the stats socket, so that a reload loses no connection. */
+  /** Whether haproxy supports `expose-fd listeners` on the stats socket, so that a reload loses no connection. */
   exposeListeners: boolean;
   hardStopAfter: boolean;
-  /** Supports `fd-hard-limit`. Without it, `maxconn` must be set to a fixed number. */
+  /** Whether haproxy supports `fd-hard-limit`. Without it, `maxconn` must be set to a fixed number. */
   fdHardLimit: boolean;
-  /** Supports `ssl-min-ver` and `alpn h2`. */
+  /** Whether haproxy supports `ssl-min-ver` and `alpn h2`. */
   modernTls: boolean;
-  /** Supports `ssl-default-bind-curves` (from 2.2). */
+  /** Whether haproxy supports `ssl-default-bind-curves` (from 2.2). */
   defaultCurves: boolean;
-  /** Includes the Prometheus exporter. Without it, the metrics port serves haproxy's stats page. */
+  /** Whether haproxy includes the Prometheus exporter. Without it, the metrics port serves haproxy's stats page. */
   prometheus: boolean;
-  /** Supports `http-request return`. */
+  /** Whether haproxy supports `http-request return`. */
   httpReturn: boolean;
-  /** Supports `option idle-close-on-response` (from 2.4). */
+  /** Whether haproxy supports `option idle-close-on-response` (from 2.4). */
   idleClose: boolean;
-  /** Supports `http-check send` (from 2.2). Until 2.6, headers may also follow the HTTP version in `option httpchk`. */
+  /**
+   * Whether haproxy supports `http-check send` (from 2.2). Until 2.6, headers may also follow the HTTP version in
+   * `option httpchk`.
+   */
   checkSend: boolean;
-  /** `ipmask` accepts a second mask for IPv6 (from 1.9). */
+  /** Whether haproxy's `ipmask` converter accepts a second mask for IPv6 (from 1.9). */
   masksIpv6: boolean;
-  /** Supports `http-request del-header … -m reg` (from 2.4). Older versions delete headers only by exact name. */
+  /**
+   * Whether haproxy supports `http-request del-header … -m reg` (from 2.4). Older versions delete headers only by exact
+   * name.
+   */
   deleteByExpression: boolean;
-  /** Supports `http-request wait-for-body` (from 2.4). */
+  /** Whether haproxy supports `http-request wait-for-body` (from 2.4). */
   waitsForBody: boolean;
 }
 

@@ -4,11 +4,11 @@ import type { HttpService } from "../config/spec";
  * Selects a service's requests when several services share an address and port. An absent field matches every request.
  */
 export interface RequestMatch {
-  /** Host names, without a port. */
+  /** The host names to match against the request's Host header, without a port. */
   names?: string[];
   /** A domain suffix with its leading dot. Matches all subdomains. */
   domainSuffix?: string;
-  /** Matches this path and every path below it. */
+  /** A URL path prefix. Matches that path and every path below it. */
   path?: string;
 }
 
@@ -30,7 +30,7 @@ export function compareBySpecificity(a: RequestMatch, b: RequestMatch): number {
   return x === y ? (b.path ?? "").length - (a.path ?? "").length : y > x ? 1 : -1;
 }
 
-/** Evaluates a match in the same way as the rules in the rendered haproxy.cfg. */
+/** Whether a request's host and path satisfy a routing condition, evaluated as the rules in haproxy.cfg do. */
 export function matchesRequest(
   { names, domainSuffix, path }: RequestMatch,
   host: string,
@@ -44,7 +44,7 @@ export function matchesRequest(
   );
 }
 
-/** A sample request that satisfies the match, and normally no more specific one. */
+/** Builds an example host and path that satisfy this routing condition, and normally no more specific condition. */
 export function sampleRequest({ names, domainSuffix, path }: RequestMatch): { host: string; path: string } {
   return { host: names?.[0] ?? (domainSuffix === undefined ? "" : `any-other-name${domainSuffix}`), path: path ?? "/" };
 }

@@ -3,24 +3,30 @@ import type { Plan } from "./plan";
 /** The server metadata key that identifies the owning cluster. Its value comes from {@link clusterOwnerLabel}. */
 export const CUSTOMER_METADATA_KEY = "ha-cluster-customer";
 
-/** The server metadata key that marks a server which `recover` found in the cloud and imported into the state. */
+/**
+ * The server metadata key that marks a server which `ha-cluster recover` found in the cloud and imported into the
+ * Pulumi state.
+ */
 export const ADOPTED_METADATA_KEY = "ha-cluster-adopted";
 
 /** The server metadata key for the fingerprint of the SSH host key in the server's user data. */
 export const HOST_KEY_METADATA_KEY = "ha-cluster-first-host-key";
 
-/** Marks a resource that `recover` has imported but not yet refreshed. It is stored in the state, so the value must never change. */
+/**
+ * Marks a resource that `ha-cluster recover` has imported but not yet refreshed. The marker is stored in the Pulumi
+ * state, so the value must never change.
+ */
 export const HALF_RECOVERED = "npm run recover -- run did not come to its end";
 
 /**
- * Identifies a cluster. Two clusters of one customer may share a project, and then have the same names for all
- * resources that are not named after the cluster.
+ * The text that marks a cloud resource as belonging to this cluster. Two clusters of one customer may share a project,
+ * and then have the same names for all resources that are not named after the cluster.
  */
 export function clusterOwnerLabel({ customer, clusterName }: Pick<Plan, "customer" | "clusterName">): string {
   return clusterName === customer ? customer : `${customer} (${clusterName})`;
 }
 
-/** The description, or its prefix, that each of a cluster's Neutron resources has from its creation. */
+/** The text that starts the description of every Neutron resource that the cluster creates. */
 export function resourceDescriptionPrefix(plan: Pick<Plan, "customer" | "clusterName">): string {
   return `ha-cluster ${clusterOwnerLabel(plan)}`;
 }

@@ -35,16 +35,16 @@ export interface Server {
   role: Role;
   datacenter: string;
   /**
-   * Only in the witness datacenter, which has no load balancer: the datacenter whose load balancer is the SSH jump
-   * host.
+   * The datacenter whose load balancer is this server's SSH jump host. Set only in the quorum witness's datacenter,
+   * which has no load balancer.
    */
   jump?: string;
   availabilityZone: string;
-  /** Absent on existing hosts. */
+  /** The server's OpenStack flavor. Absent on pre-existing hosts. */
   flavor?: string;
-  /** The name of the server's image. Absent on existing hosts. */
+  /** The name of the server's OpenStack image. Absent on pre-existing hosts. */
   image?: string;
-  /** Its IPv4 address on the internal network. */
+  /** The server's IPv4 address on the internal network. */
   internal: string;
   internalInterface: string;
   /** The server's own /64 in the external prefix. Load balancers use theirs; for other servers it is only reserved. */
@@ -57,9 +57,9 @@ export interface LoadBalancer extends Server {
   external: { ipv4: string; ipv6?: string };
   basePriority: number;
   release: OsRelease;
-  /** Set for an existing host, and absent for a cloud server. */
+  /** The pre-existing host that the load balancer runs on. Absent for a server created in OpenStack. */
   host?: ExistingBalancer;
-  /** Whether ha-cluster configures the IPv6 address. An existing host may already have it. */
+  /** Whether ha-cluster configures the external IPv6 address. A pre-existing host may already have it configured. */
   configureIpv6: boolean;
 }
 
@@ -74,7 +74,7 @@ export interface WitnessServer extends Server {
 
 export interface StoreServer extends Server {
   role: "store";
-  /** The name of the store, which is a folder in core/tiers/store. */
+  /** The name of the data store that the server runs, which is also a folder in core/tiers/store. */
   store: string;
   settings: Record<string, unknown>;
 }
@@ -85,7 +85,7 @@ export interface BackendServer {
   hostname: string;
   internal: string;
   port: number;
-  /** Absent for an unmanaged server, whose concurrency is unknown. */
+  /** The application's process and thread counts. Absent for a server that ha-cluster does not manage. */
   capacity?: Capacity;
   runtime?: string;
 }
@@ -96,16 +96,16 @@ export interface AppServer extends Server, BackendServer {
   serversNamed: string;
   runtime: string;
   capacity: Capacity;
-  /** Shell command that one server of the group runs in each new release. */
+  /** The database migration command, which one server of the group runs for each new application release. */
   migrate?: string;
-  /** The number of releases to keep on the server. The default is five. */
+  /** The number of application releases to keep on the server. The default is five. */
   keepReleases?: number;
   /**
    * The application reads the database password from a file for each connection, so a password rotation needs no
    * restart.
    */
   readsPasswordFile?: true;
-  /** The stores whose connection settings the application receives, sorted by name. */
+  /** The data stores whose connection settings the application receives, sorted by name. */
   uses: string[];
   /** Shell commands that run as background workers, by name. */
   workers: [name: string, command: string][];
@@ -113,7 +113,7 @@ export interface AppServer extends Server, BackendServer {
   environment: [name: string, value: string][];
   /** Whether the application also has secret environment variables. */
   hasSecrets: boolean;
-  /** Set for an existing host, and absent for a cloud server. */
+  /** The pre-existing host that the application runs on. Absent for a server created in OpenStack. */
   host?: ExistingHost;
 }
 

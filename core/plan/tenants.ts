@@ -18,8 +18,8 @@ export interface Tenant {
 }
 
 /**
- * Plans the other customers from their stack files only; their deployed state is not read. An invalid file causes a
- * warning, because it must not block this stack.
+ * Plans the other customers' clusters from their stack files only; their deployed state is not read. An invalid file
+ * causes a warning, because it must not block this stack.
  */
 export function planTenants(files: readonly NamedStackFile[]): { tenants: Tenant[]; warnings: Problem[] } {
   const tenants: Tenant[] = [];

@@ -41,8 +41,9 @@ export const HAPROXY_TIMERS: HaproxyTimers = {
 };
 
 /**
- * Defaults of an HTTP service's health check. `timeout` only limits the wait for the response: a refused connection fails at once,
- * and a connection to a powered-off server after `interval`. 4 s is the most that still removes a hanging server within 10 s.
+ * Defaults of an HTTP service's health check. `timeout` only limits the wait for the response: a refused connection
+ * fails at once, and a connection to a powered-off server after `interval`. 4 s is the most that still removes a
+ * hanging server within 10 s.
  */
 export const HTTP_CHECK = {
   interval: HAPROXY_TIMERS.inter,
@@ -57,7 +58,10 @@ export const HTTP_CHECK = {
  */
 export const DATABASE_IDLE_SECONDS = 600;
 
-/** TCP keepalive, see tcp(7): the first probe after `idle` seconds, then one every `interval` seconds, `probes` in total. */
+/**
+ * TCP keepalive, see tcp(7): the first probe after `idle` seconds, then one every `interval` seconds, `probes` in
+ * total.
+ */
 export interface TcpKeepalive {
   idle: number;
   interval: number;
@@ -80,8 +84,8 @@ export const DATABASE_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2, fall: 3 };
 export const ELECTED_WRITER_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2 };
 
 /**
- * In seconds: the check interval of a store server, and how long a client waits while no server is up (about one
- * failover).
+ * haproxy's timers for data stores, in seconds: the health check interval, and how long a client waits while no server
+ * is up (about one failover).
  */
 export const STORE_TIMERS = { inter: 0.2, wait: 3 };
 

@@ -15,32 +15,33 @@ export interface TransitionAdvert {
 }
 
 /**
- * Temporary deviations from the plan, which the load balancers keep until all other servers have the new configuration.
+ * Temporary load balancer settings for a two-step rollout, such as old addresses and ports. The load balancers keep
+ * these settings until all other servers have the new configuration.
  */
 export interface Transition {
   /** Previous database endpoints that applications may still use. */
   endpoints: Bind[];
   /**
-   * Previous read endpoints that applications may still use while the read port is changed, removed or added. The
-   * writer serves them.
+   * Previous database read endpoints that applications may still use while the read port is changed, removed or added.
+   * haproxy routes them to the database's writer node.
    */
   readers?: Bind[];
   /** Previous internal VIPs that servers may still use as their gateway. */
   gateways: string[];
-  /** Advert settings by instance name. Instances that are not listed advertise as planned. */
+  /** Temporary VRRP advertisement settings, by VRRP instance name. Unlisted instances use their planned settings. */
   adverts: Record<string, TransitionAdvert>;
-  /** By server address, the previous port of each application that has not moved to its planned port yet. */
+  /** The old port of each application server that has not moved to its new port yet, keyed by IP address. */
   ports: Record<string, number>;
   /**
-   * By server address, the `maxconn` on each load balancer for applications that have not reached their planned
-   * capacity yet.
+   * The temporary haproxy `maxconn` of each application server that does not have its planned process and thread counts
+   * yet, keyed by IP address.
    */
   connectionLimits: Record<string, number>;
-  /** By load balancer id, the previous external addresses that it keeps in addition to the planned ones. */
+  /** The old external IP addresses that each load balancer keeps in addition to its new ones, keyed by server id. */
   previousAddresses: Record<string, InterfaceAddress[]>;
 }
 
-/** Returns the plan and one of its load balancers with the transition applied. */
+/** Returns the plan and one of its load balancers with the temporary rollout settings applied. */
 export function applyTransition(
   plan: Plan,
   node: PlannedLoadBalancer,
@@ -95,9 +96,9 @@ export function applyTransition(
 }
 
 /**
- * The monitored networks of the previous addresses. They have the same names as the planned ones, and a network counts
- * as up if a peer answers on either. This is needed because the first load balancer to move has no peers on the new
- * addresses yet.
+ * The ping targets for a load balancer's old addresses during an address change. These networks have the same names as
+ * the planned ones, and a network counts as up if a peer answers on either. This is needed because the first load
+ * balancer to move has no peers on the new addresses yet.
  */
 function previousMonitoredNetworks(id: string, previousAddresses: Transition["previousAddresses"]): MonitoredNetwork[] {
   const isIpv6 = (address: string): boolean => address.includes(":");
@@ -112,7 +113,7 @@ function previousMonitoredNetworks(id: string, previousAddresses: Transition["pr
 }
 
 /**
- * Returns the instance with the advert settings of the transition.
+ * Returns the VRRP instance with the temporary advertisement settings of a two-step rollout.
  *
  * @param extraAddresses addresses that the instance holds in addition to the planned ones
  */

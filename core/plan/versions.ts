@@ -1,8 +1,8 @@
 import type { SecretVersions } from "../config/spec";
 
 /**
- * The version of a secret: the number from the stack file. If the secret is not derived from the cluster's first root
- * secret, a dot and the fingerprint of its root secret follow.
+ * The version of a generated key or password: its rotation counter from the stack file. If it is derived from a
+ * `rootSecret` other than the stack's first, a dot and the fingerprint of that `rootSecret` follow.
  */
 export type SecretVersion = number | `${number}.${string}`;
 
@@ -20,7 +20,7 @@ export function rootFingerprintOf(version: SecretVersion): string | undefined {
   return typeof version === "number" ? undefined : version.slice(version.indexOf(".") + 1);
 }
 
-/** Parses a version from its text form. */
+/** Parses a secret's version from the text `NUMBER` or `NUMBER.FINGERPRINT`. */
 export function parseSecretVersion(text: string): SecretVersion {
   return /^\d+$/.test(text) ? Number(text) : (text as SecretVersion);
 }

@@ -19,7 +19,7 @@ export interface VrrpInstance {
   version: 2 | 3;
   routerId: number;
   priority: number;
-  /** Seconds. */
+  /** The interval between VRRP advertisements, in seconds. */
   advertInterval: number;
   sourceIp: string;
   /** How adverts are sent. Unicast and multicast instances do not receive each other's adverts. */
@@ -32,21 +32,24 @@ export interface VrrpInstance {
    */
   onLinkPeers: string[];
   /**
-   * The adverts carry this address and {@link additionalAddresses}. They cannot be changed after creation, because
-   * keepalived 2.0 to 2.2 elect a second master if the number of addresses differs between nodes.
+   * The first address in the VRRP adverts, followed by {@link additionalAddresses}. These addresses cannot be changed
+   * after creation, because keepalived 2.0 to 2.2 elect a second master if the number of addresses differs between
+   * nodes.
    */
   virtualAddress: VirtualAddress;
-  /** Only for existing hosts whose hand-written configuration advertised several addresses. */
+  /** Further VIPs in the VRRP adverts. Only for pre-existing hosts whose keepalived.conf already advertised several. */
   additionalAddresses: VirtualAddress[];
-  /** VIPs that are not part of the advert, and so can be added and removed. */
+  /** VIPs in keepalived's `virtual_ipaddress_excluded`. VRRP adverts omit them, so they can be added and removed. */
   excludedAddresses: VirtualAddress[];
-  /** VRRPv2 only. The password is stored in a separate file. */
+  /** Whether VRRP adverts carry a password (VRRPv2 only). The password is stored outside keepalived.conf. */
   authentication: boolean;
 }
 
 export interface VirtualAddress {
   address: string;
-  /** 32 or 128, so that a VIP is never chosen as the source of the server's own connections. */
+  /**
+   * The VIP's prefix length: 32 or 128, so that a VIP is never chosen as the source of the server's own connections.
+   */
   prefixLength: number;
   interface: string;
 }
@@ -54,11 +57,11 @@ export interface VirtualAddress {
 export interface TrackScript {
   name: string;
   script: string;
-  /** Added to the priority while the script succeeds (positive) or fails (negative). */
+  /** The amount added to the VRRP priority while the track script succeeds (positive) or fails (negative). */
   weight: number;
-  /** Seconds from one start to the next. */
+  /** Seconds from one start of the keepalived track script to the next. */
   interval: number;
-  /** Seconds after which a run counts as failed. */
+  /** Seconds after which keepalived counts a running track script as failed. */
   timeout: number;
   fall: number;
   rise: number;
@@ -74,9 +77,9 @@ export interface TrackScript {
 const TRACK_SCRIPT_WEIGHTS = { sticky: 50, haproxy: -80, network: -80, maintenance: -200, draining: -42 };
 
 /**
- * Returns 128, 114 or 100. The differences are smaller than any weight. They break ties, and keep two backups from
- * taking over at once: each waits an extra skew time of (256 - priority) / 256 advert intervals (RFC 5798 section 6.1),
- * which is 16 ms apart at 0.3 s.
+ * Returns the VRRP priority for datacenter number 1, 2 or 3: 128, 114 or 100. The differences are smaller than any
+ * track script weight. They break ties, and keep two backups from taking over at once: each waits an extra skew time of
+ * (256 - priority) / 256 advert intervals (RFC 5798 section 6.1), which is 16 ms apart at 0.3 s.
  */
 export function basePriority(slot: number): number {
   return 128 - 14 * (slot - 1);
@@ -95,14 +98,17 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
       planTrackScript("network", TRACK_SCRIPT_WEIGHTS.network, 3),
       planTrackScript("maintenance", TRACK_SCRIPT_WEIGHTS.maintenance, 1),
       planTrackScript("master", TRACK_SCRIPT_WEIGHTS.sticky, 1),
-      // Existing hosts have no relay, so they never drain.
+      // Pre-existing hosts have no VXLAN tunnel to forward open connections, so they never drain.
       ...(spec.machines.source === "openstack" ? [planTrackScript("draining", TRACK_SCRIPT_WEIGHTS.draining, 1)] : []),
     ],
     release: FEATURES_BY_RELEASE[node.release].keepalived,
   };
 }
 
-/** `count` is both `fall` and `rise`: the number of consecutive results that change the script's state. */
+/**
+ * Plans a keepalived track script. `count` is both `fall` and `rise`: the number of consecutive results that change the
+ * script's state.
+ */
 function planTrackScript(name: string, weight: number, count: number): TrackScript {
   return { name, script: `${SCRIPTS}/check-${name}.sh`, weight, ...TRACK_SCRIPT_TIMERS, fall: count, rise: count };
 }

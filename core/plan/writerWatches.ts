@@ -5,8 +5,8 @@ import { storeOf } from "../tiers/store/stores";
 import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
 
 /**
- * Plans the watchdog that speeds up a server's writer failover. Returns at most one, and none if the load balancers
- * choose the writer.
+ * Plans the connectivity watchdog that speeds up failover on a database or data store server. Returns at most one, and
+ * none if the load balancers choose the node that receives writes.
  */
 export function planWriterWatches(plan: Plan, node: PlannedDatabase | PlannedStoreServer): MonitorSettings[] {
   const cluster = databaseOf(plan);

@@ -2,7 +2,9 @@
 const MAX_VALUES = 16;
 const MAX_CHARACTERS = 700;
 
-/** Builds the conditions of one section of haproxy.cfg. A list that is too long for a rule's line becomes a named ACL. */
+/**
+ * Builds the conditions of one section of haproxy.cfg. A list that is too long for a rule's line becomes a named ACL.
+ */
 export class Acls {
   private readonly names = new Map<string, string>();
   /** The `acl` lines, which must precede the rules that use them. */

@@ -1,6 +1,6 @@
 import type { ConfigFile } from "../base/file";
 
-/** Starts the line before each file of a bundle. */
+/** The prefix of each file's header line in a file bundle (several files joined into one text). */
 export const BUNDLE_HEADER_PREFIX = "==> ";
 
 /**
@@ -13,8 +13,9 @@ export function bundleFiles(files: readonly ConfigFile[]): string {
 }
 
 /**
- * Replaces the file contents that are shipped with the scripts by references, so that the state and the preview contain
- * them once instead of once per server. The header of such a file ends with the name of the shared text.
+ * Shrinks a file bundle by replacing contents that are the same in every cluster with references, so that the Pulumi
+ * state and the preview contain them once instead of once per server. The header of such a file ends with the name of
+ * the shared text.
  *
  * @param texts the shared texts by name
  */
@@ -25,7 +26,10 @@ export function compactBundle(text: string, texts: Readonly<Record<string, strin
     .join("");
 }
 
-/** The inverse of {@link compactBundle}. A reference to an unknown text is left as it is. */
+/**
+ * Replaces the references in a compacted file bundle with the files' contents, reversing {@link compactBundle}. An
+ * unknown reference is left as it is.
+ */
 export function expandBundle(text: string, texts: Readonly<Record<string, string>>): string {
   return text.replaceAll(/^(==> \S+ \S+ \S+) (\S+)\n/gm, (line, header: string, name: string) =>
     texts[name] === undefined ? line : `${header}\n${texts[name]}`,
@@ -33,14 +37,17 @@ export function expandBundle(text: string, texts: Readonly<Record<string, string
 }
 
 /**
- * Scripts are written in sh, in Perl if they need a socket or a system call (every Debian and Ubuntu has perl-base), or
- * in another language if a tier needs a library.
+ * Whether a file name is that of a server script. Scripts are written in sh, in Perl if they need a socket or a system
+ * call (every Debian and Ubuntu has perl-base), or in Python if they need a library.
  */
 export function isScript(name: string): boolean {
   return /\.(sh|pl|py)$/.test(name);
 }
 
-/** Returns the shared texts for {@link compactBundle}: all files in the scripts bundle that are not scripts, by name. */
+/**
+ * Extracts the static files that are uploaded together with the server scripts, by name. {@link compactBundle} replaces
+ * copies of these files with references.
+ */
 export function extractSharedTexts(scripts: string): Record<string, string> {
   return Object.fromEntries(Object.entries(bundleTextsByName(scripts)).filter(([name]) => !isScript(name)));
 }

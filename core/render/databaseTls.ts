@@ -8,8 +8,8 @@ import { DATABASE_CA_FILE } from "./app/environment";
 type DatabaseCertificates = Pick<DerivedSecrets, "databaseAuthority" | "databaseCertificates">;
 
 /**
- * The files that `database.tls` adds to a server's secrets. The CA certificate is public, but is derived from the root
- * secret, which the plan does not contain.
+ * The files that `database.tls` adds to a server's secrets. The CA certificate is public, but is derived from the
+ * stack's `rootSecret`, which the plan does not contain.
  */
 export function databaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
   if (!database || !hasTls(database, "offered")) return [];

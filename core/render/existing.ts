@@ -12,8 +12,8 @@ import { AGENT_PORT } from "../tiers/app/agent";
 import { runtimeOf } from "../tiers/app/runtimes";
 
 /**
- * The files that ha-cluster manages on an existing host. They exclude the firewall, the kernel settings and the host's
- * own interfaces.
+ * The files that ha-cluster manages on a pre-existing load balancer host. The list excludes the firewall, the kernel
+ * settings and the host's own interfaces.
  */
 const MANAGED_PATHS = [
   "/etc/ha-cluster/listeners",
@@ -26,10 +26,17 @@ const MANAGED_PATHS = [
 
 const ADDRESSES_FILE = "/etc/ha-cluster/addresses";
 
-/** The name has no dot, because `source-directory` skips such files (interfaces(5)). */
+/**
+ * The network configuration file that ha-cluster adds to a pre-existing host. The name has no dot, because
+ * `source-directory` skips such files (interfaces(5)).
+ */
 export const MANAGED_INTERFACES_FILE = "/etc/network/interfaces.d/ha-cluster";
 
-/** Selects the files for a load balancer on an existing host.¶¶@param files all files that a cloud server would get */
+/**
+ * Selects the configuration files for a load balancer on a pre-existing host.
+ *
+ * @param files all files that a cloud server would get
+ */
 export function existingHostFiles(plan: Plan, node: PlannedLoadBalancer, files: readonly ConfigFile[]): ConfigFile[] {
   const stanzas = node.configureIpv6
     ? loadBalancerStanzas(plan, node).filter(({ address }) => address === node.external.ipv6)
@@ -45,8 +52,8 @@ export function existingHostFiles(plan: Plan, node: PlannedLoadBalancer, files: 
 }
 
 /**
- * Renders the input of adopt.sh: the expected OS release, the features of its daemons, and every path that ha-cluster
- * will manage.
+ * Renders the input of adopt.sh, which puts a pre-existing load balancer under ha-cluster's management: the expected OS
+ * release, the features of its daemons, and every path that ha-cluster will manage.
  */
 export function renderTakeoverSettings(plan: Plan, node: PlannedLoadBalancer): string {
   const { keepalived, haproxy } = FEATURES_BY_RELEASE[node.release];
@@ -70,7 +77,7 @@ ${Object.entries(defaultTimeoutsInUse(node.haproxy))
 }
 
 /**
- * Renders the input of adopt.sh for an existing host that runs an application.
+ * Renders the input of adopt.sh, which puts a pre-existing application host under ha-cluster's management.
  *
  * @param files all files that the host gets, except secrets
  */

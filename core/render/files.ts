@@ -96,7 +96,7 @@ export function renderServerFiles(plan: Plan, node: PlannedServer, samples: Samp
 }
 
 /**
- * Renders a server's secret files, except those of {@link databaseTlsFiles}.
+ * Renders a server's secret files, except the database TLS certificates.
  *
  * @param passwords the passwords, and the private keys by certificate name, in plain text
  */
@@ -199,7 +199,11 @@ export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   ];
 }
 
-/** @param previousPorts ports that load balancers may still connect to, which are redirected to the current port */
+/**
+ * Renders an application server's configuration files.
+ *
+ * @param previousPorts ports that load balancers may still connect to, which are redirected to the current port
+ */
 export function appServerFiles(
   plan: Plan,
   node: PlannedAppServer,
@@ -246,7 +250,7 @@ function internalServerFiles(plan: Plan, node: InternalServer, extras?: Nftables
 }
 
 /**
- * The base files of a database node or witness.
+ * Renders the network, firewall and other system files of a database node or quorum witness.
  *
  * @param users the trusted users that exist on this server, if it lacks some: nft rejects an unknown user name
  */
@@ -294,6 +298,8 @@ export function databaseSecretFiles(
 }
 
 /**
+ * Renders an application server's secret files.
+ *
  * @param account the database login; without one (an unmanaged database) the file is empty, but must exist because the
  * units read it
  * @param environment the application's secret variables, by name

@@ -65,7 +65,10 @@ ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter 
 ${release.defaultCurves ? curves : ""}${renderLuaLoad({ frontends })}${peers ? localPeer(peers) : ""}`;
 }
 
-/** `abortonclose` is here because haproxy 2.6 ignores it unless the frontend inherits it too. TCP backends turn it off again. */
+/**
+ * Renders haproxy's `defaults` section. `abortonclose` is here because haproxy 2.6 ignores it unless the frontend
+ * inherits it too. TCP backends turn it off again.
+ */
 function renderDefaultsSection({ timers, abortOnClose }: HaproxyPlan): string {
   return `defaults
     log global
@@ -125,8 +128,8 @@ function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string
 }
 
 /**
- * The `http-request` rules come first. haproxy applies them before it selects a backend, and warns about any other
- * order.
+ * Renders a frontend's routing rules. The `http-request` rules come first. haproxy applies them before it selects a
+ * backend, and warns about any other order.
  */
 function renderRoutingRules(all: RoutingRule[], release: HaproxyFeatures): string {
   const acls = new Acls();
@@ -194,7 +197,10 @@ function renderBind(
   return `    bind ${address}:${port} transparent${tls}\n`;
 }
 
-/** Refused connections are counted in `haproxy_frontend_denied_connections_total`, but not logged. */
+/**
+ * Renders a frontend's connection limits. Refused connections are counted in
+ * `haproxy_frontend_denied_connections_total`, but not logged.
+ */
 function renderConnectionLimits(
   { total, perClient, unlimited }: ConnectionLimits,
   { masksIpv6 }: HaproxyFeatures,
@@ -213,8 +219,8 @@ function renderConnectionLimits(
 const MAX_BUFFERED_BODY_BYTES = 8192;
 
 /**
- * An HTTP/2 GET does not announce whether a body follows, so haproxy waits for it too and then checks the length
- * received. Refused requests are logged.
+ * Renders request body buffering and the per-client upload limit. An HTTP/2 GET does not announce whether a body
+ * follows, so haproxy waits for it too and then checks the length received. Refused requests are logged.
  */
 function renderUploadLimits({ perClient, unlimited }: UploadLimits): string {
   const buffering = `    acl small req.hdr_val(content-length) le ${MAX_BUFFERED_BODY_BYTES}
@@ -331,13 +337,19 @@ ${
   }
 }
 
-/** `rstatus`, because haproxy accepts a list of statuses only from 2.2. */
+/**
+ * Renders the HTTP status that a health check expects. Uses a regular expression (`rstatus`) for several statuses,
+ * because haproxy accepts a list only from 2.2.
+ */
 function renderExpectedStatus(check: HttpCheck): string {
   if (check.accepts !== undefined) return `    http-check expect rstatus ${statusPattern(check)}\n`;
   return check.status === undefined ? "" : `    http-check expect status ${check.status}\n`;
 }
 
-/** Without `min-recv`, haproxy waits until `timeout check` for more data after a response that does not match. */
+/**
+ * Renders one send/expect step of a `tcp-check`. Without `min-recv`, haproxy waits until `timeout check` for more data
+ * after a response that does not match.
+ */
 function renderTcpCheckStep({ send, expect, binary }: ProtocolCheck["steps"][number]): string {
   const [sent, as] = binary ? [`send-binary ${send}`, "binary"] : [`send "${send}\\r\\n"`, "rstring"];
   return [sent, ...expect.map((each) => `expect min-recv 1 ${as} ${each}`)]
@@ -346,8 +358,8 @@ function renderTcpCheckStep({ send, expect, binary }: ProtocolCheck["steps"][num
 }
 
 /**
- * haproxy itself checks the source of external requests too, because ha-cluster does not manage the firewall of
- * existing hosts.
+ * Renders the Prometheus metrics frontend. haproxy itself checks the source of external requests too, because
+ * ha-cluster does not manage the firewall of pre-existing hosts.
  */
 function renderMetricsFrontend({ release, metrics: { address, port, external, from } }: HaproxyPlan): string {
   const acls = new Acls();

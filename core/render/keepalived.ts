@@ -2,8 +2,8 @@ import { SCRIPTS } from "../base/file";
 import type { SyncGroup, TrackScript, VirtualAddress, VrrpInstance } from "../plan/vrrp";
 
 /**
- * Contains the `authentication` block. It is a separate file, so that a preview can show keepalived.conf without the
- * password.
+ * The file with keepalived's `authentication` block. It is separate, so that `pulumi preview` can show keepalived.conf
+ * without the password.
  */
 export const VRRP_PASSWORD_FILE = "/etc/keepalived/password.conf";
 
@@ -118,8 +118,8 @@ function indentLines(indent: number, texts: readonly string[]): string {
 }
 
 /**
- * The drop-in removes the VIPs that a killed keepalived leaves behind, which would otherwise conflict with the new
- * master.
+ * Renders the systemd drop-in that removes the VIPs that a killed keepalived leaves behind, which would otherwise
+ * conflict with the new master.
  */
 export function renderKeepalivedDropIn({ release }: SyncGroup): string {
   // systemd before 230 reads the start limit from [Service], and later versions still accept it there.

@@ -2,8 +2,8 @@ import type { Plan } from "../plan/plan";
 import { type ConfigFile, file } from "../base/file";
 
 /**
- * The name sorts early, because sshd uses the first value it reads and cloud images ship their own files
- * (`50-cloud-init.conf`).
+ * The sshd drop-in that enables the operators' keys. Its name sorts early, because sshd uses the first value it reads
+ * and cloud images ship their own files (`50-cloud-init.conf`).
  */
 const SSHD_KEYS_CONFIG_FILE = "/etc/ssh/sshd_config.d/10-ha-cluster.conf";
 
@@ -24,9 +24,10 @@ export function operatorKeyFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUse
 }
 
 /**
- * Keeps SSH available for pushes during a connection flood. sshd drops unauthenticated connections at random above the
- * first number of MaxStartups (10 by default), so one source (an IPv4 address or an IPv6 /64) is limited to fewer than
- * that. The per-source limit is still far above what `verify` opens through one load balancer in a large cluster.
+ * Keeps SSH available for deployments during a connection flood. sshd drops unauthenticated connections at random above
+ * the first number of MaxStartups (10 by default), so one source (an IPv4 address or an IPv6 /64) is limited to fewer
+ * than that. The per-source limit is still far above what `ha-cluster verify` opens through one load balancer in a
+ * large cluster.
  */
 export const SSHD_LIMITS = file(
   "/etc/ssh/sshd_config.d/11-ha-cluster-limits.conf",

@@ -33,7 +33,7 @@ export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): Inte
   ];
 }
 
-/** Servers behind the load balancers: IPv4 only, and the internal VIP is their gateway. */
+/** The interface settings of a server behind the load balancers: IPv4 only, with the internal VIP as gateway. */
 export function internalStanzas(plan: Plan, node: Server): InterfaceStanza[] {
   return [
     {
@@ -45,7 +45,7 @@ export function internalStanzas(plan: Plan, node: Server): InterfaceStanza[] {
   ];
 }
 
-/** /etc/network/interfaces, interfaces(5). */
+/** Renders /etc/network/interfaces; see interfaces(5). */
 export function renderInterfaces(stanzas: readonly InterfaceStanza[], nameservers: readonly string[]): string {
   const devices = [...new Set(stanzas.map((each) => each.device))];
   const dns = nameservers.length > 0 ? `    dns-nameservers ${nameservers.join(" ")}\n` : "";
@@ -71,7 +71,7 @@ export function renderNameServers(nameservers: readonly string[]): string {
   return nameservers.map((address) => `nameserver ${address}\n`).join("");
 }
 
-/** Renders stanzas without `auto`, for interfaces that another file brings up. */
+/** Renders interfaces(5) stanzas without `auto`, for interfaces that another file brings up. */
 export function renderStanzas(stanzas: readonly InterfaceStanza[]): string {
   return stanzas.map((each) => renderStanza(each, "")).join("");
 }
@@ -138,9 +138,10 @@ net.ipv4.tcp_keepalive_time = 60
 `;
 
 /**
- * The kernel settings of a database server. A load balancer that loses power closes no connection, so the transactions of its clients keep
- * their locks until the kernel gives up: by default after two hours on an idle connection, and after 15 minutes with unacknowledged data.
- * Both database engines set SO_KEEPALIVE on client connections and use these values.
+ * The kernel settings of a database server. A load balancer that loses power closes no connection, so the transactions
+ * of its clients keep their locks until the kernel gives up: by default after two hours on an idle connection, and
+ * after 15 minutes with unacknowledged data. Both database engines set SO_KEEPALIVE on client connections and use these
+ * values.
  */
 export const DATABASE_SYSCTLS = `${BASE_SYSCTLS}# Close an idle connection to a dead load balancer, which releases the locks of its session.
 net.ipv4.tcp_keepalive_time = ${DATABASE_KEEPALIVE.idle}

@@ -125,9 +125,10 @@ function renderRestrictedPortsRule({ addresses, ports, users }: RestrictedPorts)
 }
 
 /**
- * The input chain sees a redirected connection with its new port. After a redirect is removed, conntrack keeps its
- * entries for a while, and drops a direct connection to the new port that has the same source port as one of them. The
- * empty input NAT chain lets the kernel assign a different source port instead.
+ * Renders the NAT chains that redirect an application's old ports to its new port. The input chain sees a redirected
+ * connection with its new port. After a redirect is removed, conntrack keeps its entries for a while, and drops a
+ * direct connection to the new port that has the same source port as one of them. The empty input NAT chain lets the
+ * kernel assign a different source port instead.
  */
 function renderRedirectChains(redirects: readonly PortRedirect[]): string {
   const chain = `    chain prerouting {

@@ -4,8 +4,9 @@ import type { PlannedAppServer } from "../plan/plan";
 import { HTTP_CHECK } from "../plan/timers";
 
 /**
- * Lists the listeners that probe.sh tests after a push, as "ADDRESS PORT http|https|tcp [CERTIFICATE]". The external
- * metrics addresses are omitted, because they reject the loopback address that the probes come from.
+ * Lists the haproxy listeners that probe.sh tests after a configuration push, as "ADDRESS PORT http|https|tcp
+ * [CERTIFICATE]". The external metrics addresses are omitted, because they reject the loopback address that the probes
+ * come from.
  */
 export function renderProbes({ frontends, metrics: { address, port } }: HaproxyPlan): string {
   const lines = frontends.flatMap(({ mode, binds }) =>
@@ -19,7 +20,10 @@ export function renderProbes({ frontends, metrics: { address, port } }: HaproxyP
 export const HEALTH_FILE = "/etc/ha-cluster/health";
 export const HEALTH_SETTINGS_FILE = "/etc/ha-cluster/health-settings";
 
-/** The checks that load balancers run against an application server, one per line; see core/tiers/app/node/app-health.sh. */
+/**
+ * The checks that load balancers run against an application server, one per line; see
+ * core/tiers/app/node/app-health.sh.
+ */
 export function renderHealth(haproxy: HaproxyPlan, node: PlannedAppServer): string {
   return [...new Set(listServerHealthChecks(haproxy, node).map(formatHealthCheckLine))]
     .map((line) => `${line}\n`)
@@ -31,8 +35,9 @@ export function formatHealthCheckLine(check: Backend["check"]): string {
 }
 
 /**
- * The largest value of each timer among a server's checks, and the hosts for which /healthz may also return 401, 403 or 404.
- * This is a separate file because the scripts of earlier versions reject additional fields in {@link HEALTH_FILE}.
+ * Renders the largest value of each timer among an application server's health checks, and the hosts for which /healthz
+ * may also return 401, 403 or 404. This is a separate file because the scripts of earlier versions reject additional
+ * fields in {@link HEALTH_CHECKS_FILE}.
  */
 export function renderHealthSettings(haproxy: HaproxyPlan, node: PlannedAppServer): string {
   const all = listServerHealthChecks(haproxy, node);
@@ -50,7 +55,7 @@ DEFAULT_CHECK_HOSTS="${[...new Set(hosts)].join(" ")}"
 `;
 }
 
-/** Reads the hosts back from the text of {@link renderHealthSettings}. */
+/** Parses the host names that use the default health check from the output of {@link renderHealthSettings}. */
 export function parseDefaultCheckHosts(settings: string): string[] {
   return /^DEFAULT_CHECK_HOSTS="(.+)"$/m.exec(settings)?.[1]?.split(" ") ?? [];
 }

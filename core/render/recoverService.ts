@@ -1,6 +1,9 @@
 import { SCRIPTS } from "../base/file";
 
-/** The systemd unit that rolls back an interrupted push at boot, before any service reads the half-updated files. */
+/**
+ * The systemd unit that rolls back an interrupted configuration push at boot, before any service reads the half-updated
+ * files.
+ */
 export const RECOVER_SERVICE = `[Unit]
 Description=Roll back a push that a power failure interrupted
 DefaultDependencies=no

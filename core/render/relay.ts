@@ -15,7 +15,7 @@ const PACKET_MARKS = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68
 /** How long a load balancer counts as draining after its last announcement. It sends five announcements per second. */
 const DRAINING_SECONDS = 3;
 
-/** The files that a load balancer needs for relaying and draining. */
+/** Renders the files for the VXLAN tunnel that forwards open connections to a draining load balancer. */
 export function relayFiles(relay: Relay): ConfigFile[] {
   return [
     file("/etc/ha-cluster/relay", renderRelaySettings(relay)),
@@ -27,7 +27,7 @@ export function relayFiles(relay: Relay): ConfigFile[] {
   ];
 }
 
-/** Renders /etc/ha-cluster/relay for relay.sh and drain.sh. */
+/** Renders /etc/ha-cluster/relay: the VXLAN tunnel settings that relay.sh and drain.sh read. */
 function renderRelaySettings(relay: Relay): string {
   return `INTERNAL=${relay.self.internal}
 MAC=${relay.self.mac}
@@ -39,15 +39,15 @@ DRAIN_PORT=${DRAIN_PORT}
 `;
 }
 
-/** /etc/ha-cluster/relay-peers: "INTERNAL MAC LINK-LOCAL" of each other load balancer. */
+/** Renders /etc/ha-cluster/relay-peers: the internal IP, MAC and link-local address of each other load balancer. */
 function renderRelayPeers(relay: Relay): string {
   return relay.peers.map((peer) => `${peer.internal} ${peer.mac} ${peer.linkLocal}\n`).join("");
 }
 
 /**
- * Renders /etc/ha-cluster/relay.nft, which relay.sh loads once the device exists. It has three tables, because the inet
- * family does not support `dup`. A route cannot replace `dup`: the VIP is a local address, and the local routing table
- * takes precedence.
+ * Renders /etc/ha-cluster/relay.nft, which relay.sh loads once the VXLAN device exists. The rule set has three tables,
+ * because the inet family does not support `dup`. A route cannot replace `dup`: the VIP is a local address, and the
+ * local routing table takes precedence.
  */
 function renderRelayRules(relay: Relay): string {
   const { ipv4, ipv6 } = relay.services;
@@ -125,15 +125,15 @@ const formatAddressSet = (binds: readonly Bind[]): string =>
 const formatEndpointSet = (binds: readonly Bind[]): string =>
   binds.map(({ address, port }) => `${address} . ${port}`).join(", ");
 
-/** Marks the replies that a draining peer sends to its clients. */
+/** Renders the nftables rule that marks a draining load balancer's tunnelled replies for forwarding to the client. */
 function renderPeerReplyRule(family: "ip" | "ip6", binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
   return `        iifname "${RELAY_DEVICE}" ${family} saddr . tcp sport { ${formatEndpointSet(binds)} } meta mark set ${PACKET_MARKS.answer} accept\n`;
 }
 
 /**
- * Delivers the kernel's own ICMP error that a reply is too big for the tunnel. The local TCP stack must receive it,
- * wherever the VIP is.
+ * Renders the nftables rule that delivers the kernel's own ICMP error that a reply is too big for the VXLAN tunnel. The
+ * local TCP stack must receive it, wherever the VIP is.
  */
 function renderPacketTooBigRule(family: "ip" | "ip6", message: string, binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
@@ -166,8 +166,9 @@ table ${family} ha_cluster_relay {
 }
 
 /**
- * Sets up the relay at boot; a push sets it up directly. `PartOf` (systemd.unit(5)) is needed because nftables.service
- * flushes all rules when it stops, and Debian restarts it on every package upgrade.
+ * The systemd unit that sets up the VXLAN tunnel between load balancers at boot; a configuration push sets it up
+ * directly. `PartOf` (systemd.unit(5)) is needed because nftables.service flushes all rules when it stops, and Debian
+ * restarts it on every package upgrade.
  */
 export const RELAY_SERVICE = `[Unit]
 Description=Relay to load balancers that drain
@@ -186,8 +187,9 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Started by a push, or by keepalived's check when an operator marks the server for maintenance. It stops after
- * haproxy, which waits for the drain.
+ * The systemd unit that announces that this load balancer is draining. A configuration push starts it, as does
+ * keepalived's check when an operator marks the server for maintenance. It stops after haproxy, which waits for the
+ * drain.
  */
 export const DRAIN_SERVICE = `[Unit]
 Description=Tells the other load balancers that this one drains
@@ -199,9 +201,9 @@ ExecStopPost=/bin/rm -f /run/ha-cluster/draining
 ${renderSandbox()}`;
 
 /**
- * Lets draining connections finish when haproxy is stopped, or restarted by a package upgrade. Also disables systemd's
- * start limit, which gives up after five crashes in 10 s. `RestartSec` keeps its default, so a crashed haproxy is back
- * after 0.1 s.
+ * A systemd drop-in that lets draining connections finish when haproxy is stopped, or restarted by a package upgrade.
+ * Also disables systemd's start limit, which gives up after five crashes in 10 s. `RestartSec` keeps its default, so a
+ * crashed haproxy is back after 0.1 s.
  */
 const HAPROXY_DROP_IN = `[Unit]
 StartLimitIntervalSec=0

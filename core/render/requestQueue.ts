@@ -4,8 +4,8 @@ import { type ConfigFile, file } from "../base/file";
 /* Holds new client connections while a backend has no server, until one is available. */
 
 /**
- * haproxy reads this file only on a reload, and a change to this file alone triggers none. Rename the file whenever its
- * content changes.
+ * The Lua action that waits for a backend server. haproxy reads this file only on a reload, and a change to this file
+ * alone triggers none. Rename the file whenever its content changes.
  */
 const WAIT_ACTION_FILE = file(
   "/etc/haproxy/wait.lua",
@@ -23,14 +23,17 @@ export function waitForServerFiles({ frontends }: Pick<HaproxyPlan, "frontends">
   return frontends.some(({ waitsFor }) => waitsFor) ? [WAIT_ACTION_FILE] : [];
 }
 
-/** Renders the lines for the `global` section. */
+/** Renders the `lua-load` lines for haproxy's `global` section. */
 export function renderLuaLoad(haproxy: Pick<HaproxyPlan, "frontends">): string {
   return waitForServerFiles(haproxy)
     .map(({ path }) => `    lua-load ${path}\n`)
     .join("");
 }
 
-/** Renders the lines for a frontend. A Lua action can only wait within `inspect-delay`. */
+/**
+ * Renders the haproxy frontend rules that hold a connection until its backend has a server. A Lua action can only wait
+ * within `inspect-delay`.
+ */
 export function renderWaitForServer({ backend, seconds }: Frontend["waitsFor"] & {}): string {
   return `    tcp-request inspect-delay ${seconds + 1}s
     tcp-request content lua.wait_for_server ${backend} ${seconds} if { nbsrv(${backend}) eq 0 }

@@ -6,21 +6,22 @@ import { bundleFiles, bundleTextsByName } from "./bundle";
 export type Scripts = Record<string, string>;
 
 /**
- * Maps a script's name to the servers that get it: `ROLE` or `ROLE/TIER`, separated by commas. All servers get the
- * unlisted scripts.
+ * Maps a script's name to the servers that get it: `ROLE` or `ROLE/TIER`, separated by commas. TIER is a runtime,
+ * database engine or data store. All servers get the unlisted scripts.
  */
 export type ScriptOwners = Partial<Record<string, string>>;
 
-/** The scripts of all roles. */
+/** The scripts for all server roles, and the roles on which each script is installed. */
 export interface AllScripts {
   scripts: Scripts;
   owners: ScriptOwners;
 }
 
 /**
- * Selects the scripts for one role and tier, so that a change to any other script does not affect the server.
+ * Selects the scripts for one server role and its runtime, database engine or data store, so that a change to any other
+ * script does not affect the server.
  *
- * @param tier the tier's folder name; if absent, the scripts of all the role's tiers are included
+ * @param tier the name of the runtime, engine or store; if absent, the scripts for all of them are included
  */
 export function selectScripts(all: AllScripts, role: Role, tier?: string): Scripts {
   const selectedTiers = [undefined, ...(tier === undefined ? listScriptTiers(all, role) : [tier])];
@@ -31,14 +32,17 @@ export function selectScripts(all: AllScripts, role: Role, tier?: string): Scrip
   );
 }
 
-/** Lists the tiers of a role that have their own scripts. */
+/** Lists the runtimes, database engines or data stores that have their own scripts for a server role. */
 export function listScriptTiers({ owners }: AllScripts, role: Role): string[] {
   return [...new Set(Object.values(owners).flatMap((each) => parseOwnerTiers(each, role)))].filter(
     (each) => each !== undefined,
   );
 }
 
-/** Lists the tiers of a role among a script's owners. `undefined` stands for the whole role. */
+/**
+ * Parses a script's `ROLE/TIER` list, and returns the runtimes, database engines or data stores named for `role`. An
+ * `undefined` entry stands for every server of the role.
+ */
 function parseOwnerTiers(owners: string | undefined, role: Role): (string | undefined)[] {
   // A witness queries the database nodes with the same scripts that the nodes use.
   const ownerRole = role === "witness" ? "database" : role;
@@ -51,9 +55,14 @@ function parseOwnerTiers(owners: string | undefined, role: Role): (string | unde
 
 const HEREDOC_DELIMITER = "HA-CLUSTER-END-OF-SCRIPT";
 
-/** The scripts as a preview shows them, once for all servers. `ha-cluster verify` reads their contents from here. */
+/**
+ * The server scripts as `pulumi preview` shows them, once for all servers. `ha-cluster verify` reads their contents
+ * from here.
+ */
 export interface ScriptManifest {
-  /** One line per script with its digest, name and owners, so that a preview shows which scripts changed. */
+  /**
+   * One line per script with its digest, name and server roles, so that `pulumi preview` shows which scripts changed.
+   */
   names: string;
   /** The contents of all scripts, in the format of {@link bundleFiles}. */
   texts: string;
@@ -73,7 +82,10 @@ export function createScriptManifest({ scripts, owners }: AllScripts, directory:
   };
 }
 
-/** The inverse of {@link createScriptManifest}. Earlier versions record no owners, because all their servers have every script. */
+/**
+ * Parses a manifest back into the server scripts and their roles. Manifests of earlier ha-cluster versions record no
+ * roles, because those versions installed every script on every server.
+ */
 export function parseScriptManifest({ names, texts }: ScriptManifest): AllScripts {
   const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role] as const);
   return { scripts: bundleTextsByName(texts), owners: Object.fromEntries(owned) };

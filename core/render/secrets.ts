@@ -5,7 +5,11 @@ import type { DerivedSecrets } from "../secrets/derive";
 import { databaseTlsFiles } from "./databaseTls";
 import { renderRoleSecretFiles } from "./files";
 
-/** Renders all secret files of a server, in plain text.¶¶@param configured the secrets from the stack file */
+/**
+ * Renders all secret files of a server, in plain text.
+ *
+ * @param configured the secrets from the stack file
+ */
 export function renderServerSecrets(
   plan: Plan,
   node: PlannedServer,

@@ -1,14 +1,14 @@
 import type { Backend, Peers } from "../plan/haproxy";
 
 /*
- * In a multi-primary database every node accepts writes, but locks such as GET_LOCK() and SELECT … FOR UPDATE are local to a node. So all connections have to
- * reach the same node. A stick table with a single entry records that node. The peers protocol copies the entry to the other load
- * balancers, and to the new process after a reload.
+ * In a multi-primary database every node accepts writes, but locks such as GET_LOCK() and SELECT … FOR UPDATE are local
+ * to a node. So all connections have to reach the same node. A stick table with a single entry records that node. The
+ * peers protocol copies the entry to the other load balancers, and to the new process after a reload.
  */
 
 const PEERS = "load-balancers";
 
-/** A line of the `global` section. */
+/** Renders the `localpeer` line of haproxy's `global` section, which names this load balancer among its peers. */
 export function localPeer({ local }: Peers): string {
   return `    localpeer ${local}\n`;
 }
@@ -17,7 +17,10 @@ export function peersSection({ members }: Peers): string {
   return `peers ${PEERS}\n${members.map(({ name, address, port }) => `    peer ${name} ${address}:${port}\n`).join("")}`;
 }
 
-/** Lines of the backend. The status service of a node reads the X-Writer header of the health check. */
+/**
+ * Renders the haproxy backend rules that send all connections to one database node, the writer. A node's status service
+ * reads from the health check's X-Writer header whether it is the writer.
+ */
 export function stickyWriterRules({ name, servers }: Backend): string {
   const lines = [
     "# The only entry is the writer. It changes when that server is down.",

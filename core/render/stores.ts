@@ -31,7 +31,7 @@ export function storeBackupFiles({ database }: Plan, { store, settings }: Planne
   return backupFiles({ backup: { ...database.backup, logDays: 0 }, engine: store, name: database.name }, false);
 }
 
-/** The configuration files whose change restarts the store. */
+/** Renders the data store's configuration files. A change to any of them restarts the data store. */
 export function storeConfigFiles({ store, settings, internal, possiblePeers }: PlannedStoreServer): ConfigFile[] {
   const { vendor } = storeOf(store);
   return [
@@ -57,7 +57,10 @@ export function storeSecretFiles(
   ];
 }
 
-/** Renders the input of store-passwords.sh: the passwords that a server accepts in addition to its own. */
+/**
+ * Renders the input of store-passwords.sh: the passwords that a data store server also accepts during a password
+ * rotation.
+ */
 export function renderAcceptedPasswords(
   name: string,
   secrets: StorePasswords,
@@ -68,7 +71,7 @@ export function renderAcceptedPasswords(
   return `OTHER_CLIENT_PASSWORDS="${passwordsFor("clients")}"\nOTHER_PEER_PASSWORDS="${passwordsFor("peers")}"\n`;
 }
 
-/** The secret variables of an application that uses these stores. */
+/** The environment variables with an application's credentials for the data stores that it uses. */
 export function storePasswordVariables(uses: readonly string[], secrets: StorePasswords): Record<string, string> {
   return Object.fromEntries(
     uses

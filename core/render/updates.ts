@@ -18,8 +18,8 @@ export function updateExclusionFiles(packages: readonly string[] = [], services:
 }
 
 /**
- * apt reads this file after 50unattended-upgrades. Each entry is a regular expression, matched from the start of a
- * package name.
+ * Renders the package blacklist for unattended-upgrades. apt reads this file after 50unattended-upgrades. Each entry is
+ * a regular expression, matched from the start of a package name.
  */
 function renderUnattendedUpgrades(packages: readonly string[]): string {
   const held = ["^keepalived$", "^haproxy$", "^nftables$", ...packages];

@@ -8,7 +8,10 @@ import type { AllScripts, ScriptOwners } from "../render/scripts";
 import { samplePaths, type Samples } from "../tiers/app/samples";
 import { ENGINES } from "../tiers/database/engines";
 
-/** The scripts that are installed on servers, the shared texts ({@link collectSharedTexts}), and the scripts that are sent on demand. */
+/**
+ * The scripts that are installed on servers, the static files uploaded with them ({@link collectSharedTexts}), and the
+ * scripts that are run over SSH without being installed.
+ */
 export interface NodeFiles extends AllScripts {
   /** The script that authorizes an SSH user. */
   login: string;
@@ -77,7 +80,7 @@ export function readNodeFiles(): NodeFiles {
   return { ...withScripts(collectSharedTexts(samples)), login, revokeKey, hostKey, passwords, samples };
 }
 
-/** Returns the path of an on-demand script of a database engine or store. */
+/** Returns the path of a database engine's or data store's script that is run over SSH without being installed. */
 export function onDemandScriptPath(tier: string, name: string): string {
   return join(ROOT, "core", "tiers", tier in ENGINES ? "database" : "store", tier, "on-demand", name);
 }

@@ -24,7 +24,10 @@ import type { MatchedServers, ServerPair } from "../../core/diff/matched";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 
-/** Looks up the ids of the configured images, and the actual zone of each server whose zone differs between the stack file and the state. */
+/**
+ * Looks up the ids of the configured images, and the actual zone of each server whose zone differs between the stack
+ * file and the state.
+ */
 export async function queryImagesAndZones(
   plan: Plan,
   { created, kept, unfinished, rezoned }: MatchedServers,
@@ -135,7 +138,10 @@ export async function checkCloudResources(
   ];
 }
 
-/** Compares the network by id, because it may have been renamed. A different network would recreate the ports and their servers. */
+/**
+ * Checks that the external Neutron network exists and is the deployed one. Compares by id, because it may have been
+ * renamed. A different network would recreate the ports and their servers.
+ */
 async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }: Deployed): Promise<Problem[]> {
   if (plan.source === "existing") return [];
   const { network: name, ipv4, ipv6 } = plan.external;
@@ -170,7 +176,7 @@ function zoneQueryFailed({ planned, current }: ServerPair, reason: string): Prob
   };
 }
 
-/** Detects a failed resize. The state records the new flavor even then, so Pulumi would not retry it. */
+/** Detects a failed server resize. The Pulumi state records the new flavor even then, so Pulumi would not retry it. */
 async function checkFailedResize({ planned, current }: ServerPair): Promise<Problem | undefined> {
   const server = await queryServer(current.machine);
   if (typeof server !== "string" && server.flavorName === current.flavor) return undefined;
@@ -186,8 +192,8 @@ async function checkFailedResize({ planned, current }: ServerPair): Promise<Prob
  * Detects a flavor that Nova would refuse only after the server has been drained.
  *
  * @param options.onDisk the server keeps its disk, which Nova cannot shrink
- * @param options.lost the server may be broken, so `pulumi up` could resize neither it nor, until it is repaired,
- * others of its role
+ * @param options.lost the server may be broken, so `pulumi up` cannot resize any server of its role until it is
+ * repaired
  */
 async function checkFlavor(
   { planned, current }: ServerPair,

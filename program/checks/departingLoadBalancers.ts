@@ -5,15 +5,16 @@ import { datacenterOf } from "../../core/diff/checks/departures";
 import type { Problem } from "../../core/config/problems";
 import { formatKeyPath } from "../../core/config/schema/messages";
 
-/** Long enough for a lost packet to be retransmitted. */
+/** The TCP connect timeout, long enough for a lost packet to be retransmitted. */
 const CONNECT_TIMEOUT_SECONDS = 8;
 
-/** `refused`: the server is up, but sshd is not listening. */
+/** The result of connecting to the SSH port. `refused`: the server is up, but sshd is not. `none`: unreachable. */
 type PortState = "open" | "refused" | "none";
 
 /**
- * Finds departing load balancers that are unreachable but not declared lost, and those that are declared lost but still
- * running. Either could take the VIPs as soon as the others drop it from their configuration.
+ * Checks the load balancers that are being removed. Finds those that are unreachable but not declared permanently lost
+ * by the operator, and those that are declared lost but still running. Either could take the VIPs as soon as the others
+ * drop it from their configuration.
  */
 export async function checkDepartingLoadBalancers(
   { leaving, unreachable }: Pick<Change, "leaving" | "unreachable">,

@@ -12,16 +12,16 @@ import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig";
 import { VRRP_PASSWORD_FILE } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 
-/** Facts read from an existing host. They are empty if the host is unreachable, which its push will report. */
+/** Settings read over SSH from a pre-existing host. Empty if the host is unreachable, which the deployment reports. */
 export interface ExistingHostFacts {
   name: string;
   refusesFiles: boolean;
   vrrpPassword?: string;
-  /** For a load balancer: the configuration that a takeover would replace, or why it could not be read. */
+  /** A load balancer's hand-written HAProxy and keepalived configuration, or the error from reading it. */
   config?: HostConfig | { error: string };
 }
 
-/** Inspects all existing hosts in parallel. Read-only. */
+/** Reads the settings of all pre-existing hosts over SSH, in parallel. Changes nothing. */
 export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<ExistingHostFacts[]> {
   const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
   try {
@@ -37,7 +37,7 @@ export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promis
       }),
     );
   } catch (error) {
-    // Only a takeover requires the ssh command. Pulumi has its own SSH client.
+    // The ssh command is required only to read a host's hand-written configuration. Pulumi has its own SSH client.
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     const config = { error: "the ssh command is not installed on this machine" };
     return plan.loadBalancers.map(({ hostname: name }) => ({ name, refusesFiles: false, config }));
@@ -46,7 +46,7 @@ export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promis
   }
 }
 
-/** Returns the problems that prevent a push to the existing hosts. */
+/** Returns the problems that prevent deploying the configuration to the pre-existing hosts. */
 export function checkExistingHosts(
   facts: readonly ExistingHostFacts[],
   plan: Plan,
@@ -80,7 +80,10 @@ export function checkExistingHosts(
   ];
 }
 
-/** Refuses a takeover that would drop rules, or whose effect is unknown because a host's configuration cannot be read. */
+/**
+ * Refuses to replace a host's hand-written HAProxy and keepalived configuration if rules would be lost, or if that
+ * configuration cannot be read.
+ */
 function findTakeoverProblems(hosts: readonly ExistingHostFacts[], plan: Plan, deployed: Deployed): Problem[] {
   const problems: Problem[] = [];
   const readable: TakeoverHost[] = [];

@@ -20,9 +20,9 @@ export async function findImageId(name: string): Promise<{ id?: string; why?: st
 
 /**
  * Checks the operating system release of the images for new servers. A database or store server cannot exchange data
- * with peers of a different release, except in a supported upgrade ({@link findDatabaseUpgrade}). Pinned package versions do not
- * exist in a different release either. Images without release properties pass: at worst the new server fails to join or
- * to be configured, while the others keep serving.
+ * with peers of a different release, except in a supported upgrade ({@link findDatabaseUpgrade}). Pinned package
+ * versions do not exist in a different release either. Images without release properties pass: at worst the new server
+ * fails to join or to be configured, while the others keep serving.
  */
 export async function checkImageReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
   const { packages } = plan;
@@ -68,7 +68,10 @@ function peersOf(node: PlannedServer, { kept }: Change): DeployedServer[] {
     .map(({ current }) => current);
 }
 
-/** If the node's image is the engine's upgrade target, returns the peers on the previous release and whether any peer is already upgraded. */
+/**
+ * Detects a database upgrade: the node's image has the Debian release that the database engine can be upgraded to.
+ * Returns the peers that still run the previous release, and whether any peer is already upgraded.
+ */
 async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, change: Change) {
   if (node.role !== "database" || !database) return undefined;
   const { upgrade, title } = engineOf(database);
@@ -140,7 +143,7 @@ async function findDifferentRelease(name: string, id: string): Promise<string | 
     const builds = os_distro === "debian" ? await listDebianImageIds(os_version) : [];
     return builds.includes(id) ? undefined : `${os_distro} ${os_version}`;
   } catch {
-    // imageId reports a missing image.
+    // queryImagesAndZones reports a missing image.
     return undefined;
   }
 }

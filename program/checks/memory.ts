@@ -6,7 +6,10 @@ import type { Plan } from "../../core/plan/plan";
 import { isDefaultCapacity } from "../../core/tiers/app/capacity";
 import { runtimeOf } from "../../core/tiers/app/runtimes";
 
-/** Finds groups whose processes cannot fit into their servers' memory even with the smallest application. Skips default process counts and unknown flavors. */
+/**
+ * Finds application server groups whose processes cannot fit into their servers' memory even with the smallest
+ * application. Skips default process counts and unknown flavors.
+ */
 export async function checkMemory({ source, appServers }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
   const customized = appServers.filter((node) => !isDefaultCapacity(node.capacity, runtimeOf(node)));

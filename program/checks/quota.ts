@@ -18,7 +18,7 @@ interface QuotaHeadroom {
 
 interface FlavorSize {
   vcpus: number;
-  /** MiB. */
+  /** The flavor's memory, in MiB. */
   ram: number;
 }
 

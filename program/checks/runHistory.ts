@@ -7,15 +7,21 @@ import type { CloudSession } from "../../clients/openstack/session";
 import { RunNotes } from "../cloud/runNotes";
 import { isTiedToDatacenter } from "../../core/plan/servers";
 
-/** The author of this run, and the problems that arise if it would overwrite a newer run. */
+/** Who started this `pulumi up`, and the problems to report if it would overwrite a newer deployment. */
 export interface RunHistory {
   author: RunAuthor;
   problems: Problem[];
-  /** Records this run in the cloud before it starts. @returns the run note that the cloud holds afterwards */
+  /**
+   * Records this deployment's number and author in the Nova server descriptions, before it starts.
+   *
+   * @returns the record that the cloud holds afterwards
+   */
   note: () => Promise<string | undefined>;
 }
 
 /**
+ * Checks that this `pulumi up` does not overwrite a newer deployment.
+ *
  * @param overwriteRun the number of a newer run that the operator allows this one to overwrite
  * @param openSession logs in to the cloud; only called if the cluster has servers there
  */
@@ -45,7 +51,10 @@ export async function checkRunHistory(
   };
 }
 
-/** Returns undefined if the notes cannot be read, which must not block a change. */
+/**
+ * Reads the deployment records from the Nova server descriptions. Returns undefined on failure, which must not block a
+ * deployment.
+ */
 async function tryReadRunNotes(
   ids: readonly string[],
   openSession: () => Promise<CloudSession>,

@@ -9,7 +9,10 @@ import type { MatchedServers } from "../../core/diff/matched";
 export interface NewAddress {
   path: string;
   address: string;
-  /** The Nova id of the server that is to get the address, if it exists. An interrupted run may already have assigned it. */
+  /**
+   * The Nova id of the server that is to get the address, if it exists. An interrupted run may already have assigned
+   * it.
+   */
   machine?: string;
 }
 
@@ -47,7 +50,10 @@ export function newExternalAddresses(
   return [...(plan.external.reserveVips ? vips : []), ...balancerAddresses];
 }
 
-/** Finds new addresses that are held by a port that this user can see. probeAddresses covers other projects' ports. */
+/**
+ * Finds new IP addresses that a Neutron port visible to this cloud user already holds. `probeAddresses` covers other
+ * projects' ports.
+ */
 export async function checkTakenAddresses(
   plan: Plan,
   deployed: Deployed,

@@ -13,9 +13,9 @@ import { providerErrorMessage } from "./providerError";
 
 interface AddressChange {
   node: PlannedLoadBalancer;
-  /** The Neutron id of its port on the external network. */
+  /** The id of the load balancer's Neutron port on the external network. */
   port: string;
-  /** Its addresses according to the state. The server is reached at one of them until it is reconfigured. */
+  /** The load balancer's IP addresses in the Pulumi state. It is reached at one of them until it is reconfigured. */
   deployed: string[];
   /** Earlier addresses that the server may still have, in addition to the deployed and planned ones. */
   former: string[];
@@ -41,9 +41,9 @@ export async function checkSubnetExists(
 }
 
 /**
- * Adds the new addresses and VIPs to the load balancers' ports, before anything changes on the servers. Pulumi updates
- * a port only once per run, and that update releases the old addresses. Addresses on a port that no server can be using
- * are released here.
+ * Adds the new addresses and VIPs to the load balancers' Neutron ports, before anything changes on the servers. Pulumi
+ * updates a port only once per run, and that update releases the old addresses. Addresses on a port that no server can
+ * be using are released here.
  *
  * @param openSession logs in to the cloud; only called if an address changes
  * @returns a problem with Neutron's error if it refuses an address
@@ -82,7 +82,11 @@ export async function addPortAddresses(
   return [];
 }
 
-/** @returns a function that reverts the change */
+/**
+ * Adds a load balancer's new IP addresses and allowed address pairs to its Neutron port.
+ *
+ * @returns a function that reverts the change
+ */
 async function addAddressesToPort(
   neutron: Neutron,
   { node, port: id, deployed, former }: AddressChange,

@@ -15,7 +15,10 @@ const MEMBER_ROLE_HINT =
 /** A security group id that does not exist. */
 const NONEXISTENT_GROUP_ID = "00000000-0000-4000-8000-000000000000";
 
-/** Refuses a login that has only the reader role: on a shared network, Neutron lets it create ports but not delete them. Read-only. */
+/**
+ * Refuses an OpenStack user that has only the reader role: on a shared network, Neutron lets it create ports but not
+ * delete them. Read-only.
+ */
 export async function checkCloudRole(
   { source }: Pick<Plan, "source">,
   addresses: readonly NewAddress[],
@@ -31,8 +34,9 @@ export async function checkCloudRole(
 }
 
 /**
- * Finds out whether Neutron would allocate the new addresses, which another project's invisible ports may hold. The answer also shows whether
- * this user may choose addresses and set allowed address pairs. Sends a port creation that is meant to fail, so a preview must not call it.
+ * Finds out whether Neutron would allocate the new addresses, which another project's invisible ports may hold. The
+ * answer also shows whether this user may choose addresses and set allowed address pairs. Sends a port creation that is
+ * meant to fail, so a preview must not call it.
  *
  * @param openSession logs in to the cloud; only called if an address is new
  */
@@ -110,7 +114,10 @@ async function probePortCreation(
   return undefined;
 }
 
-/** Whether this project can see the port. If so, checkTakenAddresses handles it: it may be the cluster's own, from an interrupted run. */
+/**
+ * Whether this OpenStack project can see the Neutron port that holds the address. If so, checkTakenAddresses handles
+ * the port, which may be the cluster's own, from an interrupted run.
+ */
 async function isPortVisible(session: CloudSession, network: string, address: string): Promise<boolean> {
   const query = new URLSearchParams({ network_id: network, fixed_ips: `ip_address=${address}` });
   return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;

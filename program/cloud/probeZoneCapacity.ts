@@ -12,7 +12,7 @@ import { describeCapacityProbes, type NovaServer } from "../../clients/openstack
 /** The first Nova microversion that accepts `networks: "none"`. */
 const NO_NETWORK_MICROVERSION = "2.37";
 
-/** Long enough for a hypervisor that has to fetch the image first. */
+/** How long to wait for a capacity probe server, allowing for a hypervisor that has to fetch the image first. */
 const PROBE_TIMEOUT_MS = 600_000;
 
 /** Matches Nova's fault when the scheduler, or the hypervisor that it chose, has no capacity. */
@@ -93,7 +93,10 @@ class CapacityProber {
     return prober;
   }
 
-  /** Creates a probe server and returns whether it started. Earlier probes keep using capacity until {@link deleteProbes}. */
+  /**
+   * Creates a probe server and returns whether it started. Earlier probes keep using capacity until
+   * {@link deleteProbes}.
+   */
   async hasCapacityFor({ planned }: ZoneMove, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
     const server = {
       name: `${planned.hostname}-room`,
@@ -127,7 +130,10 @@ class CapacityProber {
     throw new Error(`the probe server did not start within ${PROBE_TIMEOUT_MS / 60_000} minutes`);
   }
 
-  /** Deletes all probe servers, including any whose creation was never confirmed, and waits until their capacity is released. */
+  /**
+   * Deletes all probe servers, including any whose creation was never confirmed, and waits until their capacity is
+   * released.
+   */
   async deleteProbes(): Promise<void> {
     const { path, are: isProbe } = describeCapacityProbes(this.clusterName);
     const deleting = new Set<string>();

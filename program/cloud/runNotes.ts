@@ -1,7 +1,10 @@
 import type { CloudSession } from "../../clients/openstack/session";
 import type { NovaServer } from "../../clients/openstack/nova";
 
-/** The first Nova microversion with server descriptions. A server created by an older client has its name as description. */
+/**
+ * The first Nova microversion with server descriptions. A server created by an older client has its name as
+ * description.
+ */
 const DESCRIPTION_MICROVERSION = "2.19";
 
 const NOTE_PREFIX = "ha-cluster: ";
@@ -9,9 +12,9 @@ const NOTE_PREFIX = "ha-cluster: ";
 type DescribedServer = NovaServer & { description?: string | null };
 
 /**
- * Records each run in the descriptions of some of the cluster's servers, which the Pulumi provider neither reads nor
- * writes. Two operators may have separate states, or an old state may have been restored; the cloud is the only thing
- * that such states share.
+ * Records each `pulumi up` in the Nova descriptions of some of the cluster's servers, which the Pulumi provider neither
+ * reads nor writes. Two operators may have separate Pulumi states, or an old state may have been restored; the cloud is
+ * the only thing that such states share.
  */
 export class RunNotes {
   private constructor(
@@ -19,7 +22,11 @@ export class RunNotes {
     private readonly servers: readonly DescribedServer[],
   ) {}
 
-  /** @param ids Nova server ids; deleted servers are skipped */
+  /**
+   * Reads the deployment records from the servers' Nova descriptions.
+   *
+   * @param ids Nova server ids; deleted servers are skipped
+   */
   static async read(session: CloudSession, ids: readonly string[]): Promise<RunNotes> {
     const found = ids.map(async (id): Promise<DescribedServer[]> => {
       try {
@@ -34,7 +41,7 @@ export class RunNotes {
     return new RunNotes(session, (await Promise.all(found)).flat());
   }
 
-  /** The distinct notes. There is normally one, or several if a run could not update every server. */
+  /** The distinct deployment records in the server descriptions: several if a run could not update every server. */
   get texts(): string[] {
     const texts = this.servers.flatMap(({ description }) =>
       description?.startsWith(NOTE_PREFIX) === true ? [description.slice(NOTE_PREFIX.length)] : [],
@@ -42,7 +49,11 @@ export class RunNotes {
     return [...new Set(texts)].sort();
   }
 
-  /** Writes the note, except over descriptions that others have set. @returns whether at least one server was updated */
+  /**
+   * Writes a deployment record into each server's Nova description, unless someone else has set that description.
+   *
+   * @returns whether at least one server was updated
+   */
   async write(text: string): Promise<boolean> {
     const writable = this.servers.filter(
       ({ name, description }) => !description || description === name || description.startsWith(NOTE_PREFIX),

@@ -7,7 +7,10 @@ import { Nova, type NovaServer } from "../../clients/openstack/nova";
 import { type CloudSession, isUnauthorized } from "../../clients/openstack/session";
 import type { PlannedServer } from "../../core/plan/plan";
 
-/** Describes a failed server with Nova's fault message. The provider only reports "unexpected state 'ERROR' … %!s(<nil>)". */
+/**
+ * Describes a failed server with Nova's fault message. The provider only reports "unexpected state 'ERROR' …
+ * %!s(<nil>)".
+ */
 function describeServerFault(node: PlannedServer, { fault }: NovaServer): Problem {
   const reason = fault!.message.trim();
   const cause = `Nova cannot create ${node.hostname} (${node.flavor!}) in ${node.availabilityZone}: ${reason}`;
@@ -28,9 +31,9 @@ function describeServerFaults(nodes: readonly PlannedServer[], failed: readonly 
 }
 
 /**
- * Reports each server of this run that Nova fails to create, once. The provider's error ends the run, and later output
- * is lost, so this polls more often than the provider (after ten seconds, then every three or more). It never fails the
- * program or keeps it from exiting.
+ * Reports each server of this run that Nova fails to create, once. The Pulumi provider's error ends the run, and later
+ * output is lost, so this function polls Nova more often than the provider (after ten seconds, then every three or
+ * more). Polling never fails the program or keeps it from exiting.
  */
 export async function watchServerFailures(
   change: Change,
@@ -55,7 +58,7 @@ export async function watchServerFailures(
       .catch((error: unknown) => (isUnauthorized(error) ? undefined : []));
     // Stop after a refused login: Keystone may lock a user after repeated failures.
     if (!all) return;
-    // Nova sets the status before the fault.
+    // Nova sets a server's ERROR status before its fault message, so wait for the message.
     const newFailures = all.filter(({ id, fault }) => fault !== undefined && !reported.has(id));
     for (const { id } of newFailures) reported.add(id);
     report(describeServerFaults(nodes, newFailures));

@@ -7,7 +7,10 @@ import type { HostRequirements } from "./expected";
 import { AGENT_PORT } from "../../core/tiers/app/agent";
 import { runtimeOf } from "../../core/tiers/app/runtimes";
 
-/** Derives the requirements for existing hosts from the configuration and the plan. */
+/**
+ * Derives the requirements for pre-existing hosts (addresses, free ports, OS release) from the configuration and the
+ * plan.
+ */
 export function getHostRequirements(spec: Spec, machines: ExistingMachines, plan: Plan): HostRequirements {
   const addresses = (family: "ipv4" | "ipv6"): string[] =>
     spec.vips.map((vip) => vip[family]).filter((address) => address !== undefined);
@@ -33,7 +36,10 @@ export function getHostRequirements(spec: Spec, machines: ExistingMachines, plan
   };
 }
 
-/** Returns the SSH access to existing hosts before the first deployment, in the format of the stack outputs. */
+/**
+ * Returns the SSH connection details of pre-existing hosts before the first deployment, in the format of the stack
+ * outputs.
+ */
 export function getPlannedSshAccess(plan: Plan, secrets: Secrets): ClusterOutputs {
   const logins = listServers(plan).flatMap((node) => {
     const { login, jump } = requireExistingHost(node);

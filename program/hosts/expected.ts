@@ -1,6 +1,6 @@
 import type { OsRelease } from "../../core/config/hosts";
 
-/** The requirements that existing hosts must meet, derived from the plan. */
+/** The requirements that pre-existing hosts must meet before ha-cluster deploys to them, derived from the plan. */
 export interface HostRequirements {
   hosts: ExpectedLoadBalancer[];
   /** The hosts that will run an application. */
@@ -28,7 +28,7 @@ export interface ExpectedLoadBalancer {
 export interface ExpectedAppHost {
   name: string;
   internal: string;
-  /** The ports that must be free. */
+  /** The TCP ports that must be unused on the application host. */
   ports: number[];
   /** The folder that the application's runtime writes to. */
   folder?: string | undefined;

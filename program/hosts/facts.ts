@@ -3,7 +3,10 @@ import type { Endpoint } from "./expected";
 /** The facts that the preflight script facts.sh reports for one host. */
 export interface HostFacts {
   release?: string;
-  /** How far the host's clock is ahead of the local clock, in milliseconds. Accurate to within {@link clockError}. */
+  /**
+   * How far the host's clock is ahead of the local clock, in milliseconds. Accurate to within
+   * {@link clockUncertaintyMs}.
+   */
   clockAhead: number;
   clockError: number;
   /** Tools that deployments need but that are not installed. */
@@ -20,13 +23,14 @@ export interface HostFacts {
   nonlocalBind: boolean;
   ipv6Disabled: boolean;
   /**
-   * Interfaces that accept IPv6 router advertisements. `raRouteInterfaces` lists those whose default route comes from one.
+   * Interfaces that accept IPv6 router advertisements. `raRouteInterfaces` lists those whose default route comes from
+   * one.
    */
   acceptRaInterfaces: string[];
   raRouteInterfaces: string[];
   /** Daemons that unattended-upgrades may restart. */
   unattended: string[];
-  /** Whether ha-cluster has already adopted the host. */
+  /** Whether ha-cluster already manages this pre-existing host. */
   adopted: boolean;
   /** Names that an application deployment would use but that already exist on the host. */
   conflictingNames: string[];
@@ -87,9 +91,9 @@ function parseEndpoint(text: string): Endpoint {
 /** The VRRP traffic that vrrp-probe.pl captured on one host. */
 export interface VrrpCapture {
   adverts: { interface: string; source: string; routerId: number }[];
-  /** The tags of the test packets that reached the host's interface. */
+  /** The identifiers of the VRRP test packets that reached the host's network interface. */
   receivedTags: Set<string>;
-  /** The tags of the test packets that also passed the host's firewall. */
+  /** The identifiers of the VRRP test packets that passed the host's firewall. */
   passed: Set<string>;
 }
 

@@ -1,7 +1,10 @@
 import type { HostFacts } from "./facts";
 import type { OsRelease } from "../../core/config/hosts";
 
-/** A `problem` would make the deployment fail or cause damage. A `warning` is worth knowing before deploying. */
+/**
+ * One result of a host's preflight check. A `problem` would make the deployment fail or cause damage. A `warning` is
+ * worth knowing before deploying.
+ */
 export interface HostFinding {
   level: "problem" | "warning";
   host: string;

@@ -10,7 +10,10 @@ import {
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
 
-/** The colon avoids a clash with a service's frontend, because service names cannot contain one. */
+/**
+ * The name of the haproxy frontend for database reads. The colon avoids a clash with a service's frontend, because
+ * service names cannot contain one.
+ */
 const READERS_FRONTEND = "database:readers-in";
 
 export function databaseFrontends(database: DatabaseCluster): Frontend[] {
@@ -34,8 +37,8 @@ export function databaseFrontends(database: DatabaseCluster): Frontend[] {
 }
 
 /**
- * One node is the writer and the others are backups. With several writers, one of two transactions that change the same
- * row would fail at commit.
+ * Plans the haproxy backends of the database. One node is the writer and the others are backups. With several writers,
+ * one of two transactions that change the same row would fail at commit.
  */
 export function databaseBackends(database: DatabaseCluster): Backend[] {
   const { writer, ports } = engineOf(database);
@@ -68,7 +71,10 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
   ];
 }
 
-/** Load balancers that choose the writer share their choice. Returns undefined if the database nodes elect the writer. */
+/**
+ * Plans the haproxy `peers` section, through which the load balancers agree on the database node that receives writes.
+ * Returns undefined if the database nodes elect that node themselves.
+ */
 export function planPeers(
   database: DatabaseCluster,
   local: LoadBalancer,

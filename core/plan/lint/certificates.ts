@@ -42,7 +42,7 @@ export function* checkCertificates(
   }
   for (const { path, certificate } of listCertificatesInUse(spec, planned)) {
     const keyProblem = checkKeyType(parseCertificates(certificate)[0]!);
-    // Refused without the deployed state too: clients cannot connect, so no working service depends on such a key.
+    // An unusable key is refused even if the Pulumi state is unknown, because no working service can depend on it.
     if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestPem(certificate)))
       yield { path, cause: keyProblem.cause, hint: KEY_TYPE_FIX };
     if (mayBeDeployed(certificate, deployed)) continue;

@@ -4,11 +4,11 @@ import type { Problem } from "../../config/problems";
 
 /** A defect of a certificate chain that does not depend on the service that uses it. */
 export interface CertificateDefect extends Omit<Problem, "path"> {
-  /** Set if every kind of client rejects the chain. */
+  /** Whether every kind of TLS client rejects the certificate chain. */
   isFatal?: true;
 }
 
-/** RFC 5280 section 4.2.1.12; Node's `keyUsage` lists these. */
+/** Extended key usage OIDs (RFC 5280 section 4.2.1.12), as Node's `X509Certificate.keyUsage` lists them. */
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const ANY_PURPOSE = "2.5.29.37.0";
 
@@ -26,7 +26,7 @@ export function parseCertificates(pem: string): X509Certificate[] {
   return found.map((each) => new X509Certificate(each));
 }
 
-/** The digest that identifies a PEM text in the deployed state. */
+/** The SHA-256 digest by which a PEM certificate is recognized as already deployed. */
 export function digestPem(pem: string): string {
   return createHash("sha256").update(pem).digest("hex");
 }

@@ -1,11 +1,16 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 
-/** Key types by their names in OpenSSL. test/golden/key-types.test.ts compares both lists with real handshakes. */
+/**
+ * The OpenSSL names of the certificate key types that all common TLS clients support. test/golden/key-types.test.ts
+ * checks this list and the next with real handshakes.
+ */
 const WORKS_EVERYWHERE = ["rsa", "prime256v1", "secp384r1"];
-/** OpenSSL clients such as curl accept these. Chrome does not offer their signature algorithms. */
+/** Certificate key types that OpenSSL clients such as curl accept, but whose signature algorithms Chrome lacks. */
 const WORKS_WITHOUT_BROWSERS = ["secp521r1", "ed25519", "rsa-pss"];
 
-/** The DER form of the OID prime-field, which a key contains only if it spells out its curve (RFC 5480 forbids that). */
+/**
+ * The DER form of the OID prime-field, which a key contains only if it spells out its curve (RFC 5480 forbids that).
+ */
 const EXPLICIT_CURVE = Buffer.from("06072a8648ce3d0101", "hex");
 
 export const KEY_TYPE_FIX =
@@ -29,7 +34,7 @@ export function checkKeyType(certificate: X509Certificate): { cause: string; isU
     : { cause: `has ${description}, with which common TLS clients cannot complete a handshake`, isUnusable: true };
 }
 
-/** Undefined for an algorithm that Node's OpenSSL does not know. */
+/** Returns the certificate's public key, or undefined if Node's OpenSSL does not support its algorithm. */
 function readPublicKey(certificate: X509Certificate): KeyObject | undefined {
   try {
     return certificate.publicKey;

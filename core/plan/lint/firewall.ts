@@ -15,7 +15,7 @@ export interface RequiredTraffic {
   protocol: FirewallRule["protocol"];
   port?: number;
   from: string[];
-  /** The stack key that requires this traffic. */
+  /** The stack file key that requires this traffic. */
   path: string;
 }
 
@@ -30,12 +30,12 @@ export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   }
 }
 
-/** Whether a stack key requires this rule. The ICMP and VRRP rules are added by the plan itself. */
+/** Whether a firewall rule results from a stack file setting. The ICMP and VRRP rules are always added. */
 export function isRequiredByStackKey({ protocol }: FirewallRule): boolean {
   return protocol !== "icmp" && protocol !== "vrrp";
 }
 
-/** Checks that both firewalls of a zone allow exactly the given traffic. */
+/** Checks that a firewall zone's nftables rules and its cloud security group both allow exactly the given traffic. */
 export function* checkAllowedTraffic(
   planned: Plan,
   zone: FirewallZone,

@@ -20,7 +20,7 @@ import { storeBackendOf, storeOf } from "../../tiers/store/stores";
 interface ExpectedListener {
   path: string;
   port: number;
-  /** The IPv4 and IPv6 addresses of all its VIPs. */
+  /** The IPv4 and IPv6 addresses of all VIPs that haproxy must bind on this port. */
   addresses: string[];
   mode: Frontend["mode"];
   scheme?: Frontend["scheme"];
@@ -113,7 +113,10 @@ function* checkBinds({ frontends }: HaproxyPlan, required: ExpectedListener[]): 
   }
 }
 
-/** The messages omit the address, so that the same mistake on several VIPs is reported once. */
+/**
+ * Checks the mode, certificate and routing of one haproxy bind. The messages omit the address, so that the same mistake
+ * on several VIPs is reported once.
+ */
 function* checkBind(frontend: Frontend, bind: Bind, listener: ExpectedListener): Iterable<Problem> {
   const { path, mode, scheme, certificate } = listener;
   if (frontend.mode !== mode || frontend.scheme !== scheme) {
@@ -141,7 +144,10 @@ function describeAction(action: RoutingRule["action"] | undefined): string {
   return "backend" in action ? `the backend ${action.backend}` : `a redirect to port ${action.redirectToHttps}`;
 }
 
-/** The exporter has no authentication, so only the networks in `monitoring.from` may reach it on external addresses. */
+/**
+ * Checks where haproxy's Prometheus exporter listens. The exporter has no authentication, so only the networks in
+ * `monitoring.from` may reach it on external addresses.
+ */
 function* checkMetrics({ monitoring }: Spec, { haproxy, internal, external }: PlannedLoadBalancer): Iterable<Problem> {
   const { address, port, external: externalBinds, from } = haproxy.metrics;
   if (port !== METRICS_PORT) {

@@ -15,7 +15,7 @@ export function* checkNewCluster(spec: Spec, planned: Plan, now: Date): Iterable
   yield* checkIpv6Gateway(spec, planned);
 }
 
-/** Rejects an acceptance date in the future. One day is tolerated for time zones. */
+/** Rejects a future date in `quorumRisk.on`, the day the risk was accepted. One day is tolerated for time zones. */
 function* checkAcceptanceDate({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
   if (quorumRisk === undefined || Date.parse(quorumRisk.on) <= now.getTime() + DAY_MS) return;
   yield {

@@ -4,10 +4,10 @@ import { parseNetworkOrThrow } from "../addresses";
 import { listServers } from "../plan";
 import type { Tenant } from "../tenants";
 
-/** An address or subnet that only one customer may use. `path` is the stack key that assigns it. */
+/** An address or subnet that only one customer may use. `path` is the stack file key that assigns it. */
 interface NetworkClaim {
   path: string;
-  /** The id of the server that owns it, unless the key already identifies the owner. */
+  /** The id of the server that owns the address or subnet, unless the stack file key already identifies the owner. */
   serverId?: string;
 }
 
@@ -19,15 +19,18 @@ interface SubnetClaim extends NetworkClaim {
   subnet: Network;
 }
 
-/** Ends each hint, because a conflict is a false alarm if the two clusters are on unrelated networks. */
+/**
+ * Advice that is appended to each address conflict message. A conflict is a false alarm if the two clusters are on
+ * unrelated networks.
+ */
 const OTHER_PROVIDER_HINT =
   "if the clusters are on different providers' networks, keep their stack files in separate folders";
 
-/** What a deployed stack already uses on the provider's network. */
+/** The IP addresses that a deployed stack already uses on the provider's network. */
 export interface NetworkUsage {
-  /** Whether any of its load balancers has been configured. */
+  /** Whether any of the stack's load balancers has been configured. */
   isDeployed: boolean;
-  /** Its VIPs and its load balancers' own addresses. */
+  /** The stack's VIPs and the external IP addresses of its load balancers. */
   addresses: ReadonlySet<string>;
 }
 
@@ -70,8 +73,8 @@ export function checkTenants(
 }
 
 /**
- * The embedded lab cloud is a separate provider, whatever its addresses. Any other two clouds may be projects of one
- * provider.
+ * Whether two clusters may be on the same external network. The local test OpenStack (lab/) counts as a separate
+ * provider, whatever its addresses. Any other two clouds may be projects of one provider.
  */
 function mayShareNetwork(own: Tenant, other: Tenant): boolean {
   const isLabCloud = ({ cloud }: Tenant): boolean => cloud?.startsWith("lab-") ?? false;
@@ -83,7 +86,10 @@ function usesOpenStack({ spec }: Tenant): boolean {
   return spec.machines.source === "openstack";
 }
 
-/** Neutron and Nova allow duplicate names, except for the key pairs of one user. */
+/**
+ * Finds resource names that two clusters in one OpenStack project would share. Neutron and Nova allow duplicate names,
+ * except for the key pairs of one user.
+ */
 function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   if (!usesOpenStack(own) || !usesOpenStack(other) || own.cloud !== other.cloud) return [];
   const { customer, clusterName } = own.spec;
@@ -165,7 +171,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
   ];
 }
 
-/** Overlapping VIP ranges let both customers choose the same VIP. Nothing fails until they do. */
+/** Finds VIP ranges that overlap another customer's. An overlap lets both customers choose the same VIP. */
 function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   return own.spec.external.vipRanges.flatMap((range, index) => {
     const theirs = other.spec.external.vipRanges.findIndex((each) =>
@@ -184,8 +190,8 @@ function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: Netwo
 }
 
 /**
- * Unicast adverts reach only the peers. Multicast adverts reach every VRRP router on the network that has the same
- * router id.
+ * Finds a VRRP router id that two clusters on one network share. Unicast adverts reach only the peers. Multicast
+ * adverts reach every VRRP router on the network that has the same router id.
  */
 function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   const external = ({ spec }: Tenant): Network => parseNetworkOrThrow(spec.external.ipv4.cidr);
@@ -230,7 +236,7 @@ function listAddressClaims({ spec, plan }: Tenant): AddressClaim[] {
   return [...vips, ...own];
 }
 
-/** The /64s reserved for individual servers. Existing hosts may share one. */
+/** The IPv6 /64 subnets that a cluster reserves for its servers. Pre-existing hosts may share one /64. */
 function listSubnetClaims({ plan }: Tenant): SubnetClaim[] {
   return listServers(plan).flatMap(({ id, ipv6Subnet }): SubnetClaim[] =>
     ipv6Subnet === undefined

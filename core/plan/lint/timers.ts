@@ -23,8 +23,8 @@ interface TimerRule<T> {
 }
 
 /**
- * See `vrrp_script` in keepalived.conf(5): `interval` counts from start to start, and a script that is still running is
- * not started again.
+ * Constraints on the timers of keepalived's track scripts. See `vrrp_script` in keepalived.conf(5): `interval` counts
+ * from start to start, and a script that is still running is not started again.
  */
 const SCRIPT_RULES: TimerRule<TrackScript>[] = [
   {
@@ -44,7 +44,7 @@ const SCRIPT_RULES: TimerRule<TrackScript>[] = [
   },
 ];
 
-/** These apply only to the track script that checks haproxy. */
+/** Additional timer constraints for the keepalived track script that checks haproxy. */
 const HAPROXY_SCRIPT_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[] = [
   {
     name: "a reload does not count as a failure",
@@ -69,9 +69,9 @@ const HAPROXY_SCRIPT_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[
 ];
 
 /**
- * See `timeout check` in the HAProxy configuration manual. A check may take the shorter of `timeout connect` and
- * `inter` to connect, and `timeout check` to respond. The next check starts `inter` later. So `timeout connect` may
- * exceed `inter`.
+ * Constraints on haproxy's default timers. See `timeout check` in the HAProxy configuration manual. A check may take
+ * the shorter of `timeout connect` and `inter` to connect, and `timeout check` to respond. The next check starts
+ * `inter` later. So `timeout connect` may exceed `inter`.
  */
 const HAPROXY_RULES: TimerRule<HaproxyTimers>[] = [
   {

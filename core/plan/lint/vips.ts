@@ -7,7 +7,7 @@ import type { VrrpInstance } from "../vrrp";
 import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
 
 interface ExpectedVip {
-  /** Its key in the stack file. */
+  /** The stack file key that defines the VIP. */
   path: string;
   address: string;
   instance: VrrpInstance["name"];

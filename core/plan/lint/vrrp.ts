@@ -18,8 +18,8 @@ export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
 }
 
 /**
- * The advert interval is in whole seconds in version 2 (RFC 3768 section 5.3.7), and a 12-bit number of centiseconds in
- * version 3 (RFC 5798 section 5.2.7).
+ * Checks that an instance's VRRP version supports its settings. The advert interval is in whole seconds in version 2
+ * (RFC 3768 section 5.3.7), and a 12-bit number of centiseconds in version 3 (RFC 5798 section 5.2.7).
  */
 function* checkVrrpVersion(
   spec: Spec,
@@ -99,8 +99,8 @@ function* checkAdvertsMatch({ loadBalancers, source }: Plan): Iterable<Problem> 
 }
 
 /**
- * The address in virtual_ipaddress cannot be changed after creation, so it must be the primary VIP, which is permanent
- * too.
+ * Checks that the external VRRP instance advertises the primary VIP. Neither keepalived's `virtual_ipaddress` nor the
+ * primary VIP can be changed after the cluster is created.
  */
 function* checkPrimaryVip(spec: Spec, { loadBalancers }: Plan): Iterable<Problem> {
   const primary = spec.vips.find((vip) => vip.primary);
@@ -158,7 +158,7 @@ function* checkWeights({ scripts }: SyncGroup, lowest: number, highest: number):
       SOURCE_FILE,
     );
   }
-  // The `draining` check applies only to backups.
+  // The `draining` track script lowers the priority only of VRRP backups.
   for (const { name, weight } of scripts.filter((each) => each.weight < 0 && each.name !== "draining")) {
     if (highest + sticky + weight < lowest) continue;
     const cause = `a master with priority ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (weight ${weight})`;

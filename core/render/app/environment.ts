@@ -7,7 +7,7 @@ const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
 /** The secrets that ha-cluster itself passes to the application, such as the database password. */
 export const SECRET_SETTINGS_FILE = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/environment";
-/** Outside /etc/ha-cluster, which only root can read. */
+/** The database password file for the application. It is outside /etc/ha-cluster, which only root can read. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
 export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
 
@@ -34,9 +34,9 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
 }
 
 /**
- * The resource limits of each unit of the application. Changing them restarts nothing. The percentage refers to the
- * server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before sshd or
- * the journal run out of memory. The file name sorts first, so that an operator's own drop-ins override it.
+ * The resource limits of each systemd unit of the application. Changing them restarts nothing. The percentage refers to
+ * the server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before
+ * sshd or the journal run out of memory. The file name sorts first, so that an operator's own drop-ins override it.
  */
 export function resourceLimitFiles(node: PlannedAppServer): ConfigFile[] {
   return listAppUnitPaths(node).map((unit) =>

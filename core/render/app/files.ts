@@ -35,8 +35,9 @@ WantedBy=multi-user.target
 }
 
 /**
- * A separate drop-in, because systemd applies it to a running service without a restart. If the kernel kills one
- * process for lack of memory, its parent replaces it. By default, systemd would stop the whole service.
+ * The application's out-of-memory policy. It is a separate drop-in, because systemd applies it to a running service
+ * without a restart. If the kernel kills one process for lack of memory, its parent replaces it. By default, systemd
+ * would stop the whole service.
  */
 export const APP_OOM_POLICY_FILE = file(
   "/etc/systemd/system/app.service.d/supervision.conf",
@@ -74,7 +75,7 @@ function renderDatabaseVariables(cluster: DatabaseCluster): string {
     .join("");
 }
 
-/** Lists the internal addresses of the group's other servers, which exchange the running release with this one. */
+/** Lists the internal addresses of the group's other application servers, which copy releases from each other. */
 export function renderGroupPeers(app: PlannedAppServer): string {
   return app.neighbours.map((address) => `${address}\n`).join("");
 }
@@ -90,7 +91,7 @@ export function releaseFiles({ release, migrates, migrate, keepReleases }: Plann
   return [file(RELEASE_FILE, `${release}\n`), ...migrationFiles, ...keepFiles];
 }
 
-/** The units that serve the release to the group's other servers, and the agent that reports to the load balancers. */
+/** Renders the systemd units that send the application release to peer servers and answer haproxy's agent check. */
 export function appHelperUnits(app: PlannedAppServer): ConfigFile[] {
   return [
     file("/etc/systemd/system/app-release.socket", renderReleaseSocket(app)),
@@ -99,7 +100,10 @@ export function appHelperUnits(app: PlannedAppServer): ConfigFile[] {
   ];
 }
 
-/** The connection limits keep stalled clients from blocking the others. */
+/**
+ * Renders the systemd socket from which peer servers download the application release. The connection limits keep
+ * stalled clients from blocking the others.
+ */
 function renderReleaseSocket(app: PlannedAppServer): string {
   return `[Unit]
 Description=Running release, for the other servers of the group
@@ -119,16 +123,16 @@ WantedBy=sockets.target
 }
 
 /**
- * Replaces the firewall rule that cloud servers have. The server's own address is allowed because a push connects from
- * it.
+ * Renders the systemd IP allow list for release downloads on a pre-existing host, whose firewall is not managed. The
+ * server's own address is allowed because a configuration push connects from it.
  */
 function renderIpAllowList({ internal, neighbours }: PlannedAppServer): string {
   return `IPAddressDeny=any\nIPAddressAllow=${[internal, ...neighbours].join(" ")}\n`;
 }
 
 /**
- * The service runs as root, so that it can read a release whoever owns the files. It has no other capability and cannot
- * read the secrets.
+ * Renders the systemd service that sends the application release to a peer server. The service runs as root, so that it
+ * can read a release whoever owns the files. It has no other capability and cannot read the secrets.
  */
 export function renderReleaseService(script: string): string {
   return `[Unit]

@@ -4,8 +4,8 @@ import { renderSandbox } from "../../base/confinement";
 import { CURRENT_RELEASE } from "../../tiers/app/runtime";
 
 /**
- * The units of the background workers, such as queue consumers. They run in the release's folder, and workers.sh starts
- * them.
+ * Renders the systemd units of the application's background workers, such as queue consumers. They run in the release's
+ * folder, and workers.sh starts them.
  */
 export function workerFiles({ workers }: PlannedAppServer): ConfigFile[] {
   return workers.map(([name, command]) =>

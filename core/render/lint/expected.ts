@@ -3,7 +3,9 @@ import { type Bind, metricsBinds } from "../../plan/haproxy";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { VirtualAddress } from "../../plan/vrrp";
 
-/* Lists a server's planned settings as sentences, which are compared with the sentences parsed from its rendered files. */
+/*
+ * Lists a server's planned settings as sentences, which are compared with the sentences parsed from its rendered files.
+ */
 
 export function expectedHaproxyFacts(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
@@ -54,7 +56,7 @@ export function expectedKeepalivedFacts(node: PlannedServer): string[] {
   ]);
 }
 
-/** Empty for existing hosts, whose firewall ha-cluster does not manage. */
+/** Lists a server's planned nftables rules. Empty for pre-existing hosts, whose firewall ha-cluster does not manage. */
 export function expectedNftablesFacts(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
   if (source === "existing") return [];
   const describeRule = ({ family, protocol, port, from }: FirewallRule): string =>

@@ -37,7 +37,7 @@ export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => Conf
   });
 }
 
-/** The multiset difference: a fact that occurs twice must be removed twice. */
+/** Returns the strings in `facts` that are not in `removed`. A string that occurs twice must be removed twice. */
 function subtractFacts(facts: string[], removed: string[]): string[] {
   const counts = groupBy(removed, (fact) => fact);
   return facts.filter((fact) => counts.get(fact)?.pop() === undefined);

@@ -1,4 +1,7 @@
-/* Parses rendered files into sentences for comparison with the plan. Only the layout that ha-cluster renders is supported. */
+/*
+ * Parses rendered files into sentences for comparison with the plan. Only the layout that ha-cluster renders is
+ * supported.
+ */
 
 /** Lists the frontends with their binds, certificates and backends, and the backends with their servers. */
 export function parseHaproxyFacts(text: string): string[] {
@@ -29,10 +32,10 @@ export function parseKeepalivedFacts(text: string): string[] {
   );
 }
 
-/** The rules that every server has, whatever the plan: replies, loopback and neighbour discovery. */
+/** Matches the nftables rules that every server has, whatever the plan: replies, loopback and neighbour discovery. */
 const STANDARD_RULE_PATTERN = /^(ct state (established|untracked)|iifname "lo"$|icmpv6 type )/;
 
-/** Lists the traffic that the input chain allows. */
+/** Lists the traffic that the nftables input chain allows. */
 export function parseNftablesFacts(text: string): string[] {
   return captureGroups(text, /hook input priority filter; policy (\w+);\n([^]*?)^ +\}/gm).flatMap(([policy, body]) => [
     `the policy is ${policy}`,

@@ -12,15 +12,15 @@ export interface TakeoverHost {
   config: HostConfig;
 }
 
-/** The rules that a takeover would drop and that the stack file does not accept. */
+/** Hand-written rules that the generated configuration would drop, and that `machines.acceptLostRules` omits. */
 export interface UnacceptedLoss {
   hosts: string[];
-  /** Completes a sentence that starts with the host names. */
+  /** The error text that lists the dropped rules. Callers print the host names in front of it. */
   message: string;
   fix: string;
 }
 
-/** The rules that one load balancer would lose, without passwords. */
+/** Lists a host's HAProxy and keepalived rules that the generated configuration lacks, with passwords redacted. */
 export function findLostRules(plan: Plan, { name, config }: TakeoverHost): LostRule[] {
   const node = plan.loadBalancers.find(({ hostname }) => hostname === name)!;
   const vips = plan.vips.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter((address) => address !== undefined);
@@ -68,7 +68,10 @@ export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): Unacc
   };
 }
 
-/** Independent of files and line numbers. The prefix keeps YAML from reading it as a number. */
+/**
+ * Computes the `machines.acceptLostRules` value for a list of rules, ignoring file names and line numbers. The `rules-`
+ * prefix keeps YAML from reading the digest as a number.
+ */
 function digestRules(rules: readonly LostRule[]): string {
   return `rules-${createHash("sha256").update(rules.map(describeRule).sort().join("\n")).digest("hex").slice(0, 12)}`;
 }
@@ -77,7 +80,7 @@ function describeRule({ section, text, reason }: LostRule): string {
   return `${section === "" ? "" : `${section}: `}${text}${reason === undefined ? "" : ` (${reason})`}`;
 }
 
-/** Each rule once, with its locations. A location names its hosts unless it applies to all of them. */
+/** Formats each dropped rule once, with its files and line numbers. Names the hosts unless all are affected. */
 function formatRules(losses: readonly { name: string; rules: LostRule[] }[]): string[] {
   const hostsByRule = new Map<string, Map<string, Set<string>>>();
   for (const { name, rules } of losses)

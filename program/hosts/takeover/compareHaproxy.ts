@@ -18,7 +18,10 @@ import {
   settingOf,
 } from "./parseHaproxy";
 
-/** Process settings, local logging and tuning. The generated configuration has its own values for these. */
+/**
+ * HAProxy directives that are safe to drop, because the generated configuration has its own process, logging and tuning
+ * settings.
+ */
 const REPLACED = [
   /^(daemon|master-worker|chroot|user|group|uid|gid|pidfile|node|description|quiet|ca-base|crt-base)( |$)/,
   /^(maxconn|ulimit-n|nbproc|nbthread|cpu-map|spread-checks|hard-stop-after|tune\.ssl\.default-dh-param) /,
@@ -44,7 +47,7 @@ const BACKEND_ONLY = /^(balance|default-server|option (httpchk|tcp-check)|http-c
 
 const MILLISECONDS: Record<string, number> = { us: 0.001, ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 
-/** A host name that no service has, for the route of requests that match no rule. */
+/** A host name that no service uses, for testing where HAProxy routes requests that match no rule. */
 const OTHER_HOST = "other.invalid";
 
 interface PlannedListener {
@@ -61,7 +64,8 @@ interface Comparison {
 }
 
 /**
- * The directives of a host's HAProxy configuration that the planned one does not keep. Unknown directives count as lost.
+ * The directives of a host's HAProxy configuration that the planned one does not keep. Unknown directives count as
+ * lost.
  *
  * @param vips the external VIPs, on which a wildcard `bind` has to be served
  */
@@ -179,7 +183,7 @@ function findListener({ address, port }: Bind, { planned }: Comparison): Planned
     .find(({ bind }) => bind.address === address && bind.port === port);
 }
 
-/** The planned listeners that replace those of an existing proxy. */
+/** The planned listeners that replace the binds of a hand-written HAProxy `frontend` or `listen` section. */
 function listenersOf(proxy: HaproxySection, comparison: Comparison): PlannedListener[] {
   return proxy.directives
     .filter(({ words }) => words[0] === "bind")
@@ -187,7 +191,10 @@ function listenersOf(proxy: HaproxySection, comparison: Comparison): PlannedList
     .flatMap((each) => findListener(each, comparison) ?? []);
 }
 
-/** The planned backends that get the requests of an existing proxy. Names differ, so backends are matched by their servers. */
+/**
+ * The planned backends that get the requests of an existing proxy. Names differ, so backends are matched by their
+ * servers.
+ */
 function backendsOf(proxy: HaproxySection, comparison: Comparison): Backend[] {
   const { backends } = comparison.planned;
   if (proxy.kind === "backend") return backends.filter((backend) => sharesServer(proxy, backend));
@@ -234,7 +241,10 @@ function isRouteKept([, name, ...condition]: string[], proxy: HaproxySection, co
   );
 }
 
-/** One request for each host and path prefix in a condition. Undefined if the condition tests anything else. */
+/**
+ * Builds one example request for each host and path prefix in an HAProxy ACL condition. Undefined if the condition
+ * tests anything else.
+ */
 function sampleRequests(condition: string[], proxy: HaproxySection): { host: string; path: string }[] | undefined {
   let requests = [{ host: OTHER_HOST, path: "/" }];
   if (condition.length === 0) return requests;
@@ -262,7 +272,7 @@ function healthCheckPath(proxy: HaproxySection): string {
   return checks.at(-1)?.words.find((word) => word.startsWith("/")) ?? "/";
 }
 
-/** NaN for anything but a time value. */
+/** Parses an HAProxy duration such as `30s` into milliseconds. Returns Infinity for 0, and NaN for invalid text. */
 function milliseconds(time = ""): number {
   const [, number, unit = "ms"] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(time) ?? [];
   return Number(number) === 0 ? Infinity : Number(number) * MILLISECONDS[unit]!;

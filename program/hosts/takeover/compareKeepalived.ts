@@ -4,17 +4,22 @@ import { renderKeepalived } from "../../../core/render/keepalived";
 import { type ConfigLine, type LostRule, splitConfigLines } from "./hostConfig";
 import { type KeepalivedStatement, parseKeepalived } from "./parseKeepalived";
 
-/** Names, priorities and gratuitous ARP tuning. The generated configuration has its own values for these. */
+/**
+ * keepalived statements that are safe to drop, because the generated configuration has its own names, priorities and
+ * gratuitous ARP tuning.
+ */
 const REPLACED =
   /^(router_id|script_user|enable_script_security|vrrp_skip_check_adv_addr|(vrrp_)?g(arp|na)_\w+|state|priority)( |$)/;
 
-/** The usual tests for a running HAProxy. The generated configuration tracks HAProxy too. */
+/** Matches the usual keepalived checks that HAProxy is running. The generated configuration tracks HAProxy too. */
 const HAPROXY_TEST =
   /^(script "?(\/[\w/]+\/)?(killall -0|pkill -0|pidof|pgrep( -x)?|systemctl is-active( --quiet| -q)?)|process) "?haproxy"?$/;
 
 const ADDRESS_LISTS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
 
-/** The statements of a host's keepalived configuration that the planned one does not keep. Unknown ones count as lost. */
+/**
+ * The statements of a host's keepalived configuration that the planned one does not keep. Unknown ones count as lost.
+ */
 export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: SyncGroup): LostRule[] {
   const existing = parseKeepalived(lines);
   const generated = parseKeepalived(splitConfigLines("", renderKeepalived("", planned)));
@@ -24,7 +29,7 @@ export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: S
     .filter(({ words }) => words[0] === "vrrp_script" || words[0] === "vrrp_track_process")
     .filter(({ children }) => children.some(({ text }) => HAPROXY_TEST.test(text)));
 
-  /** The lost statements in or below one statement of `global_defs`, a sync group or an instance. */
+  /** Lists the parts of a keepalived statement, including nested ones, that the generated configuration lacks. */
   function findLost(statement: KeepalivedStatement, keptLines: string[], instance?: VrrpInstance): ConfigLine[] {
     const { text, words, children } = statement;
     const unless = (isKept: (words: string[]) => boolean): ConfigLine[] =>
@@ -73,7 +78,7 @@ export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: S
   });
 }
 
-/** The planned instance that gets a VIP of an existing one. */
+/** Finds the planned VRRP instance that shares a VIP with a hand-written `vrrp_instance` block. */
 function findInstance({ children }: KeepalivedStatement, planned: SyncGroup): VrrpInstance | undefined {
   const addresses = children
     .filter(({ words }) => ADDRESS_LISTS.includes(words[0]!))
@@ -85,7 +90,7 @@ function vipsOf(instance: VrrpInstance): VrrpInstance["additionalAddresses"] {
   return [instance.virtualAddress, ...instance.additionalAddresses, ...instance.excludedAddresses];
 }
 
-/** In canonical form, without a prefix length. */
+/** Returns an IP address in canonical form, without its prefix length. */
 function addressOf(word = ""): string {
   const ip = parseIp(word.replace(/\/\d+$/, ""));
   return ip ? formatIp(ip) : word;

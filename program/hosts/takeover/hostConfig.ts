@@ -10,7 +10,10 @@ export interface ConfigLine {
   text: string;
 }
 
-/** The configuration that a takeover would replace. It is empty on a host that was already taken over. Contains passwords. */
+/**
+ * A host's hand-written HAProxy and keepalived configuration, including passwords. Empty on a host that ha-cluster
+ * already manages.
+ */
 export interface HostConfig {
   haproxy: ConfigLine[];
   keepalived: ConfigLine[];
@@ -18,15 +21,17 @@ export interface HostConfig {
   stockFiles: string[];
 }
 
-/** A directive whose effect the generated configuration does not keep. */
+/** A hand-written HAProxy or keepalived directive whose effect the generated configuration does not keep. */
 export interface LostRule extends ConfigLine {
   /** The header of the enclosing section, such as `frontend www`. Empty at the top level. */
   section: string;
-  /** Why it is lost, where the directive alone does not show that. */
+  /** Why the generated configuration drops the directive, if that is not obvious from the directive. */
   reason?: string;
 }
 
-/** Reads the configuration over SSH. An error never contains the script's standard output. */
+/**
+ * Reads a host's HAProxy and keepalived configuration over SSH. An error never contains the script's standard output.
+ */
 export async function readHostConfig(fleet: Fleet, host: string): Promise<HostConfig | { error: string }> {
   const { code, stdout, stderr } = await fleet.run(host, readScript(SCRIPT));
   const config = code === 0 ? parseHostConfig(stdout) : undefined;

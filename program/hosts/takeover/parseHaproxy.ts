@@ -1,8 +1,8 @@
 import type { ConfigLine } from "./hostConfig";
 
-/** `text` has no comment, and single spaces between its words. */
+/** One directive of haproxy.cfg. Its `text` has the comment removed, and single spaces between words. */
 export interface HaproxyDirective extends ConfigLine {
-  /** Without quotes. */
+  /** The directive's keyword and arguments, with their quotes removed. */
   words: string[];
 }
 
@@ -22,7 +22,10 @@ const SECTION_KINDS = [
   ...["http-errors", "fcgi-app", "log-forward", "log-profile", "crt-store", "traces", "acme"],
 ];
 
-/** A comment, or a word with escapes and quoted parts (configuration manual, "Quoting and escaping"). */
+/**
+ * Matches one token of haproxy.cfg: a comment, or a word with escapes and quoted parts (configuration manual, "Quoting
+ * and escaping").
+ */
 const TOKEN = /#.*|(?:\\.?|"(?:\\.|[^"\\])*"?|'[^']*'?|[^\s"'\\#])+/gs;
 
 export function parseHaproxy(lines: readonly ConfigLine[]): HaproxySection[] {

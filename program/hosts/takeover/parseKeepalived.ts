@@ -6,7 +6,7 @@ export interface KeepalivedStatement extends ConfigLine {
   children: KeepalivedStatement[];
 }
 
-/** A comment, a brace, or a word with quoted parts and `${NAME}` parameters. */
+/** Matches one token of keepalived.conf: a comment, a brace, or a word with quoted parts and `${NAME}` parameters. */
 const TOKEN = /[#!].*|[{}]|(?:"[^"]*"?|\$\{[^}]*\}|[^\s{}"#!])+/gs;
 
 export function parseKeepalived(lines: readonly ConfigLine[]): KeepalivedStatement[] {

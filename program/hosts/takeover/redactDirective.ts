@@ -1,4 +1,7 @@
-/** What may be followed by a secret. The rest of the line is hidden: its file and line number are enough to find it. */
+/**
+ * Patterns for configuration text that may be followed by a secret. The rest of a matching line is redacted; the file
+ * name and line number are enough to find it.
+ */
 const BEFORE_SECRET = [
   /auth_pass|passw(or)?d|passphrase|\bpass\b|stats auth|authorization|bearer|secret|token|[-_]key\b|apikey/,
   /\bbasic\\? /,
@@ -12,7 +15,7 @@ const BEFORE_SECRET = [
   /\b(notify\w*|script|misc_path|quorum_up|quorum_down|command) [^\s]+(?= )/,
 ].map(({ source }) => new RegExp(source, "i"));
 
-/** A directive as it may be printed: without passwords and control characters. */
+/** Removes passwords and control characters from an HAProxy or keepalived directive, so that it is safe to print. */
 export function redactDirective(text: string): string {
   const printable = text.replaceAll(/\p{Cc}/gu, " ").replaceAll(/(?<=:\/\/)[^\s/]*@/g, "***@");
   const matches = BEFORE_SECRET.map((pattern) => pattern.exec(printable)).filter((match) => match !== null);
