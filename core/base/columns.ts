@@ -1,4 +1,4 @@
-/** A wider cell overflows its column and shifts only its own row. */
+/** The maximum column width in characters. A wider cell overflows its column and shifts only its own row. */
 const MAX_COLUMN_WIDTH = 48;
 
 /** Formats rows as lines with aligned columns. */

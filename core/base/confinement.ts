@@ -34,7 +34,10 @@ export function renderSandbox(overrides: SandboxOverrides = {}): string {
     .join("");
 }
 
-/** A sandboxing drop-in for a unit that Debian ships. It applies from the daemon's next start; a push does not restart the daemon for it. */
+/**
+ * Renders a systemd drop-in that sandboxes a service packaged by Debian. The sandbox applies from the daemon's next
+ * start; installing the drop-in does not restart the daemon.
+ */
 export function sandboxDropIn(daemon: string, overrides: SandboxOverrides): ConfigFile {
   return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${renderSandbox(overrides)}`);
 }
@@ -42,7 +45,7 @@ export function sandboxDropIn(daemon: string, overrides: SandboxOverrides): Conf
 export const HAPROXY_SANDBOX_OVERRIDES: SandboxOverrides = { SystemCallFilter: "@system-service chroot" };
 
 export const KEEPALIVED_SANDBOX_OVERRIDES: SandboxOverrides = {
-  // Gratuitous ARP.
+  // keepalived needs AF_PACKET sockets to send gratuitous ARP.
   RestrictAddressFamilies: `${SANDBOX_DEFAULTS.RestrictAddressFamilies} AF_PACKET`,
   // keepalived changes sysctl settings of its interfaces.
   ProtectKernelTunables: undefined,

@@ -14,22 +14,24 @@ export type Effect = "nothing" | "reload" | "handover" | "restart" | "stop" | "r
 
 export interface KeyEffect {
   effect: Effect;
-  /** Details for the operator. For a refused change, how to reach the same result. */
+  /** The explanation shown in docs/effects.md. For a refused change, it describes an alternative procedure. */
   details: string;
 }
 
 export const keyEffect = (effect: Effect, details: string): KeyEffect => ({ effect, details });
 
-/** The effects of the keys that describe the SSH connection to a host. @param effect the effect of replacing the host */
+/**
+ * Describes what changing a host's SSH settings in the stack file does. `effect` applies when the SSH host key changes.
+ */
 export const sshKeyEffects = (host: string, effect: Effect): Record<string, KeyEffect> => ({
   ...Object.fromEntries(
-    ["address", "user", "port"].map((key) => [`${host}.${key}`, keyEffect("nothing", "Only changes how SSH connects")]),
+    ["address", "user", "port"].map((key) => [`${host}.${key}`, keyEffect("nothing", "Only ha-cluster's SSH connection to the host changes")]),
   ),
-  [`${host}.hostKey`]: keyEffect(effect, "A new host key is treated as a new host, which is taken over"),
+  [`${host}.hostKey`]: keyEffect(effect, "A host with a new SSH host key is treated as a new host, which ha-cluster starts to manage"),
   ...Object.fromEntries(
     ["host", "user", "port", "hostKey"].map((key) => [
       `${host}.jump.${key}`,
-      keyEffect("nothing", "Only changes how SSH connects"),
+      keyEffect("nothing", "Only ha-cluster's SSH connection through the jump host changes"),
     ]),
   ),
 });
@@ -37,5 +39,5 @@ export const sshKeyEffects = (host: string, effect: Effect): Record<string, KeyE
 export const IMAGE_EFFECT: KeyEffect = {
   effect: "replace",
   details:
-    "Recreates the servers listed in `mayReplace`, one at a time. Other servers keep their image; new servers use the new one",
+    "The servers listed in `mayReplace` are recreated from the new image, one at a time. Other deployed servers keep their image, and new servers use the new image",
 };

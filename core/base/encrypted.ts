@@ -1,6 +1,6 @@
 /**
  * A placeholder for a secret in the stack file, which only the Pulumi engine can decrypt. `validate` accepts it for any
- * secret without checking its strength, and `Secrets` then holds {@link UNREADABLE}.
+ * secret without checking its strength, and `Secrets` then holds {@link ENCRYPTED_PLACEHOLDER}.
  */
 export class Encrypted {
   toString(): string {

@@ -5,29 +5,38 @@ import { Encrypted } from "./encrypted";
 export interface Field {
   what: string;
   example: string;
-  /** It is set with `pulumi config set --secret`, and must never be shown. */
+  /** Whether the value is a secret, which is set with `pulumi config set --secret` and must never be printed. */
   secret?: boolean;
-  /** Not a secret, but never shown either, because the value may contain one by mistake. */
+  /** Whether error messages must omit the value, because it may contain a secret by mistake. */
   hidden?: boolean;
-  /** The minimum and maximum of a number, for the reference. */
+  /** The minimum and maximum of a numeric value, shown in the configuration reference. */
   range?: number[];
 }
 
 export const fields = z.registry<Field>();
 
-/** Documents a key for the reference and the JSON Schema. The text is Markdown, with links relative to docs/. */
+/**
+ * The documentation of a stack file key, for the configuration reference and the JSON Schema. The text is Markdown,
+ * with links relative to docs/.
+ */
 export interface KeyDocs {
   description: string;
-  /** Only needed if the schema does not have the default, or if the key is required only together with another key. */
+  /**
+   * The documented default value. Set it if the schema has no default, or if another stack file key makes this key
+   * required.
+   */
   default?: string;
-  /** The limits other than {@link Field.range}. */
+  /** The documented restrictions on the value, other than its numeric range. */
   limits?: string;
 }
 
-/** Register a key here last, after `.optional()` or `.default()`. Each key needs its own schema instance. */
+/**
+ * The zod registry of documentation for stack file keys. Register a schema last, after `.optional()` or `.default()`.
+ * Each stack file key needs its own schema instance.
+ */
 export const docs = z.registry<KeyDocs>();
 
-/** Attached to zod's custom issues, so that each rule supplies its own cause and fix. */
+/** The cause and fix of a validation error, attached to a custom zod issue. */
 export interface FieldFault {
   cause: string;
   hint: string;
@@ -112,7 +121,7 @@ export function yesNo() {
   return z.boolean().register(fields, { what: "a yes/no value", example: "true" });
 }
 
-/** One value for all datacenters, or a map with one per datacenter. */
+/** Builds a schema that accepts one value for all datacenters, or a map with one value per datacenter. */
 export function perDatacenter<T extends z.ZodType>(value: T, what: string, example: string) {
   const either = z.union([value, z.record(z.string(), value)]);
   // `register` cannot be used here: its type does not resolve for a generic T.

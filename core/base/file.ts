@@ -1,9 +1,9 @@
 /** A file as it should exist on a server. */
 export interface ConfigFile {
   path: string;
-  /** Octal, as for chmod. 0644 unless the file holds a secret or is a script. */
+  /** The file's permissions in octal: 0644 unless the file holds a secret or is a script. */
   mode: "0644" | "0640" | "0600" | "0755";
-  /** Defaults to root. The owner is always root. */
+  /** The Unix group of the file (default: root). The owner is always root. */
   group?: string;
   text: string;
 }
@@ -11,7 +11,9 @@ export interface ConfigFile {
 /** The directory in which the scripts are installed on a server. */
 export const SCRIPTS = "/opt/ha-cluster";
 
-/** Lines "PACKAGE VERSION"; see core/scripts/push/packages.sh. */
+/**
+ * The path of a server's pinned package versions, one "PACKAGE VERSION" per line; see core/scripts/push/packages.sh.
+ */
 export const VERSIONS_FILE = "/etc/ha-cluster/packages";
 
 /** A world-readable file. */

@@ -25,7 +25,10 @@ const jump = z
     example: '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
   });
 
-/** Builds the keys of an existing host. Three of them are documented differently for each role. */
+/**
+ * Builds the schema fields of a pre-existing host. `roleDocs` has the documentation that differs between load balancers
+ * and application servers.
+ */
 export function existingHostKeys(roleDocs: Record<"release" | "internal" | "address", KeyDocs>) {
   return {
     release: text("the name of an operating system's release", "debian-12")

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-// Logic that both the push scripts and the commands need is defined once, on one line of a script. Commands read it
-// from this installation, because the scripts on a server may be older or damaged.
+// Logic shared by the server scripts and the CLI is defined once, on one line of a shell script. The CLI reads that
+// line from its local copy of the script, because the copy on a server may be older or damaged.
 
 function findInScript(path: string, pattern: string): string {
   const found = new RegExp(pattern, "m").exec(readFileSync(join(__dirname, "..", "..", path), "utf8"));
@@ -15,12 +15,12 @@ export function shellFunction(path: string, name: string): string {
   return `{ ${findInScript(path, `^${name}\\(\\) \\{.*\\}$`)}; ${name}; }`;
 }
 
-/** The value of a constant that the script defines in single quotes. */
+/** Returns the value of a single-quoted constant in the shell script at `path`. */
 export function shellConstant(path: string, name: string): string {
   return findInScript(path, `(?<=^${name}=')[^']*`);
 }
 
-/** The value of {@link shellConstant}, split at spaces. */
+/** Returns the value of a shell script's constant, split at spaces. */
 export function shellWords(path: string, name: string): string[] {
   return shellConstant(path, name).split(" ");
 }

@@ -17,7 +17,10 @@ export interface AmbiguousYamlValue {
   engine: unknown;
 }
 
-/** The only key that takes a date. Both interpretations give the same day, so it is not reported. */
+/**
+ * The only stack file key that takes a date. Pulumi and other YAML parsers read the same day, so its value is never
+ * reported as ambiguous.
+ */
 const DATE_KEY = "quorumRisk.on";
 
 /**

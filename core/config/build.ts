@@ -191,7 +191,8 @@ const ADVERT_INTERVAL_SECONDS = { default: 0.3, version2: 1 };
 
 function buildVrrp({ vrrp, machines }: StackFile): Vrrp {
   const { version, authentication, password, transport } = vrrp;
-  // Hand-written configurations use VRRPv2, and all load balancers must use the same version during a takeover.
+  // Pre-existing keepalived configurations use VRRPv2, and all load balancers must use the same VRRP version while
+  // ha-cluster replaces those configurations.
   const needsVersion2 = machines.source === "existing" || version === 2 || password !== undefined;
   const advertInterval =
     vrrp.advertInterval ?? (needsVersion2 ? ADVERT_INTERVAL_SECONDS.version2 : ADVERT_INTERVAL_SECONDS.default);
@@ -231,7 +232,9 @@ function buildExternal({ network, ipv4, ipv6, reserveVips, vipRanges }: StackFil
   };
 }
 
-/** Expands the ranges to one address per possible datacenter slot. Any further addresses are unused. */
+/**
+ * Expands the load balancers' address ranges into a list with one address per possible datacenter, ignoring the rest.
+ */
 function expandAssignedAddresses(spans: string[]): string[] {
   const found: string[] = [];
   for (const { family, first, last } of spans.map((text) => parseAddressRange(text)!))
@@ -244,7 +247,10 @@ function buildFormerNetwork({ former }: { former?: string | undefined }): { form
   return former === undefined ? {} : { former: canonicalNetwork(former) };
 }
 
-/** Falls back to `cidr` if it does not contain the deployed network. A later check rejects that change. */
+/**
+ * Builds the internal network's spec. `builtAs` falls back to `cidr` if `cidr` does not contain the deployed network; a
+ * later check rejects that change.
+ */
 function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], deployed: DeployedLayout): Spec["internal"] {
   const current = parseNetwork(cidr)!;
   const first = parseNetwork(builtAs ?? deployed.internal ?? cidr);

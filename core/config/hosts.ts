@@ -7,7 +7,7 @@ export interface SshLogin {
   hostKey: string;
 }
 
-/** A host that was not created by ha-cluster, and that ha-cluster takes over. */
+/** A pre-existing host: ha-cluster manages its configuration but did not create it. */
 export interface ExistingHost {
   datacenter: string;
   hostname: string;

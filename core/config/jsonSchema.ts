@@ -5,7 +5,9 @@ import { stackFileSchema } from "./schema/stackFile";
 
 const ENCRYPTED_VALUE = { type: "object", properties: { secure: { type: "string" } }, required: ["secure"] } as const;
 
-/** Returns a key's row of the reference without links and bold text, which editors would show as Markdown source. */
+/**
+ * Returns a stack file key's documentation without links and bold text, which editors would show as Markdown source.
+ */
 function describeInPlainText(schema: z.ZodType): string | undefined {
   const row = describeKey(schema);
   if (!row) return undefined;

@@ -5,20 +5,24 @@ import type { Draft } from "./schema/draft";
 /** The limits of a stack file. Size, nodes and depth count each alias as the value that it stands for. */
 export const LIMITS = {
   bytes: 1024 * 1024,
-  /** Keys, values, lists and maps. */
+  /** The maximum number of YAML nodes: keys, values, lists and maps. */
   nodes: 20_000,
-  /** Lists and maps inside each other, including the top-level map. */
+  /** The maximum nesting depth of lists and maps, including the top-level map. */
   depth: 32,
   aliases: 1000,
-  /** Planning compares each service with every other service, and each rule with every other rule. */
+  /**
+   * The maximum number of services. Planning time grows quadratically with the number of services and routing rules.
+   */
   services: 1000,
-  /** Combinations of a host name and a path, over all services. */
+  /** The maximum number of combinations of a host name and a URL path, over all services. */
   routes: 5000,
-  /** The same, with the exact host names of a service counted as one: HAProxy matches them in a single rule. */
+  /**
+   * The maximum number of HAProxy routing rules. For each URL path, all exact host names of a service share one rule.
+   */
   rules: 2000,
 } as const;
 
-/** A node takes at most this many tokens with its anchor, tag and punctuation. */
+/** The maximum number of lexer tokens in one YAML node, including its anchor, tag and punctuation. */
 const TOKENS_PER_NODE = 6;
 
 const WHOLE_FILE = "(stack file)";
@@ -38,7 +42,7 @@ const TOO_MANY_NODES: Problem = {
 const TOO_MANY_ALIASES: Problem = {
   path: WHOLE_FILE,
   cause: `has more than the limit of ${LIMITS.aliases} aliases (*name)`,
-  hint: "write some of the values out",
+  hint: "replace some YAML aliases with the values that they refer to",
 };
 
 const ALIASES_TOO_LARGE: Problem = {
@@ -83,7 +87,7 @@ interface ExpandedSize {
 
 const EMPTY: ExpandedSize = { nodes: 0, bytes: 0, depth: 0 };
 
-/** Applies the exact limits to a parsed document, without expanding its aliases. */
+/** Checks the size, depth and alias limits of a parsed YAML document, without expanding its aliases. */
 export function checkDocumentLimits(document: Document, text: string): Problem | undefined {
   const anchors = new Map<string, ExpandedSize>();
   const written = { nodes: 0, aliases: 0 };

@@ -41,7 +41,7 @@ export function firstProblemPerPath(problems: readonly Problem[]): Problem[] {
   return [...first.values()];
 }
 
-/** Prepares a finding for JSON output, in which the hint also keeps its released field name. */
+/** Copies `hint` to `mend`, the field name that earlier releases used in JSON output. */
 export function withHintAlias(finding: { hint: string }): object {
   return { ...finding, mend: finding.hint };
 }

@@ -39,13 +39,13 @@ export interface ParsedStackFile {
   /** Values that Pulumi parses differently from this parser. Each is also listed in `problems`. */
   readings: AmbiguousYamlValue[];
   problems: Problem[];
-  /** Set if the file was not read because it exceeds one of the {@link LIMITS}. */
+  /** Set if the file was not read because it exceeds one of the {@link STACK_FILE_LIMITS}. */
   exceedsLimit?: true;
 }
 
 /**
  * Reads `Pulumi.<stack>.yaml` without running Pulumi, in the form that `validate` expects. Each `{secure: …}` value
- * becomes an {@link Encrypted} placeholder.
+ * becomes an {@link EncryptedSecret} placeholder.
  */
 export function readStackFile(path: string): ParsedStackFile {
   let content: Buffer;
@@ -60,7 +60,7 @@ export function readStackFile(path: string): ParsedStackFile {
   return content.length > LIMITS.bytes ? overLimit(TOO_LARGE) : parseStackFile(content.toString());
 }
 
-/** Reads the beginning of a file. A pipe has no size that could be checked first. */
+/** Reads at most `bytes` bytes of a file. The file may be a pipe, whose size cannot be checked in advance. */
 function readAtMost(path: string, bytes: number): Buffer {
   const buffer = Buffer.alloc(bytes);
   const descriptor = openSync(path, "r");
@@ -123,7 +123,7 @@ function overLimit(problem: Problem): ParsedStackFile {
   return { ...EMPTY_STACK_FILE, problems: [problem], exceedsLimit: true };
 }
 
-/** Replaces the library's check, which compares each key of a map with every other key. */
+/** Finds duplicate keys in YAML maps. The yaml library's own check takes quadratic time. */
 function findDuplicateKeys(document: Document): YamlSyntaxError[] {
   const duplicates: YamlSyntaxError[] = [];
   visit(document, {
@@ -181,7 +181,7 @@ function syntaxProblem(line: number, error: YamlSyntaxError): Problem {
   return { path: `(line ${line})`, cause: `${cause} (${error.code})`, hint };
 }
 
-/** Replaces each `{secure: …}` with an {@link Encrypted} placeholder. */
+/** Replaces each `{secure: …}` with an {@link EncryptedSecret} placeholder. */
 function replaceSecureValues(value: unknown, ancestors: unknown[]): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (ancestors.includes(value)) throw new ReferenceError("a YAML alias that contains itself");

@@ -3,29 +3,29 @@ import type { StackFile } from "./schema/stackFile";
 import { SERVERS_PER_SLOT, type Datacenter, MAX_DATACENTERS, type Spec } from "./spec";
 
 /**
- * The properties of a deployed cluster that are kept unless the stack file overrides them. A new stack uses {@link
- * NOTHING_STANDS}.
+ * The properties of a deployed cluster that stay the same unless the stack file overrides them. A new stack uses
+ * {@link NOTHING_DEPLOYED}.
  */
 export interface DeployedLayout {
   /** The customer name in the names of the deployed servers. */
   customer?: string;
   /** The internal network that the cluster was first deployed with. */
   internal?: string;
-  /** Slot by datacenter. */
+  /** Each datacenter's slot: the number that determines its servers' IP addresses. */
   datacenters: Record<string, number>;
   /** The slots of each application group, keyed by the group's `serversNamed`. */
   groups: Record<string, number[]>;
   /** Whether any resource has been deployed; undefined if unknown. */
   isDeployed?: boolean;
-  /** The number of allowed address pairs on a deployed port, if it exceeds Neutron's default limit. */
+  /** The number of allowed address pairs on a deployed Neutron port, if it exceeds Neutron's default limit. */
   pairs?: number;
-  /** Digests of the certificates that may be in service. If undefined, any certificate may be. */
+  /** Digests of the TLS certificates that the load balancers may be serving. Undefined if they are unknown. */
   certificates?: readonly string[];
 }
 
 export const NOTHING_DEPLOYED: DeployedLayout = { datacenters: {}, groups: {}, isDeployed: false, certificates: [] };
 
-/** Used when the deployed state was not read, or could not be read. */
+/** The layout to assume when the Pulumi state was not read, or could not be read. */
 export const UNKNOWN_DEPLOYMENT: DeployedLayout = { datacenters: {}, groups: {} };
 
 export interface SlotAssignment {
@@ -91,9 +91,9 @@ function mapValues<T, R>(map: Record<string, T>, transform: (value: T, name: str
 }
 
 interface SlotRequest {
-  /** The slots set in the stack file. */
+  /** The address slot numbers that the stack file sets explicitly. */
   configured: number[];
-  /** The number of slots required. Any extra slots that are already assigned are kept. */
+  /** The number of address slots required. Slots that are already assigned beyond this number stay assigned. */
   wanted: number;
 }
 

@@ -13,7 +13,10 @@ export interface Spec {
    */
   clusterName: string;
   machines: Machines;
-  /** Sorted by slot. There are three, or two with a {@link witness} or an accepted {@link quorumRisk}. */
+  /**
+   * The datacenters that serve clients, sorted by slot number: three, or two with a {@link witness} or an accepted
+   * {@link quorumRisk}.
+   */
   datacenters: Datacenter[];
   /** A third datacenter that counts towards quorum but serves no clients. */
   witness?: Datacenter;
@@ -23,10 +26,10 @@ export interface Spec {
   internal: InternalNetworkSpec;
   /** The primary VIP first, then the others sorted by name. */
   vips: Vip[];
-  /** Sorted by name. */
+  /** The load-balanced services, sorted by name. */
   services: Service[];
   clients: ClientLimits;
-  /** Sorted by name. Private keys are in {@link Secrets}. */
+  /** The TLS certificates, sorted by name. Their private keys are in {@link Secrets}. */
   certificates: Certificate[];
   loadBalancers: {
     flavor: PerDatacenter<string>;
@@ -37,11 +40,11 @@ export interface Spec {
      */
     packages: { haproxy?: string; keepalived?: string };
   };
-  /** Sorted by name. */
+  /** The groups of application servers, sorted by name. */
   appServers: AppServers[];
   database: Database;
   backup?: Backup;
-  /** Sorted by name. */
+  /** The data stores that run in addition to the database, sorted by name. */
   stores: StoreSpec[];
   vrrp: Vrrp;
   ssh: { user: string; allowedFrom: string[]; authorizedKeys: AuthorizedKey[] };
@@ -80,9 +83,9 @@ export interface ExistingMachines {
   source: "existing";
   /** Whether ha-cluster configures the hosts' own IPv6 addresses. False if they are already configured. */
   configureIpv6: boolean;
-  /** Digests of the lists of existing rules that the user allows the takeover to drop. */
+  /** Digests of the hosts' original HAProxy and keepalived rules that the user allows ha-cluster to drop. */
   acceptLostRules: string[];
-  /** Sorted by datacenter name. */
+  /** The pre-existing load balancer hosts, sorted by datacenter name. */
   hosts: ExistingBalancer[];
 }
 
@@ -101,7 +104,7 @@ export const MAX_DATACENTERS = 3;
 /** Neutron's default limit of allowed address pairs per port (`max_allowed_address_pair`). */
 export const DEFAULT_MAX_ADDRESS_PAIRS = 10;
 
-/** The number of application servers per datacenter that fit in one slot of a group. */
+/** The number of application servers per datacenter that fit in one slot (a block of IP addresses). */
 export const SERVERS_PER_SLOT = 10;
 
 /**
@@ -114,8 +117,8 @@ export interface Datacenter {
   name: string;
   availabilityZone: string;
   /**
-   * 1 to 3; cannot be changed after creation. Determines addresses, priorities and order, independently of other
-   * datacenters.
+   * The datacenter's number, 1 to 3, which determines its servers' addresses, VRRP priority and order, independently of
+   * other datacenters. It cannot be changed after creation.
    */
   slot: number;
 }
@@ -129,7 +132,7 @@ export interface ExternalNetworkSpec {
   /** Name of the provider's network that the load balancers' external ports are on. */
   network: string;
   ipv4: { cidr: string; gateway: string; loadBalancers?: string[]; former?: string };
-  /** Undefined if the cluster has no IPv6. */
+  /** The external IPv6 network. Undefined if the cluster has no IPv6. */
   ipv6?: { prefix: string; gateway: string; firstSubnet?: string; former?: string };
   /**
    * Whether the cluster reserves its VIPs with Neutron ports. False if the provider reserves them with its own ports.
@@ -144,8 +147,8 @@ export interface ExternalNetworkSpec {
 export interface InternalNetworkSpec {
   cidr: string;
   /**
-   * The original network, from whose start server addresses are always counted. Equal to {@link cidr} unless that was
-   * enlarged.
+   * The internal subnet at the first deployment, from which server addresses are calculated. Equal to {@link cidr}
+   * unless the network was enlarged.
    */
   builtAs: string;
   vip: string;
@@ -155,10 +158,7 @@ export interface Vip {
   name: string;
   /** Whether this is the primary VIP, which is permanently in keepalived's `virtual_ipaddress`. */
   primary: boolean;
-  /**
-   * Whether the IPv4 address is in the VRRP advertisements, like the primary's. Such an address cannot be changed
-   * later.
-   */
+  /** Whether VRRP advertisements include this VIP's IPv4 address. Always true for the primary VIP. */
   advertised: boolean;
   ipv4?: string;
   ipv6?: string;
@@ -166,12 +166,15 @@ export interface Vip {
 
 interface ServiceBase {
   name: string;
-  /** Names of VIPs, sorted. */
+  /** The sorted names of the VIPs that the service listens on. */
   vips: string[];
   /** Name of the group of application servers. */
   servers: string;
   timeouts: Timeouts;
-  /** The limit per load balancer. The default is computed from the servers' thread count, if that is known. */
+  /**
+   * The maximum number of connections from one load balancer to one application server. The default is computed from
+   * the server's thread count, if that is known.
+   */
   maxConnectionsPerServer?: number | "unlimited";
 }
 
@@ -187,15 +190,18 @@ export interface Timeouts {
 
 /** The HTTP health check that load balancers send to each application server. */
 export interface HealthCheck {
-  /** Defaults to /healthz. If neither `path` nor `status` is set, 401, 403 and 404 also count as healthy. */
+  /**
+   * The URL path of the health check (default: /healthz). If neither `path` nor `status` is set, HTTP 401, 403 and 404
+   * also count as healthy.
+   */
   path?: string;
   /** The Host header. Defaults to the host name that clients request. */
   host?: string;
   /** The expected status code. By default, any status from 200 to 399. */
   status?: number;
-  /** Seconds between two checks. The defaults of these four keys are in core/plan/timers.ts. */
+  /** Seconds between two health checks. The health check timing defaults are in core/plan/timers.ts. */
   interval?: number;
-  /** Seconds to wait for the response. */
+  /** Seconds to wait for the health check response. */
   timeout?: number;
   /** Consecutive successful checks that mark a server as up. */
   rise?: number;
@@ -261,7 +267,10 @@ export interface AppServers {
   port: number;
   /** The number of servers to create. Existing servers are listed in {@link addresses} or {@link hosts}. */
   count: PerDatacenter<number>;
-  /** The group's address slots in order, each for ten servers per datacenter. Cannot be changed after creation. */
+  /**
+   * The numbers of the group's IP address blocks, in order. Each block fits ten servers per datacenter, and cannot be
+   * changed after creation.
+   */
   slots: number[];
   flavor: PerDatacenter<string>;
   image: string;
@@ -300,14 +309,14 @@ export interface StoreSpec {
 }
 
 export interface Database {
-  /** The database engine: a key of `ENGINES`. */
+  /** The database engine: a key of `DATABASE_ENGINES`. */
   engine: string;
-  /** Port of the frontend on the internal VIP. */
+  /** The port on the internal VIP at which HAProxy accepts database connections. */
   port: number;
   /** The port of a second frontend on the internal VIP, which balances read-only clients across all nodes. */
   readPort?: number;
   access?: DatabaseAccess;
-  /** The engine-specific keys that the stack file sets. */
+  /** The stack file's settings that are specific to the database engine. */
   settings: Record<string, unknown>;
   flavor: PerDatacenter<string>;
   image: string;
@@ -323,17 +332,17 @@ export interface Vrrp {
    * 9).
    */
   authentication: boolean;
-  /** The transport for IPv4; IPv6 always uses unicast. */
+  /** How IPv4 VRRP advertisements are sent. IPv6 always uses unicast. */
   transport: "unicast" | "multicast";
-  /** The virtual_router_id of each instance: 1 to 255, and unique within a network. */
+  /** The virtual_router_id of each VRRP instance: 1 to 255, and unique within a network. */
   routerIds: { ipv4: number; ipv6: number; internal: number };
 }
 
 /** Values that must never be printed. They are separate from {@link Spec} so that a plan is safe to share. */
 export interface Secrets {
-  /** At least 32 characters; every other secret of the stack is derived from it. */
+  /** The stack's `rootSecret` (at least 32 characters), from which the cluster's keys and passwords are derived. */
   root: string;
-  /** The previous root secret, during a rotation. */
+  /** The previous value of the stack's `rootSecret`, while that secret is being rotated. */
   formerRoot?: string;
   /** PEM private keys by certificate name. */
   certificateKeys: Record<string, string>;

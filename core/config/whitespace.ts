@@ -31,7 +31,10 @@ export function checkWhitespace(text: string): Problem | undefined {
 /** A non-breaking space as indentation, or after a key's colon or a list's dash. YAML reads it as part of an unquoted value. */
 const MISPLACED_SPACE = /(?:^ *(?:-|[\w.:-]+:)?)[\u00a0\u2007\u202f]/m;
 
-/** The offset of the first such space. Comments, quoted values and block values may contain any. */
+/**
+ * Returns the offset of the first non-breaking space where YAML needs an ordinary space. Comments, quoted values and
+ * block values are skipped.
+ */
 function findMisplacedSpace(text: string): number | undefined {
   let offset = 0;
   let previous = "";

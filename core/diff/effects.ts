@@ -10,157 +10,157 @@ export const EFFECTS: Record<string, KeyEffect> = {
   customer: {
     effect: "refused",
     details:
-      "allowed if `clusterName` is set to the original name. Cloud resources and HAProxy servers are then renamed, the load balancers hand over and the applications restart. Renaming only the stack changes nothing",
+      "Changing `customer` is allowed only if `clusterName` is set to the original customer name. Cloud resources and HAProxy servers are then renamed, the load balancers hand over their VIPs and the applications restart. Renaming only the Pulumi stack changes nothing",
   },
   clusterName: {
     effect: "refused",
-    details: "server groups and the database cluster cannot be renamed after creation",
+    details: "OpenStack server groups and the database cluster cannot be renamed after creation",
   },
 
-  "machines.source": { effect: "refused", details: "a different source requires a new stack" },
-  "machines.privateKey": keyEffect("nothing", "used for SSH logins; authorize the new key on the hosts first"),
+  "machines.source": { effect: "refused", details: "Switching between OpenStack servers and pre-existing hosts requires a new stack" },
+  "machines.privateKey": keyEffect("nothing", "ha-cluster logs in with the new SSH key, so authorize that key on the hosts first"),
   "machines.configureIpv6": keyEffect("handover", "ha-cluster starts or stops managing the hosts' own IPv6 addresses"),
-  "machines.acceptLostRules": keyEffect("nothing", "it is only read for hosts that have not been taken over yet"),
-  "machines.loadBalancers.<name>.hostname": keyEffect("handover", "changes the name in keepalived.conf"),
+  "machines.acceptLostRules": keyEffect("nothing", "The list of accepted rule losses is read only before ha-cluster first replaces a host's HAProxy and keepalived configuration"),
+  "machines.loadBalancers.<name>.hostname": keyEffect("handover", "The load balancer's host name is updated in keepalived.conf"),
   "machines.loadBalancers.<name>.release": keyEffect(
     "handover",
-    "the configuration files are rendered for that OS release",
+    "The load balancer's configuration files are regenerated for the new operating system release",
   ),
   "machines.loadBalancers.<name>.external.ipv4": keyEffect(
     "handover",
-    "must match the address on the host; change it there first, with keepalived stopped",
+    "The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
   ),
-  "machines.loadBalancers.<name>.external.ipv6": keyEffect("handover", "changed as part of the IPv6 rollout"),
+  "machines.loadBalancers.<name>.external.ipv6": keyEffect("handover", "Set the load balancer's own IPv6 address when you enable IPv6 for the cluster"),
   "machines.loadBalancers.<name>.internal": keyEffect(
     "handover",
-    "must match the address on the host; change it there first, with keepalived stopped",
+    "The stack file must match the host's internal address. Stop keepalived and change the address on the host first",
   ),
   ...sshKeyEffects("machines.loadBalancers.<name>", "handover"),
 
   "datacenters.<name>.availabilityZone": {
     effect: "replace",
     details:
-      "no effect if Nova reports that the servers are already in that zone, as after a provider renames its zones. Servers listed in `mayReplace` move if the target zone has no other server of their role by then, or has spare capacity. Otherwise the change is refused",
+      "Nothing changes if Nova reports that the servers are already in the new availability zone, as after a provider renames its zones. Servers listed in `mayReplace` move if the new zone has no other server of their role by then, or has spare capacity. Otherwise the change is refused",
   },
-  "datacenters.<name>.slot": { effect: "refused", details: "a slot cannot be changed once the datacenter has servers" },
+  "datacenters.<name>.slot": { effect: "refused", details: "A datacenter's slot number determines its servers' IP addresses, and cannot be changed once the datacenter has servers" },
   "datacenters.<name>.witness": {
     effect: "refused",
     details:
-      "if the datacenter has servers, remove it in one run and add it again in the next. See [Witness](witness.md)",
+      "To convert a deployed datacenter to or from a quorum witness, remove it in one `pulumi up` and add it again in the next. See [Witness](witness.md)",
   },
   "quorumRisk.acceptedBy": { effect: "nothing", details: "" },
   "quorumRisk.on": { effect: "nothing", details: "" },
 
   "external.network": {
     effect: "refused",
-    details: "the load balancers' ports belong to this network; a different network requires a new stack",
+    details: "The load balancers' Neutron ports cannot move to a different external network. Create a new stack instead",
   },
   "external.ipv4.cidr": {
     effect: "handover",
     details:
-      "can move to another subnet of the same network in one run: the load balancers first hold both addresses, then only the new ones. See [Change a cluster](change-a-cluster.md)",
+      "One `pulumi up` can move the cluster to another subnet of the same external network: the load balancers first have both their old and new addresses, then only the new ones. See [Change a cluster](change-a-cluster.md)",
   },
-  "external.ipv4.gateway": { effect: "handover", details: "changes the default route of the load balancers" },
+  "external.ipv4.gateway": { effect: "handover", details: "The load balancers' IPv4 default route changes to the new gateway" },
   "external.ipv4.loadBalancers": {
     effect: "handover",
     details:
-      "the load balancers first hold both addresses, then only the new ones, and SSH switches to the new addresses. Giving one load balancer the address of another takes two runs",
+      "Each load balancer first has both its old and new IPv4 address, then only the new one, and SSH switches to the new address. Giving one load balancer the address of another takes two runs of `pulumi up`",
   },
-  "external.ipv4.former": { effect: "nothing", details: "only affects which VIPs pass validation" },
+  "external.ipv4.former": { effect: "nothing", details: "The previous IPv4 subnet is used only to validate the VIP addresses in the stack file" },
   "external.ipv6.prefix": {
     effect: "handover",
     details:
-      "add or remove it together with the VIPs' `ipv6` addresses; changing it works like changing `external.ipv4.cidr`",
+      "Add or remove the IPv6 prefix together with the VIPs' `ipv6` addresses. When the prefix changes, the load balancers first have both their old and new addresses, then only the new ones",
   },
-  "external.ipv6.gateway": { effect: "handover", details: "changes the IPv6 default route of the load balancers" },
-  "external.ipv6.firstSubnet": { effect: "handover", details: "works like changing `external.ipv4.loadBalancers`" },
-  "external.ipv6.former": { effect: "nothing", details: "only affects which VIPs pass validation" },
+  "external.ipv6.gateway": { effect: "handover", details: "The load balancers' IPv6 default route changes to the new gateway" },
+  "external.ipv6.firstSubnet": { effect: "handover", details: "Each load balancer first has both its old and new IPv6 address, then only the new one, as for `external.ipv4.loadBalancers`" },
+  "external.ipv6.former": { effect: "nothing", details: "The previous IPv6 prefix is used only to validate the VIP addresses in the stack file" },
   "external.reserveVips": {
     effect: "nothing",
-    details: "creates or deletes the unattached ports that reserve the VIPs",
+    details: "The unattached Neutron ports that reserve the VIP addresses are created or deleted",
   },
-  "external.vipRanges": { effect: "nothing", details: "only affects which VIPs pass validation" },
+  "external.vipRanges": { effect: "nothing", details: "The allowed VIP ranges are used only to validate the VIP addresses in the stack file" },
   "internal.cidr": {
     effect: "handover",
     details:
-      "can be enlarged to a network that contains the current one: all addresses are kept, and no database or application restarts. Any other network is refused. See [Change a cluster](change-a-cluster.md)",
+      "The internal network can be enlarged to one that contains the current network: servers keep their addresses, and no database or application restarts. Any other network is refused. See [Change a cluster](change-a-cluster.md)",
   },
   "internal.builtAs": {
     effect: "refused",
-    details: "server addresses are calculated from it, so it cannot be changed after creation",
+    details: "The original internal subnet cannot be changed, because the servers' IP addresses are calculated from it",
   },
   "internal.vip": {
     effect: "restart",
     details:
-      "in one run, the load balancers add the new address, databases and applications switch one at a time, and the old address is removed. See [Change a cluster](change-a-cluster.md)",
+      "In one `pulumi up`, the load balancers add the new internal VIP, databases and applications switch to it one at a time, and the old VIP is removed. See [Change a cluster](change-a-cluster.md)",
   },
 
-  "vips.<name>.ipv4": { effect: "handover", details: "clients that still use a removed address get no response" },
+  "vips.<name>.ipv4": { effect: "handover", details: "Clients that still connect to the VIP's old IPv4 address get no response" },
   "vips.<name>.ipv6": {
     effect: "handover",
-    details: "clients that still use a removed address get no response; adding this key rolls out IPv6",
+    details: "Adding an IPv6 address makes the VIP reachable over IPv6. Clients that still connect to a removed address get no response",
   },
   "vips.<name>.primary": {
     effect: "handover",
-    details: "the internal VRRP instance keeps the load balancers in contact, so clients are not affected",
+    details: "Changing the primary VIP does not affect clients, because the load balancers still exchange VRRP advertisements on the internal network",
   },
-  "vips.<name>.advertised": { effect: "handover", details: "works like changing `primary`; clients are not affected" },
+  "vips.<name>.advertised": { effect: "handover", details: "Changing which VIPs are listed in VRRP advertisements does not affect clients" },
 
   "services.<name>.vips": { effect: "handover", details: "" },
-  "services.<name>.http": { effect: "handover", details: "clients that still use the old port get no response" },
-  "services.<name>.https": { effect: "handover", details: "clients that still use the old port get no response" },
-  "services.<name>.tcp": { effect: "handover", details: "clients that still use the old port get no response" },
+  "services.<name>.http": { effect: "handover", details: "Clients that still connect to the old HTTP port get no response" },
+  "services.<name>.https": { effect: "handover", details: "Clients that still connect to the old HTTPS port get no response" },
+  "services.<name>.tcp": { effect: "handover", details: "Clients that still connect to the old TCP port get no response" },
   "services.<name>.certificate": { effect: "handover", details: "" },
   "services.<name>.servers": {
     effect: "handover",
     details:
-      "the group must have at least one deployed server. For a new group, first add it, run `pulumi up` and deploy to it",
+      "A service can only switch to an application group that has a deployed server. Add a new group, run `pulumi up` and deploy the application to it first",
   },
   "services.<name>.healthCheck": {
     effect: "handover",
     details:
-      "servers that fail the new check are taken out of rotation; the push is refused if all of them fail. Can be changed together with the release",
+      "Application servers that fail the new health check are taken out of rotation. The change is refused if all of them fail. The health check and the application release can change together",
   },
-  "services.<name>.healthCheck.path": { effect: "handover", details: "see `healthCheck`" },
-  "services.<name>.healthCheck.host": { effect: "handover", details: "see `healthCheck`" },
-  "services.<name>.healthCheck.status": { effect: "handover", details: "see `healthCheck`" },
+  "services.<name>.healthCheck.path": { effect: "handover", details: "Application servers that fail the health check at the new path are taken out of rotation; see `healthCheck`" },
+  "services.<name>.healthCheck.host": { effect: "handover", details: "Application servers that fail the health check with the new Host header are taken out of rotation; see `healthCheck`" },
+  "services.<name>.healthCheck.status": { effect: "handover", details: "Application servers that do not return the expected HTTP status are taken out of rotation; see `healthCheck`" },
   "services.<name>.healthCheck.interval": {
     effect: "handover",
-    details: "rollouts wait correspondingly longer for each server",
+    details: "With a longer health check interval, rollouts wait longer for each application server",
   },
   "services.<name>.healthCheck.timeout": {
     effect: "handover",
-    details: "the push is refused if no server responds in time",
+    details: "The new health check timeout is refused if no application server responds within it",
   },
   "services.<name>.healthCheck.rise": {
     effect: "handover",
-    details: "rollouts wait correspondingly longer for each server",
+    details: "If more successful health checks are required, rollouts wait longer for each application server",
   },
   "services.<name>.healthCheck.fall": {
     effect: "handover",
-    details: "a server drains correspondingly longer before it is stopped",
+    details: "If more failed health checks are required, an application server drains longer before it is stopped",
   },
   "services.<name>.hosts": {
     effect: "handover",
-    details: "requests for a removed host name reach another service or get a 404",
+    details: "HTTP requests for a removed host name go to another matching service or get a 404",
   },
   "services.<name>.paths": {
     effect: "handover",
-    details: "requests for a removed path reach another service or get a 404",
+    details: "HTTP requests for a removed URL path go to another matching service or get a 404",
   },
   "services.<name>.redirect": { effect: "handover", details: "" },
   "services.<name>.timeouts.server": { effect: "handover", details: "" },
   "services.<name>.timeouts.tunnel": { effect: "handover", details: "" },
   "services.<name>.timeouts.queue": { effect: "handover", details: "" },
-  "services.<name>.maxConnectionsPerServer": { effect: "handover", details: "open connections are kept" },
-  "services.<name>.maxUploadsPerClient": { effect: "handover", details: "uploads in progress continue" },
+  "services.<name>.maxConnectionsPerServer": { effect: "handover", details: "Changing the per-server connection limit does not close open connections" },
+  "services.<name>.maxUploadsPerClient": { effect: "handover", details: "Changing the per-client upload limit does not interrupt uploads in progress" },
   "services.<name>.underscoresInHeaders": {
     effect: "handover",
-    details: "has no effect with HAProxy older than 2.4",
+    details: "`underscoresInHeaders` has no effect with HAProxy older than 2.4",
   },
   "services.<name>.trustedProxies": { effect: "handover", details: "" },
 
-  "clients.connections": { effect: "handover", details: "open connections are kept" },
+  "clients.connections": { effect: "handover", details: "Changing the per-client connection limit does not close open connections" },
   "clients.abortOnClose": { effect: "handover", details: "" },
   "clients.unlimited": { effect: "handover", details: "" },
 
@@ -178,63 +178,63 @@ export const EFFECTS: Record<string, KeyEffect> = {
   ...STORE_EFFECTS,
   "database.engine": {
     effect: "refused",
-    details: "data is not converted; create a new stack and migrate the data",
+    details: "Data is not converted between database engines. Create a new stack and migrate the data",
   },
   ...ENGINE_EFFECTS,
   "database.port": {
     effect: "restart",
     details:
-      "in one run, the load balancers listen on both ports, the applications switch one at a time, and the old port is closed. See [Change a cluster](change-a-cluster.md)",
+      "In one `pulumi up`, the load balancers listen on both the old and new database port, the applications switch one at a time, and the old port is closed. See [Change a cluster](change-a-cluster.md)",
   },
   "database.readPort": {
     effect: "restart",
     details:
-      "the load balancers open the new port and route the old one to the writer, the applications switch one at a time, and the old port is closed",
+      "The load balancers open the new read-only database port and route the old port to the writer node. The applications then switch one at a time, and the old port is closed",
   },
   ...ACCESS_EFFECTS,
   "database.flavor": {
     effect: "stop",
-    details: "Nova resizes one database at a time, once the others are synced; sessions on the writer are disconnected",
+    details: "Nova resizes one database server at a time, once the others are synced. Client sessions on the writer node are disconnected",
   },
 
   "database.image": {
     effect: "replace",
     details:
-      "the databases listed in `mayReplace` are recreated one at a time, once the others are synced. An image of a different Debian release is refused unless the engine supports that upgrade",
+      "The database servers listed in `mayReplace` are recreated one at a time, once the others are synced. An image of a different Debian release is refused unless the database engine supports that upgrade",
   },
   ...BACKUP_EFFECTS,
 
   "vrrp.advertInterval": { effect: "handover", details: "" },
   "vrrp.firstRouterId": {
     effect: "handover",
-    details: "changes every router ID that is not set explicitly; see `vrrp.routerIds.ipv4`",
+    details: "Every VRRP router ID that is not set in `vrrp.routerIds` changes; see `vrrp.routerIds.ipv4`",
   },
   "vrrp.routerIds.ipv4": {
     effect: "handover",
     details:
-      "changing all three IDs takes two steps within the run, so that one unchanged instance always keeps the load balancers in contact",
+      "If all three VRRP router IDs change, `pulumi up` applies them in two steps, so that the load balancers always share one working VRRP instance",
   },
-  "vrrp.routerIds.ipv6": { effect: "handover", details: "see `vrrp.routerIds.ipv4`" },
-  "vrrp.routerIds.internal": { effect: "handover", details: "see `vrrp.routerIds.ipv4`" },
+  "vrrp.routerIds.ipv6": { effect: "handover", details: "Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`" },
+  "vrrp.routerIds.internal": { effect: "handover", details: "Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`" },
   "vrrp.version": { effect: "handover", details: "" },
   "vrrp.authentication": { effect: "handover", details: "" },
   "vrrp.password": { effect: "handover", details: "" },
   "vrrp.transport": {
     effect: "handover",
     details:
-      "takes two steps within the run, or one with IPv6, whose instance always uses unicast. Refused on IPv4-only existing hosts",
+      "`pulumi up` switches VRRP between unicast and multicast in two steps, or in one step if the cluster has IPv6, whose VRRP instance always uses unicast. The change is refused on pre-existing hosts without IPv6",
   },
 
   "ssh.user": {
     effect: "reload",
     details:
-      "the new user is created on each running server through the old user's login; the old user remains until you remove it. See [Change a cluster](change-a-cluster.md)",
+      "ha-cluster logs in to each running server as the old SSH user and creates the new user. The old user remains until you remove it. See [Change a cluster](change-a-cluster.md)",
   },
-  "ssh.allowedFrom": { effect: "reload", details: "must still include the machine that runs `pulumi up`" },
+  "ssh.allowedFrom": { effect: "reload", details: "The networks allowed to use SSH must still include the machine that runs `pulumi up`" },
   "ssh.authorizedKeys.<name>": {
     effect: "reload",
     details:
-      "the key is added to or removed from every server; open sessions continue. See [Rotate secrets](turn-over-secrets.md#add-or-remove-an-operators-ssh-key)",
+      "The operator's SSH key is added to or removed from every server. Open SSH sessions continue. See [Rotate secrets](turn-over-secrets.md#add-or-remove-an-operators-ssh-key)",
   },
   "monitoring.from": {
     effect: "handover",
@@ -242,42 +242,42 @@ export const EFFECTS: Record<string, KeyEffect> = {
   },
   "interfaces.external": {
     effect: "refused",
-    details: "a server without an interface of that name rejects the push; interface names are determined by the image",
+    details: "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have",
   },
-  "interfaces.internal": { effect: "refused", details: "see `interfaces.external`" },
-  "interfaces.server": { effect: "refused", details: "see `interfaces.external`" },
+  "interfaces.internal": { effect: "refused", details: "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have" },
+  "interfaces.server": { effect: "refused", details: "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have" },
   image: IMAGE_EFFECT,
   nameservers: { effect: "reload", details: "" },
-  mayDelete: { effect: "nothing", details: "only permits deletions that other changes cause" },
+  mayDelete: { effect: "nothing", details: "`mayDelete` deletes nothing by itself. It permits deleting the listed servers once you remove them from the stack file" },
   mayReplace: {
     effect: "nothing",
-    details: "the listed servers are recreated only if their image or zone differs from the stack file",
+    details: "A server listed in `mayReplace` is recreated only if its image or availability zone differs from the stack file",
   },
-  mayDestroy: { effect: "nothing", details: "only permits `pulumi destroy`" },
+  mayDestroy: { effect: "nothing", details: "`mayDestroy` deletes nothing by itself. It permits a later `pulumi destroy`" },
   "secretVersions.databasePassword": {
     effect: "restart",
     details:
-      "in one run, databases and stores accept both passwords, the applications switch one at a time, and the old password is revoked. With `database.tls`, the certificates are also rotated and the databases restart. See [Rotate secrets](turn-over-secrets.md#rotate-the-database-password)",
+      "In one `pulumi up`, databases and data stores accept both the old and new password, the applications switch one at a time, and the old password is revoked. With `database.tls`, the certificates are also rotated and the databases restart. See [Rotate secrets](turn-over-secrets.md#rotate-the-database-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",
     details:
-      "in one run, the new key is authorized on every server, and then the old key is revoked. See [Rotate secrets](turn-over-secrets.md#rotate-the-deployment-ssh-key)",
+      "In one `pulumi up`, the new deployment SSH key is authorized on every server, and then the old key is revoked. See [Rotate secrets](turn-over-secrets.md#rotate-the-deployment-ssh-key)",
   },
   "secretVersions.hostKeys": {
     effect: "reload",
     details:
-      "in one run, the new host key is added on every server, and then the old one is removed. See [Rotate secrets](turn-over-secrets.md#rotate-the-host-keys)",
+      "In one `pulumi up`, every server gets a new SSH host key, and then the old key is removed. See [Rotate secrets](turn-over-secrets.md#rotate-the-host-keys)",
   },
   "secretVersions.vrrpPassword": {
     effect: "handover",
     details:
-      "a VRRP instance without a password keeps the load balancers in contact during the rotation. Refused on IPv4-only existing hosts, which have no such instance",
+      "While the VRRP password is rotated, the load balancers communicate through a VRRP instance that uses no password. The rotation is refused on pre-existing hosts without IPv6, which have no such instance",
   },
   rootSecret: {
     effect: "restart",
     details:
-      "rotates every derived secret in one run, like changing all `secretVersions`. Refused unless `formerRootSecret` is set to the old value. See [Rotate secrets](turn-over-secrets.md#rotate-the-root-secret)",
+      "One `pulumi up` rotates every key and password derived from `rootSecret`, like changing all `secretVersions`. The change is refused unless `formerRootSecret` is set to the old value. See [Rotate secrets](turn-over-secrets.md#rotate-the-root-secret)",
   },
-  formerRootSecret: { effect: "nothing", details: "only used while `rootSecret` is rotated" },
+  formerRootSecret: { effect: "nothing", details: "`formerRootSecret` is used only while `rootSecret` is rotated" },
 };

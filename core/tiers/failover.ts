@@ -1,15 +1,15 @@
 /**
- * A tier's guarantees when its writer fails, which `ha-cluster drill` verifies. The tier's `on-demand/writes.sh`
- * implements the functions listed in operations/measure/probes/writes.sh.
+ * What a database engine or data store guarantees when its writer node fails, as verified by `ha-cluster drill`. Its
+ * `on-demand/writes.sh` implements the functions listed in operations/measure/probes/writes.sh.
  */
 export interface FailoverGuarantee {
-  /** The longest time during which no write is acknowledged. */
+  /** The longest write outage during a failover, in seconds. */
   seconds: number;
   /** Whether every acknowledged write survives the failover. */
   keepsAcknowledgedWrites: boolean;
   /** The seconds after which an elected writer steps down if its peers can reach it but clients cannot; see core/tiers/elected. */
   stepDownSeconds?: number;
-  /** The alternative to `stepDownSeconds`: connections on this port to an unreachable peer are closed after these seconds. */
+  /** Closes connections to an unreachable peer on `port` after `seconds`. Used instead of `stepDownSeconds`. */
   closesDeadConnections?: { port: number; seconds: number };
   /** The stack file key that enables resetting the writer's server when its daemons hang or crash. */
   resetBy?: string;

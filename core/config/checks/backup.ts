@@ -68,7 +68,9 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
     };
 }
 
-/** Checks the destination: either SSH with all four SSH settings, or a mounted folder with none of them. */
+/**
+ * Checks that the backup destination is either an SSH host with all four SSH settings, or a mounted folder with none.
+ */
 function* checkBackupDestination(backup: Draft["backup"] & {}): Generator<Problem> {
   const keys = Object.keys(SSH_SETTING_HINTS) as (keyof typeof SSH_SETTING_HINTS)[];
   const missing = keys.filter((key) => !hasKey(backup, key));

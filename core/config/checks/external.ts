@@ -20,8 +20,8 @@ import { listNames } from "../schema/messages";
 export interface ExternalNetworks {
   networks: Partial<Record<Family, Network>>;
   /**
-   * The previous networks, which may still contain VIPs. `false` if the value is invalid; containment checks are then
-   * skipped.
+   * The external networks used before a renumbering, which may still contain VIPs. An entry is `false` if its value is
+   * invalid; VIPs are then not checked against the networks.
    */
   former: Partial<Record<Family, Network | false>>;
   gateways: Partial<Record<Family, Ip>>;
@@ -110,7 +110,7 @@ function* checkNetwork(
       cause: `the prefix length must be /${minLength} to /${maxLength}, not /${network.prefixLength}: ${PREFIX_LENGTH_REASONS[family]}`,
       hint: `use a network with a prefix length from ${minLength} to ${maxLength}`,
     };
-    // The user has to change this network, so skip the checks of addresses against it.
+    // Return no network if the prefix length is invalid, so that addresses in it cause no follow-up errors.
     return undefined;
   }
   return network;

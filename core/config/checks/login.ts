@@ -123,7 +123,10 @@ function classifyPrivateKey(text: string): "usable" | "passphrase" | "none" {
   }
 }
 
-/** The format starts with a magic string, followed by the cipher name. See PROTOCOL.key in the OpenSSH source. */
+/**
+ * Detects whether an OpenSSH private key has a passphrase, from the cipher name after the magic string. See
+ * PROTOCOL.key in the OpenSSH source.
+ */
 function classifyOpensshKey(blob: Buffer): "usable" | "passphrase" | "none" {
   const magic = "openssh-key-v1\0";
   if (blob.length < 64 || blob.toString("latin1", 0, magic.length) !== magic) return "none";

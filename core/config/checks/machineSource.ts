@@ -4,7 +4,7 @@ import { listNames, findClosestMatch, formatKeyPath, quote, type PathPart } from
 
 const MACHINE_SOURCES = ["existing", "openstack"];
 
-/** Keys that apply only when ha-cluster creates the servers in OpenStack. */
+/** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. */
 const OPENSTACK_ONLY_KEYS: PathPart[][] = [
   ["clusterName"],
   ["database"],
@@ -29,7 +29,7 @@ const OPENSTACK_ONLY_KEYS: PathPart[][] = [
 ];
 const OPENSTACK_ONLY_GROUP_KEYS = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
 
-/** Group keys that apply only when ha-cluster deploys the application. */
+/** Stack file keys of an application server group that apply only when ha-cluster deploys the application. */
 const MANAGED_APPLICATION_KEYS = [
   "environment",
   "keepReleases",
@@ -42,7 +42,7 @@ const MANAGED_APPLICATION_KEYS = [
   "workers",
 ];
 
-/** Keys that apply only to existing hosts. */
+/** Stack file keys that apply only to pre-existing hosts (`machines.source: existing`). */
 const EXISTING_ONLY_KEYS: PathPart[][] = [
   ["machines", "privateKey"],
   ["machines", "configureIpv6"],

@@ -109,7 +109,7 @@ function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>
   }
 }
 
-/** Checks that a per-datacenter map has an entry for each datacenter with such servers, and no other entries. */
+/** Checks that a per-datacenter map has an entry for each datacenter in `required`, and no other entries. */
 function* checkPerDatacenter(
   path: PathPart[],
   value: unknown,

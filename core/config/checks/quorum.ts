@@ -61,7 +61,7 @@ function* checkDatacenterCount(draft: Draft): Generator<Problem> {
   }
 }
 
-/** Two datacenters in one availability zone fail together. */
+/** Checks that each datacenter has its own availability zone, because two datacenters in one zone fail together. */
 function* checkDistinctZones(draft: Draft): Generator<Problem> {
   const owners = new Map<string, string>();
   for (const [name, datacenter] of sortedEntries(draft.datacenters)) {

@@ -9,7 +9,7 @@ import { formatKeyPath } from "../schema/messages";
 const MIN_ROOT_SECRET_LENGTH = 32;
 const MIN_DISTINCT_CHARACTERS = 8;
 
-/** The suggested fix for an unusable root secret. */
+/** The fix to suggest when the stack's `rootSecret` is unusable. */
 export const NEW_ROOT_SECRET_HINT =
   "generate a new root secret with `echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret`";
 

@@ -6,7 +6,7 @@ import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/mes
 
 type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
 
-/** Ports that are already in use on every load balancer, each with its user. */
+/** Maps each port that is already in use on every load balancer to the service that uses it. */
 const RESERVED_LOAD_BALANCER_PORTS = new Map([
   [22, "SSH"],
   [8404, "HAProxy's metrics endpoint"],

@@ -72,8 +72,8 @@ function* checkVrrpVersion(vrrp: DraftVrrp): Generator<Problem> {
 }
 
 /**
- * The limit of RFC 2338 section 5.3.6. keepalived truncates longer passwords, and a hand-written configuration may rely
- * on that.
+ * The maximum length of a VRRP password (RFC 2338 section 5.3.6). keepalived truncates longer passwords, and a
+ * hand-written configuration may rely on that.
  */
 const MAX_VRRP_PASSWORD_LENGTH = 8;
 

@@ -77,7 +77,7 @@ export const machinesSchema = z
       .default([])
       .register(docs, {
         description:
-          "Confirms that the takeover may [drop the listed HAProxy and keepalived rules](roll-out-ipv6.md#rules-that-a-takeover-drops). `ha-cluster preflight` and the first `pulumi up` print the value",
+          "Confirms that ha-cluster may [drop the listed HAProxy and keepalived rules](roll-out-ipv6.md#rules-that-a-takeover-drops) when it first replaces a host's configuration. `ha-cluster preflight` and the first `pulumi up` print the value",
         limits: "a list of digests, one for each distinct list of rules",
       }),
     loadBalancers: z

@@ -10,7 +10,7 @@ const healthCheck = z
       path: text("the path of the health check", "/healthz")
         .optional()
         .register(docs, {
-          description: "The path to request. If it is set, even to `/healthz`, 401, 403 and 404 count as failures",
+          description: "The URL path of the health check. If a path is set, even `/healthz`, HTTP 401, 403 and 404 count as failures",
           default: "`/healthz`",
           limits: "starts with `/`",
         }),
@@ -30,10 +30,10 @@ const healthCheck = z
         }),
       interval: wholeNumber("a number of seconds", 1, 30, 5)
         .optional()
-        .register(docs, { description: "Seconds from the end of one check to the start of the next", default: "`1`" }),
+        .register(docs, { description: "Seconds from the end of one health check to the start of the next", default: "`1`" }),
       timeout: wholeNumber("a number of seconds", 1, 30, 10)
         .optional()
-        .register(docs, { description: "Seconds to wait for the response, once connected", default: "`4`" }),
+        .register(docs, { description: "Seconds to wait for the health check response, once connected", default: "`4`" }),
       rise: wholeNumber("a number of checks", 1, 5, 3)
         .optional()
         .register(docs, {
@@ -88,7 +88,7 @@ export const servicesSchema = z
         servers: text("the name of a group under `appServers`", "app")
           .optional()
           .register(docs, {
-            description: "The name of the application group",
+            description: "The name of the application server group that handles the service's requests",
             default: "the only group; **required** if there are several",
             limits: "defined in `appServers`",
           }),

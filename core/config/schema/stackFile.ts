@@ -71,11 +71,11 @@ const external = z
   .strictObject({
     network: text("the name of the provider's network", "external")
       .default("external")
-      .register(docs, { description: "The network's name in OpenStack" }),
+      .register(docs, { description: "The name of the external network in OpenStack" }),
     ipv4: z
       .strictObject({
         cidr: text("an IPv4 network", "203.0.113.0/24").register(docs, {
-          description: "The IPv4 subnet",
+          description: "The IPv4 subnet of the external network",
           limits: "/16 to /26",
         }),
         gateway: text("the IPv4 address of the provider's gateway", "203.0.113.1").register(docs, {
@@ -120,14 +120,14 @@ const external = z
         firstSubnet: text("a /64", '"2001:db8:45:b::/64"')
           .optional()
           .register(docs, {
-            description: "The /64 of the load balancer in slot 1. The other servers' /64s follow it",
+            description: "The IPv6 /64 subnet of the first load balancer (datacenter slot 1). The other servers' subnets follow it",
             default: "the /64 at offset 11 of `prefix`",
             limits: "a /64 inside `prefix`, followed by enough /64s for all servers",
           }),
         former: text("an IPv6 prefix", '"2001:db8:44::/48"')
           .optional()
           .register(docs, {
-            description: "The previous IPv6 prefix, in which VIPs may remain during a move",
+            description: "The previous IPv6 prefix, in which VIPs may remain while the cluster moves to a new prefix",
             limits: "/16 to /56; must not overlap `prefix`",
           }),
       })
@@ -185,7 +185,7 @@ const vips = z
         ipv4: text("an IPv4 address", "203.0.113.100")
           .optional()
           .register(docs, {
-            description: "The IPv4 address",
+            description: "The VIP's IPv4 address",
             limits: "inside `external.vipRanges`; not used for anything else",
           }),
         ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"')
@@ -293,7 +293,7 @@ const loadBalancers = z
         keepalived: text("the version of a Debian package", '"1:2.2.7-1+b2"')
           .optional()
           .register(docs, {
-            description: "Pins the version of the `keepalived` package in the same way",
+            description: "Pins the version of the `keepalived` package, as `packages.haproxy` does for HAProxy",
             default: "not pinned",
             limits: "a version that `apt-cache policy keepalived` lists on the server",
           }),
@@ -314,7 +314,7 @@ const vrrp = z
       .optional()
       .register(docs, {
         description:
-          "Seconds between advertisements. A failover takes about three intervals. You get a warning if that is more than 10 s",
+          "Seconds between VRRP advertisements. A failover takes about three intervals. You get a warning if that is more than 10 s",
         default: "`0.3`; `1` on existing hosts, with `version: 2` or with a `password`",
         limits: "0.1 to 10; whole seconds, or hundredths of a second below 1",
       }),
@@ -324,18 +324,18 @@ const vrrp = z
     routerIds: z
       .strictObject({
         ipv4: routerId(51).register(docs, {
-          description: "The virtual router ID of the external IPv4 instance",
+          description: "The virtual router ID of the external IPv4 VRRP instance",
           default: "`firstRouterId`",
         }),
         ipv6: routerId(52).register(docs, {
-          description: "The virtual router ID of the external IPv6 instance",
+          description: "The virtual router ID of the external IPv6 VRRP instance",
           default: "`firstRouterId` + 1",
           limits: "differs from `ipv4`",
         }),
         internal: routerId(53).register(docs, {
-          description: "The virtual router ID of the internal instance",
+          description: "The virtual router ID of the internal VRRP instance",
           default: "`firstRouterId` + 2",
-          limits: "differs from the other two, except on existing hosts",
+          limits: "differs from the two external router IDs, except on pre-existing hosts",
         }),
       })
       .register(fields, { what: "a map of virtual router IDs", example: "{ ipv4: 51, ipv6: 52, internal: 53 }" })
@@ -352,7 +352,7 @@ const vrrp = z
       .default(true)
       .register(docs, {
         description:
-          "Whether version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
+          "Whether VRRP version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
       }),
     password: secret("the VRRP password (a secret)", "{ secure: … }")
       .optional()
@@ -364,7 +364,7 @@ const vrrp = z
     transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast")
       .default("unicast")
       .register(docs, {
-        description: "How IPv4 advertisements are sent. IPv6 always uses unicast",
+        description: "How IPv4 VRRP advertisements are sent. IPv6 always uses unicast",
         limits: "`unicast` or `multicast`",
       }),
   })
@@ -427,7 +427,7 @@ const interfaces = z
       description: "The load balancers' interface on the internal network",
       limits: "differs from `interfaces.external`",
     }),
-    server: networkInterface("eth0").register(docs, { description: "The network interface of all other servers" }),
+    server: networkInterface("eth0").register(docs, { description: "The network interface of every server that is not a load balancer" }),
   })
   .register(fields, {
     what: "a map of network interfaces",
@@ -440,13 +440,13 @@ const secretVersion = () => wholeNumber("the version of a secret", 1, 1_000_000,
 const secretVersions = z
   .strictObject({
     databasePassword: secretVersion().register(docs, {
-      description: "Increase it to rotate the applications' passwords for the database and the stores",
+      description: "Increase this number to rotate the applications' passwords for the database and the data stores",
     }),
     vrrpPassword: secretVersion().register(docs, {
-      description: "Increase it to rotate the derived VRRP password. It has no effect if `vrrp.password` is set",
+      description: "Increase this number to rotate the derived VRRP password. It has no effect if `vrrp.password` is set",
     }),
     sshKey: secretVersion().register(docs, {
-      description: "Increase it to rotate the deployment SSH key (output `sshPrivateKey`)",
+      description: "Increase this number to rotate the deployment SSH key (output `sshPrivateKey`)",
     }),
     hostKeys: secretVersion().register(docs, {
       description:

@@ -5,7 +5,9 @@ import { type Daemon, READS_NO_FILES } from "../daemon";
 // The HAProxy agent check, through which a server asks all load balancers to drain it before its application stops. An
 // agent that does not answer leaves the server's state unchanged.
 
-/** On the internal network. Below 1024, so that no application can be listening on it. */
+/**
+ * The port of the HAProxy agent check on the internal network. It is below 1024, so no application can listen on it.
+ */
 export const AGENT_PORT = 920;
 
 const UNIT = "app-agent.service";

@@ -4,7 +4,10 @@ import { SCRIPTS } from "../../base/file";
 export interface Capacity {
   processes: number;
   threads: number;
-  /** Set if the stack file specifies neither. Each server then divides the same total among as many processes as its cores and memory allow. */
+  /**
+   * Set if the stack file specifies neither `processes` nor `threads`. Each server then divides the default number of
+   * concurrent requests among as many processes as its cores and memory allow.
+   */
   isAutoSized?: true;
 }
 
@@ -26,7 +29,10 @@ export interface ProcessLimits {
   memory: number;
 }
 
-/** For interpreters that run one thread at a time. At least two processes, so that one can crash. */
+/**
+ * The process limits for interpreters that run one thread at a time. The minimum of two lets a server survive the crash
+ * of one process.
+ */
 export const ONE_PER_CORE: ProcessLimits = { min: 2, perCore: 1, memory: 1536 };
 
 /** Returns a shell command that prints the process count. It falls back to the minimum after a rollback to a version without the script. */
@@ -34,7 +40,7 @@ export function processCountCommand(capacity: Capacity, { min, perCore, memory }
   return `${SCRIPTS}/app-processes.sh ${min} ${perCore} ${memory} ${concurrentRequestsOf(capacity)} || echo ${min}`;
 }
 
-/** Whether the capacity equals the runtime's default. */
+/** Whether the process and thread counts equal the defaults of the application runtime. */
 export function isDefaultCapacity({ processes, threads }: Capacity, { capacity }: { capacity: Capacity }): boolean {
   return processes === capacity.processes && threads === capacity.threads;
 }
@@ -44,7 +50,10 @@ export function requestsPerService(requests: number, services: number): number {
   return Math.max(1, Math.floor((requests - HEALTH_CHECK_SLOTS) / CONCURRENT_BALANCERS / services));
 }
 
-/** The minimum number of concurrent requests that a server must handle for every service to get a {@link requestsPerService}. */
+/**
+ * Returns how many concurrent requests an application server must handle to serve health checks and at least one
+ * request per service from each load balancer that sends traffic.
+ */
 export function minimumRequestsFor(services: number): number {
   return HEALTH_CHECK_SLOTS + CONCURRENT_BALANCERS * services;
 }

@@ -4,23 +4,23 @@ import { keyEffect, IMAGE_EFFECT, type KeyEffect, sshKeyEffects } from "../../ba
 export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.runtime": {
     effect: "refused",
-    details: "A release is built for one runtime. Add a group with the new runtime, then point the services to it",
+    details: "An application release is built for one runtime. Add a server group with the new runtime, then point the services to that group",
   },
   "appServers.<name>.release": {
     effect: "restart",
     details:
-      "Servers drain and switch to the new release one at a time. If it fails to load or answer, that server keeps the old release and `up` stops. If the key is removed, servers keep their current release",
+      "Application servers drain and switch to the new release one at a time. If the release fails to load or respond, that server keeps the old release and `pulumi up` stops. If `release` is removed, servers keep their current release",
   },
   "appServers.<name>.keepReleases": {
     effect: "reload",
     details:
-      "Nothing restarts. With a lower number, each server immediately deletes its oldest releases, except the current and the previous one",
+      "Nothing restarts. If `keepReleases` is lowered, each server immediately deletes its oldest application releases, except the current and the previous one",
   },
   "appServers.<name>.workers.<name>": {
     effect: "reload",
-    details: "Each server restarts a changed worker and stops a removed one. Workers also restart with every release",
+    details: "Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release",
   },
-  "appServers.<name>.migrate": { effect: "nothing", details: "The command runs with the next release" },
+  "appServers.<name>.migrate": { effect: "nothing", details: "The new migration command first runs when the next application release is deployed" },
   "appServers.<name>.environment.<name>": {
     effect: "restart",
     details: "Applications drain and restart one at a time",
@@ -28,7 +28,7 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.secrets.<name>": { effect: "restart", details: "Applications drain and restart one at a time" },
   "appServers.<name>.uses": {
     effect: "restart",
-    details: "Once the stores are healthy, applications restart one at a time with the stores' variables",
+    details: "Once the data stores are healthy, applications restart one at a time with the stores' connection settings in their environment",
   },
   "appServers.<name>.readsPasswordFile": {
     effect: "restart",
@@ -38,13 +38,13 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.processes": {
     effect: "restart",
     details:
-      "Applications restart one at a time. The load balancers' limit is raised after an increase and lowered before a decrease, [in a single run](change-a-cluster.md#change-a-port-or-another-shared-setting)",
+      "Applications restart one at a time. [In the same `pulumi up`](change-a-cluster.md#change-a-port-or-another-shared-setting), HAProxy's per-server connection limit is raised after processes are added, or lowered before they are removed",
   },
-  "appServers.<name>.threads": { effect: "restart", details: "Same as `processes`" },
+  "appServers.<name>.threads": { effect: "restart", details: "Applications restart one at a time, and HAProxy's per-server connection limit is adjusted as for `processes`" },
   "appServers.<name>.port": {
     effect: "restart",
     details:
-      "Each server listens on the new port and redirects the old one to it. Then the load balancers hand over and switch, and the redirects are removed. Refused for `hosts`, whose firewall is not managed: add a group with the new port instead",
+      "Each application server listens on the new port and redirects the old port to it. The load balancers then switch to the new port one at a time, and the redirects are removed. The change is refused for pre-existing `hosts`, whose firewall is not managed: add a group with the new port instead",
   },
   "appServers.<name>.perDatacenter": {
     effect: "come and go",
@@ -55,15 +55,15 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     details: "Servers are drained and resized one at a time",
   },
   "appServers.<name>.image": IMAGE_EFFECT,
-  "appServers.<name>.slots": { effect: "refused", details: "A server's slot cannot be changed after creation" },
+  "appServers.<name>.slots": { effect: "refused", details: "A group's slot numbers determine its servers' IP addresses, and cannot be changed after creation" },
   "appServers.<name>.serversNamed": {
     effect: "refused",
     details:
-      "Server names cannot be changed after creation. When you rename a group, set this key to the old name to keep its servers",
+      "Server names cannot be changed after creation. When you rename an application group, set `serversNamed` to the old name to keep its servers",
   },
   "appServers.<name>.addresses": keyEffect(
     "handover",
-    "The application servers are not touched. [Switching to or from `hosts`](change-a-cluster.md#change-existing-application-hosts) takes a single run",
+    "Only the load balancers are reconfigured. [Switching a group between `addresses` and `hosts`](change-a-cluster.md#change-existing-application-hosts) takes one `pulumi up`",
   ),
   "appServers.<name>.hosts.<name>.datacenter": keyEffect(
     "restart",
@@ -71,11 +71,11 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   ),
   "appServers.<name>.hosts.<name>.release": keyEffect(
     "nothing",
-    "The push fails if the host runs a different operating system release",
+    "`pulumi up` fails if the host's operating system release differs from the stack file",
   ),
   "appServers.<name>.hosts.<name>.internal": keyEffect(
     "refused",
-    "Load balancers send requests to this address. Remove the host, run `pulumi up`, then add it with the new address",
+    "An application host's internal address cannot change while load balancers send requests to it. Remove the host, run `pulumi up`, then add the host with the new address",
   ),
   ...sshKeyEffects("appServers.<name>.hosts.<name>", "restart"),
 };

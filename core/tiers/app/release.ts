@@ -1,12 +1,14 @@
-/** The application code that a group is to run. */
+/** A version of the application code, to be deployed to a group of application servers. */
 export interface Release {
   /** The source path, as written in the stack file. */
   from: string;
-  /** Its folder on the servers, relative to /srv/app. The name is derived from the content. */
+  /**
+   * The release's folder on the servers, relative to /srv/app. The folder name is derived from the release's content.
+   */
   path: string;
-  /** A readable listing: one line per file, with the start of its SHA-256. */
+  /** The list of the release's files: one line per file, with the start of its SHA-256. */
   files: string;
-  /** Absent if the release is not on this machine but all servers already have it. */
+  /** The archive to upload. Absent if the release is not on the local machine but all servers already have it. */
   archive?: ReleaseArchive;
 }
 
@@ -16,7 +18,7 @@ export type Releases = Readonly<Record<string, Release>>;
 /** The archive in which a release is uploaded; see bring-release.sh. */
 export interface ReleaseArchive {
   kind: "tar" | "zip";
-  /** The unpacked size. */
+  /** The size of the unpacked release in KiB. */
   kib: number;
   /** Creates the archive on first use, which takes seconds for a large folder. */
   packed: () => Promise<PackedArchive>;
@@ -62,8 +64,8 @@ export function describeReleaseChanges(releases: Releases, before: RecordedRelea
     const summaries = parts.flatMap(([label, all]) => (all.length === 0 ? [] : [`${label} ${abbreviateList(all)}`]));
     return [`${group}: deploys ${path}, replacing ${former.path}; ${summaries.join("; ")}`];
   });
-  // Printed in advance: the provider only reports that it failed to write a file, and the program's output after that
-  // error is lost.
+  // Print the retry hint before the upload starts. If an upload fails, the Pulumi provider only reports a file write
+  // error, and any later output of the program is lost.
   const retryHint = "if the upload of a release is interrupted, that server is unchanged; run `pulumi up` again";
   return lines.length === 0 ? [] : [...lines, retryHint];
 }

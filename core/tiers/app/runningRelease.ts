@@ -6,7 +6,7 @@ export interface ServerReleases {
   running: string;
   /** The release that ran before the current one. */
   previous?: string;
-  /** The release that the stack file specified at the last push. */
+  /** The application release that the stack file specified when the server was last configured. */
   inStackFile?: string;
   /** All releases on the server, newest first. */
   installed: string[];
@@ -32,7 +32,10 @@ export function resolveRelease({ previous, installed }: ServerReleases, wanted: 
 /** The release to switch to, with the servers that have it and those that do not; or an error message. */
 export type ReleaseSwitch = { release: string; servers: ServerReleases[]; missingOn: ServerReleases[] } | string;
 
-/** @param wanted a release name, or `previous`, which must be the same release on all servers. It is not if some have already rolled back. */
+/**
+ * Determines which servers can switch to the release `wanted`: a release name, or `previous`. `previous` is rejected if
+ * it differs between servers, as it does when some have already rolled back.
+ */
 export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]): ReleaseSwitch {
   const servers = all.filter((each) => resolveRelease(each, wanted) !== undefined);
   const [release, ...others] = new Set(servers.map((each) => resolveRelease(each, wanted)!));
@@ -52,7 +55,7 @@ export function groupOf({ id, files }: { id: string; files: readonly { text: str
 }
 
 /**
- * Like {@link groupOf} for an existing host, whose id ends with its name. Returns undefined for a cloud server.
+ * Like {@link getAppGroupName} for an existing host, whose id ends with its name. Returns undefined for a cloud server.
  *
  * @param pushedText the text of the files that were pushed to the server
  */

@@ -9,27 +9,38 @@ export const CURRENT_RELEASE = "/srv/app/current";
  * sample application that serves until the first release is deployed.
  */
 export interface Runtime {
-  /** The default, which the stack file can override. */
+  /** The default process and thread counts, which the stack file can override. */
   capacity: Capacity;
-  /** The part of the capacity that cannot be configured. */
+  /** The setting, `processes` or `threads`, that cannot be configured for this runtime. */
   fixed?: "processes" | "threads";
   /** Set if an open WebSocket occupies no worker thread, so that load balancers need not count it. */
   hasAsyncWebSockets?: true;
-  /** The private memory of each process in MiB, after serving the sample. Absent for a single-process runtime. */
+  /**
+   * The private memory of each process in MiB, measured with the sample application. Absent for a single-process
+   * runtime.
+   */
   memory?: number;
   /** The runtime-specific part of app.service (systemd.service(5)). A reload activates a new release; without ExecReload, a restart does. */
   service: {
-    /** Lines of `[Unit]`. */
+    /** Additional lines for the `[Unit]` section of app.service. */
     unit?: string;
     type: "notify" | "simple";
-    /** Lines of `[Service]`. @param engine the database engine, if this stack manages the databases */
+    /**
+     * Renders lines for the `[Service]` section of app.service. `engine` is the stack's database engine, if it has one.
+     */
     start: (engine?: string) => string;
   };
-  /** Its configuration files and additional units, identical on all servers of a group. A change restarts the application. */
+  /**
+   * Renders the runtime's configuration files and additional systemd units, which are identical on all servers of a
+   * group. Changing one restarts the application.
+   */
   files: (capacity: Capacity) => ConfigFile[];
-  /** A folder in /var/cache that the runtime owns. An existing host that already has it is refused, and releasing a host deletes it. */
+  /**
+   * The runtime's own folder in /var/cache. A pre-existing host that already has this folder is refused. The folder is
+   * deleted when ha-cluster stops managing the host.
+   */
   folder?: string;
-  /** Patterns that extract the configurable numbers of {@link capacity} from {@link files}. */
+  /** Patterns that extract the process and thread counts from the runtime's rendered configuration files. */
   capacityPatterns: RegExp[];
   /**
    * Regular expressions for the packages that only `ha-cluster patch` updates. The application loads some of their

@@ -2,13 +2,16 @@ import { z } from "zod";
 import { docs, fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
 import { existingHostKeys } from "../../base/host";
 
-/** More than fit into the largest internal network. */
+/** The highest number of an IP address block (slot). Even the largest internal network has fewer blocks. */
 const MAX_SLOTS = 2200;
 
-/** The number of concurrent requests that Apache accepts in front of PHP. */
+/** The maximum for `processes`, equal to the number of concurrent requests that Apache accepts in front of PHP. */
 const MAX_PROCESSES = 400;
 
-/** Each thread needs a client socket and a database connection, and a process may open 1024 files. */
+/**
+ * The maximum for `threads`. Each thread needs a client socket and a database connection, and a process may open 1024
+ * files.
+ */
 const MAX_THREADS = 400;
 
 export const appServersSchema = z

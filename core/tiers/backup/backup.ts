@@ -1,6 +1,6 @@
 /** The backup destination and schedule; see docs/backups.md. */
 export interface Backup {
-  /** Absent where {@link path} is on a file system that all servers have mounted. */
+  /** The SSH settings of the backup host. Absent if {@link path} is on a file system that all servers have mounted. */
   ssh?: BackupHost;
   /** The path of the restic repository. */
   path: string;
@@ -8,7 +8,7 @@ export interface Backup {
   appendOnly: boolean;
   /** An hour of the day, in UTC, at which a backup is due. */
   hour: number;
-  /** The interval between backups. It must divide 24. */
+  /** The hours between backups: a divisor of 24. */
   everyHours: number;
   /** Backups that are this many days older than the newest one are removed. */
   keepDays: number;
@@ -17,17 +17,20 @@ export interface Backup {
 }
 
 interface BackupHost {
-  /** A name or an IPv4 address, reached over SSH through the active load balancer. */
+  /** The backup host's name or IPv4 address. Servers reach it over SSH through the active load balancer. */
   host: string;
   port: number;
   user: string;
-  /** Its public key: type and key, without a comment. */
+  /** The backup host's public SSH key: key type and base64 data, without a comment. */
   hostKey: string;
 }
 
-/** These are not derived from the root secret, because backups must outlive that secret and the cluster. */
+/**
+ * The backup credentials. They are not derived from the stack's `rootSecret`, because backups must outlive that secret
+ * and the cluster.
+ */
 export interface BackupSecrets {
-  /** The repository password. */
+  /** The password of the restic repository. */
   password: string;
   /** The SSH key for the backup host. Empty if there is no host. */
   privateKey: string;

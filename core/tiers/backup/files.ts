@@ -6,10 +6,16 @@ import type { Backup, BackupSecrets } from "./backup";
 /** The backup settings. A server takes part in backups if it has this file. */
 export const BACKUP_SETTINGS_FILE = "/etc/ha-cluster/backup";
 
-/** The settings file names this path, which keeps the key on a server for as long as it is needed; see `leaving` in core/scripts/push/files.sh. */
+/**
+ * The path of the private SSH key for the backup host. A server does not delete the key while the backup settings file
+ * references this path; see `is_referenced` in core/scripts/push/files.sh.
+ */
 const BACKUP_KEY_FILE = "/etc/ha-cluster/secrets/backup-key";
 
-/** The service checks in the repository whether a backup is due. A failed backup is therefore retried, and any node can take over from one that is down. */
+/**
+ * The systemd timer and service for backups. The service checks in the restic repository whether a backup is due, so a
+ * failed backup is retried, and any node can substitute for one that is down.
+ */
 export const BACKUP_UNITS = [
   file(
     "/etc/systemd/system/ha-cluster-backup.timer",
@@ -73,7 +79,10 @@ export function backupSecretFiles(backup: Backup, { password, privateKey }: Back
   ];
 }
 
-/** A fingerprint of the destination. Settings and secrets are pushed separately, and a server tests them only once both carry the same fingerprint. */
+/**
+ * Hashes the backup destination. Backup settings and secrets are uploaded separately, and a server tests the
+ * destination only once both contain the same hash.
+ */
 function destinationFingerprint({ ssh, path, appendOnly }: Backup): string {
   const all = JSON.stringify([ssh?.host, ssh?.port, ssh?.user, ssh?.hostKey, path, appendOnly]);
   return createHash("sha256").update(all).digest("hex").slice(0, 12);

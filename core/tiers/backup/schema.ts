@@ -77,10 +77,10 @@ export const backupSchema = z
 
 const DESTINATION_EFFECT: KeyEffect = {
   effect: "reload",
-  details: "The first database server tests the new setting, and the push fails if it cannot back up",
+  details: "The first database server tests the new backup destination settings, and `pulumi up` fails if that server cannot back up",
 };
 
-/** What changing each backup key does to a running cluster. */
+/** What changing each `backup` setting of the stack file does to a running cluster. */
 export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
   "backup.host": { effect: "reload", details: `${DESTINATION_EFFECT.details}. Existing backups are not moved` },
   "backup.port": DESTINATION_EFFECT,
@@ -89,7 +89,7 @@ export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
   "backup.privateKey": DESTINATION_EFFECT,
   "backup.path": {
     effect: "reload",
-    details: "Creates a repository if the new path has none. Existing backups are not moved",
+    details: "A restic repository is created if the new backup path has none. Existing backups are not moved",
   },
   "backup.password": {
     effect: "reload",
@@ -101,11 +101,11 @@ export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
   "backup.everyHours": { effect: "reload", details: "" },
   "backup.keepDays": {
     effect: "reload",
-    details: "With fewer days, the next backup permanently deletes the older backups",
+    details: "If `keepDays` is lowered, the next backup permanently deletes the backups that are older than the new limit",
   },
   "backup.logDays": {
     effect: "restart",
     details:
-      "A change from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. With fewer days, the next backup permanently deletes the older logs",
+      "Changing `logDays` from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. If `logDays` is lowered, the next backup permanently deletes the older transaction logs",
   },
 };

@@ -2,7 +2,7 @@ import type { Backup } from "../backup/backup";
 import type { DatabaseAccess } from "./users/users";
 
 export interface DatabaseCluster {
-  /** The engine's name, which is also the name of its subfolder. */
+  /** The name of the database engine, which is also its folder name in core/tiers/database. */
   engine: string;
   /** The cluster's name, identical on every node. */
   name: string;
@@ -13,22 +13,22 @@ export interface DatabaseCluster {
   readPort?: number;
   /** The port of the status service, which reports whether a node is synced. */
   statusPort: number;
-  /** The engine-specific keys that the stack file sets. */
+  /** The stack file's settings that are specific to the database engine. */
   settings: Record<string, unknown>;
   database: string;
   user: string;
-  /** Absent if the stack file defines no additional database or user. */
+  /** The additional databases and users. Absent if the stack file defines none. */
   access?: DatabaseAccess;
   /**
    * The addresses at which a starting node looks for its peers. They cover all possible datacenter slots, so adding or
    * removing a datacenter restarts no node.
    */
   possiblePeers: string[];
-  /** Ordered by datacenter slot. The first is the initial writer, unless the engine elects one. */
+  /** The database nodes, ordered by datacenter number. The first is the initial writer, unless the nodes elect one. */
   nodes: DatabaseNode[];
   /** The quorum member of a two-node cluster. It uses the remaining address of {@link possiblePeers}. */
   witness?: DatabaseNode;
-  /** Absent unless the stack file configures backups. */
+  /** The backup destination and schedule. Absent unless the stack file configures backups. */
   backup?: Backup;
 }
 
@@ -37,7 +37,7 @@ export interface DatabaseNode {
   hostname: string;
   /** The node's name in the cluster. It must stay the same, because a change restarts the node. */
   name: string;
-  /** The number of its datacenter, which must also stay the same. */
+  /** The number of the node's datacenter. It must stay the same, because a change can restart the node. */
   segment: number;
   address: string;
 }
@@ -49,15 +49,15 @@ export function databaseOf({ database }: { database?: DatabaseCluster }): Databa
   return database;
 }
 
-/** @param id the server's id */
+/** Returns the database node that has the given server ID. */
 export function databaseNodeOf({ nodes }: DatabaseCluster, id: string): DatabaseNode {
   return nodes.find((node) => node.id === id)!;
 }
 
-/** Renders the membership lines of the engine's settings file and of {@link WITNESS_SETTINGS_FILE}. */
+/** Renders the `NODE=`, `NODES=` and `WITNESS=` address lines for the settings file of a database node or witness. */
 export function renderMembers({ nodes, witness }: DatabaseCluster, { address }: DatabaseNode): string {
   return `NODE=${address}\nNODES="${nodes.map((node) => node.address).join(" ")}"${witness ? `\nWITNESS=${witness.address}` : ""}`;
 }
 
-/** The witness's counterpart of the engine's settings file; see role-witness.sh. */
+/** The path of the settings file on a quorum witness server; see role-witness.sh. */
 export const WITNESS_SETTINGS_FILE = "/etc/ha-cluster/witness";

@@ -1,10 +1,13 @@
 /** How `ha-cluster import` reads the dumps of an engine. */
 export interface DumpFormat {
-  /** The programs that write such dumps, for messages. */
+  /** The names of the programs that write this dump format, for error messages. */
   programs: string;
-  /** Matches the start of a dump that those programs wrote. */
+  /** Matches the header comment that identifies a dump of this format. */
   header: RegExp;
-  /** A binary format: its first bytes, and the local command that converts it from standard input to SQL. */
+  /**
+   * The database engine's binary dump format: its magic bytes, and the local command that converts standard input to
+   * SQL.
+   */
   archive?: { magic: string; command: [string, ...string[]]; install: string };
   createAdapter: (database: string) => DumpAdapter;
 }
@@ -20,9 +23,9 @@ export interface Token {
  * data in any encoding passes through unchanged. Line numbers are preserved, so the server's errors refer to the original file.
  */
 export abstract class DumpAdapter {
-  /** How often each adaptation was made. */
+  /** How many times each kind of change was made to the dump, keyed by the change's description. */
   readonly changes = new Map<string, number>();
-  /** Whether the dump program's end marker follows the last statement so far. */
+  /** Whether the dump read so far ends with the dump program's completion marker. */
   hasEndMarker = false;
   /** The line on which the current statement starts. */
   protected line = 1;
@@ -35,7 +38,7 @@ export abstract class DumpAdapter {
   /** @returns the adapted text of the statements that this chunk completes */
   push(chunk: string): string {
     this.pending += chunk;
-    // Waiting until the text has doubled keeps the rescanning of a long statement linear.
+    // Rescan an incomplete statement only after the buffered text has doubled, so that the total time stays linear.
     return this.pending.length < this.retryAt ? "" : this.drain();
   }
 
@@ -50,7 +53,9 @@ export abstract class DumpAdapter {
     return output + lineBreaksOf(this.pending).slice(1);
   }
 
-  /** Sets {@link kind}. @returns the end of the token at `start`, or -1 if the text ends inside it */
+  /**
+   * Scans the SQL token at `start` and sets {@link kind}. Returns the token's end offset, or -1 if it is incomplete.
+   */
   protected abstract scanToken(text: string, start: number): number;
 
   /** Consumes text between statements that is not SQL, such as a client command. @returns its end (-1: incomplete) and its replacement */
@@ -58,7 +63,7 @@ export abstract class DumpAdapter {
 
   protected abstract readComment(comment: string): void;
 
-  /** @param words the statement's keywords, names and symbols, see {@link summarize} @returns its replacement */
+  /** Returns the SQL that replaces a statement of the dump. `words` is the output of {@link normalizeStatementText}. */
   protected abstract adapt(tokens: Token[], words: string): string;
 
   protected isInsideData(): boolean {
@@ -69,7 +74,7 @@ export abstract class DumpAdapter {
     this.changes.set(change, (this.changes.get(change) ?? 0) + 1);
   }
 
-  /** @returns what remains of a removed statement: its line breaks */
+  /** Removes a statement from the dump, returning only its line breaks so that line numbers stay the same. */
   protected remove(tokens: Token[], change?: string): string {
     if (change !== undefined) this.note(change);
     return lineBreaksOf(join(tokens));
@@ -138,11 +143,17 @@ export const join = (tokens: Token[]): string => tokens.map(({ text }) => text).
 
 export const lineBreaksOf = (text: string): string => text.replace(/[^\n]+/g, "");
 
-/** The tokens that the server parses. They are the same objects, so changing their text changes the statement. */
+/**
+ * Returns the SQL tokens without white space, comments and the terminator. The tokens are not copied, so changing their
+ * text changes the statement.
+ */
 export const codeOf = (tokens: Token[]): Token[] =>
   tokens.filter(({ kind }) => kind === "word" || kind === "quoted" || kind === "symbol");
 
-/** Uppercase and separated by spaces, with `?` for everything quoted: a pattern for this text never matches inside a string. */
+/**
+ * Formats a statement as uppercase words separated by spaces, with `?` for quoted text, so that patterns never match
+ * inside a string literal.
+ */
 function summarize(tokens: Token[]): string {
   return codeOf(tokens)
     .map(({ kind, text }) => (kind === "quoted" ? "?" : text.toUpperCase()))
@@ -166,7 +177,9 @@ export function endOf(closer: string, text: string, start: number): number {
   return at < 0 ? -1 : at + closer.length;
 }
 
-/** @param pattern with the sticky flag @returns the end of its match at `start` */
+/**
+ * Returns the end offset of a sticky regular expression's match at `start`, or undefined if it does not match there.
+ */
 export function matchAt(pattern: RegExp, text: string, start: number): number | undefined {
   pattern.lastIndex = start;
   return pattern.test(text) ? pattern.lastIndex : undefined;

@@ -11,41 +11,47 @@ import type { DumpFormat } from "./dump";
  * including `engine-NAME.sh`, whose functions role-database.sh calls), and its on-demand scripts (`on-demand/`).
  */
 export interface Engine {
-  /** The name used in messages. */
+  /** The database engine's display name in messages. */
   title: string;
   /** The default limit of concurrent connections. */
   connections: number;
-  /** The engine-specific keys of `database` and their effects. Their values are in {@link DatabaseCluster.settings}. */
+  /**
+   * The stack file keys under `database` that only this engine supports, with the effect of changing each. Their values
+   * are in {@link DatabaseCluster.settings}.
+   */
   keys: Record<string, EngineKey>;
   /**
    * How the writer is chosen. `sticky`: the load balancers pick the first healthy node, and keep it until it fails. `elected`: the nodes
    * elect it, and only its status check succeeds.
    */
   writer: "sticky" | "elected";
-  /** Matches the names of its system databases and users. */
+  /** Matches the names of the database engine's system databases and users. */
   reserved: RegExp;
   /** Environment variables for applications, in addition to the address and the credentials. */
   variables: Record<string, string>;
   /** For engines with one password per account: derives a login name from the password, so that two passwords can be valid during a rotation. */
   loginOf?: (user: string, password: string) => string;
-  /** For engines that trust their peers by address: the only local users who may connect to the peers' ports. */
+  /** The only Unix users that may connect to other database nodes. Set for engines that trust peers by IP address. */
   trustedUsers?: string[];
   /** The ports that each node listens on. */
   ports: {
-    /** For client connections, which the load balancers forward. */
+    /** The port for database client connections, which the load balancers forward. */
     clients: FirewallPort;
     /** The HTTP health check for load balancers and peers. It answers 200 to `request` while the node is writable, and to `reading` while it is readable. */
     status: FirewallPort & { request: string; reading: string };
-    /** Open only to the other nodes. */
+    /** The ports for traffic between database nodes, which the firewall opens only to the other nodes. */
     nodes: (FirewallPort & { protocol: "tcp" | "udp" })[];
   };
   /** The engine-specific files of a node. They must include `/etc/ha-cluster/NAME`, with the lines `NODE=` and `NODES=`. */
   files: (cluster: DatabaseCluster, node: DatabaseNode) => ConfigFile[];
   /** The subset of {@link files} that is identical in every cluster. */
   commonFiles: ConfigFile[];
-  /** Whether a change of this file restarts the node. */
+  /** Whether changing the configuration file at `path` restarts the database node. */
   restartsFor: (path: string) => boolean;
-  /** Its services, without `.service`. They are started by a push, never by a package update. */
+  /**
+   * The database engine's systemd services, without `.service`. Only a configuration push starts them, never a package
+   * update.
+   */
   services: string[];
   daemons: Daemon[];
   failover: (settings: DatabaseCluster["settings"]) => FailoverGuarantee;
@@ -55,11 +61,17 @@ export interface Engine {
   heldPackages: string[];
   /** The supported upgrade between Debian releases: a node on `to` can join nodes on `from`. Absent if there is none. */
   upgrade?: { from: string; to: string; guide: string };
-  /** The statement that makes a table replicated. Absent if {@link DatabaseNodeStatus.unreplicated} reports such tables instead. */
+  /**
+   * The SQL statement that turns on replication for a table. Absent if {@link DatabaseNodeStatus.unreplicated} reports
+   * unreplicated tables instead.
+   */
   replicates?: string;
   /** How the surviving nodes resume after losing quorum, without the lost nodes. */
   quorumRecovery: {
-    /** Runs on a node. With `look` it prints `serves`, `nothing` or `has CLUSTER NUMBER…` (higher means more data). With the lost nodes' addresses it resumes service. */
+    /**
+     * The quorum recovery script on a database node. With the argument `look`, the script prints `serves`, `nothing` or
+     * `has CLUSTER NUMBER…` (higher means more data). With the lost nodes' addresses as arguments, it resumes service.
+     */
     script: string;
     /** The state that the lost servers must be in, to rule out a split brain. */
     lost: "off" | "deleted";
@@ -76,19 +88,19 @@ export interface Engine {
 
 /** The quorum member of a two-node cluster, on a server without data. Its shell functions are in `node/witness-NAME.sh`. */
 export interface WitnessDefinition {
-  /** The service's name, without `.service`. */
+  /** The name of the witness's systemd service, without `.service`. */
   service: string;
-  /** Renders the service's unit. A change restarts the service. */
+  /** Renders the witness's systemd unit. Changing the unit restarts the service. */
   unit: (cluster: DatabaseCluster, node: DatabaseNode) => string;
-  /** Additional settings lines for its scripts. */
+  /** Renders additional KEY=VALUE lines for the settings file that the witness's scripts read. */
   facts: (cluster: DatabaseCluster, node: DatabaseNode) => string;
-  /** The users of {@link Engine.trustedUsers} that exist on a witness. */
+  /** The users of {@link DatabaseEngine.trustedUsers} that exist on a witness. */
   trustedUsers?: string[];
 }
 
 export interface EngineKey extends KeyEffect {
   schema: z.ZodType;
-  /** The reason why the key cannot be `true` with two datacenters. */
+  /** The reason why this setting cannot be `true` in a cluster with only two datacenters. */
   needsThreeDatacenters?: string;
 }
 
@@ -107,9 +119,9 @@ interface Difference {
 /** A table whose rows exist only on the node that wrote them. */
 export interface UnreplicatedTable {
   name: string;
-  /** Its storage engine. */
+  /** The table's storage engine. */
   storage: string;
-  /** On this node. */
+  /** The table's row count on the reporting database node. */
   rows: number;
   fix: string;
 }
@@ -118,13 +130,13 @@ export interface UnreplicatedTable {
 export interface DatabaseNodeStatus {
   /** The reasons why the node is not healthy. Empty if it is synced. */
   problems: Difference[];
-  /** Configuration drift that a push repairs. */
+  /** Configuration drift that pushing the configuration again repairs. */
   drift: Difference[];
-  /** A warning about something that a push does not repair. */
+  /** A problem on the database node that pushing the configuration again does not repair. */
   warning?: Difference & { hint: string };
   unreplicated?: UnreplicatedTable[];
-  /** The id of the cluster whose data it holds. Absent if it has no data. */
+  /** The ID of the database cluster whose data the node holds. Absent if the node has no data. */
   cluster?: string;
-  /** The number of data nodes in its cluster, including itself. */
+  /** The number of data nodes in the database cluster, including the reporting node. */
   size: number;
 }

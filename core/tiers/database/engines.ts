@@ -3,7 +3,7 @@ import type { Engine } from "./engine";
 import { galera } from "./galera/galera";
 import { postgresql } from "./postgresql/postgresql";
 
-/** The engines by their name in the stack file. */
+/** The supported database engines, keyed by their name in the stack file. */
 export const ENGINES: Readonly<Record<string, Engine>> = { galera, postgresql };
 
 export function engineOf({ engine }: { engine: string }): Engine {
@@ -15,7 +15,7 @@ export function engineOf({ engine }: { engine: string }): Engine {
 /** The HAProxy backend of engines that elect their writer. */
 export const ELECTED_BACKEND = "database.writer";
 
-/** The name of the database's HAProxy backend. As for stores, it shows how many servers should be up. */
+/** Returns the name of the database's HAProxy backend. The suffix `.writer` means that only one server should be up. */
 export function databaseBackendOf(cluster: { engine: string }): string {
   return engineOf(cluster).writer === "elected" ? ELECTED_BACKEND : "database";
 }

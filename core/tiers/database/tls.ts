@@ -13,9 +13,9 @@ export const TLS_STEPS = ["none", "offered", "used", "required"] as const;
 export type TlsStep = (typeof TLS_STEPS)[number];
 
 /**
- * An engine with this key records its step in a `TLS=` line of its settings file. It also has a script
- * `NAME-certificates.sh`, which receives the certificates that override {@link CERTIFICATES_FILE} during a password
- * rotation.
+ * Defines the stack file key `database.tls`. A database engine that supports it records the value in a `TLS=` line of
+ * its settings file. The engine also has a script `NAME-certificates.sh`, which receives the certificates that override
+ * {@link CERTIFICATES_FILE} during a password rotation.
  */
 export const TLS_KEY: EngineKey = {
   schema: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered").register(
@@ -28,7 +28,7 @@ export const TLS_KEY: EngineKey = {
   ),
   effect: "restart",
   details:
-    "Moves [one step per run](database-tls.md). Servers restart one at a time, except between `used` and `required`",
+    "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Servers restart one at a time, except between `used` and `required`",
 };
 
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
@@ -38,12 +38,12 @@ export function tlsStepOf({ settings }: Pick<DatabaseCluster, "settings">): TlsS
   return (settings.tls as TlsStep | undefined) ?? "none";
 }
 
-/** Whether the cluster is at this TLS step or a later one. */
+/** Whether the cluster's `database.tls` value is `step` or a stricter one. */
 export function hasTls(cluster: Pick<DatabaseCluster, "settings">, step: TlsStep): boolean {
   return TLS_STEPS.indexOf(tlsStepOf(cluster)) >= TLS_STEPS.indexOf(step);
 }
 
-/** Reads a node's TLS step from the text of its files. */
+/** Reads a node's `database.tls` value from the `TLS=` line in its configuration files. */
 export function parseTlsStep(text: string): TlsStep {
   return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as TlsStep;
 }

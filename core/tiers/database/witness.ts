@@ -16,7 +16,10 @@ export function witnessFiles(cluster: DatabaseCluster): ConfigFile[] {
   ];
 }
 
-/** Returns the voting daemon of the server that has these files, or undefined if the server is not a witness. */
+/**
+ * Returns the quorum witness daemon that a server's configuration files define, or undefined if the server is not a
+ * witness.
+ */
 export function deployedWitness(files: readonly { path: string; text: string }[]): Daemon | undefined {
   const service = /^SERVICE=(.+)$/m.exec(files.find(({ path }) => path === WITNESS_SETTINGS_FILE)?.text ?? "")?.[1];
   if (service === undefined) return undefined;

@@ -24,7 +24,7 @@ export const CONNECTIVITY_MONITOR: Daemon = {
 
 /** The settings of the connectivity monitor. All addresses are on the internal network. */
 export type MonitorSettings = {
-  /** The other servers that can be elected. */
+  /** The addresses of the other servers that can be elected as the writer. */
   peers: readonly string[];
   /** How long pings must go unanswered before the monitor acts. */
   seconds: number;
@@ -32,7 +32,7 @@ export type MonitorSettings = {
   { action: "yield"; role: string; vip: string; balancers: readonly string[] } | { action: "hang up"; port: number }
 );
 
-/** Renders the monitor's unit. Changing it restarts only the monitor. */
+/** Renders the connectivity monitor's systemd unit. Changing the unit restarts only the monitor. */
 export function connectivityMonitorFile(monitor: MonitorSettings): ConfigFile {
   const { description, command, variables, capability } =
     monitor.action === "yield"

@@ -1,7 +1,10 @@
 import type { KeyEffect } from "../../base/effect";
 import { docs, yesNo } from "../../base/fields";
 
-/** The keys of a store that has `backup-NAME.sh`; see backup-store.sh. Off by default, because it lets the store's servers read the database backups. */
+/**
+ * The `backup` setting of a data store that has a `backup-NAME.sh` script; see backup-store.sh. It is off by default,
+ * because it lets the store's servers read the database backups.
+ */
 export const BACKUP_KEYS = {
   backup: yesNo()
     .default(false)
@@ -12,6 +15,6 @@ export const BACKUP_KEY_EFFECTS: Record<keyof typeof BACKUP_KEYS, KeyEffect> = {
   backup: {
     effect: "reload",
     details:
-      "The first server tests the backup destination, and the push fails if it cannot back up. Turning it off keeps existing backups",
+      "The data store's first server tests the backup destination, and `pulumi up` fails if that server cannot back up. Turning backups off does not delete existing backups",
   },
 };

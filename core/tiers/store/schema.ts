@@ -34,7 +34,7 @@ const FLAVOR_EFFECT: KeyEffect = {
   details: "Servers are resized one at a time, and only while the others are healthy",
 };
 
-/** What changing each key of a store does to a running cluster. */
+/** What changing each stack file key under `stores` does to a running cluster. */
 export const STORE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
   Object.entries(STORES).flatMap(([name, { effects }]) =>
     Object.entries({ flavor: FLAVOR_EFFECT, image: IMAGE_EFFECT, ...effects }).map(([key, each]) => [

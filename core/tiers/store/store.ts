@@ -12,39 +12,51 @@ import type { VendorRepository } from "./vendor";
  * firewalls, load balancer configuration, rollout order, `verify`, `patch` and `replace` are all derived from it.
  */
 export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
-  /** The name used in messages. */
+  /** The data store's display name in messages. */
   title: string;
-  /** Its keys under `stores.NAME`, in addition to `flavor` and `image`. */
+  /** The schemas of the stack file keys under `stores.NAME`, in addition to `flavor` and `image`. */
   keys: Keys;
   /** Sizing advice or hardware requirements, appended to the description of `flavor`. */
   flavorNote?: string;
-  /** What changing each key does to a running cluster. */
+  /** What changing each of the data store's settings does to a running cluster. */
   effects: Record<keyof Keys, KeyEffect>;
-  /** Selects the internal addresses of its servers. It must be unique among stores and never change. See core/plan/addresses.ts. */
+  /**
+   * The index of the block of internal IP addresses for this data store's servers. The index must be unique among
+   * stores and never change. See core/plan/addresses.ts.
+   */
   addressRow: 0 | 1 | 2 | 3;
   /** The TCP port on each server and on the internal VIP. */
   port: number;
-  /** The TCP ports on which its servers connect to each other. */
+  /** The TCP ports on which the data store's servers connect to each other. */
   peerPorts: { port: number; why: string }[];
   /** The health check with which load balancers select the one server that receives all clients. */
   check: TcpCheckStep[];
   /** The seconds after which load balancers mark a hung server down (default 4). Until then its clients cannot move to a new writer. */
   checkTimeoutSeconds?(settings: z.output<z.ZodObject<Keys>>): number;
-  /** Which servers pass the check in a healthy store. With `all`, the first one receives the clients and the others are backups. */
+  /**
+   * Which servers pass the load balancers' health check in a healthy data store. With `all`, the first server receives
+   * the clients and the others are standbys.
+   */
   serversPassingCheck: "writer" | "all";
-  /** Whether it needs a majority, and therefore stops when one of two servers is down. */
+  /** Whether the data store needs a majority of its servers, and therefore stops when one of two servers is down. */
   needsMajority: boolean;
   /** Whether applications and peers log in with passwords. These are rotated together with the database password. */
   passwords: boolean;
-  /** Set if a rotation needs all servers: one that misses a step cannot rejoin, or blocks the others' rotation. */
+  /**
+   * Set if a password rotation needs all servers to be up, because a server that misses a step cannot rejoin or blocks
+   * the rotation.
+   */
   passwordsNeedAll?: true;
-  /** Set if its servers read the passwords only at startup. */
+  /** Set if the data store's servers read their passwords only at startup. */
   restartsForPasswords?: true;
-  /** Set if a user can have only one password. Each password then gets its own user; see {@link userForPassword}. */
+  /** Set if the data store needs a separate user for each password; see {@link deriveUserNameFromPassword}. */
   userPerPassword?: true;
-  /** The vendor's package repository. If set, `keys` must include `vendorKeys`. */
+  /** The vendor's package repository. If set, `keys` must include `buildAptRepositorySchemaFields`. */
   vendor?: VendorRepository;
-  /** Additional lines for {@link STORE_SETTINGS_FILE}: settings that its scripts apply without a restart. */
+  /**
+   * Renders additional lines for {@link STORE_SETTINGS_FILE}: settings that the store's scripts apply without a
+   * restart.
+   */
   facts?(settings: z.output<z.ZodObject<Keys>>): string;
   /**
    * The store-specific files of a server. Changing one restarts it. Only root can read /etc/ha-cluster.
@@ -53,9 +65,12 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
    */
   files(settings: z.output<z.ZodObject<Keys>>, address: string, memberAddresses: readonly string[]): ConfigFile[];
   daemons: Daemon[];
-  /** If absent, `ha-cluster drill` does not test a failure of its writer. */
+  /** Returns the data store's failover guarantees. If absent, `ha-cluster drill` does not test a writer failure. */
   failover?(settings: z.output<z.ZodObject<Keys>>): FailoverGuarantee;
-  /** Installed by the first push. Only `ha-cluster patch` updates them (except the vendor's), and `verify` compares their versions. */
+  /**
+   * The data store's Debian packages, installed at the first deployment. Only `ha-cluster patch` updates them (except
+   * the vendor's package), and `verify` compares their versions.
+   */
   packages: string[];
 }
 
@@ -71,7 +86,7 @@ export function userForPassword(password: string): string {
   return `app-${createHash("sha256").update(password).digest("hex").slice(0, 8)}`;
 }
 
-/** The KEY=VALUE file on each server that its scripts and units read; see role-store.sh. */
+/** The path of the KEY=VALUE settings file that a data store's scripts and systemd units read; see role-store.sh. */
 export const STORE_SETTINGS_FILE = "/etc/ha-cluster/store";
 export const STORE_SECRETS_FILE = "/etc/ha-cluster/secrets/store";
 export const STORE_ACCEPTED_PASSWORDS_FILE = "/var/lib/ha-cluster/store-accepted";

@@ -31,7 +31,7 @@ export function isStoreSection(section: string): boolean {
   return section.includes(".");
 }
 
-/** Whether exactly one server of this backend is up in a healthy cluster. */
+/** Whether exactly one server of this HAProxy backend, the writer, is up in a healthy cluster. */
 export function isWriterBackend(backend: string): boolean {
   return backend.endsWith(".writer");
 }

@@ -5,9 +5,9 @@ import { type ConfigFile, file, VERSIONS_FILE } from "../../base/file";
 
 /** The vendor's apt repository, for a store that Debian does not package. */
 export interface VendorRepository {
-  /** The package to install from it, in the version that the stack file specifies. */
+  /** The package to install from the vendor's apt repository, in the version that the stack file specifies. */
   package: string;
-  /** The repository, and its suite; the component is `main`. */
+  /** The URL of the apt repository. Its component is always `main`. */
   url: string;
   suite: string;
   /** The supported versions, which can run together in one cluster. */
@@ -21,7 +21,9 @@ export interface VendorRepository {
 const PUBLIC_KEY =
   /^\s*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n(?:[ -,.-~][ -~]*\r?\n|\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$/;
 
-/** Keys of the stack file, for {@link Store.keys}. */
+/**
+ * Builds the schemas of a data store's `version`, `repository` and `repositoryKey` settings, for {@link Store.keys}.
+ */
 export function vendorKeys({ package: packageName, url, suite, versions, keyUrl, forbidsDowngrade }: VendorRepository) {
   return {
     version: textMatching(versions.pattern, versions.description, versions.example).register(docs, {
@@ -59,8 +61,8 @@ export function vendorEffects({ forbidsDowngrade: oneWay }: VendorRepository): R
       effect: "restart",
       details: `Servers restart one at a time, each after downloading the package and while the others are healthy${oneWay ? ". A downgrade is refused" : ""}`,
     },
-    repository: { effect: "reload", details: "The push fails if a server cannot read the repository" },
-    repositoryKey: { effect: "reload", details: "The push fails if the key does not verify the repository" },
+    repository: { effect: "reload", details: "`pulumi up` fails if a server cannot read the new apt repository" },
+    repositoryKey: { effect: "reload", details: "`pulumi up` fails if the new OpenPGP key does not verify the apt repository's signature" },
   };
 }
 

@@ -37,7 +37,10 @@ KillMode=mixed
   sample: ["index.jsp", "WEB-INF/web.xml"],
 };
 
-/** Trusts the forwarded client headers, because only the load balancers can reach this port (/etc/nftables.conf). */
+/**
+ * Renders Tomcat's configuration. Tomcat trusts forwarded client headers, because the firewall (/etc/nftables.conf)
+ * admits only the load balancers.
+ */
 function renderTomcat({ threads }: Capacity): string {
   return `<?xml version="1.0" encoding="UTF-8"?>
 <Server port="-1">

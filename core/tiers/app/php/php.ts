@@ -5,11 +5,14 @@ import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const APACHE_CONFIG = "/etc/app/apache.conf";
 const FPM_CONFIG = "/etc/app/php-fpm.conf";
-/** A copy of the configuration with the computed process count. A variable in the original would fail the check in earlier versions' scripts. */
+/**
+ * The path of a copy of php-fpm.conf with the process count computed for the server. A variable in the original file
+ * would fail validation by the scripts of earlier ha-cluster versions.
+ */
 const FITTED_FPM_CONFIG = "/run/app-php/php-fpm.conf";
 const SOCKET = "/run/app-php/php.sock";
 
-/** The limits for idle processes. The memory is php.ini's `memory_limit`. */
+/** The limits for the number of idle php-fpm processes. The memory per process is php.ini's `memory_limit`. */
 const SPARE_PROCESS_LIMITS: ProcessLimits = { min: 4, perCore: 4, memory: 128 };
 
 const MODULES = [
@@ -115,7 +118,7 @@ decorate_workers_output = no
 `;
 }
 
-/** The unit finds the php-fpm binary by pattern, because its name contains the PHP version. */
+/** Renders php-fpm's systemd unit, which finds the binary with a glob because its name contains the PHP version. */
 function fpmService(capacity: Capacity): ConfigFile {
   const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${processCountCommand(capacity, SPARE_PROCESS_LIMITS)})/`;
   const [fit, settings] = capacity.isAutoSized

@@ -13,10 +13,10 @@ const LINE_COMMENT = /#|--[ \t\r\n]/y;
 const DIRECTIVE = /delimiter[ \t]|\/\*M?!999999\\-|\xef\xbb\xbf/iy;
 const CLIENT_COMMAND = /^(SYSTEM|SOURCE|CONNECT|TEE|PAGER|EDIT|QUIT|EXIT)\b/;
 
-/** Engines that store their own rows, so the dump has them. */
+/** Matches the storage engines whose tables can be converted to InnoDB, because the dump contains their rows. */
 const CONVERTIBLE_ENGINE = /^(MyISAM|Aria|MEMORY|HEAP|ARCHIVE|CSV|TokuDB|RocksDB)$/i;
 
-/** Statements that are left out, and how the report describes that. */
+/** Patterns of the SQL statements to remove from a dump, each with an optional message for the import report. */
 const REMOVED: [RegExp, string?][] = [
   [/^(UN)?LOCK TABLES?\b|^ALTER TABLE \S+ (DIS|EN)ABLE KEYS$/],
   [
@@ -26,7 +26,7 @@ const REMOVED: [RegExp, string?][] = [
   [/^(GRANT|REVOKE|SET PASSWORD|FLUSH PRIVILEGES|(CREATE|ALTER|DROP) (USER|ROLE))\b/, "Removed accounts and grants"],
 ];
 
-/** Words that a table, sequence or routine name follows. */
+/** Matches the SQL keywords that precede the name of a table, sequence or routine. */
 const BEFORE_OBJECT = /^(FROM|JOIN|INTO|UPDATE|TABLE|EXISTS|REFERENCES|CALL|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT)$/i;
 
 const unquote = ({ kind, text }: Token): string => (kind === "quoted" ? text.slice(1, -1) : text);
@@ -55,7 +55,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     let end = matchAt(WORD, text, start);
     if (end !== undefined) {
       this.kind = "word";
-      // As in END$$.
+      // A custom delimiter can follow a word without a space, as in END$$.
       const delimiter = this.delimiter === ";" ? -1 : text.slice(start, end).indexOf(this.delimiter);
       return delimiter > 0 ? start + delimiter : end;
     }
@@ -123,7 +123,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     return isUnsafe ? `${text} SET autocommit = 1, unique_checks = 1${this.delimiter}` : text;
   }
 
-  /** The replacements are those for which MariaDB 11.4 accepts the MySQL names as aliases. */
+  /** Replaces MySQL 8 collations with the MariaDB collations that MariaDB 11.4 treats as their equivalents. */
   private replaceCollations(code: Token[]): void {
     for (const [at, token] of code.entries()) {
       const isName = token.kind === "word" || isWord(code[at - 1], /^COLLATE$/i);
@@ -154,7 +154,10 @@ class MariadbDumpAdapter extends DumpAdapter {
     if (original) this.note(`Converted tables from ${original} to InnoDB`);
   }
 
-  /** These are usually in routines, which would fail when they are called. */
+  /**
+   * Converts temporary tables to InnoDB. They are usually created in stored routines, which would otherwise fail when
+   * called.
+   */
   private convertTemporaryTables(code: Token[]): void {
     let isInDefinition = false;
     for (const [at, token] of code.entries()) {
@@ -167,7 +170,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     }
   }
 
-  /** Galera accepts a cache only together with INCREMENT BY 0. */
+  /** Converts a sequence to InnoDB and NOCACHE. Galera accepts a cached sequence only with INCREMENT BY 0. */
   private convertSequence(code: Token[], words: string): void {
     for (const token of code.slice(3)) if (isWord(token, /^(MyISAM|Aria)$/i)) token.text = "InnoDB";
     if (/ NOCACHE\b| INCREMENT (BY |= )?0\b/.test(words)) return;
@@ -179,7 +182,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     this.note("Changed sequences to NOCACHE");
   }
 
-  /** Without the clause, the account that loads the dump becomes the definer. */
+  /** Removes the DEFINER clause, so that the account that loads the dump becomes the definer. */
   private removeDefiner(code: Token[]): void {
     const kind = code.findIndex((token) => isWord(token, /^(TABLE|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT|PACKAGE)$/i));
     const at = code.findIndex((token, index) => isWord(token, /^DEFINER$/i) && code[index + 1]?.text === "=");

@@ -7,13 +7,14 @@ import type { WitnessDefinition } from "../engine";
 /** The configuration that MariaDB reads only at startup. */
 export const MARIADB_STARTUP_CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
 
-/** See node/galera-tls.sh. */
+/** The paths of MariaDB's certificate authority and node certificate files; see node/galera-tls.sh. */
 const TLS_PATHS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
 
 /**
- * The joining node chooses the SST method. From the TLS step `used` on it is mariabackup, which `encrypt` secures with
- * TLS. `ssl-mode` keeps rsync compatible with nodes at earlier steps (wsrep_sst_rsync would otherwise require stunnel).
- * mariabackup logs in over the Unix socket as its own system user.
+ * MariaDB's TLS settings. The joining node chooses the state transfer (SST) method. With `database.tls` at `used` or
+ * `required` that is mariabackup, which `encrypt` secures with TLS. `ssl-mode` keeps rsync compatible with nodes at
+ * lower TLS levels (wsrep_sst_rsync would otherwise require stunnel). mariabackup logs in over the Unix socket as its
+ * own system user.
  */
 const TLS_SECTIONS = `wsrep_sst_auth = mysql:
 
@@ -65,7 +66,8 @@ export function galeraFiles(cluster: DatabaseCluster, node: DatabaseNode): Confi
     file("/etc/mysql/mariadb.conf.d/62-ha-cluster-as-before.cnf", DEBIAN_12_DEFAULTS),
     file("/etc/ha-cluster/galera", renderScriptSettings(cluster, node)),
     file("/etc/systemd/system/mariadb.service.d/ha-cluster.conf", renderDropIn(SCRIPTS)),
-    // As in Debian's unit: `SELECT … INTO OUTFILE '/tmp/…'` is for others to read.
+    // Leave PrivateTmp off, as Debian does, so that other processes can read the output of `SELECT … INTO OUTFILE
+    // '/tmp/…'`.
     sandboxDropIn("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
     ...transferFiles(cluster),
@@ -164,7 +166,10 @@ wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
 ${enforce}${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster, "required"))}\n` : ""}`;
 }
 
-/** Renders the settings for the node's scripts. They do not name the bootstrap node, because a recreated server gets the same file. */
+/**
+ * Renders the settings file for a Galera node's scripts. The file does not say which node bootstraps the cluster,
+ * because a recreated server gets the same file.
+ */
 function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   return `${renderMembers(cluster, node)}
 DATABASE=${cluster.database}
@@ -194,8 +199,9 @@ WantedBy=sockets.target
 }
 
 /**
- * A template unit with a single instance. Earlier releases started one instance per request. Keeping the template's
- * name means that the socket has a service throughout the upgrade, so no health check fails.
+ * Renders the Galera status service as a systemd template unit with a single instance. Earlier releases started one
+ * instance per request. Keeping the template's name gives the socket a service throughout the upgrade, so no health
+ * check fails.
  */
 function renderStatusService(script: string): string {
   return `[Unit]
@@ -217,8 +223,8 @@ ${renderSandbox()}`;
 }
 
 /**
- * Before each start, checks that MariaDB would not discard data; afterwards, records whether it bootstrapped the
- * cluster. Both run as root, to read and remove ha-cluster's files.
+ * Renders MariaDB's systemd drop-in with two hooks: one checks that a start would not discard data, and the other
+ * records whether the start bootstrapped the cluster. Both run as root, to read and remove ha-cluster's files.
  */
 function renderDropIn(scripts: string): string {
   return `[Service]
@@ -234,7 +240,10 @@ TimeoutStartSec=infinity
 `;
 }
 
-/** Runs at every boot, after MariaDB has started or failed. Its type is `simple`, so that the boot does not wait for the other nodes. */
+/**
+ * Renders the systemd unit that rejoins the Galera cluster at boot, after MariaDB has started or failed. The unit's
+ * type is `simple`, so that the boot does not wait for the other nodes.
+ */
 function renderBootService(script: string): string {
   return `[Unit]
 Description=Return of this node to its Galera cluster

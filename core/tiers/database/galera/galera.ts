@@ -34,7 +34,7 @@ export const galera: Engine = {
         limits: "Galera only",
       }),
       effect: "reload",
-      details: "Nothing restarts; it applies to new connections",
+      details: "MariaDB does not restart. The new `enforceInnodb` value applies to new database connections",
     },
     mariabackupAbove: {
       schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024).register(docs, {
@@ -45,7 +45,7 @@ export const galera: Engine = {
       }),
       effect: "reload",
       details:
-        "Nothing restarts; it applies to the next node that joins. It installs mariadb-backup, so run `ha-cluster patch` first",
+        "MariaDB does not restart. The new size threshold applies to the next Galera node that joins. Setting `mariabackupAbove` installs mariadb-backup, so run `ha-cluster patch` first",
     },
   },
   writer: "sticky",
@@ -118,7 +118,7 @@ export const galera: Engine = {
       }),
       ...(unreplicated.length > 0 && { unreplicated }),
       ...(!NO_CLUSTER.test(cluster) && { cluster }),
-      // A witness has no address for clients.
+      // Do not count the witness (garbd), which appears as an empty entry in wsrep_incoming_addresses.
       size: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),
     };
   },

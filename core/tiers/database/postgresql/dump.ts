@@ -12,7 +12,7 @@ const WORD = /[\w\x80-\xff][\w$\x80-\xff]*/y;
 const DOLLAR_QUOTE = /\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$/y;
 const END_OF_COPY = /\\\.\r?\n/y;
 
-/** Statements that are left out, and how the report describes that. */
+/** Patterns of the SQL statements to remove from a dump, each with an optional message for the import report. */
 const REMOVED: [RegExp, string?][] = [
   [
     /^ALTER (?!.* RENAME ).* OWNER TO \S+$|^(RE)?SET (SESSION AUTHORIZATION|ROLE)\b/,
@@ -46,7 +46,7 @@ class PostgresqlDumpAdapter extends DumpAdapter {
     if (text.startsWith("--", start)) return text.indexOf("\n", start);
     if (text.startsWith("/*", start)) return endOfNestedComment(text, start);
     if (first === "\\") this.refuseClientCommand(/^\S*/.exec(text.slice(start, start + 20))![0]);
-    // This also splits the body of a rule or of a BEGIN ATOMIC function, whose parts pass through unchanged.
+    // Semicolons also split the body of a rule or of a BEGIN ATOMIC function. The parts pass through unchanged.
     this.kind = first === ";" ? "end" : "symbol";
     return start + 1;
   }

@@ -76,7 +76,10 @@ export const ETCD_WITNESS: WitnessDefinition = {
   trustedUsers: ["root", "etcd"],
 };
 
-/** Renders the settings for the node's scripts, and all settings that follow the stack file. Changing them restarts nothing. */
+/**
+ * Renders the settings file for a PostgreSQL node's scripts, including the Patroni settings that come from the stack
+ * file. Changing this file restarts nothing.
+ */
 function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode, settings: PostgresqlSettings): string {
   const { leaderTtl, strict } = settings;
   // Patroni requires loop_wait + 2 × retry_timeout ≤ ttl.
@@ -104,8 +107,8 @@ function renderPatroni(
   { name, address }: DatabaseNode,
   { watchdog }: PostgresqlSettings,
 ): string {
-  // The default margin of 5 s leaves no time for one slow etcd response. A hung etcd can still cause a reset of the
-  // writer.
+  // Patroni's default watchdog safety margin of 5 s leaves no time for one slow etcd response. A hung etcd can still
+  // make the watchdog reset the primary's server.
   const watchdogConfig = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
   const trusted = possiblePeers.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
   return `scope: "${scope}"
@@ -153,7 +156,7 @@ ${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all
 `;
 }
 
-/** The unit's type is not `notify`, which would block the boot until etcd has a majority. */
+/** Renders etcd's systemd unit. `Type=notify` is avoided, because it would block the boot until etcd has a majority. */
 function renderEtcd({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
   const script = (what: string): string => [`+${SCRIPTS}/postgresql-etcd.sh`, what, ...facts].join(" ");
   const [clients, peers] = [POSTGRESQL_PORTS.etcd, POSTGRESQL_PORTS.raft].map((port) => `http://${address}:${port}`);

@@ -30,7 +30,7 @@ export const postgresql: Engine = {
         limits: "PostgreSQL only; needs three datacenters",
       }),
       effect: "reload",
-      details: "The push to the first node applies it to all nodes",
+      details: "Updating the first PostgreSQL node applies the new `strict` value to the whole database cluster",
       needsThreeDatacenters: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
@@ -41,7 +41,7 @@ export const postgresql: Engine = {
         limits: "PostgreSQL only",
       }),
       effect: "reload",
-      details: "The push to the first node applies it to all nodes",
+      details: "Updating the first PostgreSQL node applies the new `leaderTtl` value to the whole database cluster",
     },
     watchdog: {
       schema: yesNo().register(docs, {
@@ -51,7 +51,7 @@ export const postgresql: Engine = {
         limits: "PostgreSQL only",
       }),
       effect: "restart",
-      details: "Nodes restart one at a time; the writer hands over first",
+      details: "PostgreSQL nodes restart one at a time. The primary switches over to a standby before it restarts",
     },
   },
   writer: "elected",

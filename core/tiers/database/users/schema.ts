@@ -42,14 +42,14 @@ export const ACCESS_KEYS = {
 
 const PRIVILEGE_EFFECT: KeyEffect = {
   effect: "reload",
-  details: "The push to the first node applies it to all nodes. Open sessions may keep their old privileges",
+  details: "Updating the first database node applies the new privileges to all nodes. Open sessions may keep their old privileges",
 };
 
-/** What changing each of these keys does to a running cluster. */
+/** What changing `database.databases` or `database.users` does to a running cluster. */
 export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
   "database.databases": {
     effect: "reload",
-    details: "A database that is removed from the list keeps its data, but is no longer backed up",
+    details: "A database that is removed from `database.databases` keeps its data, but is no longer backed up",
   },
   "database.users.<name>.password": {
     effect: "reload",

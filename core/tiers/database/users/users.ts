@@ -40,7 +40,7 @@ export function parseDatabaseAccess(text: string): DatabaseAccess {
   return { databases: list("DATABASES"), users };
 }
 
-/** @param passwords by user */
+/** Renders the secret file with the additional database users' passwords. `passwords` is keyed by user name. */
 export function usersSecretFiles(
   access: DatabaseAccess | undefined,
   passwords: Record<string, string> = {},
@@ -55,7 +55,10 @@ function accessFingerprint(access: DatabaseAccess): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }
 
-/** Lists the accounts that differ from what was pushed. @param facts the output of an engine's `on-demand/inspect.sh` */
+/**
+ * Lists the database accounts that differ from the deployed configuration. `facts` is the output of the database
+ * engine's `on-demand/inspect.sh`.
+ */
 export function findAccountDrift(facts: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
   return Object.entries({ account: "the application's account", users: "databases and users" }).flatMap(
     ([key, what]) => {

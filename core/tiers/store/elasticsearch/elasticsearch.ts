@@ -29,7 +29,7 @@ const keys = {
     }),
 };
 
-/** Three nodes, each with all roles. Any node accepts any request. */
+/** The Elasticsearch cluster definition: three nodes that each have all node roles and accept any request. */
 export const elasticsearch: Store<typeof keys> = {
   title: "Elasticsearch",
   keys,
@@ -85,8 +85,8 @@ export const elasticsearch: Store<typeof keys> = {
 };
 
 function renderNode(address: string, downAfter: number): string {
-  // The default is three checks of 10 s each, during which every request that needs a shard of the unreachable node
-  // hangs.
+  // Shorten Elasticsearch's fault detection. The default is three checks of 10 s each, during which every request that
+  // needs a shard of the unreachable node hangs.
   const checks = ["leader", "follower"].map(
     (of) => `cluster.fault_detection.${of}_check: { interval: 250ms, timeout: ${downAfter}ms, retry_count: 1 }\n`,
   );

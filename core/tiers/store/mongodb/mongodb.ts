@@ -46,7 +46,7 @@ export const mongodb: Store<typeof keys> = {
   effects: {
     ...BACKUP_KEY_EFFECTS,
     ...vendorEffects(vendor),
-    downAfter: { effect: "reload", details: "The push to the first server applies it to the whole replica set" },
+    downAfter: { effect: "reload", details: "Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set" },
   },
   addressRow: 1,
   port: PORT,
@@ -65,8 +65,8 @@ export const mongodb: Store<typeof keys> = {
     file("/etc/systemd/system/mongod.service", UNIT),
   ],
   daemons: [{ unit: "mongod.service", runs: "always", configPaths: /\/mongod\.(conf|service)$/, since: "main" }],
-  // The time to detect the failure, and as long again while the next primary waits for the old one's vote and last
-  // writes.
+  // A failover takes `downAfter` to detect the failure, and as long again while the next primary waits for the old
+  // primary's vote and last writes.
   failover: ({ downAfter }) => ({
     seconds: downAfter / 400 + 3,
     keepsAcknowledgedWrites: true,

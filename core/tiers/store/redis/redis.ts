@@ -34,9 +34,9 @@ export const redis: Store<typeof keys> = {
     cache: {
       effect: "restart",
       details:
-        "Servers restart one at a time. When the writer stops, writes fail for 1 to 2 s, or `downAfter` longer, and its clients must reconnect",
+        "Redis servers restart one at a time. When the primary stops, writes fail for 1 to 2 s, possibly plus the `downAfter` timeout, and clients must reconnect",
     },
-    downAfter: { effect: "restart", details: "Same as `cache`; the load balancers also get a new haproxy.cfg" },
+    downAfter: { effect: "restart", details: "Redis servers restart one at a time, with the same brief write outage as for `cache`. The load balancers also get a new haproxy.cfg" },
   },
   addressRow: 0,
   port: PORT,
@@ -108,7 +108,10 @@ sentinel client-reconfig-script writer ${SCRIPTS}/redis-follow.sh
 `;
 }
 
-/** Both daemons rewrite their configuration at runtime, so redis-configure.sh merges the pushed file with what they have saved. */
+/**
+ * Renders the systemd unit of Redis or Sentinel. Both daemons rewrite their configuration at runtime, so
+ * redis-configure.sh merges the deployed configuration with their saved changes.
+ */
 function renderUnit(daemon: string, start: string, restartMilliseconds: number): string {
   return `[Unit]
 Description=Redis (${daemon})
