@@ -145,7 +145,7 @@ export function checkConntrackUsage({ name }: DeployedMachine, { sysctls }: Mach
   if (!limit || count! < CONNTRACK_WARNING_RATIO * limit) return [];
   return [
     {
-      ...{ check: "network", where: name, what: "table of connections", severity: "warning" },
+      ...{ check: "network", where: name, what: "conntrack table", severity: "warning" },
       expected: `less than ${CONNTRACK_WARNING_RATIO * 100} % full`,
       found: `${count!} of ${limit}`,
       hint: `see /proc/net/nf_conntrack on ${name} for the sources; raise the limit until the next boot with sysctl net.netfilter.nf_conntrack_max=${2 * limit}, or permanently by adding memory`,

@@ -47,10 +47,10 @@ export function checkStores(
     return [{ ...base, check: "backends", what, severity: "drift", expected: "one server UP", found, hint }];
   });
   return [
-    ...store.map((found) => createRedeployFinding("config", { ...base, what: "its part", expected: "healthy", found })),
+    ...store.map((found) => createRedeployFinding("config", { ...base, what: "store health", expected: "healthy", found })),
     ...storeWarnings.map((line): Finding => {
       const [found = "", hint = ""] = line.split(" => ");
-      return { ...base, what: "its outlook", severity: "warning", expected: "keeps serving", found, hint };
+      return { ...base, what: "store warning", severity: "warning", expected: "keeps serving", found, hint };
     }),
     ...writers,
   ];

@@ -120,7 +120,7 @@ function checkForeignAdverts({ name }: DeployedMachine, { droppedAdverts }: Mach
     {
       check: "vrrp",
       where: name,
-      what: "adverts of strangers",
+      what: "VRRP adverts from unknown senders",
       severity: "warning",
       expected: "none",
       found: `${droppedAdverts} VRRP advertisements from unknown senders were dropped during the check`,
