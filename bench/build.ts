@@ -2,14 +2,14 @@ import { removeLeftovers } from "../test/lab/leftovers";
 import { readStateResources } from "../test/lab/deployedResources";
 import { openTestStack, stackFile } from "../test/lab/support";
 import { temporaryFolder } from "../test/support/folder";
-import { computeSpread } from "./report";
+import { computeMinMedianMax } from "./report";
 import { splitIntoServerGroups, NON_APP_SERVER_COUNT } from "./stack";
-import { stateFileSize, type UpBenchmarkResult } from "./up/measure";
+import { stateFileSize, type PulumiUpBenchmarkResult } from "./up/measure";
 
 /**
  * Times one initial `pulumi up` with real servers in the lab cloud. Empties the lab's test project before and after.
  */
-export async function measureBuild(servers: number): Promise<UpBenchmarkResult> {
+export async function measureClusterCreation(servers: number): Promise<PulumiUpBenchmarkResult> {
   const folder = temporaryFolder();
   try {
     await removeLeftovers();
@@ -24,7 +24,7 @@ export async function measureBuild(servers: number): Promise<UpBenchmarkResult> 
     return {
       servers,
       resources: size,
-      msPerResource: computeSpread([milliseconds / size]),
+      msPerResource: computeMinMedianMax([milliseconds / size]),
       state: stateFileSize(stack) / servers,
     };
   } finally {

@@ -10,9 +10,10 @@ import { StackFile } from "../harness/stackFile";
 import { faultByName, faults } from "../operations/faults";
 import { conductDrill } from "../operations/measure/runTrial";
 import { computeDrillMetrics } from "../operations/measure/figures";
-import { vrrpTakeoverLimit } from "../operations/measure/guarantees";
+import { computeVrrpFailoverLimitMs } from "../operations/measure/guarantees";
 import { Stack } from "../clients/pulumi/stack";
 import { formatFailoverTable, type FaultRunResult } from "./failoverTable";
+import { toJson } from "./toJson";
 
 const USAGE = `npm run bench:failover -- [--runs N] [--advert SECONDS,…] [--fault NAME,…] [--hold SECONDS] [--rate N] [--records DIR]
 Injects every fault into the dev stack in the lab cloud, and prints the impact of each as a Markdown table.
@@ -89,17 +90,17 @@ async function benchmarkFaults(
         const result = await conductDrill({ ...setup, hold, perSecond: rate }, faultByName(name));
         const { record, finalHealth } = result;
         const metrics = computeDrillMetrics(record);
-        measured.push({ fault: name, figures: metrics, lag: record.lag, problems: finalHealth.problems });
+        measured.push({ fault: name, figures: metrics, lag: record.maxSendDelayMs, problems: finalHealth.problems });
         console.error(
           `run ${run} ${name}: ${metrics.ipv4?.longest} / ${metrics.ipv6?.longest} ms ${finalHealth.problems.join(", ")}`,
         );
         if (records === undefined) continue;
         mkdirSync(records, { recursive: true });
-        writeFileSync(join(records, `${setup.advertInterval}-${name}-${run}.json`), JSON.stringify(result));
+        writeFileSync(join(records, `${setup.advertInterval}-${name}-${run}.json`), toJson(result));
       }
   } finally {
     await setup.fleet.close();
-    const limit = Math.round(vrrpTakeoverLimit(setup.advertInterval));
+    const limit = Math.round(computeVrrpFailoverLimitMs(setup.advertInterval));
     console.log(`advertInterval ${setup.advertInterval} s: the lowest-priority backup takes over within ${limit} ms\n`);
     console.log(`${formatFailoverTable(measured)}\n`);
   }

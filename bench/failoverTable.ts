@@ -10,7 +10,7 @@ export interface FaultRunResult {
   problems: readonly string[];
 }
 
-const COLUMNS: [name: string, of: (run: FaultRunResult) => number | undefined][] = [
+const FAILOVER_TABLE_COLUMNS: [name: string, of: (run: FaultRunResult) => number | undefined][] = [
   ["gap IPv4", ({ figures }) => figures.ipv4?.longest],
   ["gap IPv6", ({ figures }) => figures.ipv6?.longest],
   ["gap gateway", ({ figures }) => figures.gateway],
@@ -28,13 +28,13 @@ const COLUMNS: [name: string, of: (run: FaultRunResult) => number | undefined][]
 
 /** Formats one Markdown row per fault, in the order of the runs. Each cell is min / median / max, with times in ms. */
 export function formatFailoverTable(runs: readonly FaultRunResult[]): string {
-  const head = ["fault", ...COLUMNS.map(([name]) => name), "recovered"];
+  const head = ["fault", ...FAILOVER_TABLE_COLUMNS.map(([name]) => name), "recovered"];
   const lines = [...new Set(runs.map(({ fault }) => fault))].map((fault) => {
     const faultRuns = runs.filter((run) => run.fault === fault);
     const recovered = faultRuns.filter(({ problems }) => problems.length === 0).length;
     return [
       fault,
-      ...COLUMNS.map(([, getValue]) => formatMinMedianMax(faultRuns.map(getValue))),
+      ...FAILOVER_TABLE_COLUMNS.map(([, getValue]) => formatMinMedianMax(faultRuns.map(getValue))),
       `${recovered} of ${faultRuns.length}`,
     ];
   });

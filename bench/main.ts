@@ -2,14 +2,14 @@ import "../harness/isolateEnvironment";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ROOT } from "../clients/lab/paths";
-import { measureBuild } from "./build";
+import { measureClusterCreation } from "./build";
 import { describeBenchmarkEnvironment } from "./facts";
-import { measurePlan, type PlanBenchmarkResult } from "./plan";
-import { measurePreview, type PreviewBenchmarkResult } from "./preview";
-import { PUSH_CASES, type PushComparison, PushBenchmark } from "./push/compare";
-import { formatSpread, computeSpread, formatMarkdownTable } from "./report";
+import { measurePlanAndRenderTime, type PlanBenchmarkResult } from "./plan";
+import { measurePulumiPreview, type PreviewBenchmarkResult } from "./preview";
+import { DEPLOYMENT_BENCHMARK_CASES, type PulumiAndAnsibleTimings, PulumiVersusAnsibleBenchmark } from "./push/compare";
+import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "./report";
 import { MIN_CLUSTER_SIZE } from "./stack";
-import { measureUp, type UpBenchmarkResult } from "./up/measure";
+import { measurePulumiUpOverhead, type PulumiUpBenchmarkResult } from "./up/measure";
 
 const USAGE = `npm run bench -- [--runs N] [--json] [CASE...]
   CASE      push, plan, preview, up, build, or part of the name of a push case, such as "one line" (default: all)
@@ -20,11 +20,11 @@ const CLUSTER_SIZES = [MIN_CLUSTER_SIZE, 30, 300];
 
 interface BenchmarkResults {
   facts: Record<string, string>;
-  push?: PushComparison[];
+  push?: PulumiAndAnsibleTimings[];
   plan?: PlanBenchmarkResult[];
   preview?: PreviewBenchmarkResult[];
-  up?: UpBenchmarkResult[];
-  build?: UpBenchmarkResult[];
+  up?: PulumiUpBenchmarkResult[];
+  build?: PulumiUpBenchmarkResult[];
 }
 
 async function main(): Promise<number> {
@@ -38,20 +38,23 @@ async function main(): Promise<number> {
   });
   const runs = Number(values.runs);
   const isSelected = (name: string): boolean => positionals.length === 0 || positionals.includes(name);
-  const pushes = PUSH_CASES.filter(({ name }) => isSelected("push") || positionals.some((part) => name.includes(part)));
+  const pushes = DEPLOYMENT_BENCHMARK_CASES.filter(
+    ({ name }) => isSelected("push") || positionals.some((part) => name.includes(part)),
+  );
   if (values.help || !Number.isInteger(runs) || runs < 1) {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
   const results: BenchmarkResults = { facts: await describeBenchmarkEnvironment() };
-  if (isSelected("plan")) results.plan = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePlan(servers, runs));
+  if (isSelected("plan"))
+    results.plan = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePlanAndRenderTime(servers, runs));
   if (isSelected("preview"))
-    results.preview = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePreview(servers, runs));
+    results.preview = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePulumiPreview(servers, runs));
   if (isSelected("up"))
-    results.up = await mapWithProgress([MIN_CLUSTER_SIZE, 60], (servers) => measureUp(servers, runs));
-  if (isSelected("build")) results.build = await mapWithProgress([MIN_CLUSTER_SIZE, 60], measureBuild);
+    results.up = await mapWithProgress([MIN_CLUSTER_SIZE, 60], (servers) => measurePulumiUpOverhead(servers, runs));
+  if (isSelected("build")) results.build = await mapWithProgress([MIN_CLUSTER_SIZE, 60], measureClusterCreation);
   if (pushes.length > 0) {
-    const benchmark = await PushBenchmark.open("dev", join(ROOT, "Pulumi.dev.yaml"));
+    const benchmark = await PulumiVersusAnsibleBenchmark.open("dev", join(ROOT, "Pulumi.dev.yaml"));
     try {
       results.facts.ansible = await benchmark.ansibleVersion();
       results.push = await mapWithProgress(pushes, (pushCase) => benchmark.run(pushCase, runs));
@@ -63,7 +66,7 @@ async function main(): Promise<number> {
     console.error(`No benchmark matches ${positionals.join(" or ")}.\n${USAGE}`);
     return 2;
   }
-  console.log(values.json ? JSON.stringify(results, undefined, 2) : formatResults(results));
+  console.log(values.json ? toJson(results, 2) : formatResults(results));
   return 0;
 }
 
@@ -80,12 +83,12 @@ function formatResults({ facts: environment, push, plan, preview, up, build }: B
   const parts = [formatMarkdownTable(["", "value"], Object.entries(environment))];
   if (push) {
     const rows = push.map(({ name, pulumi, ansible }) => {
-      const [pulumiTimes, ansibleTimes] = [computeSpread(pulumi), computeSpread(ansible)];
+      const [pulumiTimes, ansibleTimes] = [computeMinMedianMax(pulumi), computeMinMedianMax(ansible)];
       return [
         name,
         String(pulumi.length),
-        formatSpread(pulumiTimes, 1),
-        formatSpread(ansibleTimes, 1),
+        formatMedianAndRange(pulumiTimes, 1),
+        formatMedianAndRange(ansibleTimes, 1),
         (pulumiTimes.median / ansibleTimes.median).toFixed(2),
       ];
     });
@@ -97,8 +100,8 @@ function formatResults({ facts: environment, push, plan, preview, up, build }: B
     const rows = plan.map(({ servers, characters, warm, cold }) => [
       String(servers),
       `${Math.round(characters / 1000)} kB`,
-      formatSpread(warm, 0),
-      formatSpread(cold, 0),
+      formatMedianAndRange(warm, 0),
+      formatMedianAndRange(cold, 0),
     ]);
     parts.push(formatMarkdownTable(["plan and render, ms: servers", "files", "warm", "fresh process"], rows));
   }
@@ -106,7 +109,7 @@ function formatResults({ facts: environment, push, plan, preview, up, build }: B
     const rows = preview.map(({ servers, resources, seconds }) => [
       String(servers),
       String(resources),
-      formatSpread(seconds, 1),
+      formatMedianAndRange(seconds, 1),
     ]);
     parts.push(formatMarkdownTable(["pulumi preview, s: servers", "resources", "time"], rows));
   }
@@ -115,7 +118,7 @@ function formatResults({ facts: environment, push, plan, preview, up, build }: B
     const rows = figures.map(({ servers, resources, msPerResource, state }) => [
       String(servers),
       String(resources),
-      formatSpread(msPerResource, 0),
+      formatMedianAndRange(msPerResource, 0),
       `${(state / 1000).toFixed(1)} kB`,
     ]);
     parts.push(

@@ -8,7 +8,7 @@ import { StackFile } from "../harness/stackFile";
 import { readNodeFiles } from "../core/scripts/readNodeFiles";
 import { execOrThrow } from "../clients/exec";
 import { validateAndPlan } from "../core/plan/load";
-import { type Spread, computeSpread } from "./report";
+import { type MinMedianMax, computeMinMedianMax } from "./report";
 import { scaleStackFile } from "./stack";
 
 export interface PlanBenchmarkResult {
@@ -16,13 +16,13 @@ export interface PlanBenchmarkResult {
   /** The total size of all rendered files, in characters. */
   characters: number;
   /** Milliseconds to plan and render the cluster in a process that has already done so once. */
-  warm: Spread;
+  warm: MinMedianMax;
   /** Milliseconds to plan and render the cluster in a new process, excluding module loading. */
-  cold: Spread;
+  cold: MinMedianMax;
 }
 
 /** Times planning a cluster and rendering every file of every server. */
-export async function measurePlan(servers: number, runs: number): Promise<PlanBenchmarkResult> {
+export async function measurePlanAndRenderTime(servers: number, runs: number): Promise<PlanBenchmarkResult> {
   const folder = temporaryFolder();
   try {
     const file = scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
@@ -34,7 +34,7 @@ export async function measurePlan(servers: number, runs: number): Promise<PlanBe
     }
     const characters = planAndRender(file).characters;
     const warm = Array.from({ length: runs }, () => planAndRender(file).milliseconds);
-    return { servers, characters, warm: computeSpread(warm), cold: computeSpread(cold) };
+    return { servers, characters, warm: computeMinMedianMax(warm), cold: computeMinMedianMax(cold) };
   } finally {
     folder.remove();
   }

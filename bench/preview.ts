@@ -5,17 +5,17 @@ import { Lab } from "../clients/lab/lab";
 import { LAB_PASSPHRASE, ROOT } from "../clients/lab/paths";
 import { StackFile } from "../harness/stackFile";
 import { Stack } from "../clients/pulumi/stack";
-import { type Spread, computeSpread } from "./report";
+import { type MinMedianMax, computeMinMedianMax } from "./report";
 import { scaleStackFile } from "./stack";
 
 export interface PreviewBenchmarkResult {
   servers: number;
   resources: number;
-  seconds: Spread;
+  seconds: MinMedianMax;
 }
 
 /** Times `pulumi preview` of an undeployed cluster, with the real engine, providers and Keystone. Creates nothing. */
-export async function measurePreview(servers: number, runs: number): Promise<PreviewBenchmarkResult> {
+export async function measurePulumiPreview(servers: number, runs: number): Promise<PreviewBenchmarkResult> {
   const folder = temporaryFolder();
   try {
     const state = join(folder.path, "state");
@@ -39,7 +39,7 @@ export async function measurePreview(servers: number, runs: number): Promise<Pre
         throw new Error(`pulumi preview of ${servers} servers exited with code ${code}:\n${stdout}${stderr}`);
       resources = Number(/\+ (\d+) to create/.exec(stdout)?.[1]);
     }
-    return { servers, resources, seconds: computeSpread(seconds) };
+    return { servers, resources, seconds: computeMinMedianMax(seconds) };
   } finally {
     folder.remove();
   }

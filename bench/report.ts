@@ -7,14 +7,14 @@ export function formatMarkdownTable(header: readonly string[], rows: readonly (r
   return [line(header), rule, ...rows.map(line)].join("\n");
 }
 
-export interface Spread {
+export interface MinMedianMax {
   min: number;
   median: number;
   max: number;
 }
 
 /** Returns the minimum, median and maximum. For an even count, the median is the mean of the two middle values. */
-export function computeSpread(values: readonly number[]): Spread {
+export function computeMinMedianMax(values: readonly number[]): MinMedianMax {
   if (values.length === 0) throw new Error("cannot compute the median of an empty list");
   const sorted = [...values].sort((a, b) => a - b);
   const middle = (sorted.length - 1) / 2;
@@ -23,6 +23,6 @@ export function computeSpread(values: readonly number[]): Spread {
 }
 
 /** Formats measurements as `median (min–max)` with the given number of decimals. */
-export function formatSpread({ min, median, max }: Spread, decimals: number): string {
+export function formatMedianAndRange({ min, median, max }: MinMedianMax, decimals: number): string {
   return `${median.toFixed(decimals)} (${min.toFixed(decimals)}–${max.toFixed(decimals)})`;
 }

@@ -1,7 +1,7 @@
 import { createInterface } from "node:readline/promises";
 import { interruption } from "../clients/interruption";
 
-export const CANCELLED = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
+export const CANCELLED_MESSAGE = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
 
 /**
  * Asks the user for confirmation. Closed input counts as "no"; readline's `question` alone would wait forever.

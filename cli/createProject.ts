@@ -13,7 +13,7 @@ import { errorMessage } from "./runCommand";
 const ROOT_SECRET_KEY = "ha-cluster:rootSecret";
 const SCHEMA_COMMENT = "# yaml-language-server: $schema=node_modules/ha-cluster/dist/stack.schema.json";
 
-export interface ProjectRequest {
+export interface CreateProjectOptions {
   folder: string;
   stackName: string;
   /** The stack file to copy instead of the template. */
@@ -38,7 +38,7 @@ export async function createProject({
   stackName,
   sourceFile,
   backendUrl,
-}: ProjectRequest): Promise<NewProject> {
+}: CreateProjectOptions): Promise<NewProject> {
   const { PULUMI_BACKEND_URL, PULUMI_CONFIG_PASSPHRASE, PULUMI_CONFIG_PASSPHRASE_FILE } = process.env;
   const hasPassphrase = PULUMI_CONFIG_PASSPHRASE !== undefined || Boolean(PULUMI_CONFIG_PASSPHRASE_FILE);
   const passphraseFile = hasPassphrase ? undefined : join(homedir(), `.ha-cluster-${stackName}`);

@@ -8,7 +8,7 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
   const noHolder = isComplete ? "NO HOLDER" : "no reachable holder";
   const sections = [
     [`Stack ${stackName}`],
-    section(
+    formatStatusSection(
       "VIPs",
       vips.map(({ address, holders }) => [
         address,
@@ -17,12 +17,12 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
     ),
     reportedBy === null
       ? ["Backends: unknown, because HAProxy could not be queried on any load balancer"]
-      : section(`Backends (reported by ${reportedBy})`, backends.map(backendRow)),
-    section(
+      : formatStatusSection(`Backends (reported by ${reportedBy})`, backends.map(formatBackendRow)),
+    formatStatusSection(
       "Databases",
       databases.map(({ server, role, state }) => [server, role, state]),
     ),
-    section(
+    formatStatusSection(
       "Certificates",
       certificates.map(({ name, expires, daysLeft }) => [
         name,
@@ -31,11 +31,11 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
     ),
     backups.length === 0
       ? [`Last backup: ${isComplete ? "backups are not configured" : "none reported by the reachable servers"}`]
-      : section(
+      : formatStatusSection(
           "Last backup",
           backups.map((backup) => [backup.name, describeBackup(backup, now)]),
         ),
-    section(
+    formatStatusSection(
       "Unreachable servers",
       unreachable.map(({ server, reason }) => [server, reason]),
     ),
@@ -44,11 +44,11 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
   return sections.flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n"))).join("\n\n");
 }
 
-function section(title: string, rows: string[][]): string[] {
+function formatStatusSection(title: string, rows: string[][]): string[] {
   return rows.length === 0 ? [] : [title, ...formatColumns(rows).map((line) => `  ${line}`)];
 }
 
-function backendRow({ name, singleWriter, servers }: BackendStatus): string[] {
+function formatBackendRow({ name, singleWriter, servers }: BackendStatus): string[] {
   const up = servers.filter(({ status }) => status.startsWith("UP"));
   if (singleWriter) return [name, "writer", up.map((server) => server.name).join(", ") || "NONE"];
   const others = servers.filter((server) => !up.includes(server)).map((server) => `${server.name} ${server.status}`);

@@ -1,6 +1,6 @@
 import type { ServerReleases } from "../core/tiers/app/runningRelease";
-import { type BackupSnapshot, storeOfBackup } from "../operations/backup/list";
-import { listRecoveryWindows, type LogChain } from "../operations/backup/pointInTime";
+import { type BackupSnapshot, getBackupStoreName } from "../operations/backup/list";
+import { listRecoveryWindows, type TransactionLogChain } from "../operations/backup/pointInTime";
 import {
   countOpenConnections,
   describeUnreachableBalancers,
@@ -16,7 +16,10 @@ function formatJson(fields: object): string {
 }
 
 /** The output of `ha-cluster backup list --json`. */
-export function formatBackupsJson(backups: readonly BackupSnapshot[], logChains: readonly LogChain[]): string {
+export function formatBackupsJson(
+  backups: readonly BackupSnapshot[],
+  logChains: readonly TransactionLogChain[],
+): string {
   return formatJson({
     backups: backups.map((backup) => ({
       id: backup.id,
@@ -24,7 +27,7 @@ export function formatBackupsJson(backups: readonly BackupSnapshot[], logChains:
       cluster: backup.cluster,
       dataId: backup.data,
       engine: backup.engine,
-      database: storeOfBackup(backup) === undefined ? backup.database : null,
+      database: getBackupStoreName(backup) === undefined ? backup.database : null,
       reason: backup.why,
     })),
     recoveryWindows: listRecoveryWindows(logChains).map(({ cluster, data, from, until }) => ({

@@ -30,12 +30,12 @@ export function yesOption(): Option {
 }
 
 /** Defines a hidden alias for the old name of a renamed flag. The alias sets the option `property`. */
-export function formerFlag(flag: string, property: string): Option {
+export function createHiddenFlagAlias(flag: string, property: string): Option {
   return new Option(flag).hideHelp().implies({ [property]: true });
 }
 
 /** Returns a parser for a numeric option. */
-export function numberAtLeast(minimum: number): (value: string) => number {
+export function createMinimumNumberParser(minimum: number): (value: string) => number {
   return (value) => {
     if (!(Number(value) >= minimum)) throw new InvalidArgumentError(`Expected a number, ${minimum} or higher.`);
     return Number(value);

@@ -1,11 +1,11 @@
 import { createRequire } from "node:module";
 import { Command } from "commander";
-import { finish, runCommand } from "./runCommand";
+import { printAndReturnExitCode, runCommand } from "./runCommand";
 import { type Subcommand, UsageError } from "./subcommand";
 
 const USAGE_EXIT_CODE = 2;
 
-const load = createRequire(__filename);
+const requireModule = createRequire(__filename);
 
 /** The subcommands with their summaries, in the order of the help. Each is a file in cli/commands/. */
 export const SUBCOMMANDS: Record<string, string> = {
@@ -33,7 +33,7 @@ export const SUBCOMMANDS: Record<string, string> = {
  * @param namesToLoad the subcommands to load. The others get only their summary, which keeps start-up quick.
  */
 export function createProgram(namesToLoad: readonly string[]): Command {
-  const { version } = load("ha-cluster/package.json") as { version: string };
+  const { version } = requireModule("ha-cluster/package.json") as { version: string };
   const program = new Command("ha-cluster")
     .description("Set up and operate highly available keepalived/haproxy clusters. Deploy changes with `pulumi up`.")
     .version(version, "-V, --version", "show the version")
@@ -43,16 +43,16 @@ export function createProgram(namesToLoad: readonly string[]): Command {
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : USAGE_EXIT_CODE));
   for (const [name, summary] of Object.entries(SUBCOMMANDS)) {
     const command = program.command(name).summary(summary);
-    if (namesToLoad.includes(name)) attach(command, loadSubcommand(name));
+    if (namesToLoad.includes(name)) registerSubcommand(command, loadSubcommand(name));
   }
   return program.configureHelp({ subcommandTerm: (command) => command.name() });
 }
 
 export function loadSubcommand(name: string): Subcommand {
-  return (load(`./commands/${name}`) as { subcommand: Subcommand }).subcommand;
+  return (requireModule(`./commands/${name}`) as { subcommand: Subcommand }).subcommand;
 }
 
-function attach(command: Command, { define, exitCodes, errorExitCode, run }: Subcommand): void {
+function registerSubcommand(command: Command, { define, exitCodes, errorExitCode, run }: Subcommand): void {
   const helpHint = `Run \`ha-cluster ${command.name()} --help\` for usage.`;
   const exitCodeLines = Object.entries(exitCodes).map(([code, meaning]) => `  ${code}  ${meaning}`);
   define(command);
@@ -64,7 +64,8 @@ function attach(command: Command, { define, exitCodes, errorExitCode, run }: Sub
         try {
           return await run(command.opts<never>(), command.args);
         } catch (error) {
-          if (error instanceof UsageError) return finish(`error: ${error.message}\n${helpHint}`, USAGE_EXIT_CODE);
+          if (error instanceof UsageError)
+            return printAndReturnExitCode(`error: ${error.message}\n${helpHint}`, USAGE_EXIT_CODE);
           throw error;
         }
       }, errorExitCode),

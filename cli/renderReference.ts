@@ -12,7 +12,7 @@ Run the commands as \`npx ha-cluster COMMAND\`, in a project where ha-cluster is
 
 After SIGINT, SIGTERM or SIGHUP, a command finishes or undoes its current step, and exits with 128 plus the signal number.
 
-${table(
+${renderMarkdownTable(
   ["Command", "Purpose"],
   commands.map((command) => [`[\`${command.name()}\`](#${command.name()})`, command.summary()]),
 )}
@@ -33,12 +33,12 @@ function renderCommand(command: Command): string {
     `## ${command.name()}`,
     `\`\`\`\n${help.commandUsage(command)}\n\`\`\``,
     escapeHtml(command.description()),
-    ...(rows.length > 0 ? [table(["Argument or option", "Meaning"], rows)] : []),
-    table(["Exit code", "Meaning"], Object.entries(loadSubcommand(command.name()).exitCodes)),
+    ...(rows.length > 0 ? [renderMarkdownTable(["Argument or option", "Meaning"], rows)] : []),
+    renderMarkdownTable(["Exit code", "Meaning"], Object.entries(loadSubcommand(command.name()).exitCodes)),
   ].join("\n\n");
 }
 
-function table(header: string[], rows: string[][]): string {
+function renderMarkdownTable(header: string[], rows: string[][]): string {
   const lines = [header, header.map(() => "---"), ...rows];
   return lines.map(([term, meaning]) => `| ${term!} | ${escapeHtml(meaning!)} |`).join("\n");
 }

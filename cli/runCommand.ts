@@ -21,7 +21,7 @@ export async function runCommand(main: () => Promise<number>, errorExitCode: num
 }
 
 /** Prints a command's final message, to stderr unless the exit code is 0, and returns the exit code. */
-export function finish(message: string, exitCode: number): number {
+export function printAndReturnExitCode(message: string, exitCode: number): number {
   (exitCode === 0 ? console.log : console.error)(message);
   return exitCode;
 }

@@ -1,6 +1,6 @@
-import { type BackupNodes, queryBackupNodes, storesWithBackups } from "../operations/backup/nodes";
+import { type BackupNodes, queryBackupNodes, listStoresWithBackups } from "../operations/backup/nodes";
 import { unlessInterrupted } from "../clients/interruption";
-import { deployedEngine } from "../core/tiers/database/engines";
+import { detectDeployedDatabaseEngine } from "../core/tiers/database/engines";
 import { readDeployedCluster, openDeployedFleet } from "../clients/pulumi/deployed";
 import { openSelectedStack, type StackSelection } from "./options";
 import { notDeployedMessage } from "./runCommand";
@@ -28,10 +28,16 @@ export async function withBackupServers(
   const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     const databaseNodes = await unlessInterrupted(queryBackupNodes(fleet, deployed.machines));
-    const engine = deployedEngine(deployed.machines.flatMap(({ files }) => files))!.name;
+    const engine = detectDeployedDatabaseEngine(deployed.machines.flatMap(({ files }) => files))!.name;
     const findNodes = async (store: string | undefined) =>
       store === undefined ? databaseNodes : unlessInterrupted(queryBackupNodes(fleet, deployed.machines, store));
-    return await action({ stackName, databaseNodes, engine, stores: storesWithBackups(deployed.machines), findNodes });
+    return await action({
+      stackName,
+      databaseNodes,
+      engine,
+      stores: listStoresWithBackups(deployed.machines),
+      findNodes,
+    });
   } finally {
     await fleet.close();
   }

@@ -23,13 +23,13 @@ export interface ExecOptions {
    * handlers are installed (interruption.ts), such a program runs in its own session and receives forwarded signals.
    * The program is not started if a signal has already arrived.
    */
-  gracefulShutdown?: string;
+  gracefulShutdownMessage?: string;
 }
 
 /** Runs a program until it exits. A non-zero exit code is returned, not thrown. */
 export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
-    const { gracefulShutdown: orderly } = options;
+    const { gracefulShutdownMessage: orderly } = options;
     if (orderly !== undefined) interruption.throwIfAborted();
     const child = spawn(file, args, {
       env: options.env ?? process.env,

@@ -1,5 +1,5 @@
 import { hostname, userInfo } from "node:os";
-import type { MissingHistory } from "../core/diff/checkOverwrite";
+import type { MissingGitHistory } from "../core/diff/checkOverwrite";
 import { exec } from "./exec";
 import type { RunAuthor } from "../core/diff/deployed";
 
@@ -17,7 +17,7 @@ async function runGit(folder: string, ...args: string[]): Promise<string | undef
  *
  * @param file the name of the stack file in `folder`
  */
-export async function readAuthor(folder: string, file: string): Promise<RunAuthor> {
+export async function readDeploymentAuthor(folder: string, file: string): Promise<RunAuthor> {
   const [name, head, changes, text] = await Promise.all([
     runGit(folder, "config", "user.name"),
     runGit(folder, "log", "-1", "--no-show-signature", "--format=%H %T %ct"),
@@ -57,7 +57,7 @@ export async function findMissingHistory(
   file: string,
   mine: RunAuthor,
   theirs: RunAuthor,
-): Promise<MissingHistory> {
+): Promise<MissingGitHistory> {
   if (mine.commit === undefined || (await runGit(folder, "rev-parse", "--is-shallow-repository")) !== "false")
     return { commit: false, file: false };
   const [containsCommit, versions] = await Promise.all([

@@ -1,13 +1,16 @@
-import { shellFunction } from "../core/base/shell";
+import { extractShellFunctionCall } from "../core/base/shell";
 
 /**
  * A shell filter that turns the CSV output of HAProxy's `show stat` into `BACKEND SERVER STATUS` lines. The server name
  * `BACKEND` stands for the backend as a whole.
  */
-export const STATUS_LINE_FILTER = shellFunction("core/scripts/balancer/haproxy-state.sh", "haproxy_statuses");
+export const STATUS_LINE_FILTER = extractShellFunctionCall(
+  "core/scripts/balancer/haproxy-state.sh",
+  "haproxy_statuses",
+);
 
 /** A shell command for a load balancer that prints a `BACKEND SERVER STATUS` line for each HAProxy backend server. */
-export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINE_FILTER}`;
+export const SHOW_BACKENDS_COMMAND = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINE_FILTER}`;
 
 /** The status of a backend server, as seen by one load balancer. */
 export interface ServerStatus {
@@ -35,6 +38,6 @@ export function parseServerStatuses(output: string): ServerStatus[] {
 }
 
 /** Returns a shell command that prints the database writer recorded in an HAProxy backend's stick table, if any. */
-export function showStickyWriter(backend: string): string {
+export function buildShowDatabaseWriterCommand(backend: string): string {
   return `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show table ${backend}' | sed -n 's/.* server_key=\\([^ ]*\\).*/\\1/p'`;
 }

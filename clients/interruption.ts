@@ -16,7 +16,7 @@ export interface InterruptHandlers {
   onRepeatedSignal: () => void;
 }
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const INTERRUPT_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 // Signals within this time count as one: npm forwards the Ctrl-C that the terminal has already sent, and closing a
 // terminal may send two signals.
@@ -25,16 +25,16 @@ const SIGNAL_DEBOUNCE_MS = 1000;
 /** The errors of a write to a closed terminal or pipe. */
 const CLOSED_OUTPUT_ERRORS = ["EIO", "EPIPE"];
 
-const controller = new AbortController();
+const interruptController = new AbortController();
 // Node.js warns about more than ten listeners, but all servers of a large cluster are inspected in parallel.
-setMaxListeners(0, controller.signal);
+setMaxListeners(0, interruptController.signal);
 
 /** An AbortSignal that fires at the first SIGINT, SIGTERM or SIGHUP, with {@link InterruptedError} as the reason. */
-export const interruption: AbortSignal = controller.signal;
+export const interruption: AbortSignal = interruptController.signal;
 
 const runningChildren = new Map<ChildProcess, string>();
 let handlersInstalled = false;
-let firstSignal: (typeof SIGNALS)[number] | undefined;
+let firstSignal: (typeof INTERRUPT_SIGNALS)[number] | undefined;
 let lastSignalAt = -Infinity;
 let interruptHandlers: InterruptHandlers = {
   onFirstSignal: () => {
@@ -57,7 +57,7 @@ let interruptHandlers: InterruptHandlers = {
 export function installSignalHandlers(): void {
   if (handlersInstalled) return;
   handlersInstalled = true;
-  for (const signal of SIGNALS) process.on(signal, handleSignal);
+  for (const signal of INTERRUPT_SIGNALS) process.on(signal, handleSignal);
   for (const stream of [process.stdout, process.stderr])
     stream.on("error", (error: NodeJS.ErrnoException) => {
       if (!CLOSED_OUTPUT_ERRORS.includes(error.code ?? "")) throw error;
@@ -107,7 +107,7 @@ export async function unlessInterrupted<T>(operation: Promise<T>): Promise<T> {
   }
 }
 
-function handleSignal(signal: (typeof SIGNALS)[number]): void {
+function handleSignal(signal: (typeof INTERRUPT_SIGNALS)[number]): void {
   const now = performance.now();
   if (now - lastSignalAt < SIGNAL_DEBOUNCE_MS) return;
   lastSignalAt = now;
@@ -115,5 +115,5 @@ function handleSignal(signal: (typeof SIGNALS)[number]): void {
   firstSignal ??= signal;
   (first ? interruptHandlers.onFirstSignal : interruptHandlers.onRepeatedSignal)();
   for (const child of runningChildren.keys()) child.kill("SIGINT");
-  if (first) controller.abort(new InterruptedError());
+  if (first) interruptController.abort(new InterruptedError());
 }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const HOUR_MS = 3600 * 1000;
-const LONGEST_RUN_MS = 24 * HOUR_MS;
+const MAX_TEMP_FOLDER_AGE_MS = 24 * HOUR_MS;
 
 /** The temporary folders to remove at exit. They share one exit listener, because Node.js warns above ten. */
 const createdFolders: string[] = [];
@@ -20,7 +20,7 @@ export function createPrivateFolder(name: string): string {
     const { uid, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
     // Keep a leftover folder for an hour even if its process seems gone: a container that shares the folder cannot see
     // outside processes.
-    const maxAgeMs = hasProcessExited(Number(/-(\d+)-\w+$/.exec(entry)?.[1])) ? HOUR_MS : LONGEST_RUN_MS;
+    const maxAgeMs = hasProcessExited(Number(/-(\d+)-\w+$/.exec(entry)?.[1])) ? HOUR_MS : MAX_TEMP_FOLDER_AGE_MS;
     if (uid === process.getuid?.() && mtimeMs! < Date.now() - maxAgeMs) rmSync(path, { recursive: true, force: true });
   }
   const path = mkdtempSync(join(tmpdir(), `${prefix}${process.pid}-`));

@@ -129,7 +129,7 @@ async function readFolderRelease(folder: string): Promise<ReleaseContents> {
     await create({ file, cwd: folder, gzip: { level: 1 }, portable: true, noDirRecurse: true }, names);
     return describePackedFile(file);
   };
-  return { parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: once(pack) } };
+  return { parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(pack) } };
 }
 
 /** Lists files, links and empty folders recursively, skipping .git. */
@@ -176,7 +176,7 @@ async function readTarRelease(file: string): Promise<ReleaseContents> {
   for (const [part, hash, mode] of sums) part.fingerprint = formatFileFingerprint(hash.digest("hex"), mode);
   return {
     parts,
-    archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: once(() => describePackedFile(file)) },
+    archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => describePackedFile(file)) },
   };
 }
 
@@ -198,7 +198,7 @@ async function readZipRelease(file: string): Promise<ReleaseContents> {
   }
   return {
     parts,
-    archive: { kind: "zip", kib: estimateUnpackedKib(parts), packed: once(() => describePackedFile(file)) },
+    archive: { kind: "zip", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => describePackedFile(file)) },
   };
 }
 
@@ -274,7 +274,7 @@ async function hashStream(stream: AsyncIterable<Buffer>): Promise<string> {
   return hash.digest("hex");
 }
 
-function once<T>(compute: () => Promise<T>): () => Promise<T> {
+function memoizeAsync<T>(compute: () => Promise<T>): () => Promise<T> {
   let cached: Promise<T> | undefined;
   return () => (cached ??= compute());
 }

@@ -1,10 +1,10 @@
-import { shellFunction } from "../core/base/shell";
+import { extractShellFunctionCall } from "../core/base/shell";
 
 /**
  * A shell command that prints a server's addresses as `INTERFACE ADDRESS/LENGTH` lines. It does not rely on the
  * installed scripts, which may be outdated or damaged.
  */
-export const SHOW_ADDRESSES = shellFunction("core/scripts/keepalived/vips.sh", "addresses_held");
+export const SHOW_ADDRESSES_COMMAND = extractShellFunctionCall("core/scripts/keepalived/vips.sh", "addresses_held");
 
 /**
  * Whether a server holds a VIP.

@@ -5,7 +5,7 @@ import { removesOldKeys } from "../core/diff/logins";
 import { type RolloutRecord, mapRecordBundles } from "../core/diff/rollout";
 import type { NodeFiles } from "../core/scripts/readNodeFiles";
 import type { Plan } from "../core/plan/plan";
-import { SCRIPTS } from "../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import { compactBundle, extractSharedTexts } from "../core/render/bundle";
 import { renderServerFiles } from "../core/render/files";
 import { createScriptManifest } from "../core/render/scripts";
@@ -15,7 +15,7 @@ import { toRecordedReleases, type Releases } from "../core/tiers/app/release";
 import { AppServer } from "./appServer";
 import { waitForOldConnections, pushTransitionalConfigs } from "./transitions";
 import type { ClusterContext, Dependencies } from "./context";
-import { decommissionDepartingServers, type ConnectToDeployed } from "./decommission";
+import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission";
 import { DatabaseServer } from "./databaseServer";
 import { removeOldSshKeys } from "./login";
 import { LoadBalancer } from "./loadBalancer";
@@ -61,7 +61,7 @@ export class Cluster extends pulumi.ComponentResource {
     // The state holds the text of the scripts only here, and only a hash of each server's copy. A preview therefore
     // shows each changed line once, and `ha-cluster verify` can read what belongs on a server.
     const inputs = {
-      ...createScriptManifest(nodeFiles, SCRIPTS),
+      ...createScriptManifest(nodeFiles, SERVER_SCRIPTS_DIR),
       ...(Object.keys(releases).length > 0 && { releases: toRecordedReleases(releases) }),
     };
     super("ha-cluster:index:Cluster", name, inputs, opts);
@@ -133,7 +133,7 @@ export class Cluster extends pulumi.ComponentResource {
 
   /** Declares the steps that existing servers need before any of them receives its final configuration. */
   private prepareExistingServers(context: ClusterContext, machines: OpenStackMachines): Dependencies {
-    const connect: ConnectToDeployed = ({ id, user }, route) => machines.connectionTo(id, route, user);
+    const connect: ConnectToDeployedServer = ({ id, user }, route) => machines.connectionTo(id, route, user);
     const decommissioned = decommissionDepartingServers(context.change, connect, { parent: this });
     // The security groups must allow the enlarged network before any server in it contacts a gateway.
     const networkChanges = context.change.outdatedPrefixLength.length > 0 ? machines.shared : [];

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import { databaseOf } from "../core/tiers/database/cluster";
-import { engineOf } from "../core/tiers/database/engines";
+import { requireDatabaseCluster } from "../core/tiers/database/cluster";
+import { getDatabaseEngine } from "../core/tiers/database/engines";
 import type { PlannedDatabase } from "../core/plan/plan";
 import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 
@@ -12,12 +12,12 @@ export class DatabaseServer extends pulumi.ComponentResource {
   constructor(name: string, args: InternalServerArgs<PlannedDatabase>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:DatabaseServer", name, {}, opts);
     const { plan, isBootstrapped } = args.context;
-    const cluster = databaseOf(plan);
+    const cluster = requireDatabaseCluster(plan);
     const { machine, done } = declareInternalServer(this, args, {
       ...(args.node.isBootstrapNode && {
         bootstrapStep: {
           name: "database-founding",
-          script: engineOf(cluster).bootstrapScript,
+          script: getDatabaseEngine(cluster).bootstrapScript,
           skipMessage: "the cluster exists",
           isBootstrapped,
         },

@@ -6,7 +6,7 @@ import type { SshConnection } from "./machines/machine";
 import { drainServer } from "./oneTimeCommands";
 import type { PlannedServer } from "../core/plan/plan";
 import { datacenterOf } from "../core/diff/checks/departures";
-import { storeName } from "../core/tiers/store/stores";
+import { getStoreNameOfServer } from "../core/tiers/store/stores";
 import type { DeployedServer } from "../core/diff/deployed";
 import type { ServerPair } from "../core/diff/matched";
 
@@ -14,7 +14,7 @@ import type { ServerPair } from "../core/diff/matched";
  * Declares the steps that run before a server is stopped: updating its SSH access, and draining it. A drain command
  * from an earlier run stays declared, but does not run again.
  */
-export function prepareForStop(
+export function prepareServerForStop(
   { id, role }: PlannedServer,
   ssh: SshConnection,
   context: ClusterContext,
@@ -37,7 +37,10 @@ export function prepareForStop(
 }
 
 /** Builds the SSH connection to a deployed server, with the credentials that it has before this run. */
-export type ConnectToDeployed = (current: DeployedServer, route: Pick<SshConnection, "host" | "jump">) => SshConnection;
+export type ConnectToDeployedServer = (
+  current: DeployedServer,
+  route: Pick<SshConnection, "host" | "jump">,
+) => SshConnection;
 
 /**
  * Takes departing load balancers, databases and store servers out of service before the other servers drop them from
@@ -53,7 +56,7 @@ export function decommissionDepartingServers(
     removedByPeers,
     kept,
   }: Pick<Change, "leaving" | "unreachable" | "decommissionReasons" | "removedByPeers" | "kept">,
-  connect: ConnectToDeployed,
+  connect: ConnectToDeployedServer,
   opts: { parent: pulumi.Resource },
 ): pulumi.Resource[] {
   const isReachableBalancer = (server: DeployedServer): boolean =>
@@ -63,7 +66,7 @@ export function decommissionDepartingServers(
   // If a whole store is removed, no server remains to take over.
   const hasPeers = (server: DeployedServer): boolean =>
     server.role === "store" &&
-    kept.some(({ planned }) => planned.role === "store" && planned.store === storeName(server));
+    kept.some(({ planned }) => planned.role === "store" && planned.store === getStoreNameOfServer(server));
   const internalServers = leaving.filter(
     (server) => server.pushed && (server.role === "database" || server.role === "witness" || hasPeers(server)),
   );

@@ -3,7 +3,7 @@ import type { InternalServer } from "../core/plan/plan";
 import type { ClusterContext, Dependencies } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
-import { prepareForStop } from "./decommission";
+import { prepareServerForStop } from "./decommission";
 import { afterHostKeyInstalled } from "./login";
 import { pushToServer, type PushArgs } from "./push";
 import type { SshConnection } from "./machines/machine";
@@ -30,7 +30,7 @@ export function declareInternalServer(
   // has not seen start are dropped and hang. The load balancer is also the gateway to the package repositories.
   const prerequisites = [...dependencies, ...(jump ? [jump.done] : [])];
   const before = (ssh: SshConnection): pulumi.Resource[] =>
-    prepareForStop(node, ssh, context, { parent }, prerequisites);
+    prepareServerForStop(node, ssh, context, { parent }, prerequisites);
   const machine = context.machines.internalServer(node, jump?.ssh, before, parent);
   const done = pushToServer(
     node.id,

@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import { isTransitionDue, withRelaxedChecks } from "../core/diff/healthTransition";
+import { mustRelaxHealthChecks, withRelaxedHealthChecks } from "../core/diff/healthTransition";
 import type { PlannedLoadBalancer } from "../core/plan/plan";
 import { bundleFiles } from "../core/render/bundle";
 import type { ClusterContext, Dependencies } from "./context";
-import { prepareForStop } from "./decommission";
+import { prepareServerForStop } from "./decommission";
 import { afterHostKeyInstalled } from "./login";
-import { preparePush, pushCommand } from "./push";
+import { prepareConfigPush, buildPushCommand } from "./push";
 import { CONNECT_ATTEMPTS, runOnce } from "./remote";
 import type { SshConnection } from "./machines/machine";
 
@@ -33,13 +33,13 @@ export class LoadBalancer extends pulumi.ComponentResource {
     const { context, node } = args;
     const machine = context.machines.loadBalancer(
       node,
-      (ssh) => prepareForStop(node, ssh, context, { parent: this }, args.gate),
+      (ssh) => prepareServerForStop(node, ssh, context, { parent: this }, args.gate),
       this,
       args.gate,
     );
     this.datacenter = node.datacenter;
     this.ssh = machine.ssh;
-    const { prerequisites, pushConfig } = preparePush(
+    const { prerequisites, pushConfig } = prepareConfigPush(
       node.id,
       {
         role: node.role,
@@ -53,15 +53,15 @@ export class LoadBalancer extends pulumi.ComponentResource {
       afterHostKeyInstalled(node.id, machine, context, args.gate),
     );
     const transition = context.change.healthTransition;
-    const isDue = isTransitionDue(transition);
+    const isDue = mustRelaxHealthChecks(transition);
     const relaxed =
       transition && (isDue || transition.previouslyTransitioned.includes(node.id))
         ? runOnce(
             `${node.id}-relaxed-checks`,
             {
               ssh: machine.ssh,
-              script: pushCommand(node.role, "files"),
-              stdin: bundleFiles(context.content(withRelaxedChecks(node, transition)).files),
+              script: buildPushCommand(node.role, "files"),
+              stdin: bundleFiles(context.content(withRelaxedHealthChecks(node, transition)).files),
               attempts: CONNECT_ATTEMPTS.booting,
               label: transition.label,
               isDue,

@@ -1,12 +1,18 @@
 import * as pulumi from "@pulumi/pulumi";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import { type LoginStep, decodeLogin } from "../core/diff/logins";
+import { type SshAccessStep, parseSshUserAndKeyVersions } from "../core/diff/logins";
 import { listServers } from "../core/plan/plan";
 import type { ClusterContext } from "./context";
 import type { SshConnection, Machine } from "./machines/machine";
 import { replaceFirstHostKey } from "./machines/replaceFirstHostKey";
-import { revokeClientKeys, authorizeUser, removeOtherHostKeys, addHostKey, withHostKey } from "./oneTimeCommands";
-import { jumpDatacenterOf } from "../core/plan/servers";
+import {
+  revokeClientKeys,
+  authorizeUser,
+  removeOtherHostKeys,
+  addHostKey,
+  prependHostKeyToScript,
+} from "./oneTimeCommands";
+import { jumpHostDatacenterOf } from "../core/plan/servers";
 
 /** Returns `dependencies`, but resolves only after the server has replaced its first-boot host key with the permanent one. */
 export function afterHostKeyInstalled(
@@ -18,7 +24,7 @@ export function afterHostKeyInstalled(
   if (!firstHostKey || pulumi.runtime.isDryRun()) return dependencies;
   return pulumi.all([firstHostKey, pulumi.all(dependencies.map(({ urn }) => urn))]).apply(async ([firstKey]) => {
     if (firstKey === undefined) return dependencies;
-    const permanentKey = secrets.hostKey(id, decodeLogin(ssh.login!).hostKeys);
+    const permanentKey = secrets.hostKey(id, parseSshUserAndKeyVersions(ssh.login!).hostKeys);
     await replaceFirstHostKey(
       { ssh, permanentKey, firstBootFingerprint: firstKey, script: nodeFiles.hostKey },
       { waits: createWaitLogger(id) },
@@ -59,7 +65,7 @@ export function updateSshAccess(
 ): pulumi.Resource[] {
   const { change, secrets, nodeFiles } = context;
   const connectAs = (by: string): SshConnection => {
-    const { user, sshKey, hostKeys } = decodeLogin(by);
+    const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(by);
     return {
       ...ssh,
       user,
@@ -69,7 +75,7 @@ export function updateSshAccess(
     };
   };
   const steps: pulumi.Resource[] = [];
-  const whenReady = ({ previousLogin, isDue }: LoginStep): pulumi.Input<pulumi.Resource[]> => {
+  const whenReady = ({ previousLogin, isDue }: SshAccessStep): pulumi.Input<pulumi.Resource[]> => {
     const firstKey = isDue ? change.firstHostKeys[id] : undefined;
     const machine = {
       ssh: connectAs(previousLogin),
@@ -88,7 +94,7 @@ export function updateSshAccess(
   if (hostKey) {
     const key = secrets.hostKey(id);
     const { previousLogin, ...step } = hostKey;
-    const stdin = pulumi.secret(withHostKey(key, nodeFiles.hostKey));
+    const stdin = pulumi.secret(prependHostKeyToScript(key, nodeFiles.hostKey));
     steps.push(
       addHostKey(id, { ssh: connectAs(previousLogin), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)),
     );
@@ -106,7 +112,7 @@ export function removeOldSshKeys(
 ): pulumi.Resource[] {
   return listServers(plan).flatMap((node) => {
     const { id, datacenter, internal } = node;
-    const jump = balancers.find((each) => each.datacenter === jumpDatacenterOf(node))!.ssh;
+    const jump = balancers.find((each) => each.datacenter === jumpHostDatacenterOf(node))!.ssh;
     const route = id === `lb-${datacenter}` ? jump : connect(id, { host: internal, jump });
     const steps: pulumi.Resource[] = [];
     const [clientKeyRemoval, hostKeyRemoval] = [change.clientKeyRemovals[id], change.hostKeyRemovals[id]];

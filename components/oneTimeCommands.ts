@@ -3,7 +3,7 @@ import type { Role } from "../core/plan/servers";
 import type { KeyKind, KeyPair } from "../core/secrets/openssh";
 import type { ConfigFile } from "../core/base/file";
 import { bundleFiles } from "../core/render/bundle";
-import { pushCommand } from "./push";
+import { buildPushCommand } from "./push";
 import { CONNECT_ATTEMPTS, type OneTimeStep, runOnce } from "./remote";
 
 /* Commands that run once on a server, before or after other servers change. */
@@ -80,7 +80,7 @@ export function removeOtherHostKeys(
 }
 
 /** Prepends the private key that host-key.sh is to install to the script's text. */
-export function withHostKey({ privateKey }: KeyPair, script: string): string {
+export function prependHostKeyToScript({ privateKey }: KeyPair, script: string): string {
   return `key='${privateKey.trim()}'\n${script}`;
 }
 
@@ -94,7 +94,7 @@ export function hostKeyCommand(mode: "beside" | "alone", kind: KeyKind): string 
  *
  * @param args.stdin the passwords and the text of the engine's passwords.sh; secret
  */
-export function setPasswords(
+export function setDatabaseUserPasswords(
   name: string,
   { user, ...step }: OneTimeStep & { user: string; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
@@ -115,7 +115,7 @@ export function pushTransitionalFiles(
 ): pulumi.Resource {
   return runOnce(
     `${name}-between`,
-    { ...step, script: pushCommand(role, "files"), stdin: bundleFiles(files) },
+    { ...step, script: buildPushCommand(role, "files"), stdin: bundleFiles(files) },
     opts,
     dependencies,
   );

@@ -1,22 +1,22 @@
 import * as pulumi from "@pulumi/pulumi";
-import { distinctLabel } from "../core/diff/secretVersions";
+import { makeLabelDifferFromLast } from "../core/diff/secretVersions";
 import { jumpHostLookup, findPasswordRotationTarget } from "../core/diff/sshRoutes";
-import { databaseOf } from "../core/tiers/database/cluster";
+import { requireDatabaseCluster } from "../core/tiers/database/cluster";
 import type { SecretVersion } from "../core/plan/versions";
 import type { ClusterContext, Dependencies } from "./context";
-import type { ConnectToDeployed } from "./decommission";
+import type { ConnectToDeployedServer } from "./decommission";
 import type { LoadBalancer } from "./loadBalancer";
 import type { OpenStackMachines } from "./machines/openstack";
 import type { SshConnection } from "./machines/machine";
-import { setPasswords } from "./oneTimeCommands";
+import { setDatabaseUserPasswords } from "./oneTimeCommands";
 import { withTimeout, runOnce } from "./remote";
 import { renderAcceptedPasswords } from "../core/render/stores";
-import { storeOf } from "../core/tiers/store/stores";
-import type { PasswordStep } from "../core/diff/deployed";
+import { getStoreDefinition } from "../core/tiers/store/stores";
+import type { PasswordRotationStep } from "../core/diff/deployed";
 import type { ServerPair } from "../core/diff/matched";
-import { SCRIPTS } from "../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
-import { hasTls } from "../core/tiers/database/tls";
+import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
 
 /**
  * First step of a password rotation: makes the databases and stores accept both the old and the new password, before
@@ -26,7 +26,7 @@ import { hasTls } from "../core/tiers/database/tls";
  */
 export function acceptOldAndNewPasswords(
   context: ClusterContext,
-  connect: ConnectToDeployed,
+  connect: ConnectToDeployedServer,
   opts: { parent: pulumi.Resource },
   dependencies: Dependencies,
 ): Dependencies {
@@ -45,7 +45,7 @@ export function acceptOldAndNewPasswords(
     dependencies,
   );
   const jumps = jumpHostLookup(context.change);
-  const perServer = updateLocalCredentials("passwords", context, opts, dependencies, ({ planned, current }) => {
+  const perServer = updatePerServerCredentials("passwords", context, opts, dependencies, ({ planned, current }) => {
     const jumpHost = jumps(planned.datacenter)!;
     return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.sshAddress! }) });
   });
@@ -74,20 +74,20 @@ export function revokeOldPasswords(
     dependencies,
   );
   // The per-server updates wait for the password change, because they may restart the database that performs it.
-  const perServer = updateLocalCredentials("password", context, opts, [...dependencies, done], ({ planned }) =>
+  const perServer = updatePerServerCredentials("password", context, opts, [...dependencies, done], ({ planned }) =>
     machines.connectionTo(planned.id, { host: planned.internal, jump }),
   );
   return [done, ...perServer];
 }
 
-type RotationStep = "passwords" | "password";
+type PasswordRotationPhase = "passwords" | "password";
 
 /**
  * Sends each server the credentials that are not replicated. The servers of one database cluster or data store are
  * updated one at a time, because they may restart.
  */
-function updateLocalCredentials(
-  step: RotationStep,
+function updatePerServerCredentials(
+  step: PasswordRotationPhase,
   context: ClusterContext,
   opts: { parent: pulumi.Resource },
   dependencies: Dependencies,
@@ -100,10 +100,13 @@ function updateLocalCredentials(
     const { planned, current } = server;
     const previousLabel = step === "passwords" ? current.acceptPasswordsLabel : current.revokePasswordsLabel;
     const isDue = change.password!.isDue && (step === "password" || !change.unreachable.includes(planned.id));
-    const label = isDue ? distinctLabel(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
-    const credentials = localCredentialsOf(step, context, planned);
+    const label = isDue ? makeLabelDifferFromLast(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
+    const credentials = renderPerServerCredentials(step, context, planned);
     if (!credentials || label === undefined) return [];
-    const [script, stdin] = [withTimeout(`${SCRIPTS}/${credentials.script}`), pulumi.secret(credentials.text)];
+    const [script, stdin] = [
+      withTimeout(`${SERVER_SCRIPTS_DIR}/${credentials.script}`),
+      pulumi.secret(credentials.text),
+    ];
     const prerequisites = [...dependencies, ...(last.get(credentials.tier) ?? [])];
     const commands = [
       runOnce(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, label, isDue }, opts, prerequisites),
@@ -114,33 +117,33 @@ function updateLocalCredentials(
 }
 
 /** The credentials that a server must receive directly: passwords for a store server, certificates for a database or witness. */
-function localCredentialsOf(
-  step: RotationStep,
+function renderPerServerCredentials(
+  step: PasswordRotationPhase,
   { plan, change, secrets }: ClusterContext,
   node: PlannedServer,
 ): { tier: string; script: string; text: string } | undefined {
   const { versions } = change.password!;
-  if (node.role === "store" && storeOf(node.store).passwords) {
+  if (node.role === "store" && getStoreDefinition(node.store).usesPasswords) {
     const text = renderAcceptedPasswords(node.store, secrets, step === "passwords" ? versions : []);
     return { tier: node.store, script: "store-passwords.sh", text };
   }
-  const cluster = databaseOf(plan);
-  if ((node.role !== "database" && node.role !== "witness") || !hasTls(cluster, "offered")) return undefined;
+  const cluster = requireDatabaseCluster(plan);
+  if ((node.role !== "database" && node.role !== "witness") || !isTlsLevelAtLeast(cluster, "offered")) return undefined;
   const text = secrets.databaseCertificates(cluster.address, step === "passwords" ? versions : versions.slice(-1));
   return { tier: cluster.engine, script: `${cluster.engine}-certificates.sh`, text: `${text}end\n` };
 }
 
 function updateDatabasePasswords(
-  step: PasswordStep,
+  step: PasswordRotationStep,
   versions: readonly SecretVersion[],
   { change, plan, secrets, nodeFiles }: ClusterContext,
   ssh: SshConnection,
   opts: { parent: pulumi.Resource },
   dependencies: Dependencies,
 ): pulumi.Resource {
-  const { user, engine } = databaseOf(plan);
+  const { user, engine } = requireDatabaseCluster(plan);
   const { labels, isDue } = change.password!;
   const passwords = versions.map((version) => secrets.databasePassword(user, version)).join("\n");
   const stdin = pulumi.secret(`passwords='${passwords}'\n${nodeFiles.passwords[engine]!}`);
-  return setPasswords(step, { ssh, user, label: labels[step], isDue, stdin }, opts, dependencies);
+  return setDatabaseUserPasswords(step, { ssh, user, label: labels[step], isDue, stdin }, opts, dependencies);
 }

@@ -53,10 +53,10 @@ export function pushToServer(
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  return preparePush(name, args, opts, dependencies).pushConfig([]);
+  return prepareConfigPush(name, args, opts, dependencies).pushConfig([]);
 }
 
-export interface PreparedPush {
+export interface PreparedConfigPush {
   /** The steps that precede any push of the configuration. */
   prerequisites: pulumi.Resource[];
   /** Declares the command that installs the configuration files, after `prerequisites` and `dependencies`. */
@@ -64,12 +64,12 @@ export interface PreparedPush {
 }
 
 /** Declares the uploads of scripts, secrets and the release. The caller declares the configuration push later. */
-export function preparePush(
+export function prepareConfigPush(
   name: string,
   args: PushArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
-): PreparedPush {
+): PreparedConfigPush {
   const sudo = sudoPrefix(args.machine.ssh);
   const { pushTriggers, preliminaryPushTriggers } = args.change;
   const scripts = installScripts(name, args, opts, dependencies);
@@ -78,7 +78,7 @@ export function preparePush(
   const secrets = runRemote(
     `${name}-secrets`,
     {
-      script: `${sudo}${pushCommand(args.role, "secrets")}${rerunComment(preliminaryPushTriggers.secrets[name])}`,
+      script: `${sudo}${buildPushCommand(args.role, "secrets")}${formatRerunComment(preliminaryPushTriggers.secrets[name])}`,
       stdin: pulumi.secret(bundleFiles(args.secrets)),
       logging: "none",
     },
@@ -93,7 +93,7 @@ export function preparePush(
     runRemote(
       `${name}-config`,
       {
-        script: `${sudo}${pushCommand(args.role, "files", args.signature)}${rerunComment(pushTriggers[name])}`,
+        script: `${sudo}${buildPushCommand(args.role, "files", args.signature)}${formatRerunComment(pushTriggers[name])}`,
         stdin: args.scripts.abridgeBundle(bundleFiles(args.files)),
         attempts: CONNECT_ATTEMPTS.booting,
       },
@@ -116,7 +116,7 @@ function installScripts(
   const { ssh } = args.machine;
   // Connections are encrypted in the state, so the command's comment records the login. It must come last, where
   // earlier releases also look for it. See core/diff/parseServer.ts.
-  const comment = `${rerunComment(args.change.preliminaryPushTriggers.scripts[name])} # as ${ssh.login ?? ssh.user}`;
+  const comment = `${formatRerunComment(args.change.preliminaryPushTriggers.scripts[name])} # as ${ssh.login ?? ssh.user}`;
   const source = args.scripts.file(comment);
   const copied = copyToServer(`${name}-copy`, { source, to: SCRIPTS_UPLOAD_PATH }, args.machine, {
     ...opts,
@@ -160,7 +160,7 @@ function adoptExistingHost(
   const { adoption, ssh } = args.machine;
   if (adoption === undefined) return undefined;
   const sudo = sudoPrefix(ssh);
-  const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${rerunComment(args.change.preliminaryPushTriggers.adoption[name])}`;
+  const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${formatRerunComment(args.change.preliminaryPushTriggers.adoption[name])}`;
   // A release of the host that was interrupted at its very end has already removed the script.
   const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
   return runRemote(`${name}-adoption`, { script, stdin: adoption, onDelete: releaseCommand }, args.machine, opts);
@@ -170,11 +170,11 @@ function adoptExistingHost(
  * Formats an event as a shell comment. Appending the comment changes a command's text, so Pulumi runs the command
  * again. For example, a drained server must repeat its health check even if it was never stopped.
  */
-function rerunComment(event: string | undefined): string {
+function formatRerunComment(event: string | undefined): string {
   return event === undefined ? "" : ` # after: ${event}`;
 }
 
-export function pushCommand(role: Role, what: "files" | "secrets", signature?: string): string {
+export function buildPushCommand(role: Role, what: "files" | "secrets", signature?: string): string {
   const scriptArgs = [role, what, ...(signature === undefined ? [] : [signature])];
   return withTimeout(`/opt/ha-cluster/push.sh ${scriptArgs.join(" ")}`);
 }

@@ -1,7 +1,14 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Release } from "../core/tiers/app/release";
 import type { Machine } from "./machines/machine";
-import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, INPUT_NAMES, withTimeout, runRemote } from "./remote";
+import {
+  sudoPrefix,
+  CONNECT_ATTEMPTS,
+  copyToServer,
+  REMOTE_RESOURCE_INPUT_NAMES,
+  withTimeout,
+  runRemote,
+} from "./remote";
 
 export interface ReleaseDelivery {
   release: Release;
@@ -20,7 +27,7 @@ interface UploadSteps {
 }
 
 /** Placeholders for a server that already has the release. Pulumi ignores changes to these inputs. */
-const PLACEHOLDER_STEPS: UploadSteps = {
+const NO_OP_UPLOAD_STEPS: UploadSteps = {
   checkDiskSpace: "true",
   source: new pulumi.asset.FileAsset(__filename),
   unpack: "true",
@@ -39,7 +46,7 @@ export function uploadRelease(
   machine: Machine,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {
-  const steps = isAlreadyUploaded ? PLACEHOLDER_STEPS : buildUploadSteps(release, sudoPrefix(machine.ssh));
+  const steps = isAlreadyUploaded ? NO_OP_UPLOAD_STEPS : buildUploadSteps(release, sudoPrefix(machine.ssh));
   if (!steps) return undefined;
   const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
     isAlreadyUploaded ? { ignoreChanges: inputs } : {};
@@ -47,10 +54,10 @@ export function uploadRelease(
     runRemote(name, { script, attempts: CONNECT_ATTEMPTS.booting }, machine, {
       ...opts,
       ...after,
-      ...ignoreIfSupplied(INPUT_NAMES.command),
+      ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.command),
     });
   const diskCheck = run(`${id}-release-room`, steps.checkDiskSpace, {});
-  const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(INPUT_NAMES.copy) };
+  const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.copy) };
   const copied = copyToServer(
     `${id}-release-copy`,
     { source: steps.source, to: RELEASE_UPLOAD_PATH },

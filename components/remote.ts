@@ -9,7 +9,7 @@ import type { SshConnection, Machine } from "./machines/machine";
 const STEP_TIMEOUT_SECONDS = 900;
 
 /** The time that push.sh has after SIGTERM to restore the previous files and restart the daemons. */
-const ROLLBACK_SECONDS = 300;
+const ROLLBACK_TIMEOUT_SECONDS = 300;
 
 /** A remote command that runs once, and again only when the `label` text appended to it changes. */
 export interface OneTimeStep {
@@ -84,7 +84,7 @@ export function runOnCreateOnly(
       triggers: [id],
       addPreviousOutputInEnv: false,
     },
-    { ...opts, ...(done ? { ignoreChanges: INPUT_NAMES.command } : {}) },
+    { ...opts, ...(done ? { ignoreChanges: REMOTE_RESOURCE_INPUT_NAMES.command } : {}) },
   );
 }
 
@@ -118,7 +118,7 @@ export function runOnce(
 const COMMAND_INPUTS = ["connection", "create", "update", "addPreviousOutputInEnv"];
 
 /** The input names to pass as `ignoreChanges` to freeze a Command or a CopyToRemote. */
-export const INPUT_NAMES = {
+export const REMOTE_RESOURCE_INPUT_NAMES = {
   command: [...COMMAND_INPUTS, "triggers"],
   copy: ["connection", "source", "remotePath", "triggers"],
 };
@@ -128,7 +128,7 @@ export function sudoPrefix({ user }: SshConnection): string {
 }
 
 export function withTimeout(script: string): string {
-  return `timeout -k ${ROLLBACK_SECONDS} ${STEP_TIMEOUT_SECONDS} ${script}`;
+  return `timeout -k ${ROLLBACK_TIMEOUT_SECONDS} ${STEP_TIMEOUT_SECONDS} ${script}`;
 }
 
 /**

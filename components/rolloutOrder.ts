@@ -1,10 +1,10 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../core/diff/change";
-import { isTransitionDue } from "../core/diff/healthTransition";
+import { mustRelaxHealthChecks } from "../core/diff/healthTransition";
 import { sortAppServersForRollout } from "../core/diff/releases";
 import {
   mustUpdateRolesSerially,
-  isWitnessFirst,
+  shouldUpdateWitnessFirst,
   orderStoreServers,
   partitionByReachability,
 } from "../core/diff/rollout";
@@ -17,7 +17,7 @@ import type {
   PlannedStoreServer,
 } from "../core/plan/plan";
 import type { Dependencies } from "./context";
-import { jumpDatacenterOf, type Server, type WitnessServer } from "../core/plan/servers";
+import { jumpHostDatacenterOf, type Server, type WitnessServer } from "../core/plan/servers";
 
 interface DeclaredServer {
   /** Completes when the server passes its health check. */
@@ -90,15 +90,19 @@ export function declareInRolloutOrder<
     ({ host }) => host !== undefined,
   );
   // In a health check transition, no application server switches until every load balancer has relaxed its checks.
-  const relaxesChecks = isTransitionDue(change.healthTransition);
+  const relaxesChecks = mustRelaxHealthChecks(change.healthTransition);
   const addHosts = (after: Dependencies): void => {
-    for (const node of hosts) apps.push(factories.app(node, undefined, apps.length > 0 ? lastDone(apps) : after));
+    for (const node of hosts)
+      apps.push(factories.app(node, undefined, apps.length > 0 ? dependOnLastServer(apps) : after));
   };
   if (!relaxesChecks) addHosts(dependencies);
-  const start = apps.length > 0 ? lastDone(apps) : dependencies;
+  const start = apps.length > 0 ? dependOnLastServer(apps) : dependencies;
   const addBalancers = (nodes: PlannedLoadBalancer[], after: Dependencies): void => {
     for (const node of nodes) {
-      const declared = factories.balancer(node, [...(balancers.length > 0 ? lastDone(balancers) : start), ...after]);
+      const declared = factories.balancer(node, [
+        ...(balancers.length > 0 ? dependOnLastServer(balancers) : start),
+        ...after,
+      ]);
       balancers.push(declared);
       jumps.set(node.datacenter, declared);
     }
@@ -106,15 +110,20 @@ export function declareInRolloutOrder<
   const isSequential = mustUpdateRolesSerially(change);
   const addDatabases = (nodes: (PlannedDatabase | WitnessServer)[]): void => {
     for (const node of nodes) {
-      const before = databases.length > 0 ? lastDone(databases) : isSequential ? lastDone(balancers) : dependencies;
+      const before =
+        databases.length > 0
+          ? dependOnLastServer(databases)
+          : isSequential
+            ? dependOnLastServer(balancers)
+            : dependencies;
       databases.push(factories.database(node, jumpHostOf(jumps, node), before));
     }
   };
   const afterOthers = (): Dependencies =>
-    isSequential ? [...lastDone(balancers), ...lastDone(databases)] : dependencies;
+    isSequential ? [...dependOnLastServer(balancers), ...dependOnLastServer(databases)] : dependencies;
   const addStores = (nodes: PlannedStoreServer[]): void => {
     for (const node of nodes)
-      stores.push(factories.store(node, jumpHostOf(jumps, node), [...lastDone(stores), ...afterOthers()]));
+      stores.push(factories.store(node, jumpHostOf(jumps, node), [...dependOnLastServer(stores), ...afterOthers()]));
   };
 
   addBalancers(oldBalancers, []);
@@ -122,32 +131,35 @@ export function declareInRolloutOrder<
   // the database.
   const [reached, unreachable] = partitionByReachability(plan.databases, change);
   const [storesReached, storesUnreached] = orderStoreServers(plan.stores, change);
-  const isWitnessEarly = !isSequential && isWitnessFirst(plan, change);
+  const isWitnessEarly = !isSequential && shouldUpdateWitnessFirst(plan, change);
   addDatabases(isWitnessEarly ? [plan.witness!, ...reached] : reached);
   addStores(storesReached);
-  addBalancers(newBalancers, [...lastDone(databases), ...lastDone(stores)]);
+  addBalancers(newBalancers, [...dependOnLastServer(databases), ...dependOnLastServer(stores)]);
   addDatabases(unreachable);
   // Once the witness is deployed, the next run treats its datacenter as existing. The store servers must be configured
   // for that datacenter by then.
   if (plan.witness && !isWitnessEarly)
     databases.push(
-      factories.database(plan.witness, jumpHostOf(jumps, plan.witness), [...lastDone(databases), ...lastDone(stores)]),
+      factories.database(plan.witness, jumpHostOf(jumps, plan.witness), [
+        ...dependOnLastServer(databases),
+        ...dependOnLastServer(stores),
+      ]),
     );
   addStores(storesUnreached);
   // Applications receive a store's settings only once it is healthy, and a database user only once it exists.
-  const users = plan.database?.access ? lastDone(databases) : [];
-  const relaxed = relaxesChecks ? lastDone(balancers) : [];
+  const users = plan.database?.access ? dependOnLastServer(databases) : [];
+  const relaxed = relaxesChecks ? dependOnLastServer(balancers) : [];
   if (relaxesChecks) addHosts(relaxed);
-  const first = factories.pause([...afterOthers(), ...lastDone(stores), ...users, ...relaxed], balancers[0]);
+  const first = factories.pause([...afterOthers(), ...dependOnLastServer(stores), ...users, ...relaxed], balancers[0]);
   const created = new Set(change.created.map(({ id }) => id));
   const [followers, leaders] = partition(others, (node) => created.has(node.id) && !mustDeployFirst(node));
   for (const node of leaders)
-    apps.push(factories.app(node, jumpHostOf(jumps, node), apps.length > 0 ? lastDone(apps) : first));
-  const leadersDone = apps.length > 0 ? lastDone(apps) : first;
+    apps.push(factories.app(node, jumpHostOf(jumps, node), apps.length > 0 ? dependOnLastServer(apps) : first));
+  const leadersDone = apps.length > 0 ? dependOnLastServer(apps) : first;
   const lastByDatacenter = new Map<string, Dependencies>();
   for (const node of followers) {
     apps.push(factories.app(node, jumpHostOf(jumps, node), lastByDatacenter.get(node.datacenter) ?? leadersDone));
-    lastByDatacenter.set(node.datacenter, lastDone(apps));
+    lastByDatacenter.set(node.datacenter, dependOnLastServer(apps));
   }
   return { balancers, databases, stores, apps };
 }
@@ -157,12 +169,12 @@ function mustDeployFirst({ isBootstrapNode, migrates }: PlannedAppServer): boole
 }
 
 function jumpHostOf<Balancer>(jumps: ReadonlyMap<string, Balancer>, node: Server) {
-  const found = jumps.get(jumpDatacenterOf(node));
-  if (!found) throw new Error(`${node.id}: datacenter ${jumpDatacenterOf(node)} has no load balancer`);
+  const found = jumps.get(jumpHostDatacenterOf(node));
+  if (!found) throw new Error(`${node.id}: datacenter ${jumpHostDatacenterOf(node)} has no load balancer`);
   return found;
 }
 
-function lastDone(declared: readonly DeclaredServer[]): Dependencies {
+function dependOnLastServer(declared: readonly DeclaredServer[]): Dependencies {
   return declared.slice(-1).map(({ done }) => done);
 }
 

@@ -3,13 +3,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { createPrivateFolder } from "../clients/privateFolder";
-import { type Plan, type PlannedServer, tierOf } from "../core/plan/plan";
+import { type Plan, type PlannedServer, serverSoftwareOf } from "../core/plan/plan";
 import type { Role } from "../core/plan/servers";
-import { SCRIPTS } from "../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import { compactBundle, extractSharedTexts } from "../core/render/bundle";
 import {
   type AllScripts,
-  selectScripts,
+  selectScriptsForRole,
   renderScriptInstaller,
   createScriptManifest,
   computeScriptsVersion,
@@ -32,16 +32,16 @@ export class NodeScripts {
   static of(all: AllScripts, plan: Plan): (node: PlannedServer) => NodeScripts {
     const cache: Record<string, NodeScripts> = {};
     return (node) => {
-      const tier = tierOf(plan, node);
+      const tier = serverSoftwareOf(plan, node);
       return (cache[[node.role, tier].join()] ??= new NodeScripts(all, node.role, tier));
     };
   }
 
   private constructor(all: AllScripts, role: Role, tier: string | undefined) {
-    const scripts = selectScripts(all, role, tier);
+    const scripts = selectScriptsForRole(all, role, tier);
     this.version = computeScriptsVersion(scripts);
-    this.texts = extractSharedTexts(createScriptManifest({ ...all, scripts }, SCRIPTS).texts);
-    this.text = renderScriptInstaller(scripts, SCRIPTS, PUSH_STATE_DIRECTORY);
+    this.texts = extractSharedTexts(createScriptManifest({ ...all, scripts }, SERVER_SCRIPTS_DIR).texts);
+    this.text = renderScriptInstaller(scripts, SERVER_SCRIPTS_DIR, PUSH_STATE_DIRECTORY);
   }
 
   /** Shortens a file bundle: file contents that are already installed with the scripts become references. */

@@ -2,7 +2,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { jumpHostLookup } from "../core/diff/sshRoutes";
 import { HAPROXY_TIMERS } from "../core/plan/timers";
 import type { ClusterContext, Dependencies } from "./context";
-import type { ConnectToDeployed } from "./decommission";
+import type { ConnectToDeployedServer } from "./decommission";
 import type { SshConnection } from "./machines/machine";
 import { sleepOnServer, pushTransitionalFiles } from "./oneTimeCommands";
 import { renderTransitionFiles } from "../core/diff/transitions";
@@ -15,7 +15,7 @@ import { renderTransitionFiles } from "../core/diff/transitions";
  */
 export function pushTransitionalConfigs(
   { plan, change, machines, nodeFiles }: ClusterContext,
-  connect: ConnectToDeployed,
+  connect: ConnectToDeployedServer,
   opts: { parent: pulumi.Resource },
   dependencies: Dependencies,
 ): Dependencies {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES } from "../clients/vipHolders";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../clients/vipHolders";
 import type { SampleAppResponse, HttpOptions } from "./http";
 import { requestFromClient } from "./http";
 import { Lab } from "../clients/lab/lab";
@@ -121,7 +121,7 @@ export class LabCluster {
   /** Returns, for each address, the load balancers that currently have it on an interface. */
   async findVipHolders(addresses: readonly string[]): Promise<string[][]> {
     const results = await Promise.all(
-      this.loadBalancers.map(async (name) => ({ name, ...(await this.lab.ssh(name, SHOW_ADDRESSES)) })),
+      this.loadBalancers.map(async (name) => ({ name, ...(await this.lab.ssh(name, SHOW_ADDRESSES_COMMAND)) })),
     );
     // SSH fails for a powered-off server, which counts as holding no address.
     return addresses.map((address) =>
@@ -141,7 +141,7 @@ export class LabCluster {
   }
 
   /** Waits until the load balancer is in the VRRP state BACKUP and its HAProxy responds. */
-  async waitForBackup(name: string, seconds = 60): Promise<void> {
+  async waitForVrrpBackupState(name: string, seconds = 60): Promise<void> {
     await until(
       `${name} to serve as a backup`,
       () =>

@@ -5,7 +5,7 @@ import type { DrillSetup } from "../operations/measure/runTrial";
 import { listDrillTargets, listDrillVips } from "../operations/measure/targets";
 import type { Stack } from "../clients/pulumi/stack";
 import { validateAndPlan } from "../core/plan/load";
-import { createLabCloud } from "../operations/faults/labCloud";
+import { createLabPowerControl } from "../operations/faults/labCloud";
 import { buildLabClientCommand, type Lab } from "../clients/lab/lab";
 
 export interface LabDrillSetup extends DrillSetup {
@@ -29,7 +29,7 @@ export async function openLabDrillSetup(
   const { plan, problems } =
     unreadable.length > 0 ? { problems: unreadable } : validateAndPlan(raw, stack.options.name, new Date());
   if (!plan) throw new Error(formatProblems(problems, configFile));
-  const [fleet, cloud] = await Promise.all([Fleet.open(stack), createLabCloud(lab)]);
+  const [fleet, cloud] = await Promise.all([Fleet.open(stack), createLabPowerControl(lab)]);
   return {
     fleet,
     cloud,

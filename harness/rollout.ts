@@ -9,7 +9,7 @@ import { type VrrpHistory, readVrrpHistory } from "./mastership";
 /** The client requests and VRRP state changes observed during one `pulumi up` or other change. */
 export interface MeasuredRollout {
   attempts: RequestAttempt[];
-  mastership: VrrpHistory;
+  vrrpHistory: VrrpHistory;
   /** When the measured operation, such as `pulumi up`, started, in milliseconds since the epoch. */
   begin: number;
   /** How long the measured operation, such as `pulumi up`, took. */
@@ -17,7 +17,7 @@ export interface MeasuredRollout {
   /** The text that the measured operation, such as `pulumi up`, printed. */
   output: string;
   /** The longest delay of the traffic generator behind its schedule, in milliseconds. */
-  lag: number;
+  trafficGeneratorLagMs: number;
 }
 
 export interface RolloutTrafficOptions {
@@ -54,7 +54,7 @@ export function listTrafficTargets(
   });
 }
 
-function listFillerTargets(
+function listExtraLoadTargets(
   cluster: LabCluster,
   { families, caFile, perSecond, totalPerSecond = 0 }: RolloutTrafficOptions,
 ): TrafficTarget[] {
@@ -79,7 +79,7 @@ export async function runUnderTraffic(
 ): Promise<MeasuredRollout> {
   const master = await cluster.waitForMaster(cluster.addresses(options.families));
   const traffic = Traffic.start(
-    options.targets ?? [...listTrafficTargets(cluster, options), ...listFillerTargets(cluster, options)],
+    options.targets ?? [...listTrafficTargets(cluster, options), ...listExtraLoadTargets(cluster, options)],
     {
       perSecond: options.perSecond,
       timeout: REQUEST_TIMEOUT_MS,
@@ -92,8 +92,8 @@ export async function runUnderTraffic(
     const output = await change();
     const seconds = (Date.now() - begin) / 1000;
     await waitForSteadyTraffic(traffic, options.perSecond);
-    const mastership = await readVrrpHistory(cluster, begin, master);
-    return { attempts: await traffic.stop(), mastership, begin, seconds, output, lag: traffic.lag };
+    const vrrpHistory = await readVrrpHistory(cluster, begin, master);
+    return { attempts: await traffic.stop(), vrrpHistory, begin, seconds, output, trafficGeneratorLagMs: traffic.lag };
   } finally {
     await traffic.stop();
   }

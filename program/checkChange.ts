@@ -11,11 +11,11 @@ import { warnIrreversibleUpgrade } from "./checks/images";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
 import { warnAllocationPoolOverlap } from "./checks/allocationPools";
 import { type NewAddress, newExternalAddresses } from "./checks/takenAddresses";
-import { checkCloudRole } from "./cloud/probeAddresses";
+import { checkCloudUserRole } from "./cloud/probeAddresses";
 import { firstProblemPerPath } from "../core/config/problems";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
-import { failOn, failUpOn, warn } from "./report";
+import { failOnProblems, failUnlessPreview, logWarnings } from "./report";
 
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
 export interface CheckedDiff {
@@ -34,35 +34,38 @@ export interface CheckedDiff {
 export async function checkChange(stack: LoadedStack, options: RunOptions): Promise<CheckedDiff> {
   const { plan, secrets, deployed } = stack;
   const { isRecoveryRun, openCloudSession } = options;
-  const intent = readIntent(stack, options);
-  const { cloud, problems: imageAndZoneProblems } = await queryCloud(stack, intent, options);
+  const intent = readOperatorIntent(stack, options);
+  const { cloud, problems: imageAndZoneProblems } = await queryCloudFacts(stack, intent, options);
   const change = computeChange(plan, deployed, intent, cloud);
   const changeWithFaults = await withNovaFaults(change, openCloudSession);
 
   // A cluster whose Pulumi state is lost looks new, but has to keep its `rootSecret`.
   const isStateLost = isRecoveryRun && change.isFirstDeployment;
-  failOn([
+  failOnProblems([
     ...(isStateLost ? [] : checkDiff(plan, intent, secrets, deployed, changeWithFaults, cloud)),
     ...(options.isTargetedRun ? [] : checkPasswordRotation(change)),
     ...imageAndZoneProblems,
     // A recovery run expects addresses to be taken: it looks for the resources that an interrupted run created.
     ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, changeWithFaults, openCloudSession)),
   ]);
-  if (!options.isReadOnly) await checkServers(stack, change);
+  if (!options.isReadOnly) await runChecksOnServers(stack, change);
 
   const history = await checkRunHistory(deployed, stack.name, options.overwriteRun, openCloudSession);
   const newAddresses = newExternalAddresses(plan, deployed, change);
   if (!isRecoveryRun)
-    failUpOn([...history.problems, ...(await checkCloudRole(plan, newAddresses, openCloudSession))], options);
+    failUnlessPreview(
+      [...history.problems, ...(await checkCloudUserRole(plan, newAddresses, openCloudSession))],
+      options,
+    );
   // In `up`, prepareCloud runs this check once it has probed the zones.
-  if (options.isReadOnly) failOn(firstProblemPerPath(checkZoneCapacity(change, cloud)));
+  if (options.isReadOnly) failOnProblems(firstProblemPerPath(checkZoneCapacity(change, cloud)));
 
-  warn(await warnIrreversibleUpgrade(plan, change));
-  if (newAddresses.length > 0) warn(await warnAllocationPoolOverlap(plan));
+  logWarnings(await warnIrreversibleUpgrade(plan, change));
+  if (newAddresses.length > 0) logWarnings(await warnAllocationPoolOverlap(plan));
   return { change, intent, cloud, newAddresses, history };
 }
 
-function readIntent({ spec }: LoadedStack, options: RunOptions): OperatorIntent {
+function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): OperatorIntent {
   return {
     mayDelete: spec.mayDelete,
     mayReplace: spec.mayReplace,
@@ -74,7 +77,7 @@ function readIntent({ spec }: LoadedStack, options: RunOptions): OperatorIntent 
   };
 }
 
-async function queryCloud({ plan, deployed }: LoadedStack, intent: OperatorIntent, options: RunOptions) {
+async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorIntent, options: RunOptions) {
   const { cloud, problems } = await queryImagesAndZones(plan, matchServers(plan, deployed), intent);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
@@ -84,8 +87,8 @@ async function queryCloud({ plan, deployed }: LoadedStack, intent: OperatorInten
 }
 
 /** The checks that connect to servers. A preview skips them, so it works without access to the servers. */
-async function checkServers({ spec, plan, secrets, deployed }: LoadedStack, change: Change): Promise<void> {
+async function runChecksOnServers({ spec, plan, secrets, deployed }: LoadedStack, change: Change): Promise<void> {
   if (spec.machines.source === "existing")
-    failOn(checkExistingHosts(await inspectExistingHosts(plan, secrets), plan, secrets, deployed));
-  failOn(await checkDepartingLoadBalancers(change));
+    failOnProblems(checkExistingHosts(await inspectExistingHosts(plan, secrets), plan, secrets, deployed));
+  failOnProblems(await checkDepartingLoadBalancers(change));
 }

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { configAuthors } from "../core/diff/author";
+import { assignConfigAuthors } from "../core/diff/author";
 import type { Change } from "../core/diff/change";
 import { describeTlsChange } from "../core/diff/checks/tls";
 import { describeUserChanges } from "../core/diff/databaseUsers";
@@ -56,7 +56,7 @@ export function declareCluster(stack: LoadedStack, diff: PreparedDiff, options: 
       ...(runNote !== undefined && { note: runNote }),
     },
     publicKey: deployed.publicKey,
-    signatures: configAuthors(bundles, deployed, history.author),
+    signatures: assignConfigAuthors(bundles, deployed, history.author),
     releases,
     inPart: options.isTargetedRun,
     mayDestroy: spec.mayDestroy,

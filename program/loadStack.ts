@@ -12,15 +12,15 @@ import type { Secrets, Spec } from "../core/config/spec";
 import { type NodeFiles, readNodeFiles } from "../core/scripts/readNodeFiles";
 import { readReleases } from "../clients/readReleases";
 import { readState } from "../clients/pulumi/readState";
-import { checkTenants } from "../core/plan/lint/tenants";
+import { checkTenantConflicts } from "../core/plan/lint/tenants";
 import { validateAndPlan } from "../core/plan/load";
 import type { Plan } from "../core/plan/plan";
 import { planTenants } from "../core/plan/tenants";
 import { renderServerFiles } from "../core/render/files";
 import { checkRendered } from "../core/render/lint/lint";
-import { type Releases, withReleases } from "../core/tiers/app/release";
+import { type Releases, addReleasePathsToPlan } from "../core/tiers/app/release";
 import type { RunOptions } from "./options";
-import { failOn, warn } from "./report";
+import { failOnProblems, logWarnings } from "./report";
 
 /** A valid configuration, its plan, and the deployed state that the plan will be compared with. */
 export interface LoadedStack {
@@ -51,7 +51,7 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const deployed = await readDeployedState(name);
 
   const loaded = validateAndPlan(config, name, new Date(), deployedLayout(deployed));
-  failOn([
+  failOnProblems([
     ...(usesStackFile ? checkAmbiguousValues(folder, name, config) : []),
     ...loaded.problems,
     ...(usesStackFile ? checkUnencryptedSecrets(config) : []),
@@ -61,17 +61,23 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
 
   const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed);
   const plan = withMigrationServers(
-    withReleases(withSecretVersions(loaded.plan, secrets, deployed), releases),
+    addReleasePathsToPlan(withSecretVersions(loaded.plan, secrets, deployed), releases),
     deployed,
   );
 
   const otherStacks = planTenants(usesStackFile ? readOtherStackFiles(folder, name) : []);
   const thisStack = { file: `Pulumi.${name}.yaml`, cloud: options.cloudName, spec, plan };
-  const conflicts = checkTenants(thisStack, otherStacks.tenants, addressesInUse(deployed));
+  const conflicts = checkTenantConflicts(thisStack, otherStacks.tenants, addressesInUse(deployed));
   const sshExposure = checkSshExposure(config, plan);
-  failOn([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? sshExposure : [])]);
-  failOn(checkRendered(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
-  warn([...loaded.warnings, ...releaseCheck.warnings, ...sshExposure, ...otherStacks.warnings, ...conflicts.warnings]);
+  failOnProblems([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? sshExposure : [])]);
+  failOnProblems(checkRendered(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
+  logWarnings([
+    ...loaded.warnings,
+    ...releaseCheck.warnings,
+    ...sshExposure,
+    ...otherStacks.warnings,
+    ...conflicts.warnings,
+  ]);
 
   return { name, spec, secrets, plan, deployed, nodeFiles, releases };
 }

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { SWITCH_ALIASES, SWITCHES } from "../core/base/switches";
+import { RUN_ENV_VARIABLE_ALIASES, RUN_ENV_VARIABLES } from "../core/base/switches";
 import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 
 /** The options of one Pulumi run, mostly from the environment variables that core/base/switches.ts describes. */
@@ -21,15 +21,15 @@ export interface RunOptions {
   openCloudSession: () => Promise<CloudSession>;
 }
 
-const OFF = ["0", "false", "no", "off"];
+const FALSE_ENV_VALUES = ["0", "false", "no", "off"];
 
 /** Reads the options of this Pulumi run from environment variables. An empty variable counts as unset. */
 export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
-  type Switch = keyof typeof SWITCHES;
+  type Switch = keyof typeof RUN_ENV_VARIABLES;
   const text = (key: Switch): string | undefined =>
-    [SWITCHES[key], SWITCH_ALIASES[key]].map((name) => name && env[name]?.trim()).find(Boolean);
+    [RUN_ENV_VARIABLES[key], RUN_ENV_VARIABLE_ALIASES[key]].map((name) => name && env[name]?.trim()).find(Boolean);
   const list = (key: Switch): string[] => text(key)?.split(/\s*,\s*/) ?? [];
-  const isOn = (key: Switch): boolean => !OFF.includes(text(key)?.toLowerCase() ?? "off");
+  const isOn = (key: Switch): boolean => !FALSE_ENV_VALUES.includes(text(key)?.toLowerCase() ?? "off");
 
   const provider = new pulumi.Config("openstack");
   const cloudName = provider.get("cloud");

@@ -9,7 +9,7 @@ import { firstProblemPerPath } from "../core/config/problems";
 import type { CheckedDiff } from "./checkChange";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
-import { failOn, warn } from "./report";
+import { failOnProblems, logWarnings } from "./report";
 
 export interface PreparedDiff extends CheckedDiff {
   /**
@@ -28,16 +28,16 @@ export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, option
   if (options.isReadOnly) return diff;
   const { plan, deployed } = stack;
   const { openCloudSession } = options;
-  failOn(await probeAddresses(plan, diff.newAddresses, openCloudSession));
+  failOnProblems(await probeAddresses(plan, diff.newAddresses, openCloudSession));
 
   const changeWith = (zoneCapacity: ZoneCapacity): Change =>
     computeChange(plan, deployed, diff.intent, { ...diff.cloud, zoneCapacity });
   const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
   const cloud = { ...diff.cloud, zoneCapacity: capacity.zoneCapacity };
   const change = changeWith(capacity.zoneCapacity);
-  failOn([...capacity.problems, ...firstProblemPerPath(checkZoneCapacity(change, cloud))]);
+  failOnProblems([...capacity.problems, ...firstProblemPerPath(checkZoneCapacity(change, cloud))]);
 
-  failOn(await addPortAddresses(plan, change, openCloudSession));
-  if (plan.source === "openstack") void watchServerFailures(change, openCloudSession, warn);
-  return { ...diff, change, cloud, runNote: await diff.history.note() };
+  failOnProblems(await addPortAddresses(plan, change, openCloudSession));
+  if (plan.source === "openstack") void watchServerFailures(change, openCloudSession, logWarnings);
+  return { ...diff, change, cloud, runNote: await diff.history.recordRunInCloud() };
 }

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { NAMESPACE, parseConfigValue } from "../core/config/engineValues";
+import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../core/config/engineValues";
 import type { Problem } from "../core/config/problems";
 
 /**
@@ -8,9 +8,11 @@ import type { Problem } from "../core/config/problems";
  */
 export function readPulumiConfig(): Record<string, unknown> {
   const ownEntries = Object.entries(pulumi.runtime.allConfig() as Record<string, string>).filter(([key]) =>
-    key.startsWith(NAMESPACE),
+    key.startsWith(PULUMI_CONFIG_PREFIX),
   );
-  return Object.fromEntries(ownEntries.map(([key, text]) => [key.slice(NAMESPACE.length), parseConfigValue(text)]));
+  return Object.fromEntries(
+    ownEntries.map(([key, text]) => [key.slice(PULUMI_CONFIG_PREFIX.length), parseConfigValue(text)]),
+  );
 }
 
 interface RawAppGroup {
@@ -83,5 +85,5 @@ function getUnencryptedMap(raw: Record<string, unknown>, key: string): object {
 const runtime: unknown = pulumi.runtime;
 
 function isConfigSecret(key: string): boolean {
-  return (runtime as { isConfigSecret: (key: string) => boolean }).isConfigSecret(NAMESPACE + key);
+  return (runtime as { isConfigSecret: (key: string) => boolean }).isConfigSecret(PULUMI_CONFIG_PREFIX + key);
 }

@@ -4,16 +4,16 @@ import { formatProblem, formatProblems, type Problem } from "../core/config/prob
 import type { RunOptions } from "./options";
 
 /** Ends the run with a list of the problems, if there are any. */
-export function failOn(problems: readonly Problem[]): void {
+export function failOnProblems(problems: readonly Problem[]): void {
   if (problems.length > 0) throw new pulumi.RunError(formatProblems(problems, `stack ${pulumi.getStack()}`));
 }
 
 /** Fails `pulumi up` if there are problems. In `pulumi preview`, only logs them as warnings. */
-export function failUpOn(problems: readonly Problem[], { isPreview }: Pick<RunOptions, "isPreview">): void {
-  if (!isPreview) failOn(problems);
+export function failUnlessPreview(problems: readonly Problem[], { isPreview }: Pick<RunOptions, "isPreview">): void {
+  if (!isPreview) failOnProblems(problems);
   for (const problem of problems) void pulumi.log.warn(`${REFUSAL_WARNING_PREFIX}\n${formatProblem(problem)}`);
 }
 
-export function warn(warnings: readonly Problem[]): void {
+export function logWarnings(warnings: readonly Problem[]): void {
   for (const warning of warnings) void pulumi.log.warn(formatProblem(warning));
 }

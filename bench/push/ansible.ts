@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../clients/lab/paths";
 import { exec, execOrThrow } from "../../clients/exec";
-import { type PushTarget, type PushTargets, writeFileTree } from "./files";
-import { type PushVariant, applyVariant } from "./variant";
+import { type BenchmarkServer, type BenchmarkInventory, writeFileTree } from "./files";
+import { type ConfigVariant, applyConfigVariant } from "./variant";
 
 const PUSH_BENCH_DIRECTORY = join(ROOT, "bench", "push");
 const INVENTORY_GROUP_BY_ROLE = {
@@ -20,10 +20,10 @@ export class AnsibleRunner {
   private constructor(
     private readonly bin: string,
     private readonly folder: string,
-    private readonly targets: PushTargets,
+    private readonly targets: BenchmarkInventory,
   ) {}
 
-  static async open(targets: PushTargets, variants: readonly PushVariant[]): Promise<AnsibleRunner> {
+  static async open(targets: BenchmarkInventory, variants: readonly ConfigVariant[]): Promise<AnsibleRunner> {
     const environment = await execOrThrow(
       "/usr/bin/python3",
       ["-m", "cloudlab.install", join(PUSH_BENCH_DIRECTORY, "requirements.txt")],
@@ -46,7 +46,7 @@ export class AnsibleRunner {
   }
 
   /** Deploys one variant of the configuration files with Ansible. `args` are passed on to ansible-playbook. */
-  async push(variant: PushVariant, args: readonly string[] = []): Promise<string> {
+  async push(variant: ConfigVariant, args: readonly string[] = []): Promise<string> {
     return execOrThrow(
       join(this.bin, "ansible-playbook"),
       [
@@ -110,7 +110,7 @@ ${this.proxyJumpLine(machine)}
     writeFileSync(join(this.folder, "ssh_config"), config, { mode: 0o600 });
   }
 
-  private proxyJumpLine({ role, datacenter }: PushTarget): string {
+  private proxyJumpLine({ role, datacenter }: BenchmarkServer): string {
     if (role === "load-balancer") return "";
     const balancer = this.targets.machines.find(
       (each) => each.role === "load-balancer" && each.datacenter === datacenter,
@@ -118,23 +118,23 @@ ${this.proxyJumpLine(machine)}
     return `  ProxyJump ${balancer!.hostname}\n`;
   }
 
-  private writeVariant(variant: PushVariant): void {
+  private writeVariant(variant: ConfigVariant): void {
     const folder = join(this.folder, variant);
     const machines = this.targets.machines.map((machine) => ({
       ...machine,
-      files: machine.files.map((file) => applyVariant(file, variant)),
+      files: machine.files.map((file) => applyConfigVariant(file, variant)),
     }));
     mkdirSync(folder, { mode: 0o700 });
     writeFileTree(folder, machines);
-    const group = (role: PushTarget["role"]): object => ({
+    const group = (role: BenchmarkServer["role"]): object => ({
       hosts: Object.fromEntries(
         machines
           .filter((machine) => machine.role === role)
-          .map((machine) => [machine.hostname, hostVariables(machine)] as const),
+          .map((machine) => [machine.hostname, buildAnsibleHostVariables(machine)] as const),
       ),
     });
     const children = Object.fromEntries(
-      (Object.keys(INVENTORY_GROUP_BY_ROLE) as PushTarget["role"][]).map(
+      (Object.keys(INVENTORY_GROUP_BY_ROLE) as BenchmarkServer["role"][]).map(
         (role) => [INVENTORY_GROUP_BY_ROLE[role], group(role)] as const,
       ),
     );
@@ -147,7 +147,7 @@ ${this.proxyJumpLine(machine)}
  * Lists the files that vary between ha-cluster releases as host variables, so that the playbook need not hard-code
  * them.
  */
-function hostVariables({ address, files }: PushTarget): object {
+function buildAnsibleHostVariables({ address, files }: BenchmarkServer): object {
   const filesUnder = (folder: string): string[] =>
     files.filter(({ path }) => path.startsWith(folder)).map(({ path }) => path.slice(folder.length));
   const unitFiles = filesUnder("/etc/systemd/system/");

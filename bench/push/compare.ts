@@ -5,25 +5,25 @@ import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../clients/lab/
 import { Fleet } from "../../clients/ssh/fleet";
 import { Stack } from "../../clients/pulumi/stack";
 import { AnsibleRunner } from "./ansible";
-import { loadPushTargets, type PushTargets } from "./files";
+import { loadBenchmarkInventory, type BenchmarkInventory } from "./files";
 import { assertFilesMatchVariant, resetVrrpState } from "./machines";
-import type { PushVariant } from "./variant";
+import type { ConfigVariant } from "./variant";
 
-export interface PushCase {
+export interface DeploymentBenchmarkCase {
   name: string;
-  variant: PushVariant;
+  variant: ConfigVariant;
   /** Arguments that limit Ansible to the affected hosts or tasks, as an operator who knows the change would. */
   ansible?: string[];
 }
 
-export interface PushComparison {
+export interface PulumiAndAnsibleTimings {
   name: string;
   /** The duration of each `pulumi up` in seconds, in the order of the runs. */
   pulumi: number[];
   ansible: number[];
 }
 
-export const PUSH_CASES: readonly PushCase[] = [
+export const DEPLOYMENT_BENCHMARK_CASES: readonly DeploymentBenchmarkCase[] = [
   { name: "full push", variant: "full" },
   { name: "one line", variant: "line", ansible: ["--limit", "load_balancers"] },
   {
@@ -34,28 +34,28 @@ export const PUSH_CASES: readonly PushCase[] = [
   { name: "nothing to do", variant: "base" },
 ];
 
-const PROJECT = join(ROOT, "bench", "push", "project");
+const PULUMI_PROJECT_FOLDER = join(ROOT, "bench", "push", "project");
 
 /** Compares how long `pulumi up` and Ansible take to apply the same change to a stack in the lab cloud. */
-export class PushBenchmark {
+export class PulumiVersusAnsibleBenchmark {
   private constructor(
     private readonly stack: Stack,
     private readonly fleet: Fleet,
-    private readonly targets: PushTargets,
+    private readonly targets: BenchmarkInventory,
     private readonly ansible: AnsibleRunner,
   ) {}
 
   /** Deploys the cluster, or updates an existing one to match the checkout. */
-  static async open(name: "dev" | "test", configFile: string): Promise<PushBenchmark> {
+  static async open(name: "dev" | "test", configFile: string): Promise<PulumiVersusAnsibleBenchmark> {
     const state = getLabStackStateFolder(name);
     mkdirSync(state, { recursive: true, mode: 0o700 });
     const environment = await new Lab(name).environment();
     const stack = await Stack.open({ name, configFile, state, passphrase: LAB_PASSPHRASE, environment });
     await stack.up();
-    const planned = await loadPushTargets(stack);
+    const planned = await loadBenchmarkInventory(stack);
     const fleet = await Fleet.open(stack);
     const ansible = await AnsibleRunner.open(planned, ["base", "full", "line"]);
-    const benchmark = new PushBenchmark(stack, fleet, planned, ansible);
+    const benchmark = new PulumiVersusAnsibleBenchmark(stack, fleet, planned, ansible);
     try {
       // Run Ansible once too, to warm up both tools before timing and to remove any manual drift.
       await ansible.push("base");
@@ -75,11 +75,11 @@ export class PushBenchmark {
    * Runs a benchmark case for the given number of rounds. In each round, Pulumi and Ansible each apply the change and
    * revert it. The tool that goes first alternates between rounds.
    */
-  async run({ name, variant, ansible }: PushCase, rounds: number): Promise<PushComparison> {
-    const result: PushComparison = { name, pulumi: [], ansible: [] };
+  async run({ name, variant, ansible }: DeploymentBenchmarkCase, rounds: number): Promise<PulumiAndAnsibleTimings> {
+    const result: PulumiAndAnsibleTimings = { name, pulumi: [], ansible: [] };
     const tools = {
-      pulumi: (to: PushVariant) => this.timePulumiUp(to),
-      ansible: (to: PushVariant) => this.timePlaybook(to, ansible),
+      pulumi: (to: ConfigVariant) => this.timePulumiUp(to),
+      ansible: (to: ConfigVariant) => this.timePlaybook(to, ansible),
     };
     for (let round = 0; round < rounds; round++) {
       const order = round % 2 === 0 ? (["pulumi", "ansible"] as const) : (["ansible", "pulumi"] as const);
@@ -110,16 +110,16 @@ export class PushBenchmark {
     await this.fleet.close();
   }
 
-  private async timePulumiUp(variant: PushVariant): Promise<number> {
+  private async timePulumiUp(variant: ConfigVariant): Promise<number> {
     return measureSeconds(() =>
       this.stack.up(["--suppress-outputs"], {
-        cwd: PROJECT,
+        cwd: PULUMI_PROJECT_FOLDER,
         env: { ...this.stack.env, HA_CLUSTER_BENCH_VARIANT: variant },
       }),
     );
   }
 
-  private async timePlaybook(variant: PushVariant, args?: string[]): Promise<number> {
+  private async timePlaybook(variant: ConfigVariant, args?: string[]): Promise<number> {
     const seconds = await measureSeconds(() => this.ansible.push(variant, args));
     await this.ansible.disconnect();
     return seconds;

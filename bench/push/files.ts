@@ -12,7 +12,7 @@ import { renderServerSecrets } from "../../core/render/secrets";
 import { DerivedSecrets } from "../../core/secrets/derive";
 
 /** A server and all files that are pushed to it, including secrets. */
-export interface PushTarget {
+export interface BenchmarkServer {
   hostname: string;
   role: Role;
   datacenter: string;
@@ -21,17 +21,17 @@ export interface PushTarget {
   files: ConfigFile[];
 }
 
-export interface PushTargets {
+export interface BenchmarkInventory {
   sshUser: string;
   clientKey: string;
   /** The public host key line of each server, by host name. */
   hostKeys: Record<string, string>;
   /** The servers in deployment order. */
-  machines: PushTarget[];
+  machines: BenchmarkServer[];
 }
 
 /** Plans the stack and renders the same files as `pulumi up`. */
-export async function loadPushTargets(stack: Stack): Promise<PushTargets> {
+export async function loadBenchmarkInventory(stack: Stack): Promise<BenchmarkInventory> {
   const { name } = stack.options;
   const { plan, secrets, problems } = validateAndPlan(await stack.config(), name, new Date());
   if (!plan) throw new Error(formatProblems(problems, `stack ${name}`));
@@ -39,7 +39,7 @@ export async function loadPushTargets(stack: Stack): Promise<PushTargets> {
   const derived = new DerivedSecrets(secrets.root);
   const { samples } = readNodeFiles();
   const nodes = listServers(plan);
-  const machines = nodes.map((node): PushTarget => {
+  const machines = nodes.map((node): BenchmarkServer => {
     const { hostname, role, datacenter, internal } = node;
     return {
       ...{ hostname, role, datacenter },
@@ -56,7 +56,7 @@ export async function loadPushTargets(stack: Stack): Promise<PushTargets> {
 }
 
 /** Writes each file to `folder/HOSTNAME/PATH`, in directories that only the current user can read. */
-export function writeFileTree(folder: string, machines: readonly PushTarget[]): void {
+export function writeFileTree(folder: string, machines: readonly BenchmarkServer[]): void {
   for (const { hostname, files } of machines) {
     for (const { path, mode, text } of files) {
       const destination = join(folder, hostname, path);

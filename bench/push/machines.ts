@@ -1,18 +1,20 @@
 import { createHash } from "node:crypto";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
-import type { PushTarget } from "./files";
-import { type PushVariant, applyVariant } from "./variant";
+import type { BenchmarkServer } from "./files";
+import { type ConfigVariant, applyConfigVariant } from "./variant";
 
 /** Throws unless every deployed file has the content and mode that the given configuration variant specifies. */
 export async function assertFilesMatchVariant(
   fleet: Fleet,
-  machines: readonly PushTarget[],
-  variant: PushVariant,
+  machines: readonly BenchmarkServer[],
+  variant: ConfigVariant,
 ): Promise<void> {
   const mismatchesByServer = await Promise.all(
     machines.map(async ({ hostname, files }) => {
-      const expected = files.map((file) => formatChecksumLine(applyVariant(file, variant).text, file.mode, file.path));
+      const expected = files.map((file) =>
+        formatChecksumLine(applyConfigVariant(file, variant).text, file.mode, file.path),
+      );
       const script = `for file in ${files.map((file) => file.path).join(" ")}; do
         echo "$(sha256sum <"$file" | cut -d ' ' -f 1) 0$(stat -c '%a %U:%G' "$file") $file"
       done`;

@@ -2,7 +2,7 @@ import type { ConfigFile } from "../../core/base/file";
 import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../../core/render/bundle";
 
 /** A version of the configuration files to deploy: unchanged, with every file changed, or with one line changed. */
-export type PushVariant = "base" | "full" | "line";
+export type ConfigVariant = "base" | "full" | "line";
 
 /** Files of space-separated fields that cannot contain comments. Repeating a line changes them without any effect. */
 const COMMENTLESS_FILES = /^\/etc\/ha-cluster\/(addresses|vips|listeners|probes|relay-peers)$/;
@@ -13,7 +13,7 @@ const BENCHMARK_COMMENT = "# benchmark: as before, but for this line";
  * Returns the file as changed by the variant. `full` adds a harmless line to every file, so that each has to be
  * validated, installed and reloaded. `line` changes one timeout in haproxy.cfg.
  */
-export function applyVariant(file: ConfigFile, variant: PushVariant): ConfigFile {
+export function applyConfigVariant(file: ConfigFile, variant: ConfigVariant): ConfigFile {
   switch (variant) {
     case "base":
       return file;
@@ -30,8 +30,8 @@ export function applyVariant(file: ConfigFile, variant: PushVariant): ConfigFile
 }
 
 /** Applies the benchmark's test change to every file in a server's file bundle. */
-export function applyVariantToBundle(text: string, variant: PushVariant): string {
-  return bundleFiles(parseBundleFiles(text).map((file) => applyVariant(file, variant)));
+export function applyVariantToBundle(text: string, variant: ConfigVariant): string {
+  return bundleFiles(parseBundleFiles(text).map((file) => applyConfigVariant(file, variant)));
 }
 
 function withLastLineTwice(text: string): string {

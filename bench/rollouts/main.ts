@@ -14,9 +14,9 @@ import {
   type RolloutStepInputs,
   type RolloutBenchmarkStep,
   ROLLOUT_STEPS,
-  unchanged,
+  leaveStackFileUnchanged,
 } from "./steps";
-import { listRolloutEvents, formatRolloutRow, TABLE_HEAD } from "./table";
+import { listRolloutEvents, formatRolloutRow, ROLLOUT_TABLE_HEADER } from "./table";
 import { publishPackageVersions } from "./versions";
 
 const USAGE = `usage: npm run bench:rollouts -- [--steps WORD,...] [--rate NUMBER]
@@ -102,8 +102,8 @@ async function benchmarkRollouts(
       console.error([rows.at(-1), ...eventLines].join("\n"));
     }
   } finally {
-    if (current !== unchanged) await (await dev.openWithChange(unchanged)).up();
-    console.log([TABLE_HEAD, ...rows, "", ...notes].join("\n"));
+    if (current !== leaveStackFileUnchanged) await (await dev.openWithChange(leaveStackFileUnchanged)).up();
+    console.log([ROLLOUT_TABLE_HEADER, ...rows, "", ...notes].join("\n"));
   }
 }
 

@@ -22,9 +22,9 @@ export interface RolloutBenchmarkStep {
   after: StackFileEdit;
 }
 
-const BOTH_FAMILIES = ["ipv4", "ipv6"] as const;
+const BOTH_IP_FAMILIES = ["ipv4", "ipv6"] as const;
 
-export const unchanged: StackFileEdit = () => undefined;
+export const leaveStackFileUnchanged: StackFileEdit = () => undefined;
 
 const ipv4Only: StackFileEdit = (file) => file.withoutIpv6();
 
@@ -59,7 +59,7 @@ const ipv4OnlyWithTwoSecondAdverts: StackFileEdit = (file) => file.withoutIpv6()
  * restores the original stack.
  */
 export const ROLLOUT_STEPS: readonly RolloutBenchmarkStep[] = [
-  { name: "remove IPv6", families: ["ipv4"], before: unchanged, after: ipv4Only },
+  { name: "remove IPv6", families: ["ipv4"], before: leaveStackFileUnchanged, after: ipv4Only },
   {
     name: "IPv4 alone: advert interval 0.3 s to 2 s",
     families: ["ipv4"],
@@ -72,25 +72,34 @@ export const ROLLOUT_STEPS: readonly RolloutBenchmarkStep[] = [
     before: ipv4OnlyWithTwoSecondAdverts,
     after: ipv4Only,
   },
-  { name: "add IPv6", families: ["ipv4"], before: ipv4Only, after: unchanged },
-  ...applyAndRevertSteps("add a second IPv4 VIP", "remove that VIP", addSecondVip),
-  ...applyAndRevertSteps("add an application server", "remove that application server", addAppServer),
-  ...applyAndRevertSteps("change the health check", "the old health check again", changeHealthCheck),
-  ...applyAndRevertSteps("advert interval 0.3 s to 2 s", "advert interval 2 s to 0.3 s", useTwoSecondAdverts),
-  ...applyAndRevertSteps("advert interval 0.3 s to 0.5 s", "advert interval 0.5 s to 0.3 s", useHalfSecondAdverts),
-  ...applyAndRevertSteps("replace the certificate and its key", "the old certificate again", replaceCertificate),
+  { name: "add IPv6", families: ["ipv4"], before: ipv4Only, after: leaveStackFileUnchanged },
+  ...buildApplyAndRevertSteps("add a second IPv4 VIP", "remove that VIP", addSecondVip),
+  ...buildApplyAndRevertSteps("add an application server", "remove that application server", addAppServer),
+  ...buildApplyAndRevertSteps("change the health check", "the old health check again", changeHealthCheck),
+  ...buildApplyAndRevertSteps("advert interval 0.3 s to 2 s", "advert interval 2 s to 0.3 s", useTwoSecondAdverts),
+  ...buildApplyAndRevertSteps("advert interval 0.3 s to 0.5 s", "advert interval 0.5 s to 0.3 s", useHalfSecondAdverts),
+  ...buildApplyAndRevertSteps("replace the certificate and its key", "the old certificate again", replaceCertificate),
   {
     name: "upgrade haproxy and keepalived",
-    families: BOTH_FAMILIES,
+    families: BOTH_IP_FAMILIES,
     before: pinInstalledPackages,
     after: pinUpgradedPackages,
   },
-  { name: "the old packages again", families: BOTH_FAMILIES, before: pinUpgradedPackages, after: pinInstalledPackages },
+  {
+    name: "the old packages again",
+    families: BOTH_IP_FAMILIES,
+    before: pinUpgradedPackages,
+    after: pinInstalledPackages,
+  },
 ];
 
-function applyAndRevertSteps(applyName: string, revertName: string, change: StackFileEdit): RolloutBenchmarkStep[] {
+function buildApplyAndRevertSteps(
+  applyName: string,
+  revertName: string,
+  change: StackFileEdit,
+): RolloutBenchmarkStep[] {
   return [
-    { name: applyName, families: BOTH_FAMILIES, before: unchanged, after: change },
-    { name: revertName, families: BOTH_FAMILIES, before: change, after: unchanged },
+    { name: applyName, families: BOTH_IP_FAMILIES, before: leaveStackFileUnchanged, after: change },
+    { name: revertName, families: BOTH_IP_FAMILIES, before: change, after: leaveStackFileUnchanged },
   ];
 }

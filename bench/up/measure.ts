@@ -5,25 +5,25 @@ import { StackFile } from "../../harness/stackFile";
 import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../../test/support/folder";
-import { type Spread, computeSpread } from "../report";
+import { type MinMedianMax, computeMinMedianMax } from "../report";
 import { scaleStackFile } from "../stack";
 
-export interface UpBenchmarkResult {
+export interface PulumiUpBenchmarkResult {
   servers: number;
   resources: number;
   /** Milliseconds per resource: the time between creating the first and the last, divided by their number. */
-  msPerResource: Spread;
+  msPerResource: MinMedianMax;
   /** The size of the compressed state file in bytes, per server. */
   state: number;
 }
 
-const PROJECT = join(ROOT, "bench", "up", "project");
+const PULUMI_PROJECT_FOLDER = join(ROOT, "bench", "up", "project");
 
 /**
  * Times the first `pulumi up` with stub providers that finish instantly. This measures Pulumi's own overhead, which is
  * mostly writing the state.
  */
-export async function measureUp(servers: number, runs: number): Promise<UpBenchmarkResult> {
+export async function measurePulumiUpOverhead(servers: number, runs: number): Promise<PulumiUpBenchmarkResult> {
   const folder = temporaryFolder();
   try {
     const configFile = scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
@@ -36,7 +36,14 @@ export async function measureUp(servers: number, runs: number): Promise<UpBenchm
     for (let k = 0; k < runs; k++) {
       const state = join(folder.path, `state-${k}`);
       mkdirSync(state);
-      const options = { name: "bench", checkout: PROJECT, configFile, state, passphrase: LAB_PASSPHRASE, environment };
+      const options = {
+        name: "bench",
+        checkout: PULUMI_PROJECT_FOLDER,
+        configFile,
+        state,
+        passphrase: LAB_PASSPHRASE,
+        environment,
+      };
       const stack = await Stack.open(options);
       await stack.up();
       const exported = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", "bench"])) as {
@@ -48,7 +55,7 @@ export async function measureUp(servers: number, runs: number): Promise<UpBenchm
       resources = stateResources.length;
       bytes = stateFileSize(stack);
     }
-    return { servers, resources, msPerResource: computeSpread(millisecondsPerResource), state: bytes / servers };
+    return { servers, resources, msPerResource: computeMinMedianMax(millisecondsPerResource), state: bytes / servers };
   } finally {
     folder.remove();
   }

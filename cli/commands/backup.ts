@@ -4,13 +4,13 @@ import {
   selectLatestBackups,
   parseBackups,
   findBackupById,
-  storeOfBackup,
+  getBackupStoreName,
   formatBackupTable,
   formatUtc,
 } from "../../operations/backup/list";
 import { parseLogChains, formatReplayArguments, describeRecoveryWindows } from "../../operations/backup/pointInTime";
 import {
-  scopeToDatabase,
+  scopeNodesToDatabase,
   runBackupCommand,
   type BackupNodes,
   requireNodeWithRole,
@@ -18,7 +18,7 @@ import {
 import { interruption, unlessInterrupted } from "../../clients/interruption";
 import { formatBackupsJson } from "../jsonOutput";
 import { addStackOptions, jsonOption, type StackSelection } from "../options";
-import { errorMessage, finish } from "../runCommand";
+import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withBackupServers } from "../withBackupServers";
 
@@ -43,29 +43,33 @@ export const subcommand: Subcommand<BackupOptions> = {
       .addOption(jsonOption("the result of `list`")),
   exitCodes: { 0: "success", 1: "the action failed", 2: "invalid usage" },
   errorExitCode: 1,
-  run: backup,
+  run: runBackupSubcommand,
 };
 
-async function backup(options: BackupOptions, [action, id]: string[]): Promise<number> {
+async function runBackupSubcommand(options: BackupOptions, [action, id]: string[]): Promise<number> {
   if (id !== undefined && action !== "check") throw new UsageError(`\`backup ${action!}\` takes no backup ID`);
   if (options.json && action !== "list") throw new UsageError("--json works only with `backup list`");
   return withBackupServers(options, async ({ databaseNodes, engine, stores, findNodes }) => {
     // `undefined` stands for the SQL databases, which go first because their backup creates the restic repository.
     const targets = [undefined, ...stores];
-    if (action === "now") return runForEach(targets, async (store) => runBackupScript(await findNodes(store), "now"));
+    if (action === "now")
+      return runAllAndReportErrors(targets, async (store) => runBackupScript(await findNodes(store), "now"));
     const entries = await unlessInterrupted(fetchSnapshotsJson(databaseNodes));
     const [snapshots, logChains] = [parseBackups(entries), parseLogChains(entries)];
-    if (options.json) return finish(formatBackupsJson(snapshots, logChains), 0);
+    if (options.json) return printAndReturnExitCode(formatBackupsJson(snapshots, logChains), 0);
     if (action === "list")
-      return finish([formatBackupTable(snapshots), ...describeRecoveryWindows(logChains)].join("\n"), 0);
+      return printAndReturnExitCode(
+        [formatBackupTable(snapshots), ...describeRecoveryWindows(logChains)].join("\n"),
+        0,
+      );
     const checkBackup = async (backupId: string): Promise<void> => {
       const snapshot = findBackupById(backupId, snapshots, engine);
-      const [store, { database, cluster, time }] = [storeOfBackup(snapshot), snapshot];
+      const [store, { database, cluster, time }] = [getBackupStoreName(snapshot), snapshot];
       console.log(`checking backup ${backupId} of ${store ?? database} of cluster ${cluster}, ${formatUtc(time)}`);
-      await runBackupScript(scopeToDatabase(database, await findNodes(store)), `check ${backupId}`);
+      await runBackupScript(scopeNodesToDatabase(database, await findNodes(store)), `check ${backupId}`);
     };
-    if (id !== undefined) return runForEach([id], checkBackup);
-    return runForEach(targets, async (store) => {
+    if (id !== undefined) return runAllAndReportErrors([id], checkBackup);
+    return runAllAndReportErrors(targets, async (store) => {
       const newest = selectLatestBackups(snapshots, store);
       if (newest.length === 0)
         throw new Error(`There are no backups${store ? ` of ${store}` : ""} yet. Take one with: ha-cluster backup now`);
@@ -81,7 +85,7 @@ async function runBackupScript(nodes: BackupNodes, args: string): Promise<void> 
 }
 
 /** Runs `action` for every item, even if it fails for some, and returns the exit code. */
-async function runForEach<T>(items: readonly T[], action: (item: T) => Promise<void>): Promise<number> {
+async function runAllAndReportErrors<T>(items: readonly T[], action: (item: T) => Promise<void>): Promise<number> {
   let exitCode = 0;
   for (const item of items)
     await action(item).catch((error: unknown) => {

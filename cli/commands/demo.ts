@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setInterruptHandlers, forwardSignalsTo } from "../../clients/interruption";
-import { IS_INSTALLED, PACKAGE_ROOT } from "../../clients/project";
-import { finish } from "../runCommand";
+import { IS_INSTALLED_PACKAGE, PACKAGE_ROOT } from "../../clients/project";
+import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 export const subcommand: Subcommand = {
@@ -16,8 +16,8 @@ export const subcommand: Subcommand = {
 };
 
 async function runDemo(): Promise<number> {
-  if (IS_INSTALLED)
-    return finish(
+  if (IS_INSTALLED_PACKAGE)
+    return printAndReturnExitCode(
       "Cannot run the demo: the installed package does not include the embedded cloud. Clone the ha-cluster repository and run there, as root: npm run demo",
       2,
     );

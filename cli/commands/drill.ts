@@ -6,7 +6,7 @@ import { formatProblems } from "../../core/config/problems";
 import { renderDrillReport } from "../../operations/drill/page";
 import { buildMetricRows } from "../../operations/drill/rows";
 import { renderTimeline } from "../../operations/drill/timeline";
-import { createLabCloud } from "../../operations/faults/labCloud";
+import { createLabPowerControl } from "../../operations/faults/labCloud";
 import { buildLabClientCommand, Lab } from "../../clients/lab/lab";
 import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../clients/lab/paths";
 import { faultByName, faults } from "../../operations/faults";
@@ -16,18 +16,18 @@ import { createPrivateFolder } from "../../clients/privateFolder";
 import { setInterruptHandlers, interruption, unlessInterrupted } from "../../clients/interruption";
 import { conductDrill, prepareFaultContext, faultDurationSeconds } from "../../operations/measure/runTrial";
 import { computeDrillMetrics } from "../../operations/measure/figures";
-import { checkGuarantees } from "../../operations/measure/guarantees";
+import { checkFailoverGuarantees } from "../../operations/measure/guarantees";
 import { listDrillTargets, listDrillVips } from "../../operations/measure/targets";
 import { resolveCloudAccess } from "../../clients/openstack/session";
-import { resolveDrilledTier, mayLoseWrites } from "../../operations/measure/writes";
-import { findProjectFolder, IS_INSTALLED } from "../../clients/project";
+import { resolveDrilledDataService, mayLoseWrites } from "../../operations/measure/writes";
+import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import type { TrafficOptions } from "../../operations/traffic/traffic";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
-import { CANCELLED, confirm } from "../confirm";
-import { addStackOptions, numberAtLeast, type StackSelection, yesOption } from "../options";
-import { finish } from "../runCommand";
+import { CANCELLED_MESSAGE, confirm } from "../confirm";
+import { addStackOptions, createMinimumNumberParser, type StackSelection, yesOption } from "../options";
+import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface DrillOptions extends StackSelection {
@@ -58,10 +58,10 @@ export const subcommand: Subcommand<DrillOptions> = {
       .option(
         "--hold <seconds>",
         "how long the fault lasts; extended to outlast a writer failover",
-        numberAtLeast(1),
+        createMinimumNumberParser(1),
         10,
       )
-      .option("--rate <number>", "new connections per second to each address", numberAtLeast(1), 50)
+      .option("--rate <number>", "new connections per second to each address", createMinimumNumberParser(1), 50)
       .addOption(yesOption()),
   exitCodes: {
     0: "the cluster met every guarantee",
@@ -69,12 +69,15 @@ export const subcommand: Subcommand<DrillOptions> = {
     2: "invalid usage",
   },
   errorExitCode: 1,
-  run: drill,
+  run: runDrillSubcommand,
 };
 
-async function drill(options: DrillOptions): Promise<number> {
+async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   if (options.list)
-    return finish(faults.map(({ name, description }) => `${name.padEnd(20)}${description}`).join("\n"), 0);
+    return printAndReturnExitCode(
+      faults.map(({ name, description }) => `${name.padEnd(20)}${description}`).join("\n"),
+      0,
+    );
   if (!faults.some(({ name }) => name === options.fault))
     throw new UsageError(`unknown fault "${options.fault}". List the faults with: ha-cluster drill --list`);
   if (options.of !== undefined && faultByName(options.fault).kind !== "writer")
@@ -82,7 +85,7 @@ async function drill(options: DrillOptions): Promise<number> {
 
   const stackName = options.stack ?? (await Stack.existing({})).options.name;
   const { plan, provider } = loadStackFile(stackName, options.configFile);
-  const lab = findLab(provider["cloud"]);
+  const lab = findLabCloud(provider["cloud"]);
   const folder = createPrivateFolder("drill");
   const fleet = await Fleet.open(await openStack(stackName, lab));
   try {
@@ -109,7 +112,7 @@ async function runDrill(context: DrillContext, options: DrillOptions): Promise<n
   const { hold, rate } = options;
   const fault = faultByName(options.fault);
   const vips = listDrillVips(plan);
-  const tier = fault.kind === "writer" ? resolveDrilledTier(plan, options.of ?? "database") : undefined;
+  const tier = fault.kind === "writer" ? resolveDrilledDataService(plan, options.of ?? "database") : undefined;
   const clusterState = await unlessInterrupted(prepareFaultContext({ fleet, vips, tier }));
   const affectedServers = fault.listAffectedServers(clusterState);
   console.log(`Stack ${stackName} is healthy; ${clusterState.active} is active.
@@ -120,7 +123,7 @@ This affects ${affectedServers.join(", ")}. The fault is undone afterwards, even
 The drill writes its test data to ha_cluster_drill, and removes it afterwards.`);
   for (const server of affectedServers.filter((name) => mayLoseWrites(plan, name)))
     console.log(`If ${server} is the writer of its store, the last seconds of acknowledged writes may be LOST.`);
-  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
 
   const cloud = fault.needs === "cloud" ? await connectToCloud(lab, provider) : undefined;
   const printStopping = (): void => console.log("\nStopping the drill. Wait until the fault has been undone.");
@@ -132,13 +135,13 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
       pings: [plan.external.ipv4.gateway, plan.internal.vip],
       log: (text) => console.log(text),
       ...(cloud === undefined ? {} : { cloud }),
-      ...clientLauncher(options.from, lab),
+      ...chooseTestClientLauncher(options.from, lab),
     },
     fault,
   );
   const figures = computeDrillMetrics(trial.record);
   const advertInterval = plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval;
-  const guarantees = checkGuarantees(trial, figures, advertInterval, 1000 / rate);
+  const guarantees = checkFailoverGuarantees(trial, figures, advertInterval, 1000 / rate);
   const date = new Date(trial.record.startedAt).toISOString().slice(0, 16).replace("T", " ");
   const report = { stack: stackName, date: `${date} UTC`, result: trial, figures, guarantees, advertInterval };
 
@@ -167,9 +170,9 @@ function loadStackFile(
 }
 
 /** Returns a client for the local lab cloud if `cloud` names it. The installed package does not include the lab. */
-function findLab(cloud: unknown): Lab | undefined {
+function findLabCloud(cloud: unknown): Lab | undefined {
   const project = /^lab-(dev|test)$/.exec(String(cloud))?.[1] as "dev" | "test" | undefined;
-  return project === undefined || IS_INSTALLED ? undefined : new Lab(project);
+  return project === undefined || IS_INSTALLED_PACKAGE ? undefined : new Lab(project);
 }
 
 /** Opens the Pulumi stack. A lab cloud stack uses the lab's state and passphrase unless PULUMI_BACKEND_URL is set. */
@@ -180,12 +183,12 @@ async function openStack(name: string, lab: Lab | undefined): Promise<Stack> {
 }
 
 function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>): Promise<PowerControl> {
-  if (lab) return createLabCloud(lab);
+  if (lab) return createLabPowerControl(lab);
   return createOpenStackPowerControl(resolveCloudAccess(provider, process.env));
 }
 
 /** Where the test client runs: behind the `--from` prefix, in the lab's client network, or on this machine. */
-function clientLauncher(prefix: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {
+function chooseTestClientLauncher(prefix: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {
   const [program, ...args] = (prefix ?? "").split(/\s+/).filter((word) => word !== "");
   if (program !== undefined) return { via: (...command) => [program, [...args, ...command]] };
   return lab ? { via: buildLabClientCommand } : {};

@@ -6,7 +6,7 @@ import { openDeployedFleet, readDeployedCluster } from "../../clients/pulumi/dep
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
-import { finish, notDeployedMessage } from "../runCommand";
+import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface ImportCommandOptions extends StackSelection {
@@ -46,7 +46,7 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     const fleet = openDeployedFleet(deployed, { ownSession: true });
     try {
       const target = await unlessInterrupted(findImportTarget(fleet, deployed.machines, database));
-      if (file === undefined) return finish(await reopenDatabase(target), 0);
+      if (file === undefined) return printAndReturnExitCode(await reopenDatabase(target), 0);
       await importDump(file, target, {
         replace,
         skipEndCheck,

@@ -4,7 +4,7 @@ import { parseStackName } from "../../core/config/stackFiles";
 import { PACKAGE_ROOT } from "../../clients/project";
 import { createProject, type NewProject } from "../createProject";
 import { stackOption } from "../options";
-import { finish } from "../runCommand";
+import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface InitOptions {
@@ -32,17 +32,17 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
       ),
   exitCodes: { 0: "the project was created", 1: "the project could not be created", 2: "invalid usage" },
   errorExitCode: 1,
-  run: init,
+  run: runInitSubcommand,
 };
 
-async function init({ stack, from, backend }: InitOptions): Promise<number> {
+async function runInitSubcommand({ stack, from, backend }: InitOptions): Promise<number> {
   const stackName = stack ?? parseStackName(basename(from ?? "")) ?? "dev";
   if (!/^\w[\w.-]*$/.test(stackName))
     throw new UsageError(`invalid stack name "${stackName}". Use letters, digits, hyphens, underscores and periods.`);
   if (backend !== undefined && process.env.PULUMI_BACKEND_URL)
     throw new UsageError("PULUMI_BACKEND_URL would override --backend. Unset the variable, or leave out the option.");
   const project = await createProject({ folder: process.cwd(), stackName, sourceFile: from, backendUrl: backend });
-  return finish(describeProject(stackName, project, from === undefined), 0);
+  return printAndReturnExitCode(describeProject(stackName, project, from === undefined), 0);
 }
 
 function describeProject(stackName: string, project: NewProject, hasExampleValues: boolean): string {

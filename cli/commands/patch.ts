@@ -1,16 +1,21 @@
 import { Option } from "commander";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { setInterruptHandlers, interruption, getSignalExitCode, unlessInterrupted } from "../../clients/interruption";
-import { type PatchFacts, needsPatching, REBOOT_POLICIES, type RebootPolicy } from "../../operations/patch/facts";
+import {
+  type ServerUpdateStatus,
+  needsPatching,
+  REBOOT_POLICIES,
+  type RebootPolicy,
+} from "../../operations/patch/facts";
 import { createPatchActions, queryPatchFacts } from "../../operations/patch/actions";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
 import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
 import { formatPatchPlan } from "../../operations/patch/formatPlan";
-import { SCRIPTS } from "../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { type DeployedCluster, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
-import { CANCELLED, confirm } from "../confirm";
+import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
-import { finish, notDeployedMessage } from "../runCommand";
+import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface PatchOptions extends StackSelection {
@@ -46,10 +51,10 @@ Each server is drained, updated and, if needed, rebooted. The whole cluster must
     2: "invalid usage, or a server could not be inspected",
   },
   errorExitCode: 2,
-  run: patch,
+  run: runPatchSubcommand,
 };
 
-async function patch(options: PatchOptions, args: string[]): Promise<number> {
+async function runPatchSubcommand(options: PatchOptions, args: string[]): Promise<number> {
   if (args.length > 0 && options.only === undefined)
     throw new UsageError(`unexpected argument "${args[0]!}". To select servers, write: --only ${args.join(" ")}`);
   const names = [...(options.only ?? []), ...args].flatMap((list) => list.split(",")).filter(Boolean);
@@ -57,9 +62,9 @@ async function patch(options: PatchOptions, args: string[]): Promise<number> {
   const stackName = stack.options.name;
   const deployed = await readDeployedCluster(stack);
   const servers = selectServersByName<PatchTarget>(deployed.machines, names);
-  const refusal = findRefusal(stackName, deployed);
-  if (refusal !== undefined) return finish(refusal, 1);
-  if (typeof servers === "string") return finish(servers, 2);
+  const refusal = findReasonToRefusePatching(stackName, deployed);
+  if (refusal !== undefined) return printAndReturnExitCode(refusal, 1);
+  if (typeof servers === "string") return printAndReturnExitCode(servers, 2);
   const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     return await patchServers({ stackName, deployed, servers, fleet }, options);
@@ -69,12 +74,13 @@ async function patch(options: PatchOptions, args: string[]): Promise<number> {
 }
 
 /** Returns the reason why this stack cannot be patched, if there is one. */
-function findRefusal(stackName: string, { machines }: DeployedCluster): string | undefined {
+function findReasonToRefusePatching(stackName: string, { machines }: DeployedCluster): string | undefined {
   if (machines.length === 0) return notDeployedMessage(stackName);
   if (machines.some(({ isCloudServer }) => !isCloudServer))
     return `Cannot patch stack ${stackName}: it uses existing hosts, whose updates ha-cluster does not manage. Update them with your own tools.`;
   const outdated = machines.filter(
-    ({ scripts, files }) => scripts === undefined && !files.some(({ path }) => path === `${SCRIPTS}/patch.sh`),
+    ({ scripts, files }) =>
+      scripts === undefined && !files.some(({ path }) => path === `${SERVER_SCRIPTS_DIR}/patch.sh`),
   );
   if (outdated.length === 0) return undefined;
   return `Cannot patch ${outdated.map(({ name }) => name).join(", ")}: the update script is not installed. Install it with: pulumi up --stack ${stackName}`;
@@ -94,7 +100,7 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   const { problems, active } = await unlessInterrupted(actions.health());
   if (problems.length > 0) {
     const list = problems.map((problem) => `  ${problem}`).join("\n");
-    return finish(
+    return printAndReturnExitCode(
       `Stack ${stackName} is unhealthy. Nothing was changed.\n${list}\nFor fixes, run: ${verifyCommand}`,
       1,
     );
@@ -111,12 +117,12 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
     typeof facts === "string" ? `${server.name}: ${facts}` : [],
   );
   if (errors.length > 0)
-    return finish(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
-  const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as PatchFacts }));
+    return printAndReturnExitCode(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
+  const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as ServerUpdateStatus }));
   console.log(`stack ${stackName}: all ${deployed.machines.length} servers are healthy\n`);
   console.log(formatPatchPlan(planned, active, options.reboot, options.list === true));
   if (options.dryRun || !planned.some(({ facts }) => needsPatching(facts, options.reboot))) return 0;
-  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
 
   setInterruptHandlers({
     onFirstSignal: () =>
@@ -127,10 +133,10 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
     },
   });
   const outcome = await runPatchRollout(planned, options.reboot, await actions.health(), actions, interruption);
-  return printOutcome(outcome, verifyCommand);
+  return printPatchOutcome(outcome, verifyCommand);
 }
 
-function printOutcome({ done, upToDate, remaining, stopped }: PatchOutcome, verifyCommand: string): number {
+function printPatchOutcome({ done, upToDate, remaining, stopped }: PatchOutcome, verifyCommand: string): number {
   const list = (names: readonly string[]): string => (names.length === 0 ? "none" : names.join(", "));
   console.log(`\nUpdated: ${list(done)}`);
   if (upToDate.length > 0) console.log(`Already up to date: ${list(upToDate)}`);

@@ -20,18 +20,18 @@ import { UNKNOWN_DEPLOYMENT } from "../../core/config/slots";
 import { formatProblem, formatProblems, type Problem } from "../../core/config/problems";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { interruption } from "../../clients/interruption";
-import { findProjectFolder, IS_INSTALLED } from "../../clients/project";
+import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import { describePlan } from "../../core/plan/describe";
-import { checkTenants, NO_NETWORK_USAGE } from "../../core/plan/lint/tenants";
+import { checkTenantConflicts, NO_NETWORK_USAGE } from "../../core/plan/lint/tenants";
 import { renderServerFiles } from "../../core/render/files";
 import { checkRendered } from "../../core/render/lint/lint";
 import { validateAndPlan } from "../../core/plan/load";
 import { planTenants } from "../../core/plan/tenants";
 import { readReleases } from "../../clients/readReleases";
-import { describeReleaseChanges, withReleases } from "../../core/tiers/app/release";
-import { formerFlag, jsonOption, stackOption } from "../options";
-import { errorMessage, finish } from "../runCommand";
+import { describeReleaseChanges, addReleasePathsToPlan } from "../../core/tiers/app/release";
+import { createHiddenFlagAlias, jsonOption, stackOption } from "../options";
+import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface PlanOptions {
@@ -53,7 +53,7 @@ export const subcommand: Subcommand<PlanOptions> = {
       .option("--files <server>", "print the configuration files of one server, such as lb-dc1")
       .option("--pin", "write each server's slot into the stack file, so that addresses no longer depend on the state")
       .option("--file-only", "do not compare with the Pulumi state or with other stack files in the folder")
-      .addOption(formerFlag("--alone", "fileOnly"))
+      .addOption(createHiddenFlagAlias("--alone", "fileOnly"))
       .addOption(jsonOption("the plan").conflicts(["files", "pin"])),
   exitCodes: { 0: "the stack file is valid", 1: "the stack file has problems", 2: "invalid usage" },
   errorExitCode: 1,
@@ -76,11 +76,11 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const emptyState = { servers: [], releases: {}, uploadedReleases: {}, bundles: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
-  const plan = withMigrationServers(withReleases(basePlan, releaseInfo.releases), state);
+  const plan = withMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
   const otherStacks = planTenants(options.fileOnly ? [] : readOtherStackFiles(dirname(file), stack));
   const inUse = typeof deployed === "string" ? NO_NETWORK_USAGE : addressesInUse(deployed);
-  const conflicts = checkTenants(tenant, otherStacks.tenants, inUse);
+  const conflicts = checkTenantConflicts(tenant, otherStacks.tenants, inUse);
   const openSsh = checkSshExposure(raw, plan);
   const nodeFiles = readNodeFiles();
   const planProblems = [
@@ -92,13 +92,13 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   if (planProblems.length > 0) return printProblems(planProblems, file);
   for (const warning of [warnings, releaseInfo.warnings, openSsh, otherStacks.warnings, conflicts.warnings].flat())
     console.error(`warning:\n${formatProblem(warning)}`);
-  if (options.files !== undefined) return printFiles(renderBundles(plan, nodeFiles.samples), options.files);
+  if (options.files !== undefined) return printServerConfigFiles(renderBundles(plan, nodeFiles.samples), options.files);
 
   let changes: string[] | undefined;
   if (typeof deployed === "string") {
     console.error(`Not compared with the deployed state: ${deployed}`);
     if (options.pin && !options.fileOnly)
-      return finish(
+      return printAndReturnExitCode(
         `Cannot pin ${file}: the slots of the deployed servers are unknown. If the stack was never deployed, add --file-only.`,
         1,
       );
@@ -138,18 +138,18 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   }
   const { firewall, loadBalancers } = plan;
   const summary = { ...describePlan(plan), rollout: loadBalancers.map((node) => node.id), firewall: firewall.flows };
-  if (options.json) return finish(JSON.stringify({ ...summary, changes }, undefined, 2), 0);
-  return finish(stringify(summary, { aliasDuplicateObjects: false }), 0);
+  if (options.json) return printAndReturnExitCode(JSON.stringify({ ...summary, changes }, undefined, 2), 0);
+  return printAndReturnExitCode(stringify(summary, { aliasDuplicateObjects: false }), 0);
 }
 
 async function findStackFile(stackOrFile: string | undefined): Promise<string> {
   if (stackOrFile !== undefined && hasYamlExtension(stackOrFile)) return stackOrFile;
-  const stack = stackOrFile ?? (IS_INSTALLED ? (await Stack.existing({})).options.name : "dev");
+  const stack = stackOrFile ?? (IS_INSTALLED_PACKAGE ? (await Stack.existing({})).options.name : "dev");
   return relative(process.cwd(), join(findProjectFolder(), `Pulumi.${stack}.yaml`));
 }
 
 function printProblems(problems: Problem[], file: string): number {
-  return finish(formatProblems(problems, file), 1);
+  return printAndReturnExitCode(formatProblems(problems, file), 1);
 }
 
 /** Returns the deployed state, or the reason why it cannot be read. A file can be planned before its stack exists. */
@@ -161,9 +161,10 @@ async function tryReadState(name: string): Promise<Deployed | string> {
   }
 }
 
-function printFiles(bundles: Record<string, string>, id: string): number {
+function printServerConfigFiles(bundles: Record<string, string>, id: string): number {
   const text = bundles[id];
-  if (text === undefined) return finish(`Unknown server ${id}. Choose one of: ${Object.keys(bundles).join(", ")}`, 2);
+  if (text === undefined)
+    return printAndReturnExitCode(`Unknown server ${id}. Choose one of: ${Object.keys(bundles).join(", ")}`, 2);
   process.stdout.write(text);
   return 0;
 }

@@ -1,4 +1,4 @@
-import { formatProblem, formatProblems, withHintAlias } from "../../core/config/problems";
+import { formatProblem, formatProblems, addLegacyHintField } from "../../core/config/problems";
 import type { Secrets } from "../../core/config/spec";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { Fleet } from "../../clients/ssh/fleet";
@@ -14,7 +14,7 @@ import { checkHosts } from "../../operations/preflight/checkHosts";
 import { inspectHosts } from "../../operations/preflight/inspectHosts";
 import { inspectTakeover } from "../../operations/preflight/inspectTakeover";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
-import { finish } from "../runCommand";
+import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 interface PreflightOptions extends StackSelection {
@@ -41,11 +41,11 @@ async function preflight(options: PreflightOptions): Promise<number> {
   const stack = await openSelectedStack(options);
   const { name } = stack.options;
   const { spec, plan, secrets, problems, warnings } = validateAndPlan(await stack.config(), name, new Date());
-  if (!spec) return finish(formatProblems(problems, `stack ${name}`), 2);
+  if (!spec) return printAndReturnExitCode(formatProblems(problems, `stack ${name}`), 2);
   if (spec.machines.source !== "existing") {
     if (options.json || options.diff) {
       const flag = options.json ? "--json" : "--diff";
-      return finish(
+      return printAndReturnExitCode(
         `${flag} applies only to existing hosts, and stack ${name} creates its servers in OpenStack. Run: pulumi preview ${flag} --stack ${name}`,
         2,
       );
@@ -58,7 +58,7 @@ async function preflight(options: PreflightOptions): Promise<number> {
   const expected = getHostRequirements(spec, spec.machines, plan);
   const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
   try {
-    if (options.diff) return await printDiffs(fleet, plan, secrets);
+    if (options.diff) return await printHostFileDiffs(fleet, plan, secrets);
     const appHosts = await unlessInterrupted(inspectAppHosts(fleet, expected.applications));
     const { inspections: loadBalancers, sent: packets } = await unlessInterrupted(inspectHosts(fleet, expected));
     const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
@@ -67,7 +67,7 @@ async function preflight(options: PreflightOptions): Promise<number> {
     const hostCount = loadBalancers.length + appHosts.length;
     console.log(
       options.json
-        ? JSON.stringify(findings.map(withHintAlias), undefined, 2)
+        ? JSON.stringify(findings.map(addLegacyHintField), undefined, 2)
         : formatFindings(findings, hostCount, packets.length),
     );
     return findings.some(({ level }) => level === "problem") ? 1 : 0;
@@ -77,7 +77,7 @@ async function preflight(options: PreflightOptions): Promise<number> {
 }
 
 /** Prints how the first deployment would change each host's files, in rollout order and without passwords. */
-async function printDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<number> {
+async function printHostFileDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<number> {
   const { samples } = readNodeFiles();
   const hosts = await unlessInterrupted(
     Promise.all(

@@ -8,7 +8,7 @@ import { Nova } from "../../clients/openstack/nova";
 import { openCloud } from "../../clients/openstack/session";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
-import { finish } from "../runCommand";
+import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface RecoverOptions extends StackSelection {
@@ -45,11 +45,11 @@ export const subcommand: Subcommand<RecoverOptions> = {
     if (target === "run" && options.lost) throw new UsageError("--lost applies only to `recover database`");
     if (target === "database" && options.unlock) throw new UsageError("--unlock applies only to `recover run`");
     const stack = await openSelectedStack(options);
-    return target === "run" ? recoverState(stack, options) : recoverQuorum(stack, options);
+    return target === "run" ? recoverPulumiState(stack, options) : recoverDatabaseQuorum(stack, options);
   },
 };
 
-async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): Promise<number> {
+async function recoverPulumiState(stack: Stack, { unlock = false }: RecoverOptions): Promise<number> {
   const { needsOperator, wasStateOutdated } = await recoverStackState(stack, {
     unlock,
     lost: true,
@@ -57,7 +57,7 @@ async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): P
   });
   if (needsOperator) return 1;
   const { name } = stack.options;
-  return finish(
+  return printAndReturnExitCode(
     wasStateOutdated
       ? `The Pulumi state was older than the cloud. Next, run: pulumi up --refresh --stack ${name}, then ha-cluster verify --stack ${name}`
       : `Next, run: pulumi up --stack ${name}, or pulumi destroy`,
@@ -65,11 +65,11 @@ async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): P
   );
 }
 
-async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
+async function recoverDatabaseQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
   const deployed = await readDeployedCluster(stack);
   const fleet = openDeployedFleet(deployed, { ownSession: true });
   const readServerStatus = async (id: string, name: string) =>
-    new Nova(await openCloud(stack, deployed)).statusOrNone(id, name);
+    new Nova(await openCloud(stack, deployed)).findServerStatus(id, name);
   try {
     const message = await recoverDatabase(deployed.machines, {
       fleet,
@@ -79,10 +79,10 @@ async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOp
       confirm: async () => yes || confirm(),
     });
     console.log(message);
-    return finish(await adviseAfterRecovery(stack.options.name, deployed, readServerStatus), 0);
+    return printAndReturnExitCode(await adviseAfterRecovery(stack.options.name, deployed, readServerStatus), 0);
   } catch (error) {
     if (!(error instanceof RecoveryRefusedError)) throw error;
-    return finish(error.message, 1);
+    return printAndReturnExitCode(error.message, 1);
   } finally {
     await fleet.close();
   }

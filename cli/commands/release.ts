@@ -1,8 +1,8 @@
 import type { Fleet } from "../../clients/ssh/fleet";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { SCRIPTS } from "../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import {
-  groupOf,
+  getAppGroupName,
   type ServerReleases,
   parseServerReleases,
   planReleaseSwitch,
@@ -10,7 +10,7 @@ import {
 import { type DeployedMachine, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { formatReleasesJson } from "../jsonOutput";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
-import { finish } from "../runCommand";
+import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 interface ReleaseOptions extends StackSelection {
@@ -20,7 +20,7 @@ interface ReleaseOptions extends StackSelection {
 }
 
 /** The time limit for one server to drain, start another application release and pass its health checks. */
-const SWITCH_TIMEOUT_SECONDS = 600;
+const RELEASE_SWITCH_TIMEOUT_SECONDS = 600;
 
 export const subcommand: Subcommand<ReleaseOptions> = {
   define: (command) =>
@@ -45,23 +45,25 @@ Servers switch one at a time. Each is drained, starts the release, and must pass
 async function release(options: ReleaseOptions): Promise<number> {
   const deployed = await readDeployedCluster(await openSelectedStack(options));
   const appServers = deployed.machines.filter(({ role }) => role === "app-server");
-  const groups = [...new Set(appServers.map(groupOf))];
+  const groups = [...new Set(appServers.map(getAppGroupName))];
   const groupList = groups.join(", ") || "none";
   const group = options.group ?? (groups.length === 1 ? groups[0] : undefined);
   if (group !== undefined && !groups.includes(group))
-    return finish(`Unknown application server group ${group}. The stack's groups: ${groupList}`, 2);
+    return printAndReturnExitCode(`Unknown application server group ${group}. The stack's groups: ${groupList}`, 2);
   if (options.to !== undefined && group === undefined)
-    return finish(`--to needs --group. The stack's groups: ${groupList}`, 2);
+    return printAndReturnExitCode(`--to needs --group. The stack's groups: ${groupList}`, 2);
   const fleet = openDeployedFleet(deployed);
   try {
-    const selected = appServers.filter((server) => group === undefined || groupOf(server) === group);
+    const selected = appServers.filter((server) => group === undefined || getAppGroupName(server) === group);
     const results = await unlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
     const errors = results.filter((result) => typeof result === "string");
     const servers = results.filter((result) => typeof result !== "string");
     if (options.to !== undefined && servers.length > 0) return await switchRelease(fleet, servers, errors, options.to);
     if (options.json) console.log(formatReleasesJson(servers, errors));
     else if (servers.length > 0) console.log(formatReleases(servers));
-    return errors.length === 0 ? 0 : finish(`Cannot list the releases of these servers:\n${errors.join("\n")}`, 2);
+    return errors.length === 0
+      ? 0
+      : printAndReturnExitCode(`Cannot list the releases of these servers:\n${errors.join("\n")}`, 2);
   } finally {
     await fleet.close();
   }
@@ -69,7 +71,7 @@ async function release(options: ReleaseOptions): Promise<number> {
 
 /** Returns the application releases installed on a server, or an error message. */
 async function listReleases(fleet: Fleet, { name }: DeployedMachine): Promise<ServerReleases | string> {
-  const { code, stdout, stderr } = await fleet.run(name, `${SCRIPTS}/switch-release.sh --list`);
+  const { code, stdout, stderr } = await fleet.run(name, `${SERVER_SCRIPTS_DIR}/switch-release.sh --list`);
   return code === 0 ? parseServerReleases(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
 }
 
@@ -82,7 +84,7 @@ async function switchRelease(
 ): Promise<number> {
   const selection = planReleaseSwitch(target, reachable);
   if (typeof selection === "string")
-    return finish(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
+    return printAndReturnExitCode(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
   const { release, servers, missingOn } = selection;
   for (const server of servers) {
     if (server.running === release) {
@@ -90,10 +92,10 @@ async function switchRelease(
       continue;
     }
     interruption.throwIfAborted();
-    const script = `${SCRIPTS}/switch-release.sh ${release}`;
-    const { code, stdout, stderr } = await fleet.run(server.name, script, { seconds: SWITCH_TIMEOUT_SECONDS });
+    const script = `${SERVER_SCRIPTS_DIR}/switch-release.sh ${release}`;
+    const { code, stdout, stderr } = await fleet.run(server.name, script, { seconds: RELEASE_SWITCH_TIMEOUT_SECONDS });
     const output = `${server.name}: ${(stderr + stdout).trim()}`;
-    if (code !== 0) return finish(`${output}\nThe remaining servers were not changed.`, 1);
+    if (code !== 0) return printAndReturnExitCode(`${output}\nThe remaining servers were not changed.`, 1);
     console.log(output);
   }
   const skipped = [
@@ -101,19 +103,22 @@ async function switchRelease(
     ...errors.map((error) => `${error}; this server may run a different release when it comes back`),
   ];
   if (skipped.length === 0) return 0;
-  return finish(`${skipped.join("\n")}\nTo take a server out of rotation, run: ha-cluster server drain NAME`, 1);
+  return printAndReturnExitCode(
+    `${skipped.join("\n")}\nTo take a server out of rotation, run: ha-cluster server drain NAME`,
+    1,
+  );
 }
 
 function formatReleases(servers: readonly ServerReleases[]): string {
   return servers
     .flatMap((server) => [
       server.name,
-      ...server.installed.map((release) => `  ${release}${formatLabels(release, server)}`),
+      ...server.installed.map((release) => `  ${release}${formatReleaseStatus(release, server)}`),
     ])
     .join("\n");
 }
 
-function formatLabels(release: string, { running, previous, inStackFile }: ServerReleases): string {
+function formatReleaseStatus(release: string, { running, previous, inStackFile }: ServerReleases): string {
   const labels = [
     ...(release === running ? ["running"] : []),
     ...(release === previous ? ["previous"] : []),

@@ -9,9 +9,9 @@ import {
 } from "../../operations/verify/replace";
 import { openDeployedFleet } from "../../clients/pulumi/deployed";
 import { runVerification } from "../../operations/verify/verify";
-import { CANCELLED, confirm } from "../confirm";
-import { addStackOptions, formerFlag, openSelectedStack, type StackSelection, yesOption } from "../options";
-import { errorMessage, finish } from "../runCommand";
+import { CANCELLED_MESSAGE, confirm } from "../confirm";
+import { addStackOptions, createHiddenFlagAlias, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 interface ReplaceOptions extends StackSelection {
@@ -29,7 +29,7 @@ Refused if the remaining servers can't keep the service up: the other database n
       )
       .argument("<server>", "the host name or ID, such as lb-dc1")
       .option("--skip-decommission", "delete the server without draining it, if it is too broken for that")
-      .addOption(formerFlag("--unheard", "skipDecommission"))
+      .addOption(createHiddenFlagAlias("--unheard", "skipDecommission"))
       .addOption(yesOption()),
   exitCodes: {
     0: "the server was replaced, and the cluster matches the deployed state",
@@ -46,19 +46,19 @@ async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise
   const before = await runVerification(stack);
   const target = findReplacementTarget(name!, before.deployed);
   const refusal = checkReplacementSafety(target, before, { skipDecommission });
-  if (refusal !== undefined) return finish(`Nothing was changed: ${refusal}`, 1);
+  if (refusal !== undefined) return printAndReturnExitCode(`Nothing was changed: ${refusal}`, 1);
   try {
     for (const line of await previewReplacement(stack, target, before.deployed)) console.log(line);
   } catch (error) {
-    return finish(`Nothing was changed: ${errorMessage(error)}`, 1);
+    return printAndReturnExitCode(`Nothing was changed: ${errorMessage(error)}`, 1);
   }
-  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
   const print = (text: string): void => console.log(text);
   try {
     const echo = (text: string) => process.stderr.write(text);
     await recreateServer(stack, target, before, { log: print, skipDecommission, echo });
   } catch (error) {
-    return finish(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
+    return printAndReturnExitCode(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
   }
   const fleet = openDeployedFleet(before.deployed, { ownSession: true });
   await syncRotationAfterReplace(target, createRotationActions(fleet, before.deployed, print)).finally(() =>

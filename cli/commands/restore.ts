@@ -1,12 +1,12 @@
-import { findBackupById, listBackups, storeOfBackup, formatUtc } from "../../operations/backup/list";
+import { findBackupById, listBackups, getBackupStoreName, formatUtc } from "../../operations/backup/list";
 import { createPointInTimeBackup, parseRecoveryTime } from "../../operations/backup/pointInTime";
-import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../operations/backup/restore";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
-import { CANCELLED, confirm } from "../confirm";
-import { addStackOptions, formerFlag, type StackSelection, yesOption } from "../options";
-import { errorMessage, finish } from "../runCommand";
+import { CANCELLED_MESSAGE, confirm } from "../confirm";
+import { addStackOptions, createHiddenFlagAlias, type StackSelection, yesOption } from "../options";
+import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { type BackupServers, withBackupServers } from "../withBackupServers";
 
@@ -37,16 +37,16 @@ export const subcommand: Subcommand<RestoreOptions> = {
         "--as-copy",
         "keep the current data, and restore to database NAME_ID, or to keys or indices named restored-ID…",
       )
-      .addOption(formerFlag("--beside", "asCopy"))
+      .addOption(createHiddenFlagAlias("--beside", "asCopy"))
       .option("--skip-test-restore", "do not load the backup into a scratch instance first; saves time and disk space")
-      .addOption(formerFlag("--untried", "skipTestRestore"))
+      .addOption(createHiddenFlagAlias("--untried", "skipTestRestore"))
       .option("--discard", "do not back up the current data first")
       .option("--reopen", "restore nothing, but let applications connect again after an unfinished restore")
       .addOption(yesOption()),
   exitCodes: { 0: "success", 1: "not restored; the message describes the state of the database", 2: "invalid usage" },
   errorExitCode: 1,
   run: async (options) => {
-    checkOptions(options);
+    validateRestoreOptions(options);
     const time = options.at === undefined ? undefined : parseTime(options.at);
     return withBackupServers(options, (servers) =>
       options.reopen ? reopenDatabase(servers, options) : restoreBackup(servers, options, time),
@@ -54,7 +54,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
   },
 };
 
-function checkOptions({ from, at, database, asCopy, discard, reopen }: RestoreOptions): void {
+function validateRestoreOptions({ from, at, database, asCopy, discard, reopen }: RestoreOptions): void {
   const hasSource = (from ?? at) !== undefined;
   if (!hasSource && !reopen)
     throw new UsageError("give --from ID or --at TIME. List the backups with: ha-cluster backup list");
@@ -79,15 +79,16 @@ function parseTime(text: string): number {
 async function restoreBackup(servers: BackupServers, options: RestoreOptions, time?: number): Promise<number> {
   const { skipTestRestore = false, discard = false } = options;
   const snapshot = await unlessInterrupted(selectBackup(servers, options, time));
-  const [store, { database }] = [storeOfBackup(snapshot), snapshot];
-  const nodes = scopeToDatabase(database, await servers.findNodes(store));
+  const [store, { database }] = [getBackupStoreName(snapshot), snapshot];
+  const nodes = scopeNodesToDatabase(database, await servers.findNodes(store));
   const writer = requireNodeWithRole("writer", nodes);
-  if (options.asCopy) return finish(await unlessInterrupted(runBackupCommand(writer, `beside ${snapshot.id}`)), 0);
+  if (options.asCopy)
+    return printAndReturnExitCode(await unlessInterrupted(runBackupCommand(writer, `beside ${snapshot.id}`)), 0);
   for (const error of nodes.errors)
     console.log(`${error}\n  If this server is still running, its clients can keep writing. Power it off first.`);
   console.log(`${store ? `Store ${store}` : `Database ${database}`} of stack ${servers.stackName} will be replaced with the backup of cluster ${snapshot.cluster} from ${formatUtc(snapshot.time)}.
 The current data ${discard ? "will be LOST" : "is backed up first"}. Applications are locked out until the backup is loaded and verified.`);
-  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
   const print = (text: string): void => console.log(text);
   await restoreFromBackup(nodes, snapshot.id, { skipTestRestore, discard, log: print, signal: interruption });
   return 0;
@@ -101,11 +102,11 @@ async function selectBackup(
   const findBackup = async (id: string) => findBackupById(id, await listBackups(databaseNodes), engine);
   const named = from === undefined ? undefined : await findBackup(from);
   if (time === undefined) return named!;
-  if (named && storeOfBackup(named))
+  if (named && getBackupStoreName(named))
     throw new Error(`${named.engine} does not support point-in-time recovery. Use --from without --at.`);
   return findBackup(
     await createPointInTimeBackup(
-      scopeToDatabase(named?.database ?? database, databaseNodes),
+      scopeNodesToDatabase(named?.database ?? database, databaseNodes),
       time,
       named?.data,
       console.log,
@@ -114,19 +115,23 @@ async function selectBackup(
 }
 
 async function reopenDatabase(servers: BackupServers, options: RestoreOptions): Promise<number> {
-  const { name, nodes } = await findLockedTarget(servers, options.database);
-  if (!areApplicationsLockedOut(nodes)) return finish("Applications are not locked out. Nothing was changed.", 0);
+  const { name, nodes } = await findLockedDatabaseOrStore(servers, options.database);
+  if (!areApplicationsLockedOut(nodes))
+    return printAndReturnExitCode("Applications are not locked out. Nothing was changed.", 0);
   console.log(`Applications of stack ${servers.stackName} will use ${name} as it is. It may be only partly restored.`);
-  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
   await readmitApplications(nodes);
-  return finish("Applications can connect again.", 0);
+  return printAndReturnExitCode("Applications can connect again.", 0);
 }
 
 /**
  * Chooses the target of `--reopen`: the named database, or else the first database or store that a restore has locked
  * applications out of.
  */
-async function findLockedTarget({ databaseNodes, stores, findNodes }: BackupServers, named: string | undefined) {
+async function findLockedDatabaseOrStore(
+  { databaseNodes, stores, findNodes }: BackupServers,
+  named: string | undefined,
+) {
   const writerFlags = databaseNodes.reachable.flatMap(({ flags }) => (flags.includes("writer") ? flags : []));
   const [locked] = writerFlags
     .filter((flag) => flag.startsWith("shut"))
@@ -136,5 +141,5 @@ async function findLockedTarget({ databaseNodes, stores, findNodes }: BackupServ
     if (areApplicationsLockedOut(nodes)) return { name: store, nodes };
   }
   const database = named ?? locked ?? APP_DATABASE_NAME;
-  return { name: `database ${database}`, nodes: scopeToDatabase(database, databaseNodes) };
+  return { name: `database ${database}`, nodes: scopeNodesToDatabase(database, databaseNodes) };
 }

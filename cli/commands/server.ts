@@ -13,8 +13,14 @@ import {
 } from "../../operations/rotation/messages";
 import { readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { formatRotationJson } from "../jsonOutput";
-import { addStackOptions, jsonOption, numberAtLeast, openSelectedStack, type StackSelection } from "../options";
-import { finish, notDeployedMessage } from "../runCommand";
+import {
+  addStackOptions,
+  jsonOption,
+  createMinimumNumberParser,
+  openSelectedStack,
+  type StackSelection,
+} from "../options";
+import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
 interface ServerOptions extends StackSelection {
@@ -37,7 +43,7 @@ export const subcommand: Subcommand<ServerOptions> = {
       )
       .addArgument(new Argument("<action>", "what to do").choices(["drain", "ready", "status"]))
       .argument("[servers...]", "host names or IDs, such as app-dc1-1")
-      .option("--seconds <number>", "how long to wait", numberAtLeast(0), 60)
+      .option("--seconds <number>", "how long to wait", createMinimumNumberParser(0), 60)
       .option("--force", "drain even the last healthy server of a backend, which takes its service down")
       .addOption(jsonOption("the result of `status`")),
   exitCodes: {
@@ -56,19 +62,19 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   if (options.json && action !== "status") throw new UsageError("--json works only with `server status`");
   const stack = await openSelectedStack(options);
   const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) return finish(notDeployedMessage(stack.options.name), 2);
+  if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(stack.options.name), 2);
   // With its own session, ssh survives Ctrl-C, so a change that has started reaches every load balancer.
   const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     const actions = createRotationActions(fleet, deployed, (text) => console.log(text));
     const rotations = await unlessInterrupted(queryRotationStates(actions));
     if (listReachableBalancers(rotations).length === 0)
-      return finish(describeUnreachableBalancers(rotations).join("\n"), 2);
+      return printAndReturnExitCode(describeUnreachableBalancers(rotations).join("\n"), 2);
     const resolved = names.map((name) => resolveRotationTarget(name, deployed, listBackendServers(rotations)));
     // A server may be named twice, by host name and by ID.
     const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
     const refusals = targets.flatMap(({ undrainableHint }) => undrainableHint ?? []);
-    if (refusals.length > 0) return finish(refusals.join("\n"), 2);
+    if (refusals.length > 0) return printAndReturnExitCode(refusals.join("\n"), 2);
     const servers = targets.map(({ server }) => server);
     if (action === "status") {
       const format = options.json ? formatRotationJson : formatRotationTable;

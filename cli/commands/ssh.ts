@@ -1,4 +1,4 @@
-import { SSH_FAILED } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import { setInterruptHandlers } from "../../clients/interruption";
 import { runSshSession } from "../../clients/ssh/sshSession";
 import { readDeployedCluster } from "../../clients/pulumi/deployed";
@@ -25,9 +25,9 @@ Host keys are checked against the Pulumi state. Internal servers are reached thr
   exitCodes: {
     0: "the remote command succeeded; its other exit codes are passed on too",
     2: "invalid usage",
-    [SSH_FAILED]: "the stack could not be read, or the connection failed",
+    [SSH_FAILURE_EXIT_CODE]: "the stack could not be read, or the connection failed",
   },
-  errorExitCode: SSH_FAILED,
+  errorExitCode: SSH_FAILURE_EXIT_CODE,
   run: ssh,
 };
 

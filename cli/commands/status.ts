@@ -3,7 +3,7 @@ import { openDeployedFleet, readDeployedCluster } from "../../clients/pulumi/dep
 import { gatherStatus } from "../../operations/verify/status";
 import { formatStatus } from "../formatStatus";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
-import { finish, notDeployedMessage } from "../runCommand";
+import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 interface StatusOptions extends StackSelection {
@@ -30,7 +30,7 @@ async function printStatus(options: StatusOptions): Promise<number> {
   const stack = await openSelectedStack(options);
   const { name } = stack.options;
   const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) return finish(notDeployedMessage(name), 2);
+  if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
   const fleet = openDeployedFleet(deployed);
   try {
     const status = await unlessInterrupted(gatherStatus(fleet, deployed));

@@ -80,7 +80,7 @@ export class Lab {
    *
    * @param complete whether to throw if any command fails
    */
-  async openstackAll(commands: readonly string[], { complete = true } = {}): Promise<string> {
+  async runOpenStackBatch(commands: readonly string[], { complete = true } = {}): Promise<string> {
     const { stdout, stderr } = await exec(LAB_SCRIPT, ["openstack"], {
       input: `${commands.join("\n")}\n`,
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
@@ -117,7 +117,7 @@ export class Lab {
     const allProjectsFlag = (kind: string): string =>
       namePrefix !== undefined && kind.startsWith("server") ? " --all-projects" : "";
     const lists = RESOURCE_TYPES.map((kind) => `${kind} list${allProjectsFlag(kind)} --format json`);
-    const listed = await this.openstackAll([...before, ...lists], { complete: false });
+    const listed = await this.runOpenStackBatch([...before, ...lists], { complete: false });
     const arrays = listed.split(/^(?=\[)/m).map((text) => JSON.parse(text) as { ID?: string; Name: string }[]);
     if (arrays.length !== RESOURCE_TYPES.length)
       throw new Error(`openstack listed only ${arrays.length} of ${RESOURCE_TYPES.length} resource types`);
@@ -134,7 +134,7 @@ export class Lab {
   }
 
   /** Runs an OpenStack command and discards its output. */
-  async openstackDo(...args: string[]): Promise<void> {
+  async runOpenStackCommand(...args: string[]): Promise<void> {
     await execOrThrow(LAB_SCRIPT, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: `lab-${this.project}` } });
   }
 }

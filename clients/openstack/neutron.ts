@@ -1,6 +1,6 @@
 import type { CloudSession } from "./session";
 
-export interface NeutronRule {
+export interface NeutronSecurityGroupRule {
   id: string;
   security_group_id: string;
   direction: string;
@@ -42,8 +42,8 @@ const MAX_IDS_PER_REQUEST = 100;
 export class Neutron {
   constructor(private readonly session: CloudSession) {}
 
-  async listRules(groups: Iterable<string>): Promise<NeutronRule[]> {
-    const responses = await this.queryInChunks<{ security_group_rules: NeutronRule[] }>(
+  async listRules(groups: Iterable<string>): Promise<NeutronSecurityGroupRule[]> {
+    const responses = await this.queryInChunks<{ security_group_rules: NeutronSecurityGroupRule[] }>(
       "security-group-rules",
       "security_group_id",
       groups,

@@ -15,7 +15,7 @@ export interface NovaServer {
  * The Nova metadata key that marks a temporary server created to test a zone's free capacity. The value is the
  * cluster's original name.
  */
-export const PROBE_METADATA_KEY = "ha-cluster-room";
+export const CAPACITY_PROBE_METADATA_KEY = "ha-cluster-room";
 
 /**
  * Describes the servers that `up` creates to probe a zone's capacity: their metadata, the API path that lists them, and
@@ -23,14 +23,14 @@ export const PROBE_METADATA_KEY = "ha-cluster-room";
  */
 export function describeCapacityProbes(clusterName: string) {
   return {
-    metadata: { [PROBE_METADATA_KEY]: clusterName },
+    metadata: { [CAPACITY_PROBE_METADATA_KEY]: clusterName },
     path: `servers/detail?name=${encodeURIComponent("-room$")}`,
-    are: ({ metadata }: NovaServer): boolean => metadata?.[PROBE_METADATA_KEY] === clusterName,
+    are: ({ metadata }: NovaServer): boolean => metadata?.[CAPACITY_PROBE_METADATA_KEY] === clusterName,
   };
 }
 
 /** The timeout for attaching a Neutron port. Nova responds only after the port is attached. */
-const ATTACH_TIMEOUT_SECONDS = 120;
+const PORT_ATTACH_TIMEOUT_SECONDS = 120;
 
 /** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
 export class Nova {
@@ -46,7 +46,7 @@ export class Nova {
    * name: the server list omits Nova cells that are down, and the ID misses a server recreated since the Pulumi state
    * was saved.
    */
-  statusOrNone(server: string, name: string): Promise<string | undefined> {
+  findServerStatus(server: string, name: string): Promise<string | undefined> {
     return this.status(server).catch(async (error: unknown) => {
       if (httpStatusOf(error) !== 404) throw error;
       return (await this.servers()).find((each) => each.name === name)?.status;
@@ -79,7 +79,7 @@ export class Nova {
     const body = { interfaceAttachment: { port_id: port } };
     await this.session.call("compute", `servers/${server}/os-interface`, "POST", {
       body,
-      seconds: ATTACH_TIMEOUT_SECONDS,
+      seconds: PORT_ATTACH_TIMEOUT_SECONDS,
     });
   }
 

@@ -222,18 +222,18 @@ export function openCloud(
   return CloudSession.open(resolveCloudAccess(cloud.provider, { ...process.env, ...options.environment }));
 }
 
-interface CloudEntry {
+interface CloudsYamlEntry {
   auth?: Record<string, string>;
   region_name?: string;
   interface?: string;
 }
 
-function readCloudEntry(path: string, name: string): CloudEntry | undefined {
+function readCloudEntry(path: string, name: string): CloudsYamlEntry | undefined {
   let text: string;
   try {
     text = readFileSync(path, "utf8");
   } catch {
     return undefined;
   }
-  return (parse(text) as { clouds?: Record<string, CloudEntry> }).clouds?.[name];
+  return (parse(text) as { clouds?: Record<string, CloudsYamlEntry> }).clouds?.[name];
 }

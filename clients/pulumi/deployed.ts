@@ -2,15 +2,15 @@ import { parseScriptVersion } from "../../core/diff/commands";
 import type { RolloutRecord } from "../../core/diff/rollout";
 import { type ClusterOutputs, Fleet, type FleetOptions } from "../ssh/fleet";
 import type { Stack } from "./stack";
-import { mapRoles, type Role } from "../../core/plan/servers";
-import { SCRIPTS } from "../../core/base/file";
+import { buildRecordByRole, type Role } from "../../core/plan/servers";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { extractSharedTexts } from "../../core/render/bundle";
 import {
   parseScriptManifest,
   type Scripts,
-  selectScripts,
+  selectScriptsForRole,
   createScriptManifest,
-  listScriptTiers,
+  listSoftwareWithScripts,
   computeScriptsVersion,
 } from "../../core/render/scripts";
 import { type DeploymentPart, parseBundleFiles, parseLegacyScripts, type PushedFile } from "./pushedFiles";
@@ -18,14 +18,14 @@ import { type Connection, type SshAccess, buildSshAccess } from "./sshAccess";
 import {
   unwrapSecrets,
   REMOTE_COMMAND_TYPE,
-  COPY_TYPE,
+  COPY_TO_REMOTE_TYPE,
   INSTANCE_TYPE,
   getResourceMachineId,
   getUrnName,
   PORT_TYPE,
   readDecryptedResources,
   type DecryptedStateResource,
-  getUrnRole,
+  getServerRoleFromUrn,
 } from "./resources";
 import type { RunAuthor } from "../../core/diff/deployed";
 
@@ -136,7 +136,7 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
     if (role === undefined) continue;
     const machine = buildDeployedMachine(id, plan?.name, role, usesCloud, machineResources, scripts?.[role]);
     machines.push(machine);
-    const connection = findConnection(machineResources);
+    const connection = findSshConnection(machineResources);
     if (connection) connections.set(machine.name, connection);
   }
   const groups = ofType("openstack:networking/secGroup:SecGroup");
@@ -145,7 +145,7 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
   const ended = rollout?.number === protection?.outputs?.rollout;
   return {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
-    ...(scripts && { scripts: mapRoles((role) => [...scripts[role].versions.keys()]) }),
+    ...(scripts && { scripts: buildRecordByRole((role) => [...scripts[role].bundlesByVersion.keys()]) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
     ...(rollout?.by && { last: { number: rollout.number, by: rollout.by, ended } }),
@@ -164,22 +164,22 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
 /** The server scripts that the last `pulumi up` deployed for one server role, as file bundles. */
 interface RoleScriptBundles {
   /** The file bundle with the scripts of each runtime, database engine or store, keyed by script version. */
-  versions: Map<string, string>;
+  bundlesByVersion: Map<string, string>;
   /** One file bundle with the role's scripts for all runtimes, database engines and stores. */
-  texts: string;
+  allScriptsBundle: string;
 }
 
 function readNewestScripts(cluster: DecryptedStateResource | undefined): Record<Role, RoleScriptBundles> | undefined {
   const [names, texts] = [asString(cluster?.inputs?.names), asString(cluster?.inputs?.texts)];
   if (names === undefined || texts === undefined) return undefined;
   const all = parseScriptManifest({ names, texts });
-  const bundled = (scripts: Scripts): string => createScriptManifest({ ...all, scripts }, SCRIPTS).texts;
-  return mapRoles((role) => {
-    const [whole, tiers] = [selectScripts(all, role), listScriptTiers(all, role)];
-    const sets = tiers.length === 0 ? [whole] : tiers.map((tier) => selectScripts(all, role, tier));
+  const bundled = (scripts: Scripts): string => createScriptManifest({ ...all, scripts }, SERVER_SCRIPTS_DIR).texts;
+  return buildRecordByRole((role) => {
+    const [whole, tiers] = [selectScriptsForRole(all, role), listSoftwareWithScripts(all, role)];
+    const sets = tiers.length === 0 ? [whole] : tiers.map((tier) => selectScriptsForRole(all, role, tier));
     return {
-      versions: new Map(sets.map((each) => [computeScriptsVersion(each), bundled(each)])),
-      texts: bundled(whole),
+      bundlesByVersion: new Map(sets.map((each) => [computeScriptsVersion(each), bundled(each)])),
+      allScriptsBundle: bundled(whole),
     };
   });
 }
@@ -187,14 +187,14 @@ function readNewestScripts(cluster: DecryptedStateResource | undefined): Record<
 function groupResourcesByMachine(live: readonly DecryptedStateResource[]): Map<string, MachineResources> {
   const machines = new Map<string, MachineResources>();
   for (const each of live) {
-    if (![INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE, COPY_TYPE].includes(each.type)) continue;
+    if (![INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE, COPY_TO_REMOTE_TYPE].includes(each.type)) continue;
     const id = getResourceMachineId(each);
     const pieces = machines.get(id) ?? { ports: [], commands: new Map<string, DecryptedStateResource>() };
     machines.set(id, pieces);
-    pieces.role ??= getUrnRole(each.urn);
+    pieces.role ??= getServerRoleFromUrn(each.urn);
     if (each.type === INSTANCE_TYPE) pieces.instance = each;
     if (each.type === PORT_TYPE) pieces.ports.push(each);
-    if (each.type === COPY_TYPE && getUrnName(each.urn) === `${id}-copy`) pieces.copy = each;
+    if (each.type === COPY_TO_REMOTE_TYPE && getUrnName(each.urn) === `${id}-copy`) pieces.copy = each;
     if (each.type === REMOTE_COMMAND_TYPE) pieces.commands.set(getUrnName(each.urn).slice(id.length + 1), each);
   }
   return machines;
@@ -211,7 +211,7 @@ function buildDeployedMachine(
   const { instance, copy } = pieces;
   const part = (partName: DeploymentPart): DecryptedStateResource | undefined => {
     const command = pieces.commands.get(partName);
-    return command && ranOnInstance(command, instance) ? command : undefined;
+    return command && didCommandRunOnInstance(command, instance) ? command : undefined;
   };
   const commands = (["scripts", "secrets", "config"] as const).flatMap((partName) => {
     const urn = part(partName)?.urn;
@@ -219,7 +219,7 @@ function buildDeployedMachine(
   });
   const name = findHostname(id, pieces) ?? plannedName ?? id;
   const version = parseScriptVersion(asString(part("scripts")?.inputs?.create) ?? "");
-  const scripts = newest?.versions.get(version ?? "");
+  const scripts = newest?.bundlesByVersion.get(version ?? "");
   return {
     id,
     name,
@@ -228,7 +228,11 @@ function buildDeployedMachine(
       ...(version === undefined ? parseLegacyScripts(readCommandStdin(part("scripts"))) : []),
       ...(scripts === undefined ? [] : parseBundleFiles(scripts, "scripts")),
       ...parseBundleFiles(readCommandStdin(part("secrets")), "secrets"),
-      ...parseBundleFiles(readCommandStdin(part("config")), "config", extractSharedTexts(newest?.texts ?? "")),
+      ...parseBundleFiles(
+        readCommandStdin(part("config")),
+        "config",
+        extractSharedTexts(newest?.allScriptsBundle ?? ""),
+      ),
     ],
     ...(version !== undefined && { scripts: version }),
     commands: Object.fromEntries(commands),
@@ -244,7 +248,10 @@ function buildDeployedMachine(
  * Whether a Pulumi Command ran on the server's current Nova instance. If deploying to a recreated server fails, the
  * state keeps the old instance's Commands.
  */
-function ranOnInstance(command: DecryptedStateResource, instance: DecryptedStateResource | undefined): boolean {
+function didCommandRunOnInstance(
+  command: DecryptedStateResource,
+  instance: DecryptedStateResource | undefined,
+): boolean {
   const [server] = (unwrapSecrets(command.inputs?.triggers) ?? []) as unknown[];
   return server === undefined || instance?.id === undefined || server === instance.id;
 }
@@ -299,7 +306,7 @@ function listDeployedPorts(
 }
 
 /** Returns the SSH connection last used to deploy to a server, even if the server was recreated since. */
-function findConnection({ commands }: MachineResources): Connection | undefined {
+function findSshConnection({ commands }: MachineResources): Connection | undefined {
   const command = commands.get("config") ?? commands.get("secrets") ?? commands.get("scripts");
   return unwrapSecrets(command?.inputs?.connection) as Connection | undefined;
 }

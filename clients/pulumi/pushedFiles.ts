@@ -1,4 +1,4 @@
-import { SCRIPTS } from "../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { expandBundle } from "../../core/render/bundle";
 
 /** One of the three steps in which files are deployed to a server. */
@@ -43,7 +43,7 @@ const LEGACY_SCRIPT_PATTERN = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/g
 /** Extracts the server scripts from the installer that older ha-cluster versions stored in the Pulumi state. */
 export function parseLegacyScripts(text: string): PushedFile[] {
   return [...text.matchAll(LEGACY_SCRIPT_PATTERN)].map(([, name, , script]) => ({
-    path: `${SCRIPTS}/${name!}`,
+    path: `${SERVER_SCRIPTS_DIR}/${name!}`,
     mode: "755",
     owner: "root:root",
     text: script!,

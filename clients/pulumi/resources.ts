@@ -33,7 +33,7 @@ export function getUrnName(urn: string): string {
 }
 
 /** Returns the role of the server that a resource belongs to, if any, from the parent types in its URN. */
-export function getUrnRole(urn: string): Role | undefined {
+export function getServerRoleFromUrn(urn: string): Role | undefined {
   const types = urn.split("::")[2]?.split("$") ?? [];
   return types.map((type) => ROLE_BY_COMPONENT_TYPE[type]).find((role) => role !== undefined);
 }
@@ -44,7 +44,7 @@ export function getResourceMachineId({
   type,
   parent,
 }: Pick<DecryptedStateResource, "urn" | "type" | "parent">): string {
-  if (type === INSTANCE_TYPE || parent === undefined || getUrnRole(parent) === undefined) {
+  if (type === INSTANCE_TYPE || parent === undefined || getServerRoleFromUrn(parent) === undefined) {
     return getUrnName(urn).replace(/-(copy|scripts|secrets|config|adoption|internal|external)$/, "");
   }
   return getUrnName(parent);
@@ -53,25 +53,25 @@ export function getResourceMachineId({
 export const INSTANCE_TYPE = "openstack:compute/instance:Instance";
 export const PORT_TYPE = "openstack:networking/port:Port";
 export const REMOTE_COMMAND_TYPE = "command:remote:Command";
-export const COPY_TYPE = "command:remote:CopyToRemote";
+export const COPY_TO_REMOTE_TYPE = "command:remote:CopyToRemote";
 
 /**
  * The key and value that mark a secret in the Pulumi state (sdk/go/common/resource). In a decrypted export, the marked
  * object also has the secret's JSON in `plaintext`.
  */
-const SIGNATURE = "4dabf18193072939515e22adb298388d";
-const SECRET = "1b47061264138c4ac30d75fd1eb44270";
+const PULUMI_SIGNATURE_KEY = "4dabf18193072939515e22adb298388d";
+const PULUMI_SECRET_SIGNATURE = "1b47061264138c4ac30d75fd1eb44270";
 
 /** Replaces every secret wrapper in a value, at any depth, with its plaintext. */
 export function unwrapSecrets(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(unwrapSecrets);
   if (typeof value !== "object" || value === null) return value;
   const { plaintext } = value as { plaintext?: unknown };
-  if (SIGNATURE in value && typeof plaintext === "string") return unwrapSecrets(JSON.parse(plaintext));
+  if (PULUMI_SIGNATURE_KEY in value && typeof plaintext === "string") return unwrapSecrets(JSON.parse(plaintext));
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, unwrapSecrets(each)]));
 }
 
 /** Wraps a value as a secret, which `pulumi stack import` encrypts. The inverse of {@link unwrapSecrets}. */
 export function wrapSecret(value: unknown): unknown {
-  return { [SIGNATURE]: SECRET, plaintext: JSON.stringify(value) };
+  return { [PULUMI_SIGNATURE_KEY]: PULUMI_SECRET_SIGNATURE, plaintext: JSON.stringify(value) };
 }

@@ -2,7 +2,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 import type { Deployed } from "../../core/diff/deployed";
-import { NAMESPACE, parseConfigValue } from "../../core/config/engineValues";
+import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues";
 import { findProjectFolder, PACKAGE_ROOT } from "../project";
 import { readState } from "./readState";
 import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
@@ -25,7 +25,7 @@ export interface StackOptions {
  * The timeout of `up` in milliseconds. It is long because a killed run leaves a lock and untracked resources, and the
  * user can interrupt it anyway.
  */
-const UP_TIMEOUT_MS = 24 * 3_600_000;
+const PULUMI_UP_TIMEOUT_MS = 24 * 3_600_000;
 
 /** A Pulumi stack, operated through the Pulumi CLI. */
 export class Stack {
@@ -59,7 +59,7 @@ export class Stack {
   /** Runs `pulumi up`. The stack outputs are suppressed, because they would push the cause out of an error message. */
   up(args: readonly string[] = [], options: ExecOptions = {}): Promise<string> {
     return this.runOrThrow(["up", "--yes", "--skip-preview", "--suppress-outputs", ...this.stackArguments(), ...args], {
-      timeout: UP_TIMEOUT_MS,
+      timeout: PULUMI_UP_TIMEOUT_MS,
       ...options,
     });
   }
@@ -86,7 +86,9 @@ export class Stack {
     const all = JSON.parse(await this.runOrThrow(args)) as Record<string, { value: string; objectValue?: unknown }>;
     return Object.fromEntries(
       Object.entries(all).flatMap(([key, { value, objectValue }]) =>
-        key.startsWith(NAMESPACE) ? [[key.slice(NAMESPACE.length), objectValue ?? parseConfigValue(value)]] : [],
+        key.startsWith(PULUMI_CONFIG_PREFIX)
+          ? [[key.slice(PULUMI_CONFIG_PREFIX.length), objectValue ?? parseConfigValue(value)]]
+          : [],
       ),
     );
   }
@@ -107,7 +109,7 @@ export class Stack {
       cwd: this.options.checkout ?? findProjectFolder(),
       env: this.env,
       timeout: 1_200_000,
-      gracefulShutdown: orderly,
+      gracefulShutdownMessage: orderly,
     };
   }
 

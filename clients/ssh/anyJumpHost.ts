@@ -1,5 +1,5 @@
 import type { ExecResult } from "../exec";
-import { type Fleet, type ScriptOptions, SSH_FAILED } from "./fleet";
+import { type Fleet, type ScriptOptions, SSH_FAILURE_EXIT_CODE } from "./fleet";
 
 /** The result of an SSH command on a server, and a function to run more commands through the same jump host. */
 export interface ServerRoute {
@@ -28,7 +28,7 @@ export async function runViaAnyJumpHost(
   for (let route = {}; ;) {
     const firstResult = await fleet.run(name, command, { seconds: COMMAND_TIMEOUT_SECONDS.first, ...route });
     const next = routes.shift();
-    if (firstResult.code !== SSH_FAILED || !next)
+    if (firstResult.code !== SSH_FAILURE_EXIT_CODE || !next)
       return {
         firstResult,
         run: (nextCommand, streams) =>

@@ -8,7 +8,7 @@ import { createPrivateFolder } from "../privateFolder";
 import type { Stack } from "../pulumi/stack";
 
 /** The exit code with which ssh reports its own failure, as opposed to a failure of the remote command. */
-export const SSH_FAILED = 255;
+export const SSH_FAILURE_EXIT_CODE = 255;
 
 /** The stack outputs of the Pulumi program. */
 export interface ClusterOutputs extends ClusterSummary {

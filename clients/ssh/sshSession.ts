@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { exec, execOrThrow } from "../exec";
-import { SSH_FAILED } from "./fleet";
+import { SSH_FAILURE_EXIT_CODE } from "./fleet";
 import { createPrivateFolder } from "../privateFolder";
 import { interruption } from "../interruption";
 import type { SshAccess } from "../pulumi/sshAccess";
@@ -36,7 +36,7 @@ export async function runSshSession(reach: SshAccess, target: SshTarget): Promis
     const env = { ...process.env, SSH_AUTH_SOCK: socket };
     await execOrThrow("ssh-add", ["-t", String(KEY_LIFETIME_SECONDS), "-"], { env, input: reach.sshPrivateKey });
     const config = ["-F", writeSshConfig(folder, socket, reach.sshKnownHosts)];
-    const route = await findRoute(reach, target, config);
+    const route = await findWorkingSshRoute(reach, target, config);
     interruption.throwIfAborted();
     const args = [...config, ...(target.forceTty ? ["-t"] : []), ...route, "--", ...target.command];
     const ssh = spawn("ssh", args, { stdio: "inherit" });
@@ -50,11 +50,15 @@ export async function runSshSession(reach: SshAccess, target: SshTarget): Promis
 
 async function waitForExit(child: ChildProcess): Promise<number> {
   const [code] = (await once(child, "exit")) as [number | null];
-  return code ?? SSH_FAILED;
+  return code ?? SSH_FAILURE_EXIT_CODE;
 }
 
 /** Returns the ssh arguments that reach the server: through its usual jump host or, if that fails, through another one. */
-async function findRoute({ ssh }: SshAccess, { server, jumpHosts }: SshTarget, config: string[]): Promise<string[]> {
+async function findWorkingSshRoute(
+  { ssh }: SshAccess,
+  { server, jumpHosts }: SshTarget,
+  config: string[],
+): Promise<string[]> {
   const usual = ssh[server]!.split(" ").slice(1);
   const jumpIndex = usual.indexOf("-J") + 1;
   if (jumpIndex === 0) return usual;
@@ -62,7 +66,7 @@ async function findRoute({ ssh }: SshAccess, { server, jumpHosts }: SshTarget, c
   for (const jumpHost of new Set([usual[jumpIndex]!, ...others])) {
     interruption.throwIfAborted();
     const route = usual.with(jumpIndex, jumpHost);
-    if ((await exec("ssh", [...config, ...route, "true"])).code !== SSH_FAILED) return route;
+    if ((await exec("ssh", [...config, ...route, "true"])).code !== SSH_FAILURE_EXIT_CODE) return route;
   }
   return usual;
 }

@@ -9,7 +9,7 @@ import {
 } from "../../core/plan/plan";
 import { renderTakeoverSettings, renderAppTakeoverSettings } from "../../core/render/existing";
 import { renderServerFiles } from "../../core/render/files";
-import type { Samples } from "../../core/tiers/app/samples";
+import type { SampleAppFiles } from "../../core/tiers/app/samples";
 import type { SshConnection, Machine, MachineSource } from "./machine";
 
 /** Provides pre-existing hosts as the stack's servers. Creates no cloud resources and calls no cloud provider. */
@@ -22,7 +22,7 @@ export class ExistingMachines implements MachineSource {
   constructor(
     private readonly plan: Plan,
     private readonly privateKey: string,
-    private readonly samples: Samples,
+    private readonly samples: SampleAppFiles,
   ) {
     this.clientKey = pulumi.secret(privateKey);
     this.knownHosts = [...new Set(listServers(plan).flatMap((node) => knownHostsLines(requireExistingHost(node))))];

@@ -32,7 +32,7 @@ export interface Machine {
 }
 
 /** Given the connection to a server, declares the steps that must complete before the server is stopped. */
-export type BeforeStop = (ssh: SshConnection) => pulumi.Resource[];
+export type BeforeServerStopHook = (ssh: SshConnection) => pulumi.Resource[];
 
 /** Provides the servers of a stack. */
 export interface MachineSource {
@@ -45,7 +45,7 @@ export interface MachineSource {
   /** @param dependencies the resources that must complete before the load balancer's IP addresses change */
   loadBalancer(
     node: PlannedLoadBalancer,
-    before: BeforeStop,
+    before: BeforeServerStopHook,
     parent: pulumi.Resource,
     dependencies: pulumi.Resource[],
   ): Machine;
@@ -53,7 +53,7 @@ export interface MachineSource {
   internalServer(
     node: InternalServer,
     jump: SshConnection | undefined,
-    before: BeforeStop,
+    before: BeforeServerStopHook,
     parent: pulumi.Resource,
   ): Machine;
 }

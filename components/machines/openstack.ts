@@ -1,8 +1,8 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change";
-import { encodeLogin, decodeLogin } from "../../core/diff/logins";
-import { changesAddresses } from "../../core/diff/transitions";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/diff/logins";
+import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
 import { parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses";
 import {
   type InternalServer,
@@ -16,7 +16,7 @@ import { HOST_KEY_METADATA_KEY } from "../../core/plan/serverMetadata";
 import { Networks } from "../openstack/networks";
 import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
-import type { BeforeStop, SshConnection, Machine, MachineSource } from "./machine";
+import type { BeforeServerStopHook, SshConnection, Machine, MachineSource } from "./machine";
 import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall";
 import type { ServerPair } from "../../core/diff/matched";
 
@@ -40,7 +40,7 @@ export class OpenStackMachines implements MachineSource {
     parent: pulumi.Resource,
   ) {
     // If an address is taken, a first run fails before the other resources are created.
-    const addressed = pulumi.output(change.isFirstDeployment ? whenCreated(this.externalPorts) : undefined);
+    const addressed = pulumi.output(change.isFirstDeployment ? waitForResourceCreation(this.externalPorts) : undefined);
     this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
@@ -52,7 +52,7 @@ export class OpenStackMachines implements MachineSource {
 
   loadBalancer(
     node: PlannedLoadBalancer,
-    before: BeforeStop,
+    before: BeforeServerStopHook,
     parent: pulumi.Resource,
     dependencies: pulumi.Resource[],
   ): Machine {
@@ -70,7 +70,7 @@ export class OpenStackMachines implements MachineSource {
         ],
         allowedAddresses: node.externalPairs,
         // addPortAddresses has added the new addresses. The old ones are released when the rollout reaches this server.
-        waitsFor: changesAddresses(this.change.transitions[node.id]) ? dependencies : [],
+        waitsFor: changesLoadBalancerAddresses(this.change.transitions[node.id]) ? dependencies : [],
       },
       this.internalPort("lb-internal", node, node.internalPairs),
     ];
@@ -80,7 +80,7 @@ export class OpenStackMachines implements MachineSource {
   internalServer(
     node: InternalServer,
     jump: SshConnection | undefined,
-    before: BeforeStop,
+    before: BeforeServerStopHook,
     parent: pulumi.Resource,
   ): Machine {
     const ssh = this.connectionTo(node.id, { host: node.internal, ...(jump && { jump }) });
@@ -88,8 +88,12 @@ export class OpenStackMachines implements MachineSource {
   }
 
   /** @param login the server's current login, if it differs from the stack file; see core/diff/logins.ts */
-  connectionTo(id: string, route: Pick<SshConnection, "host" | "jump">, login = encodeLogin(this.plan)): SshConnection {
-    const { user, sshKey, hostKeys } = decodeLogin(login);
+  connectionTo(
+    id: string,
+    route: Pick<SshConnection, "host" | "jump">,
+    login = formatSshUserAndKeyVersions(this.plan),
+  ): SshConnection {
+    const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(login);
     const { publicKey: hostKey } = this.secrets.hostKey(id, hostKeys);
     return { ...route, user, login, hostKey, privateKey: this.secrets.clientKey(sshKey).pkcs8 };
   }
@@ -109,7 +113,7 @@ export class OpenStackMachines implements MachineSource {
     node: Server,
     ports: PortArgs[],
     ssh: SshConnection,
-    before: BeforeStop,
+    before: BeforeServerStopHook,
     parent: pulumi.Resource,
   ): Machine {
     const isThisServer = ({ planned }: ServerPair): boolean => planned.id === node.id;
@@ -157,7 +161,7 @@ export class OpenStackMachines implements MachineSource {
  *
  * @param resources filled while the cluster is declared, and read afterwards
  */
-function whenCreated(resources: readonly pulumi.Resource[]): Promise<void> {
+function waitForResourceCreation(resources: readonly pulumi.Resource[]): Promise<void> {
   return new Promise((resolve) => {
     queueMicrotask(() => pulumi.all(resources.map(({ urn }) => urn)).apply(() => resolve()));
   });

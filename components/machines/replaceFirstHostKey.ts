@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
 import { sshFingerprint, toOpenSshPrivateKey, type KeyPair } from "../../core/secrets/openssh";
 import { sudoPrefix } from "../remote";
-import { hostKeyCommand, withHostKey } from "../oneTimeCommands";
+import { hostKeyCommand, prependHostKeyToScript } from "../oneTimeCommands";
 import type { SshConnection } from "./machine";
 
 // User data stays readable for a server's lifetime: in Nova, on the config drive and in /var/lib/cloud. The host key in
@@ -24,7 +24,7 @@ export interface HostKeyReplacement {
 /** How long to wait for SSH on a booting server. Pulumi's remote commands wait equally long. */
 const BOOT_SECONDS = 270;
 
-const ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
+const HOST_KEY_ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
 
 /**
  * Replaces a server's first-boot host key with its permanent one. Sends nothing to a server that presents neither.
@@ -62,7 +62,7 @@ async function tryReplaceHostKey({
     await execOverSsh(
       server,
       sudoPrefix(ssh) + hostKeyCommand("beside", permanentKey.kind),
-      withHostKey(permanentKey, script),
+      prependHostKeyToScript(permanentKey, script),
     );
     await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("alone", permanentKey.kind), script);
   } finally {
@@ -84,7 +84,7 @@ function logIn(client: Client, ssh: SshConnection, other?: string, sock?: Client
         ...(sock ? { sock } : { host: ssh.host, port: ssh.port ?? 22 }),
         username: ssh.user,
         privateKey: toOpenSshPrivateKey(ssh.privateKey),
-        algorithms: { serverHostKey: ALGORITHMS.toSorted((a, b) => isOwnKind(b) - isOwnKind(a)) },
+        algorithms: { serverHostKey: HOST_KEY_ALGORITHMS.toSorted((a, b) => isOwnKind(b) - isOwnKind(a)) },
         hostVerifier: (key: Buffer) => {
           presented = sshFingerprint(key);
           const isTrusted = presented === sshFingerprint(ssh.hostKey) || presented === other;

@@ -1,7 +1,7 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import { vipPortName } from "../../core/diff/deployed";
-import { contains, parseIp } from "../../core/config/ip";
+import { networkContainsIp, parseIp } from "../../core/config/ip";
 import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses";
 import type { CloudPlan } from "../../core/plan/plan";
 import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
@@ -113,5 +113,5 @@ export class Networks extends pulumi.ComponentResource {
 }
 
 function isInCidr(address: string, cidr: string): boolean {
-  return contains(parseNetworkOrThrow(cidr), parseIp(address)!);
+  return networkContainsIp(parseNetworkOrThrow(cidr), parseIp(address)!);
 }

@@ -64,7 +64,7 @@ export class SecurityGroups extends pulumi.ComponentResource {
         direction: "ingress",
         ethertype: flow.family === "ipv4" ? "IPv4" : "IPv6",
         description: flow.why,
-        ...protocolArgs(flow),
+        ...toRuleProtocolArgs(flow),
         ...(sender.zone !== undefined && { remoteGroupId: this.ids[sender.zone] }),
         ...(sender.cidr !== undefined && { remoteIpPrefix: sender.cidr }),
       },
@@ -73,7 +73,7 @@ export class SecurityGroups extends pulumi.ComponentResource {
   }
 }
 
-function protocolArgs(flow: FirewallRule): { protocol?: string; portRangeMin?: number; portRangeMax?: number } {
+function toRuleProtocolArgs(flow: FirewallRule): { protocol?: string; portRangeMin?: number; portRangeMax?: number } {
   switch (flow.protocol) {
     case "tcp":
     case "udp":

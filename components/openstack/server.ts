@@ -1,6 +1,6 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { encodeLogin } from "../../core/diff/logins";
+import { formatSshUserAndKeyVersions } from "../../core/diff/logins";
 import {
   CUSTOMER_METADATA_KEY,
   HOST_KEY_METADATA_KEY,
@@ -96,7 +96,7 @@ export class NovaServer extends pulumi.ComponentResource {
         userData: pulumi.secret(renderUserData(args)),
         // Repeated in the metadata because the user data is encrypted in the state; see core/diff/parseServer.ts.
         metadata: {
-          sshUser: encodeLogin(args.plan),
+          sshUser: formatSshUserAndKeyVersions(args.plan),
           [CUSTOMER_METADATA_KEY]: clusterOwnerLabel(args.plan),
           [HOST_KEY_METADATA_KEY]: sshFingerprint(args.hostKey.publicKey),
         },

@@ -27,7 +27,7 @@ const SANDBOX_DEFAULTS = {
 type SandboxOverrides = { [directive in keyof typeof SANDBOX_DEFAULTS]?: string | undefined };
 
 /** Renders the sandboxing lines of `[Service]`. @param overrides values for this service; `undefined` omits a directive */
-export function renderSandbox(overrides: SandboxOverrides = {}): string {
+export function renderSystemdSandbox(overrides: SandboxOverrides = {}): string {
   return Object.entries<string | undefined>({ ...SANDBOX_DEFAULTS, ...overrides })
     .filter(([, value]) => value !== undefined)
     .map(([directive, value]) => `${directive}=${value!}\n`)
@@ -38,8 +38,8 @@ export function renderSandbox(overrides: SandboxOverrides = {}): string {
  * Renders a systemd drop-in that sandboxes a service packaged by Debian. The sandbox applies from the daemon's next
  * start; installing the drop-in does not restart the daemon.
  */
-export function sandboxDropIn(daemon: string, overrides: SandboxOverrides): ConfigFile {
-  return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${renderSandbox(overrides)}`);
+export function renderSandboxDropIn(daemon: string, overrides: SandboxOverrides): ConfigFile {
+  return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${renderSystemdSandbox(overrides)}`);
 }
 
 export const HAPROXY_SANDBOX_OVERRIDES: SandboxOverrides = { SystemCallFilter: "@system-service chroot" };

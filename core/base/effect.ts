@@ -10,33 +10,43 @@
  * - `come and go`: servers are created or deleted, after the remaining ones are reconfigured
  * - `refused`: the key cannot be changed on a running cluster
  */
-export type Effect = "nothing" | "reload" | "handover" | "restart" | "stop" | "replace" | "come and go" | "refused";
+export type ChangeEffectKind =
+  "nothing" | "reload" | "handover" | "restart" | "stop" | "replace" | "come and go" | "refused";
 
-export interface KeyEffect {
-  effect: Effect;
+export interface StackKeyEffect {
+  effect: ChangeEffectKind;
   /** The explanation shown in docs/effects.md. For a refused change, it describes an alternative procedure. */
   details: string;
 }
 
-export const keyEffect = (effect: Effect, details: string): KeyEffect => ({ effect, details });
+export const defineStackKeyEffect = (effect: ChangeEffectKind, details: string): StackKeyEffect => ({
+  effect,
+  details,
+});
 
 /**
  * Describes what changing a host's SSH settings in the stack file does. `effect` applies when the SSH host key changes.
  */
-export const sshKeyEffects = (host: string, effect: Effect): Record<string, KeyEffect> => ({
+export const defineSshSettingEffects = (host: string, effect: ChangeEffectKind): Record<string, StackKeyEffect> => ({
   ...Object.fromEntries(
-    ["address", "user", "port"].map((key) => [`${host}.${key}`, keyEffect("nothing", "Only ha-cluster's SSH connection to the host changes")]),
+    ["address", "user", "port"].map((key) => [
+      `${host}.${key}`,
+      defineStackKeyEffect("nothing", "Only ha-cluster's SSH connection to the host changes"),
+    ]),
   ),
-  [`${host}.hostKey`]: keyEffect(effect, "A host with a new SSH host key is treated as a new host, which ha-cluster starts to manage"),
+  [`${host}.hostKey`]: defineStackKeyEffect(
+    effect,
+    "A host with a new SSH host key is treated as a new host, which ha-cluster starts to manage",
+  ),
   ...Object.fromEntries(
     ["host", "user", "port", "hostKey"].map((key) => [
       `${host}.jump.${key}`,
-      keyEffect("nothing", "Only ha-cluster's SSH connection through the jump host changes"),
+      defineStackKeyEffect("nothing", "Only ha-cluster's SSH connection through the jump host changes"),
     ]),
   ),
 });
 
-export const IMAGE_EFFECT: KeyEffect = {
+export const IMAGE_CHANGE_EFFECT: StackKeyEffect = {
   effect: "replace",
   details:
     "The servers listed in `mayReplace` are recreated from the new image, one at a time. Other deployed servers keep their image, and new servers use the new image",

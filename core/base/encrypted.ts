@@ -2,15 +2,15 @@
  * A placeholder for a secret in the stack file, which only the Pulumi engine can decrypt. `validate` accepts it for any
  * secret without checking its strength, and `Secrets` then holds {@link ENCRYPTED_PLACEHOLDER}.
  */
-export class Encrypted {
+export class EncryptedSecret {
   toString(): string {
-    return UNREADABLE;
+    return ENCRYPTED_PLACEHOLDER;
   }
 
   toJSON(): string {
-    return UNREADABLE;
+    return ENCRYPTED_PLACEHOLDER;
   }
 }
 
 /** The value in `Secrets` for a secret that was not decrypted. It is enough to print a plan, and is never sent to a server. */
-export const UNREADABLE = "(encrypted)";
+export const ENCRYPTED_PLACEHOLDER = "(encrypted)";

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { Encrypted } from "./encrypted";
+import { EncryptedSecret } from "./encrypted";
 
 /** Describes a field for error messages: the expected value, and an example in YAML. */
-export interface Field {
+export interface FieldDescription {
   what: string;
   example: string;
   /** Whether the value is a secret, which is set with `pulumi config set --secret` and must never be printed. */
@@ -13,13 +13,13 @@ export interface Field {
   range?: number[];
 }
 
-export const fields = z.registry<Field>();
+export const fields = z.registry<FieldDescription>();
 
 /**
  * The documentation of a stack file key, for the configuration reference and the JSON Schema. The text is Markdown,
  * with links relative to docs/.
  */
-export interface KeyDocs {
+export interface StackKeyDocs {
   description: string;
   /**
    * The documented default value. Set it if the schema has no default, or if another stack file key makes this key
@@ -34,16 +34,18 @@ export interface KeyDocs {
  * The zod registry of documentation for stack file keys. Register a schema last, after `.optional()` or `.default()`.
  * Each stack file key needs its own schema instance.
  */
-export const docs = z.registry<KeyDocs>();
+export const docs = z.registry<StackKeyDocs>();
 
 /** The cause and fix of a validation error, attached to a custom zod issue. */
-export interface FieldFault {
+export interface FieldValidationError {
   cause: string;
   hint: string;
 }
 
 /** Builds a zod check for a value of the right type. `fault` returns what is wrong with the value, if anything. */
-function toZodCheck<T>(fault: (value: T) => FieldFault | undefined): (context: z.core.ParsePayload<T>) => void {
+function toZodCheck<T>(
+  fault: (value: T) => FieldValidationError | undefined,
+): (context: z.core.ParsePayload<T>) => void {
   return (context) => {
     const found = fault(context.value);
     if (found)
@@ -70,7 +72,7 @@ export function text(what: string, example: string) {
 }
 
 /** Multi-line text, such as a certificate. */
-export function multilineText(what: string, example: string) {
+export function multilineStringSchema(what: string, example: string) {
   return z
     .string()
     .check(
@@ -82,7 +84,7 @@ export function multilineText(what: string, example: string) {
 }
 
 /** Text that matches a pattern. The error message omits the value, which may be a secret. */
-export function textMatching(pattern: RegExp, what: string, example: string) {
+export function patternStringSchema(pattern: RegExp, what: string, example: string) {
   return z
     .string()
     .check(
@@ -94,7 +96,7 @@ export function textMatching(pattern: RegExp, what: string, example: string) {
 }
 
 export function secret(what: string, example: string) {
-  return z.union([z.string(), z.instanceof(Encrypted)]).register(fields, { what, example, secret: true });
+  return z.union([z.string(), z.instanceof(EncryptedSecret)]).register(fields, { what, example, secret: true });
 }
 
 export function wholeNumber(noun: string, min: number, max: number, example: number) {
@@ -113,21 +115,22 @@ export function wholeNumber(noun: string, min: number, max: number, example: num
     .register(fields, { what, example: String(example), range: [min, max] });
 }
 
-export function port(example: number) {
+export function portSchema(example: number) {
   return wholeNumber("a port", 1, 65535, example);
 }
 
-export function yesNo() {
+export function booleanSchema() {
   return z.boolean().register(fields, { what: "a yes/no value", example: "true" });
 }
 
 /** Builds a schema that accepts one value for all datacenters, or a map with one value per datacenter. */
-export function perDatacenter<T extends z.ZodType>(value: T, what: string, example: string) {
+export function perDatacenterSchema<T extends z.ZodType>(value: T, what: string, example: string) {
   const either = z.union([value, z.record(z.string(), value)]);
   // `register` cannot be used here: its type does not resolve for a generic T.
   fields.add(either, { what: `${what}, or a map with one per datacenter,`, example });
   return either;
 }
 
-export const flavor = () => perDatacenter(text("a flavor's name", "m1.small"), "a flavor's name", "m1.small");
-export const image = () => text("the name of an image", "debian-12");
+export const flavorSchema = () =>
+  perDatacenterSchema(text("a flavor's name", "m1.small"), "a flavor's name", "m1.small");
+export const imageSchema = () => text("the name of an image", "debian-12");

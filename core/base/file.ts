@@ -9,12 +9,12 @@ export interface ConfigFile {
 }
 
 /** The directory in which the scripts are installed on a server. */
-export const SCRIPTS = "/opt/ha-cluster";
+export const SERVER_SCRIPTS_DIR = "/opt/ha-cluster";
 
 /**
  * The path of a server's pinned package versions, one "PACKAGE VERSION" per line; see core/scripts/push/packages.sh.
  */
-export const VERSIONS_FILE = "/etc/ha-cluster/packages";
+export const PINNED_PACKAGES_PATH = "/etc/ha-cluster/packages";
 
 /** A world-readable file. */
 export function file(path: string, text: string): ConfigFile {

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fields, type KeyDocs, port, text } from "./fields";
+import { docs, fields, type StackKeyDocs, portSchema, text } from "./fields";
 
 const sshUser = () => text("the name of a user with sudo", "ubuntu");
 const hostKey = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');
@@ -14,7 +14,7 @@ const jump = z
       description: "The SSH user on the jump host",
       default: "**required** with `jump`",
     }),
-    port: port(22).default(22).register(docs, { description: "The SSH port of the jump host" }),
+    port: portSchema(22).default(22).register(docs, { description: "The SSH port of the jump host" }),
     hostKey: hostKey().register(docs, {
       description: "The public key of the jump host",
       default: "**required** with `jump`",
@@ -29,7 +29,7 @@ const jump = z
  * Builds the schema fields of a pre-existing host. `roleDocs` has the documentation that differs between load balancers
  * and application servers.
  */
-export function existingHostKeys(roleDocs: Record<"release" | "internal" | "address", KeyDocs>) {
+export function buildExistingHostSchemaFields(roleDocs: Record<"release" | "internal" | "address", StackKeyDocs>) {
   return {
     release: text("the name of an operating system's release", "debian-12")
       .default("debian-12")
@@ -39,7 +39,7 @@ export function existingHostKeys(roleDocs: Record<"release" | "internal" | "addr
       .optional()
       .register(docs, roleDocs.address),
     user: sshUser().register(docs, { description: "The SSH user", limits: "root, or a user with passwordless `sudo`" }),
-    port: port(22).default(22).register(docs, { description: "The SSH port" }),
+    port: portSchema(22).default(22).register(docs, { description: "The SSH port" }),
     hostKey: hostKey().register(docs, {
       description: "The host's public key, which is verified at every login",
       limits: "one line, as in `ssh_host_ed25519_key.pub`",

@@ -11,16 +11,16 @@ function findInScript(path: string, pattern: string): string {
 }
 
 /** Returns a shell command that defines the script's one-line function `name` and calls it. */
-export function shellFunction(path: string, name: string): string {
+export function extractShellFunctionCall(path: string, name: string): string {
   return `{ ${findInScript(path, `^${name}\\(\\) \\{.*\\}$`)}; ${name}; }`;
 }
 
 /** Returns the value of a single-quoted constant in the shell script at `path`. */
-export function shellConstant(path: string, name: string): string {
+export function readShellConstant(path: string, name: string): string {
   return findInScript(path, `(?<=^${name}=')[^']*`);
 }
 
 /** Returns the value of a shell script's constant, split at spaces. */
-export function shellWords(path: string, name: string): string[] {
-  return shellConstant(path, name).split(" ");
+export function readShellConstantWords(path: string, name: string): string[] {
+  return readShellConstant(path, name).split(" ");
 }

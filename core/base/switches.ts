@@ -1,5 +1,5 @@
 /** Names of the environment variables that control one run of the program. Only program/options.ts reads them. */
-export const SWITCHES = {
+export const RUN_ENV_VARIABLES = {
   /** IDs of permanently lost servers that are being removed from the cluster. Their decommissioning step is skipped. */
   lostServers: "HA_CLUSTER_LOST_SERVERS",
   /** The number of a newer `pulumi up` run whose changes may be overwritten from an older checkout or Pulumi state. */
@@ -23,7 +23,7 @@ export const SWITCHES = {
 } as const;
 
 /** Former names of the environment variables, which are still accepted. The current name wins if both are set. */
-export const SWITCH_ALIASES: Partial<Record<keyof typeof SWITCHES, string>> = {
+export const RUN_ENV_VARIABLE_ALIASES: Partial<Record<keyof typeof RUN_ENV_VARIABLES, string>> = {
   lostServers: "HA_CLUSTER_UNHEARD",
   overwriteRun: "HA_CLUSTER_MAY_TAKE_BACK",
   deployedDatabaseTls: "HA_CLUSTER_TLS",

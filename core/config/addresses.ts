@@ -1,12 +1,12 @@
 import {
-  contains,
+  networkContainsIp,
   formatIp,
   formatNetwork,
   networkSize,
   parseIp,
   parseNetwork,
   parseAddressRange,
-  type Family,
+  type IpFamily,
   type Ip,
   type Network,
   type AddressRange,
@@ -19,11 +19,11 @@ import { quote } from "./schema/messages";
  * `undefined` if it is invalid: `const ip = yield* readHostAddress(…)`.
  */
 
-const FAMILY_NAME: Record<Family, string> = { ipv4: "IPv4", ipv6: "IPv6" };
-const EXAMPLE_ADDRESS: Record<Family, string> = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1" };
-const EXAMPLE_NETWORK: Record<Family, string> = { ipv4: "203.0.113.0/24", ipv6: "2001:db8:45::/48" };
+const FAMILY_NAME: Record<IpFamily, string> = { ipv4: "IPv4", ipv6: "IPv6" };
+const EXAMPLE_ADDRESS: Record<IpFamily, string> = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1" };
+const EXAMPLE_NETWORK: Record<IpFamily, string> = { ipv4: "203.0.113.0/24", ipv6: "2001:db8:45::/48" };
 
-const EXAMPLE_SPAN = "203.0.113.11-203.0.113.13";
+const EXAMPLE_ADDRESS_RANGE = "203.0.113.11-203.0.113.13";
 
 const LINK_LOCAL = parseNetwork("fe80::/10")!;
 const IPV4_MAPPED_RANGE = parseNetwork("::ffff:0:0/96")!;
@@ -47,10 +47,10 @@ const UNASSIGNABLE_RANGES: [range: Network, what: string][] = (
 export function* readGateway(
   path: string,
   text: string | undefined,
-  family: Family,
+  family: IpFamily,
 ): Generator<Problem, Ip | undefined> {
   const ip = text === undefined ? undefined : parseIp(text);
-  return ip?.family === "ipv6" && family === "ipv6" && contains(LINK_LOCAL, ip)
+  return ip?.family === "ipv6" && family === "ipv6" && networkContainsIp(LINK_LOCAL, ip)
     ? ip
     : yield* readHostAddress(path, text, family);
 }
@@ -59,7 +59,7 @@ export function* readGateway(
 export function* readHostAddress(
   path: string,
   text: string | undefined,
-  family: Family,
+  family: IpFamily,
 ): Generator<Problem, Ip | undefined> {
   if (text === undefined) return undefined;
   if (text.includes("/")) {
@@ -71,7 +71,7 @@ export function* readHostAddress(
     return undefined;
   }
   const ip = yield* readAddressOfFamily(path, text, text, family, EXAMPLE_ADDRESS[family]);
-  const unusable = ip && UNASSIGNABLE_RANGES.find(([range]) => contains(range, ip));
+  const unusable = ip && UNASSIGNABLE_RANGES.find(([range]) => networkContainsIp(range, ip));
   if (!unusable) return ip;
   yield {
     path,
@@ -85,7 +85,7 @@ export function* readHostAddress(
 export function* readNetwork(
   path: string,
   text: string | undefined,
-  family: Family,
+  family: IpFamily,
 ): Generator<Problem, Network | undefined> {
   if (text !== undefined && !text.includes("/") && parseIp(text)?.family === family) {
     yield {
@@ -95,14 +95,14 @@ export function* readNetwork(
     };
     return undefined;
   }
-  return yield* readRange(path, text, family);
+  return yield* readNetworkOrAddress(path, text, family);
 }
 
 /** Parses a network, optionally restricted to one family. An address without a prefix length is a /32 or /128. */
-export function* readRange(
+export function* readNetworkOrAddress(
   path: string,
   text: string | undefined,
-  family?: Family,
+  family?: IpFamily,
 ): Generator<Problem, Network | undefined> {
   if (text === undefined) return undefined;
   const [address = "", length] = text.split("/");
@@ -131,18 +131,21 @@ export function* readRange(
 }
 
 /** Parses an IPv4 address, a range `first-last`, or a network. A network includes its first and last address. */
-export function* readSpan(path: string, text: string | undefined): Generator<Problem, AddressRange | undefined> {
+export function* readIpv4AddressRange(
+  path: string,
+  text: string | undefined,
+): Generator<Problem, AddressRange | undefined> {
   if (text === undefined) return undefined;
   const ends = text.split("-").map((each) => each.trim());
   if (ends.length === 1) {
-    const network = yield* readRange(path, text, "ipv4");
+    const network = yield* readNetworkOrAddress(path, text, "ipv4");
     return network && parseAddressRange(text);
   }
   if (ends.length > 2) {
     yield {
       path,
       cause: `${quote(text)} is not a valid address range`,
-      hint: `use the form FIRST-LAST, for example ${EXAMPLE_SPAN}`,
+      hint: `use the form FIRST-LAST, for example ${EXAMPLE_ADDRESS_RANGE}`,
     };
     return undefined;
   }
@@ -165,7 +168,7 @@ function* readAddressOfFamily(
   path: string,
   text: string,
   written: string,
-  family: Family | undefined,
+  family: IpFamily | undefined,
   example: string,
 ): Generator<Problem, Ip | undefined> {
   const expected = `${family === undefined ? "IPv4 or IPv6" : FAMILY_NAME[family]} ${example.includes("/") ? "network" : "address"}`;
@@ -174,7 +177,7 @@ function* readAddressOfFamily(
     yield { path, ...explainInvalidAddress(text, expected, example) };
     return undefined;
   }
-  if (contains(IPV4_MAPPED_RANGE, ip)) {
+  if (networkContainsIp(IPV4_MAPPED_RANGE, ip)) {
     const inner = formatIp({ family: "ipv4", value: ip.value - IPV4_MAPPED_RANGE.first });
     yield {
       path,
@@ -224,7 +227,7 @@ function explainInvalidAddress(text: string, expected: string, example: string):
 
 /** Reports a reserved address of a network: the first one, and in IPv4 also the last one. */
 export function* checkReservedAddress(path: string, ip: Ip, network: Network): Generator<Problem> {
-  if (!contains(network, ip) || networkSize(network) <= 2n) return;
+  if (!networkContainsIp(network, ip) || networkSize(network) <= 2n) return;
   const last = network.first + networkSize(network) - 1n;
   const reserved =
     ip.value === network.first

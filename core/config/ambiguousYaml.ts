@@ -2,7 +2,7 @@ import { isAlias, isMap, isScalar, isSeq, Scalar } from "yaml";
 import type { Problem } from "./problems";
 import { fieldAt, isHidden } from "./schema/introspect";
 import { stackFileSchema } from "./schema/stackFile";
-import { formatKeyPath, type PathPart } from "./schema/messages";
+import { formatKeyPath, type KeyPathSegment } from "./schema/messages";
 
 /*
  * Pulumi (gopkg.in/yaml.v3) accepts the number and date formats of YAML 1.1 as well as 1.2. It parses 051 as 41, while
@@ -11,10 +11,10 @@ import { formatKeyPath, type PathPart } from "./schema/messages";
 
 /** A value in the stack file that Pulumi and other YAML parsers interpret differently. */
 export interface AmbiguousYamlValue {
-  path: PathPart[];
+  path: KeyPathSegment[];
   problem: Problem;
   /** The value as Pulumi parses it. */
-  engine: unknown;
+  pulumiValue: unknown;
 }
 
 /**
@@ -28,7 +28,7 @@ const DATE_KEY = "quorumRisk.on";
  *
  * @param path the node's key path, without the namespace
  */
-export function* findAmbiguousValues(node: unknown, path: PathPart[]): Generator<AmbiguousYamlValue> {
+export function* findAmbiguousValues(node: unknown, path: KeyPathSegment[]): Generator<AmbiguousYamlValue> {
   if (isAlias(node)) return;
   if (isMap(node)) {
     for (const { key, value } of node.items) {
@@ -48,16 +48,20 @@ export function* findAmbiguousValues(node: unknown, path: PathPart[]): Generator
   }
 }
 
-function reportNonStringKey(path: PathPart[]): AmbiguousYamlValue {
+function reportNonStringKey(path: KeyPathSegment[]): AmbiguousYamlValue {
   const hint = "put a name and a colon before every value; look for a stray `~`, `null`, `?` or `[`";
   return {
     path,
-    engine: undefined,
+    pulumiValue: undefined,
     problem: { path: formatKeyPath(path), cause: "has a key that is not a string", hint },
   };
 }
 
-function* checkScalarAmbiguity(node: unknown, path: PathPart[], expectsString: boolean): Generator<AmbiguousYamlValue> {
+function* checkScalarAmbiguity(
+  node: unknown,
+  path: KeyPathSegment[],
+  expectsString: boolean,
+): Generator<AmbiguousYamlValue> {
   if (!isScalar(node)) return;
   const keyPath = formatKeyPath(path);
   const { source, value, tag } = node;
@@ -65,20 +69,25 @@ function* checkScalarAmbiguity(node: unknown, path: PathPart[], expectsString: b
     const cause = `has the tag ${tag.replace("tag:yaml.org,2002:", "!!")}, which YAML parsers interpret differently`;
     yield {
       path,
-      engine: undefined,
+      pulumiValue: undefined,
       problem: { path: keyPath, cause, hint: "remove the tag, and put the value in quotes if it is a string" },
     };
     return;
   }
   if (source === undefined || node.type !== Scalar.PLAIN || tag !== undefined) return;
-  const engine = parseScalarLikePulumi(source) ?? value;
-  const isUnambiguous = engine === value && (!expectsString || typeof value !== "number" || String(value) === source);
+  const pulumiValue = parseScalarLikePulumi(source) ?? value;
+  const isUnambiguous =
+    pulumiValue === value && (!expectsString || typeof value !== "number" || String(value) === source);
   if (
     (isUnambiguous && value !== Infinity && value !== -Infinity) ||
-    (keyPath === DATE_KEY && typeof engine === "string")
+    (keyPath === DATE_KEY && typeof pulumiValue === "string")
   )
     return;
-  yield { path, engine, problem: { path: keyPath, ...describeAmbiguity(source, value, engine, isSecret(path)) } };
+  yield {
+    path,
+    pulumiValue,
+    problem: { path: keyPath, ...describeAmbiguity(source, value, pulumiValue, isSecret(path)) },
+  };
 }
 
 function describeAmbiguity(source: string, value: unknown, engine: unknown, secret: boolean): Omit<Problem, "path"> {
@@ -105,7 +114,7 @@ function describeAmbiguity(source: string, value: unknown, engine: unknown, secr
  * Whether a value must not be printed. An unknown key in a hidden map counts, because it may be a misspelled secret
  * key.
  */
-function isSecret(path: PathPart[]): boolean {
+function isSecret(path: KeyPathSegment[]): boolean {
   const field = fieldAt(stackFileSchema, path);
   return field ? (field.secret ?? field.hidden ?? false) : isHidden(stackFileSchema, path);
 }

@@ -1,17 +1,17 @@
 import type { Backup } from "../tiers/backup/backup";
 import { DEFAULT_KEEP_DAYS } from "../tiers/backup/schema";
-import { engineOf } from "../tiers/database/engines";
+import { getDatabaseEngine } from "../tiers/database/engines";
 import { pickEngineSettings } from "../tiers/database/schema";
-import type { Capacity } from "../tiers/app/capacity";
-import { runtimeOf } from "../tiers/app/runtimes";
+import type { RequestCapacity } from "../tiers/app/capacity";
+import { getAppRuntime } from "../tiers/app/runtimes";
 import { stripKeyComment } from "./checks/authorizedKeys";
 import { stripTrailingSlashes } from "./checks/routing";
 import { normalizeDate, servingDatacenterNames } from "./checks/quorum";
 import { resolveRouterIds } from "./checks/vrrp";
-import { Encrypted, UNREADABLE } from "../base/encrypted";
+import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../base/encrypted";
 import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseAddressRange } from "./ip";
 import { normalizePem } from "./pem";
-import { NOTHING_DEPLOYED, assignSlots, type DeployedLayout } from "./slots";
+import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots";
 import {
   type HealthCheck,
   MAX_DATACENTERS,
@@ -32,7 +32,7 @@ import type { ExistingHost, SshLogin, OsRelease } from "./hosts";
  * sorts lists.
  */
 export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayout = NOTHING_DEPLOYED): Spec {
-  const slots = assignSlots(file, deployed);
+  const slots = assignAddressSlots(file, deployed);
   const customer = file.customer ?? deployed.customer ?? stack;
   const serving = servingDatacenterNames(file.datacenters);
   const all = sortedEntries(file.datacenters)
@@ -54,10 +54,10 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: normalizeDate(file.quorumRisk.on)! },
     }),
     external: {
-      ...buildExternal(file.external),
+      ...buildExternalNetworkSpec(file.external),
       ...(deployed.pairs !== undefined && { maxAddressPairs: deployed.pairs }),
     },
-    internal: buildInternal(file.internal, deployed),
+    internal: buildInternalNetworkSpec(file.internal, deployed),
     vips: buildVips(file.vips),
     services: sortedEntries(file.services).map(([name, service]) => buildService(name, service, file)),
     clients: { ...file.clients, unlimited: canonicalRanges(file.clients.unlimited) },
@@ -74,7 +74,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       name,
       serversNamed: group.serversNamed ?? name,
       runtime: group.runtime,
-      capacity: buildCapacity(group),
+      capacity: buildRequestCapacity(group),
       port: group.port,
       count: perDatacenter(group.perDatacenter),
       slots: slots.groups[name]!,
@@ -93,7 +93,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     })),
     database: {
       engine: file.database.engine,
-      port: file.database.port ?? engineOf(file.database).ports.clients.port,
+      port: file.database.port ?? getDatabaseEngine(file.database).ports.clients.port,
       ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
       ...buildDatabaseAccess(file.database),
       settings: pickEngineSettings(file.database),
@@ -177,8 +177,8 @@ function buildBackup(keys: StackFile["backup"] & {}): Backup {
   return { ...sshDestination, path, appendOnly, hour, everyHours, keepDays, logDays };
 }
 
-function buildCapacity(group: StackFile["appServers"][string]): Capacity {
-  const { capacity } = runtimeOf(group);
+function buildRequestCapacity(group: StackFile["appServers"][string]): RequestCapacity {
+  const { capacity } = getAppRuntime(group);
   if (group.processes === undefined && group.threads === undefined) return capacity;
   return { processes: group.processes ?? capacity.processes, threads: group.threads ?? capacity.threads };
 }
@@ -206,11 +206,17 @@ function buildVrrp({ vrrp, machines }: StackFile): Vrrp {
   };
 }
 
-function plaintextOrPlaceholder(secret: string | Encrypted): string {
-  return secret instanceof Encrypted ? UNREADABLE : secret;
+function plaintextOrPlaceholder(secret: string | EncryptedSecret): string {
+  return secret instanceof EncryptedSecret ? ENCRYPTED_PLACEHOLDER : secret;
 }
 
-function buildExternal({ network, ipv4, ipv6, reserveVips, vipRanges }: StackFile["external"]): Spec["external"] {
+function buildExternalNetworkSpec({
+  network,
+  ipv4,
+  ipv6,
+  reserveVips,
+  vipRanges,
+}: StackFile["external"]): Spec["external"] {
   return {
     network,
     ipv4: {
@@ -251,7 +257,10 @@ function buildFormerNetwork({ former }: { former?: string | undefined }): { form
  * Builds the internal network's spec. `builtAs` falls back to `cidr` if `cidr` does not contain the deployed network; a
  * later check rejects that change.
  */
-function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], deployed: DeployedLayout): Spec["internal"] {
+function buildInternalNetworkSpec(
+  { cidr, vip, builtAs }: StackFile["internal"],
+  deployed: DeployedLayout,
+): Spec["internal"] {
   const current = parseNetwork(cidr)!;
   const first = parseNetwork(builtAs ?? deployed.internal ?? cidr);
   return {
@@ -322,9 +331,9 @@ function canonicalRanges(texts: string[]): string[] {
   return [...new Set(ranges.map(formatNetwork))];
 }
 
-type FileBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
+type StackFileLoadBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
 
-type FileHosts = StackFile["appServers"][string]["hosts"];
+type StackFileAppHosts = StackFile["appServers"][string]["hosts"];
 
 function buildMachines(machines: StackFile["machines"]): Machines {
   const { source, configureIpv6, acceptLostRules, loadBalancers } = machines;
@@ -337,13 +346,13 @@ function buildMachines(machines: StackFile["machines"]): Machines {
   return { source, configureIpv6, acceptLostRules, hosts };
 }
 
-function buildApplicationHosts(hosts: FileHosts): ExistingHost[] {
+function buildApplicationHosts(hosts: StackFileAppHosts): ExistingHost[] {
   return sortedEntries(hosts).map(([hostname, host]) => buildHost({ ...host, hostname }, canonicalIp(host.internal)));
 }
 
 /** @param defaultAddress the address for SSH if the host has no `address` key */
 function buildHost(
-  host: Omit<FileBalancer, "external"> & { datacenter: string },
+  host: Omit<StackFileLoadBalancer, "external"> & { datacenter: string },
   defaultAddress: string,
 ): ExistingHost {
   const login = ({ user, port, hostKey }: Omit<SshLogin, "host">) => ({ user, port, hostKey: hostKey.trim() });

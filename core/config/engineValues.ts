@@ -1,5 +1,5 @@
 /** The prefix of ha-cluster's keys in the Pulumi configuration. */
-export const NAMESPACE = "ha-cluster:";
+export const PULUMI_CONFIG_PREFIX = "ha-cluster:";
 
 /**
  * Parses a configuration value from Pulumi, which passes maps and lists as JSON and everything else as a string. At the

@@ -1,21 +1,21 @@
 import { Address4, Address6 } from "ip-address";
 
-export type Family = "ipv4" | "ipv6";
+export type IpFamily = "ipv4" | "ipv6";
 
 /** An IP address as an integer with its family, so that IPv4 and IPv6 share the same arithmetic. */
 export interface Ip {
-  family: Family;
+  family: IpFamily;
   value: bigint;
 }
 
 /** A network, given by its first address. */
 export interface Network {
-  family: Family;
+  family: IpFamily;
   first: bigint;
   prefixLength: number;
 }
 
-const ADDRESS_BITS: Record<Family, number> = { ipv4: 32, ipv6: 128 };
+const ADDRESS_BITS: Record<IpFamily, number> = { ipv4: 32, ipv6: 128 };
 
 /** Parses an address without a prefix length or zone ID. Returns `undefined` if it is invalid. */
 export function parseIp(text: string): Ip | undefined {
@@ -40,7 +40,7 @@ export function parseNetwork(text: string): Network | undefined {
 
 /** An inclusive range of consecutive addresses. */
 export interface AddressRange {
-  family: Family;
+  family: IpFamily;
   first: bigint;
   last: bigint;
 }
@@ -74,7 +74,7 @@ export function networkSize(network: Network): bigint {
   return 1n << BigInt(ADDRESS_BITS[network.family] - network.prefixLength);
 }
 
-export function contains(network: Network, ip: Ip): boolean {
+export function networkContainsIp(network: Network, ip: Ip): boolean {
   return network.family === ip.family && ip.value >= network.first && ip.value < network.first + networkSize(network);
 }
 
@@ -87,7 +87,7 @@ export function containsNetwork(outer: Network, inner: Network): boolean {
   );
 }
 
-export function overlaps(a: Network, b: Network): boolean {
+export function networksOverlap(a: Network, b: Network): boolean {
   return a.family === b.family && a.first < b.first + networkSize(b) && b.first < a.first + networkSize(a);
 }
 
@@ -95,7 +95,7 @@ export function overlaps(a: Network, b: Network): boolean {
  * Yields a network, then each subnet that doubles it: the other half of the next larger network. The subnets are the
  * same whether the network is enlarged in one step or several, so a server never changes subnet.
  */
-export function* expansionSubnets(first: Network): Generator<Network> {
+export function* listNetworkExpansionSubnets(first: Network): Generator<Network> {
   yield first;
   for (let half = first; half.prefixLength > 0;) {
     const whole = nthSubnet(
@@ -123,6 +123,6 @@ export function nthSubnet(network: Network, prefixLength: number, index: bigint)
 }
 
 /** `address:port`, with the brackets of RFC 3986 where IPv6 needs them. */
-export function endpoint({ address, port }: { address: string; port: number }): string {
+export function formatEndpoint({ address, port }: { address: string; port: number }): string {
   return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }

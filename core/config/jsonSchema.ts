@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { NAMESPACE } from "./engineValues";
+import { PULUMI_CONFIG_PREFIX } from "./engineValues";
 import { describeKey, fieldAt } from "./schema/introspect";
 import { stackFileSchema } from "./schema/stackFile";
 
@@ -32,7 +32,9 @@ export function buildStackFileSchema(): object {
       if (field.secret) Object.assign(jsonSchema, { anyOf: undefined }, ENCRYPTED_VALUE);
     },
   });
-  const namespaced = Object.fromEntries(Object.entries(properties).map(([key, value]) => [NAMESPACE + key, value]));
+  const namespaced = Object.fromEntries(
+    Object.entries(properties).map(([key, value]) => [PULUMI_CONFIG_PREFIX + key, value]),
+  );
   return {
     $schema: "http://json-schema.org/draft-07/schema#",
     title: "ha-cluster stack file",
@@ -42,9 +44,9 @@ export function buildStackFileSchema(): object {
       config: {
         type: "object",
         properties: namespaced,
-        required: required.map((key) => NAMESPACE + key),
+        required: required.map((key) => PULUMI_CONFIG_PREFIX + key),
         // Keys of other namespaces, such as `openstack:cloud`, are allowed.
-        patternProperties: { [`^(?!${NAMESPACE})`]: true },
+        patternProperties: { [`^(?!${PULUMI_CONFIG_PREFIX})`]: true },
         additionalProperties: false,
       },
     },

@@ -1,9 +1,9 @@
 import { CST, type Document, isAlias, isCollection, isNode, isPair, isScalar, Lexer, Parser } from "yaml";
 import type { Problem } from "./problems";
-import type { Draft } from "./schema/draft";
+import type { PartialStackFile } from "./schema/draft";
 
 /** The limits of a stack file. Size, nodes and depth count each alias as the value that it stands for. */
-export const LIMITS = {
+export const STACK_FILE_LIMITS = {
   bytes: 1024 * 1024,
   /** The maximum number of YAML nodes: keys, values, lists and maps. */
   nodes: 20_000,
@@ -23,83 +23,87 @@ export const LIMITS = {
 } as const;
 
 /** The maximum number of lexer tokens in one YAML node, including its anchor, tag and punctuation. */
-const TOKENS_PER_NODE = 6;
+const MAX_TOKENS_PER_YAML_NODE = 6;
 
-const WHOLE_FILE = "(stack file)";
+const WHOLE_FILE_LOCATION = "(stack file)";
 
-export const TOO_LARGE: Problem = {
-  path: WHOLE_FILE,
-  cause: `is larger than the limit of ${LIMITS.bytes / 1024 ** 2} MiB`,
+export const FILE_TOO_LARGE_PROBLEM: Problem = {
+  path: WHOLE_FILE_LOCATION,
+  cause: `is larger than the limit of ${STACK_FILE_LIMITS.bytes / 1024 ** 2} MiB`,
   hint: "check that this is the right file; put application data into the release, not into the stack file",
 };
 
-const TOO_MANY_NODES: Problem = {
-  path: WHOLE_FILE,
-  cause: `has more than the limit of ${LIMITS.nodes} keys and values`,
+const TOO_MANY_YAML_NODES_PROBLEM: Problem = {
+  path: WHOLE_FILE_LOCATION,
+  cause: `has more than the limit of ${STACK_FILE_LIMITS.nodes} keys and values`,
   hint: "check that this is the right file, or split the cluster into several stacks",
 };
 
 const TOO_MANY_ALIASES: Problem = {
-  path: WHOLE_FILE,
-  cause: `has more than the limit of ${LIMITS.aliases} aliases (*name)`,
+  path: WHOLE_FILE_LOCATION,
+  cause: `has more than the limit of ${STACK_FILE_LIMITS.aliases} aliases (*name)`,
   hint: "replace some YAML aliases with the values that they refer to",
 };
 
 const ALIASES_TOO_LARGE: Problem = {
-  path: WHOLE_FILE,
-  cause: `has aliases (*name) that expand it beyond the limit of ${LIMITS.nodes} keys and values, or ${LIMITS.bytes / 1024 ** 2} MiB`,
+  path: WHOLE_FILE_LOCATION,
+  cause: `has aliases (*name) that expand it beyond the limit of ${STACK_FILE_LIMITS.nodes} keys and values, or ${STACK_FILE_LIMITS.bytes / 1024 ** 2} MiB`,
   hint: "use fewer aliases of large values, and avoid aliases of values that contain aliases",
 };
 
-export function lineAt(text: string, offset: number): string {
+export function formatLineLocation(text: string, offset: number): string {
   return `(line ${text.slice(0, offset).split("\n").length})`;
 }
 
-function tooDeep(text: string, offset: number): Problem {
+function reportNestingTooDeep(text: string, offset: number): Problem {
   return {
-    path: lineAt(text, offset),
-    cause: `nests lists and maps deeper than the limit of ${LIMITS.depth} levels`,
+    path: formatLineLocation(text, offset),
+    cause: `nests lists and maps deeper than the limit of ${STACK_FILE_LIMITS.depth} levels`,
     hint: "look for brackets that are not closed, or for indentation that grows with each line",
   };
 }
 
 /** Rejects text that would take long to parse or overflow the parser's stack. It stops reading at the first excess. */
 export function checkTextLimits(text: string): Problem | undefined {
-  if (Buffer.byteLength(text) > LIMITS.bytes) return TOO_LARGE;
+  if (Buffer.byteLength(text) > STACK_FILE_LIMITS.bytes) return FILE_TOO_LARGE_PROBLEM;
   const parser = new Parser();
   let tokens = 0;
   for (const lexeme of new Lexer().lex(text)) {
     Array.from(parser.next(lexeme));
     // The stack also holds the document and the current scalar.
-    if (parser.stack.length > LIMITS.depth + 2) return tooDeep(text, parser.offset);
+    if (parser.stack.length > STACK_FILE_LIMITS.depth + 2) return reportNestingTooDeep(text, parser.offset);
     const type = CST.tokenType(lexeme);
     if (type === "space" || type === "newline" || type === "comment") continue;
-    if (++tokens > LIMITS.nodes * TOKENS_PER_NODE) return TOO_MANY_NODES;
+    if (++tokens > STACK_FILE_LIMITS.nodes * MAX_TOKENS_PER_YAML_NODE) return TOO_MANY_YAML_NODES_PROBLEM;
   }
   return undefined;
 }
 
-interface ExpandedSize {
+interface ExpandedYamlSize {
   nodes: number;
   bytes: number;
   depth: number;
 }
 
-const EMPTY: ExpandedSize = { nodes: 0, bytes: 0, depth: 0 };
+const ZERO_YAML_SIZE: ExpandedYamlSize = { nodes: 0, bytes: 0, depth: 0 };
 
 /** Checks the size, depth and alias limits of a parsed YAML document, without expanding its aliases. */
 export function checkDocumentLimits(document: Document, text: string): Problem | undefined {
-  const anchors = new Map<string, ExpandedSize>();
+  const anchors = new Map<string, ExpandedYamlSize>();
   const written = { nodes: 0, aliases: 0 };
   let tooDeepAt: number | undefined;
 
-  function measure(node: unknown, level: number): ExpandedSize {
-    if (!isNode(node)) return EMPTY;
+  function measure(node: unknown, level: number): ExpandedYamlSize {
+    if (!isNode(node)) return ZERO_YAML_SIZE;
     written.nodes++;
-    let size: ExpandedSize = { nodes: 1, bytes: isScalar(node) ? Buffer.byteLength(node.source ?? "") : 0, depth: 0 };
+    let size: ExpandedYamlSize = {
+      nodes: 1,
+      bytes: isScalar(node) ? Buffer.byteLength(node.source ?? "") : 0,
+      depth: 0,
+    };
     if (isAlias(node)) {
       written.aliases++;
-      size = anchors.get(node.source) ?? EMPTY;
+      size = anchors.get(node.source) ?? ZERO_YAML_SIZE;
     } else if (isCollection(node)) {
       size.depth = 1;
       for (const child of node.items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
@@ -109,20 +113,20 @@ export function checkDocumentLimits(document: Document, text: string): Problem |
         size.depth = Math.max(size.depth, inner.depth + 1);
       }
     }
-    if (level + size.depth > LIMITS.depth) tooDeepAt ??= node.range?.[0] ?? 0;
+    if (level + size.depth > STACK_FILE_LIMITS.depth) tooDeepAt ??= node.range?.[0] ?? 0;
     if (node.anchor !== undefined) anchors.set(node.anchor, size);
     return size;
   }
 
   const expanded = measure(document.contents, 0);
-  if (written.aliases > LIMITS.aliases) return TOO_MANY_ALIASES;
-  if (written.nodes > LIMITS.nodes) return TOO_MANY_NODES;
-  if (expanded.nodes > LIMITS.nodes || expanded.bytes > LIMITS.bytes) return ALIASES_TOO_LARGE;
-  return tooDeepAt === undefined ? undefined : tooDeep(text, tooDeepAt);
+  if (written.aliases > STACK_FILE_LIMITS.aliases) return TOO_MANY_ALIASES;
+  if (written.nodes > STACK_FILE_LIMITS.nodes) return TOO_MANY_YAML_NODES_PROBLEM;
+  if (expanded.nodes > STACK_FILE_LIMITS.nodes || expanded.bytes > STACK_FILE_LIMITS.bytes) return ALIASES_TOO_LARGE;
+  return tooDeepAt === undefined ? undefined : reportNestingTooDeep(text, tooDeepAt);
 }
 
 /** Rejects more services, routes or routing rules than can be planned in seconds. */
-export function checkServiceLimits({ services = {} }: Draft): Problem | undefined {
+export function checkServiceLimits({ services = {} }: PartialStackFile): Problem | undefined {
   const counts = { services: 0, routes: 0, rules: 0 };
   for (const service of Object.values(services)) {
     const { hosts = [], paths = [] } = service ?? {};
@@ -131,10 +135,14 @@ export function checkServiceLimits({ services = {} }: Draft): Problem | undefine
     counts.routes += (hosts.length || 1) * (paths.length || 1);
     counts.rules += (wildcards + Number(hosts.length > wildcards) || 1) * (paths.length || 1);
   }
-  const exceeded = SERVICE_LIMITS.find(({ limit }) => counts[limit] > LIMITS[limit]);
+  const exceeded = SERVICE_LIMITS.find(({ limit }) => counts[limit] > STACK_FILE_LIMITS[limit]);
   if (!exceeded) return undefined;
   const { limit, unit, hint } = exceeded;
-  return { path: "services", cause: `has ${counts[limit]} ${unit}, and the limit is ${LIMITS[limit]}`, hint };
+  return {
+    path: "services",
+    cause: `has ${counts[limit]} ${unit}, and the limit is ${STACK_FILE_LIMITS[limit]}`,
+    hint,
+  };
 }
 
 const SERVICE_LIMITS = [

@@ -42,6 +42,6 @@ export function firstProblemPerPath(problems: readonly Problem[]): Problem[] {
 }
 
 /** Copies `hint` to `mend`, the field name that earlier releases used in JSON output. */
-export function withHintAlias(finding: { hint: string }): object {
+export function addLegacyHintField(finding: { hint: string }): object {
   return { ...finding, mend: finding.hint };
 }

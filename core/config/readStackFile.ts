@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode, visit } from "yaml";
-import { Encrypted } from "../base/encrypted";
-import { NAMESPACE, parseConfigValue } from "./engineValues";
-import { checkDocumentLimits, checkTextLimits, LIMITS, TOO_LARGE } from "./limits";
+import { EncryptedSecret } from "../base/encrypted";
+import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "./engineValues";
+import { checkDocumentLimits, checkTextLimits, STACK_FILE_LIMITS, FILE_TOO_LARGE_PROBLEM } from "./limits";
 import type { Problem } from "./problems";
 import { type AmbiguousYamlValue, findAmbiguousValues } from "./ambiguousYaml";
 import { checkWhitespace } from "./whitespace";
@@ -37,7 +37,7 @@ export interface ParsedStackFile {
   /** The value of `openstack:cloud`. */
   cloud?: string;
   /** Values that Pulumi parses differently from this parser. Each is also listed in `problems`. */
-  readings: AmbiguousYamlValue[];
+  ambiguousValues: AmbiguousYamlValue[];
   problems: Problem[];
   /** Set if the file was not read because it exceeds one of the {@link STACK_FILE_LIMITS}. */
   exceedsLimit?: true;
@@ -50,14 +50,16 @@ export interface ParsedStackFile {
 export function readStackFile(path: string): ParsedStackFile {
   let content: Buffer;
   try {
-    content = readAtMost(path, LIMITS.bytes + 1);
+    content = readAtMost(path, STACK_FILE_LIMITS.bytes + 1);
   } catch (error) {
-    return fileProblem(
+    return invalidFileResult(
       `cannot be read: ${(error as NodeJS.ErrnoException).code ?? "unknown error"}`,
       "pass the path of a stack file, for example Pulumi.dev.yaml",
     );
   }
-  return content.length > LIMITS.bytes ? overLimit(TOO_LARGE) : parseStackFile(content.toString());
+  return content.length > STACK_FILE_LIMITS.bytes
+    ? limitExceededResult(FILE_TOO_LARGE_PROBLEM)
+    : parseStackFile(content.toString());
 }
 
 /** Reads at most `bytes` bytes of a file. The file may be a pipe, whose size cannot be checked in advance. */
@@ -78,7 +80,7 @@ function readAtMost(path: string, bytes: number): Buffer {
 
 export function parseStackFile(text: string): ParsedStackFile {
   const textExcess = checkTextLimits(text);
-  if (textExcess) return overLimit(textExcess);
+  if (textExcess) return limitExceededResult(textExcess);
   const whitespace = checkWhitespace(text);
   if (whitespace) return { ...EMPTY_STACK_FILE, problems: [whitespace] };
   const lineCounter = new LineCounter();
@@ -88,7 +90,7 @@ export function parseStackFile(text: string): ParsedStackFile {
   // Pulumi's own YAML library resolves merge keys.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false });
   const documentExcess = checkDocumentLimits(document, text);
-  if (documentExcess) return overLimit(documentExcess);
+  if (documentExcess) return limitExceededResult(documentExcess);
   const errors = [...document.errors, ...findDuplicateKeys(document)];
   if (errors.length > 0) return { ...EMPTY_STACK_FILE, problems: syntaxProblems(errors, lineCounter) };
   let config: unknown;
@@ -98,28 +100,33 @@ export function parseStackFile(text: string): ParsedStackFile {
       [],
     );
   } catch {
-    return fileProblem(
+    return invalidFileResult(
       "has an alias (*name) that refers to no anchor, or to a value that contains the alias",
       "write the values out instead of using aliases",
     );
   }
-  if (typeof config !== "object" || config === null || Array.isArray(config) || config instanceof Encrypted) {
-    return fileProblem("has no map under `config:`", "add `config:`, followed by the indented `ha-cluster:…` keys");
+  if (typeof config !== "object" || config === null || Array.isArray(config) || config instanceof EncryptedSecret) {
+    return invalidFileResult(
+      "has no map under `config:`",
+      "add `config:`, followed by the indented `ha-cluster:…` keys",
+    );
   }
-  const ownEntries = Object.entries(config).filter(([key]) => key.startsWith(NAMESPACE));
+  const ownEntries = Object.entries(config).filter(([key]) => key.startsWith(PULUMI_CONFIG_PREFIX));
   const cloud: unknown = (config as Record<string, unknown>)["openstack:cloud"];
-  const readings = findAmbiguousConfigValues(document);
+  const ambiguousValues = findAmbiguousConfigValues(document);
   return {
-    raw: Object.fromEntries(ownEntries.map(([key, value]) => [key.slice(NAMESPACE.length), convertLikePulumi(value)])),
+    raw: Object.fromEntries(
+      ownEntries.map(([key, value]) => [key.slice(PULUMI_CONFIG_PREFIX.length), convertLikePulumi(value)]),
+    ),
     ...(typeof cloud === "string" && { cloud }),
-    readings,
-    problems: readings.map(({ problem }) => problem),
+    ambiguousValues,
+    problems: ambiguousValues.map(({ problem }) => problem),
   };
 }
 
-const EMPTY_STACK_FILE = { raw: {}, readings: [] };
+const EMPTY_STACK_FILE = { raw: {}, ambiguousValues: [] };
 
-function overLimit(problem: Problem): ParsedStackFile {
+function limitExceededResult(problem: Problem): ParsedStackFile {
   return { ...EMPTY_STACK_FILE, problems: [problem], exceedsLimit: true };
 }
 
@@ -144,7 +151,9 @@ function findAmbiguousConfigValues(document: Document): AmbiguousYamlValue[] {
   if (!isMap(config)) return [];
   return config.items.flatMap(({ key, value }) => {
     const name = isScalar(key) ? String(key.value) : "";
-    return name.startsWith(NAMESPACE) ? [...findAmbiguousValues(value, [name.slice(NAMESPACE.length)])] : [];
+    return name.startsWith(PULUMI_CONFIG_PREFIX)
+      ? [...findAmbiguousValues(value, [name.slice(PULUMI_CONFIG_PREFIX.length)])]
+      : [];
   });
 }
 
@@ -157,7 +166,7 @@ function reportUnicodeLineBreak(before: string): Problem {
   };
 }
 
-function fileProblem(cause: string, hint: string): ParsedStackFile {
+function invalidFileResult(cause: string, hint: string): ParsedStackFile {
   return { ...EMPTY_STACK_FILE, problems: [{ path: "(stack file)", cause, hint }] };
 }
 
@@ -188,7 +197,8 @@ function replaceSecureValues(value: unknown, ancestors: unknown[]): unknown {
   const ancestorsOfChildren = [...ancestors, value];
   if (Array.isArray(value)) return value.map((item) => replaceSecureValues(item, ancestorsOfChildren));
   const entries = Object.entries(value);
-  if (entries.length === 1 && entries[0]![0] === "secure" && typeof entries[0]![1] === "string") return new Encrypted();
+  if (entries.length === 1 && entries[0]![0] === "secure" && typeof entries[0]![1] === "string")
+    return new EncryptedSecret();
   return Object.fromEntries(entries.map(([key, item]) => [key, replaceSecureValues(item, ancestorsOfChildren)]));
 }
 

@@ -1,6 +1,6 @@
 import { sortedEntries } from "./schema/draft";
 import type { StackFile } from "./schema/stackFile";
-import { SERVERS_PER_SLOT, type Datacenter, MAX_DATACENTERS, type Spec } from "./spec";
+import { SERVERS_PER_ADDRESS_SLOT, type Datacenter, MAX_DATACENTERS, type Spec } from "./spec";
 
 /**
  * The properties of a deployed cluster that stay the same unless the stack file overrides them. A new stack uses
@@ -28,7 +28,7 @@ export const NOTHING_DEPLOYED: DeployedLayout = { datacenters: {}, groups: {}, i
 /** The layout to assume when the Pulumi state was not read, or could not be read. */
 export const UNKNOWN_DEPLOYMENT: DeployedLayout = { datacenters: {}, groups: {} };
 
-export interface SlotAssignment {
+export interface AddressSlotAssignment {
   datacenters: Record<string, number>;
   groups: Record<string, number[]>;
 }
@@ -39,15 +39,15 @@ export interface SlotAssignment {
  * because their servers are deleted only at the end of the update. Groups that a service uses are assigned first, so
  * that without a state, adding an unused group does not move the others.
  */
-export function assignSlots(
+export function assignAddressSlots(
   { datacenters, appServers, services }: StackFile,
   deployed: DeployedLayout,
-): SlotAssignment {
+): AddressSlotAssignment {
   // Assign the witness last, because the load balancers' addresses are indexed by slot.
   const inOrder = sortedEntries(datacenters).sort(
     ([, a], [, b]) => Number(a.witness === true) - Number(b.witness === true),
   );
-  const slots = allocateSlots(
+  const slots = allocateAddressSlots(
     mapValues(Object.fromEntries(inOrder), ({ slot }) => ({
       configured: slot === undefined ? [] : [slot],
       wanted: 1,
@@ -57,10 +57,10 @@ export function assignSlots(
   );
   return {
     datacenters: mapValues(slots, ([slot]) => slot!),
-    groups: allocateSlots(
+    groups: allocateAddressSlots(
       mapValues(sortUsedGroupsFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
         const maxPerDatacenter = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
-        return { configured: given, wanted: Math.ceil(maxPerDatacenter / SERVERS_PER_SLOT) };
+        return { configured: given, wanted: Math.ceil(maxPerDatacenter / SERVERS_PER_ADDRESS_SLOT) };
       }),
       {
         // Include groups that are being removed: their addresses stay in use until the end of the update.
@@ -90,15 +90,15 @@ function mapValues<T, R>(map: Record<string, T>, transform: (value: T, name: str
   return Object.fromEntries(Object.entries(map).map(([name, value]) => [name, transform(value, name)]));
 }
 
-interface SlotRequest {
+interface AddressSlotRequest {
   /** The address slot numbers that the stack file sets explicitly. */
   configured: number[];
   /** The number of address slots required. Slots that are already assigned beyond this number stay assigned. */
   wanted: number;
 }
 
-function allocateSlots(
-  requests: Record<string, SlotRequest>,
+function allocateAddressSlots(
+  requests: Record<string, AddressSlotRequest>,
   deployed: Record<string, number[]>,
   highest: number,
 ): Record<string, number[]> {

@@ -1,4 +1,4 @@
-import type { Capacity } from "../tiers/app/capacity";
+import type { RequestCapacity } from "../tiers/app/capacity";
 import type { Backup, BackupSecrets } from "../tiers/backup/backup";
 import type { ExistingBalancer, ExistingHost } from "./hosts";
 import type { DatabaseAccess } from "../tiers/database/users/users";
@@ -105,13 +105,13 @@ export const MAX_DATACENTERS = 3;
 export const DEFAULT_MAX_ADDRESS_PAIRS = 10;
 
 /** The number of application servers per datacenter that fit in one slot (a block of IP addresses). */
-export const SERVERS_PER_SLOT = 10;
+export const SERVERS_PER_ADDRESS_SLOT = 10;
 
 /**
  * The internal port on which an application server offers its current release to the rest of its group. Also set in
  * core/tiers/app/node/take-release.sh.
  */
-export const RELEASE_PORT = 9201;
+export const RELEASE_TRANSFER_PORT = 9201;
 
 export interface Datacenter {
   name: string;
@@ -262,7 +262,7 @@ export interface AppServers {
   /** The application runtime: a key of `RUNTIMES`. */
   runtime: string;
   /** How many concurrent requests each server handles. Unused for unmanaged servers. */
-  capacity: Capacity;
+  capacity: RequestCapacity;
   /** Port the application listens on, on the internal network. */
   port: number;
   /** The number of servers to create. Existing servers are listed in {@link addresses} or {@link hosts}. */

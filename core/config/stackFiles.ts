@@ -45,13 +45,13 @@ export function readOtherStackFiles(folder: string, stack: string): NamedStackFi
 export function checkAmbiguousValues(folder: string, stack: string, config: Record<string, unknown>): Problem[] {
   const file = join(folder, `Pulumi.${stack}.yaml`);
   if (!existsSync(file)) return [];
-  const { readings, problems, exceedsLimit } = readStackFile(file);
+  const { ambiguousValues, problems, exceedsLimit } = readStackFile(file);
   if (exceedsLimit) return problems;
-  return readings.flatMap(({ path, engine, problem }) => {
+  return ambiguousValues.flatMap(({ path, pulumiValue, problem }) => {
     const found = path.reduce<unknown>(
       (parent, part) => (parent as Record<string | number, unknown> | undefined)?.[part],
       config,
     );
-    return found === engine || String(engine) === found ? [problem] : [];
+    return found === pulumiValue || String(pulumiValue) === found ? [problem] : [];
   });
 }

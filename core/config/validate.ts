@@ -1,24 +1,24 @@
 import { buildSecrets, buildSpec } from "./build";
 import { checkBackup } from "./checks/backup";
 import { checkExistingHosts } from "./checks/existing";
-import { checkExternal, checkAddressPerSlot } from "./checks/external";
-import { checkConfirmations } from "./checks/confirmations";
-import { checkAccessAndNameservers, checkInternal } from "./checks/internal";
+import { checkExternalNetwork, checkLoadBalancerAddressCount } from "./checks/external";
+import { checkDestructiveChangeConfirmations } from "./checks/confirmations";
+import { checkAccessAndNameservers, checkInternalNetwork } from "./checks/internal";
 import { checkServerSettings } from "./checks/machines";
 import { checkNames } from "./checks/names";
-import { checkSlots } from "./checks/slots";
+import { checkAddressSlotsUnique } from "./checks/slots";
 import { checkAuthorizedKeys } from "./checks/authorizedKeys";
 import { checkDatacenters, servingDatacenterNames } from "./checks/quorum";
 import { checkSecrets } from "./checks/secrets";
-import { checkClients, checkPorts, checkServices } from "./checks/services";
+import { checkUnlimitedClientNetworks, checkPorts, checkServices } from "./checks/services";
 import { checkMachineSource } from "./checks/machineSource";
 import { checkStores } from "./checks/stores";
 import { checkVips } from "./checks/vips";
 import { checkVrrp } from "./checks/vrrp";
 import { checkServiceLimits } from "./limits";
-import { NOTHING_DEPLOYED, assignSlots, type DeployedLayout } from "./slots";
+import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots";
 import type { Problem } from "./problems";
-import { validateSchema, type Draft } from "./schema/draft";
+import { validateSchema, type PartialStackFile } from "./schema/draft";
 import type { Secrets, Spec } from "./spec";
 
 export type ValidationResult =
@@ -39,10 +39,10 @@ export function validate(
   const { draft, stackFile, problems: schemaProblems } = validateSchema(raw);
   const excess = checkServiceLimits(draft);
   if (excess) return { problems: [excess] };
-  const slots = stackFile && assignSlots(stackFile, deployed).datacenters;
+  const slots = stackFile && assignAddressSlots(stackFile, deployed).datacenters;
   const slotProblems =
     slots &&
-    checkAddressPerSlot(
+    checkLoadBalancerAddressCount(
       stackFile.external,
       Object.fromEntries(servingDatacenterNames(draft.datacenters).map((name) => [name, slots[name]!])),
     );
@@ -56,7 +56,7 @@ export function validate(
 }
 
 function* runAllChecks(
-  draft: Draft,
+  draft: PartialStackFile,
   raw: Record<string, unknown>,
   { customer, internal: builtAs }: DeployedLayout,
   stackName: string,
@@ -64,14 +64,14 @@ function* runAllChecks(
   const stack = customer ?? stackName;
   yield* checkNames(draft, stack);
   yield* checkDatacenters(draft);
-  yield* checkSlots(draft);
-  const external = yield* checkExternal(draft);
-  const internal = yield* checkInternal(draft, [external.networks.ipv4, external.former.ipv4], builtAs);
+  yield* checkAddressSlotsUnique(draft);
+  const external = yield* checkExternalNetwork(draft);
+  const internal = yield* checkInternalNetwork(draft, [external.networks.ipv4, external.former.ipv4], builtAs);
   yield* checkAccessAndNameservers(draft);
   yield* checkVips(draft, external);
   yield* checkServices(draft);
   yield* checkPorts(draft);
-  yield* checkClients(draft);
+  yield* checkUnlimitedClientNetworks(draft);
   yield* checkServerSettings(draft);
   yield* checkBackup(draft);
   yield* checkStores(draft);
@@ -80,7 +80,7 @@ function* runAllChecks(
   yield* checkVrrp(draft);
   yield* checkSecrets(draft);
   yield* checkAuthorizedKeys(draft);
-  yield* checkConfirmations(draft, stack);
+  yield* checkDestructiveChangeConfirmations(draft, stack);
 }
 
 /** Removes duplicates and sorts by path. The order does not depend on the machine's locale. */

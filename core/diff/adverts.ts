@@ -1,10 +1,10 @@
-import type { TransitionAdvert } from "../plan/transition";
+import type { VrrpAdvertOverride } from "../plan/transition";
 import type { SyncGroup } from "../plan/vrrp";
 
 /** The VRRP advertisement settings of one load balancer, by instance name. */
-export type AdvertsByInstance = Record<string, AdvertSettings>;
+export type VrrpSettingsByInstance = Record<string, VrrpAdvertSettings>;
 
-export interface AdvertSettings extends TransitionAdvert {
+export interface VrrpAdvertSettings extends VrrpAdvertOverride {
   /**
    * The VRRP version and, for version 2, the interval and authentication. An advertisement is dropped if these differ.
    */
@@ -23,7 +23,7 @@ export interface AdvertSettings extends TransitionAdvert {
 }
 
 /** Parses the advertisement settings from the keepalived.conf in a pushed bundle. */
-export function parseAdverts(bundle: string): AdvertsByInstance {
+export function parseVrrpAdvertSettings(bundle: string): VrrpSettingsByInstance {
   return Object.fromEntries(
     [...bundle.matchAll(/^vrrp_instance (\S+) \{\n([\s\S]*?)^\}/gm)].map(([, name, text]) => {
       const setting = (key: string): string => new RegExp(`^ +${key} (\\S+)`, "m").exec(text!)?.[1] ?? "";
@@ -34,8 +34,8 @@ export function parseAdverts(bundle: string): AdvertsByInstance {
           routerId: Number(setting("virtual_router_id")),
           addresses: [...addresses.matchAll(/^\s*([^\s/]+)\//gm)].map(([, address]) => address!),
           transport: text!.includes(" unicast_peer {") ? ("unicast" as const) : ("multicast" as const),
-          members: sortedMembers(setting("(?:uni|m)cast_src_ip"), parseUnicastPeers(text!)),
-          protocol: describeProtocol(
+          members: sortVrrpMemberAddresses(setting("(?:uni|m)cast_src_ip"), parseUnicastPeers(text!)),
+          protocol: describeVrrpProtocol(
             Number(setting("version")),
             Number(setting("advert_int")),
             / include /.test(text!),
@@ -48,7 +48,7 @@ export function parseAdverts(bundle: string): AdvertsByInstance {
   );
 }
 
-export function plannedAdverts({ instances, release }: SyncGroup): AdvertsByInstance {
+export function getPlannedVrrpSettings({ instances, release }: SyncGroup): VrrpSettingsByInstance {
   return Object.fromEntries(
     instances.map((each) => [
       each.name,
@@ -56,21 +56,21 @@ export function plannedAdverts({ instances, release }: SyncGroup): AdvertsByInst
         routerId: each.routerId,
         addresses: [each.virtualAddress, ...each.additionalAddresses].map(({ address }) => address),
         transport: each.transport,
-        members: sortedMembers(each.sourceIp, each.peers),
-        protocol: describeProtocol(each.version, each.advertInterval, each.authentication),
+        members: sortVrrpMemberAddresses(each.sourceIp, each.peers),
+        protocol: describeVrrpProtocol(each.version, each.advertInterval, each.authentication),
         password: each.authentication,
-        requiresHopLimit: release.unicastTtl && each.transport === "unicast" && each.sourceIp.includes(":"),
+        requiresHopLimit: release.supportsUnicastTtl && each.transport === "unicast" && each.sourceIp.includes(":"),
       },
     ]),
   );
 }
 
 /** Selects the VRRP settings that may temporarily differ from the plan during a two-step rollout. */
-export function pickAdvertFields({ routerId, addresses, transport }: TransitionAdvert): TransitionAdvert {
+export function pickAdvertFields({ routerId, addresses, transport }: VrrpAdvertOverride): VrrpAdvertOverride {
   return { routerId, addresses, transport };
 }
 
-function sortedMembers(source: string, peers: readonly string[]): string[] {
+function sortVrrpMemberAddresses(source: string, peers: readonly string[]): string[] {
   return [source, ...peers].sort();
 }
 
@@ -80,7 +80,7 @@ function parseUnicastPeers(instance: string): string[] {
   return [...peers.matchAll(/^\s*(\S+)/gm)].map(([, peer]) => peer!);
 }
 
-function describeProtocol(version: number, interval: number, password: boolean): string {
+function describeVrrpProtocol(version: number, interval: number, password: boolean): string {
   return version === 2 ? `2, every ${interval} s${password ? ", with a password" : ""}` : String(version);
 }
 
@@ -92,30 +92,33 @@ function describeProtocol(version: number, interval: number, password: boolean):
  * @param found the settings that any load balancer may currently have
  * @returns `wanted` if it can be applied directly, or undefined if no compatible settings exist
  */
-export function findTransitionAdverts(
-  found: readonly AdvertsByInstance[],
-  wanted: AdvertsByInstance,
-): AdvertsByInstance | undefined {
+export function findCompatibleVrrpSettings(
+  found: readonly VrrpSettingsByInstance[],
+  wanted: VrrpSettingsByInstance,
+): VrrpSettingsByInstance | undefined {
   const isCompatibleWith =
-    (each: AdvertsByInstance): ((other: AdvertsByInstance) => boolean) =>
+    (each: VrrpSettingsByInstance): ((other: VrrpSettingsByInstance) => boolean) =>
     (other) =>
       Object.entries(each).some(
         ([name, advert]) => other[name] !== undefined && areAdvertsCompatible(advert, other[name]),
       );
-  return candidateAdverts(found, wanted).find((each) => [...found, wanted].every(isCompatibleWith(each)));
+  return listCandidateVrrpSettings(found, wanted).find((each) => [...found, wanted].every(isCompatibleWith(each)));
 }
 
 function areAdvertsCompatible(
-  { members: ours, ...settings }: AdvertSettings,
-  { members: theirs, ...other }: AdvertSettings,
+  { members: ours, ...settings }: VrrpAdvertSettings,
+  { members: theirs, ...other }: VrrpAdvertSettings,
 ): boolean {
   const sharesMember = settings.transport === "multicast" || ours.some((each) => theirs.includes(each));
   return sharesMember && JSON.stringify(settings) === JSON.stringify(other);
 }
 
 /** Lists every combination of planned and current settings per VRRP instance, those closest to `wanted` first. */
-function candidateAdverts(found: readonly AdvertsByInstance[], wanted: AdvertsByInstance): AdvertsByInstance[] {
-  let all: { adverts: AdvertsByInstance; differences: number }[] = [{ adverts: {}, differences: 0 }];
+function listCandidateVrrpSettings(
+  found: readonly VrrpSettingsByInstance[],
+  wanted: VrrpSettingsByInstance,
+): VrrpSettingsByInstance[] {
+  let all: { adverts: VrrpSettingsByInstance; differences: number }[] = [{ adverts: {}, differences: 0 }];
   for (const [name, want] of Object.entries(wanted)) {
     const current = found.flatMap((each) => (each[name] ? [{ ...want, ...pickAdvertFields(each[name]) }] : []));
     const choices = [...new Map([want, ...current].map((each) => [JSON.stringify(each), each])).values()];

@@ -13,20 +13,20 @@ export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): str
  *
  * @param texts the configuration files that each server will receive, by server ID
  */
-export function configAuthors(
+export function assignConfigAuthors(
   texts: Readonly<Record<string, string>>,
   { bundles, bundleAuthors }: Pick<Deployed, "bundles" | "bundleAuthors">,
   by: RunAuthor,
 ): Record<string, string> {
   return Object.fromEntries(
     Object.entries(texts).flatMap(([id, text]): [string, string][] => {
-      const signature = bundles[id] === text ? bundleAuthors[id] : formatSignature(by);
+      const signature = bundles[id] === text ? bundleAuthors[id] : formatAuthorAndCommit(by);
       return signature === undefined ? [] : [[id, signature]];
     }),
   );
 }
 
-function formatSignature({ who, commit, changed }: RunAuthor): string {
+function formatAuthorAndCommit({ who, commit, changed }: RunAuthor): string {
   return toShellWord(commit === undefined ? who : `${who}:${commit.slice(0, 10)}${changed === true ? "+" : ""}`);
 }
 
@@ -39,11 +39,11 @@ export function toShellWord(text: string): string {
  * The prefix of the note that each `pulumi up` stores in OpenStack. Other ha-cluster releases read these notes, so the
  * value must never change.
  */
-const NOTE_PREFIX = "pulumi up";
+const RUN_NOTE_PREFIX = "pulumi up";
 
 /** The run number and the operator of a note from {@link formatRunNote}. Undefined for any other text. */
 export function parseRunNote(text: string): { number: number; who: string } | undefined {
-  const [, number, who] = new RegExp(`^${NOTE_PREFIX} (\\d+), (\\S+)`).exec(text) ?? [];
+  const [, number, who] = new RegExp(`^${RUN_NOTE_PREFIX} (\\d+), (\\S+)`).exec(text) ?? [];
   return who === undefined ? undefined : { number: Number(number), who };
 }
 
@@ -54,5 +54,5 @@ export function parseRunNote(text: string): { number: number; who: string } | un
 export function formatRunNote(number: number, by: RunAuthor): string {
   const unnamed = { ...by };
   delete unnamed.name;
-  return `${NOTE_PREFIX} ${number}, ${formatAuthor(unnamed)}`;
+  return `${RUN_NOTE_PREFIX} ${number}, ${formatAuthor(unnamed)}`;
 }

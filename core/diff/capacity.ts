@@ -1,9 +1,9 @@
 import type { PlannedAppServer } from "../plan/plan";
-import { concurrentRequestsOf } from "../tiers/app/capacity";
-import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
+import { countConcurrentRequests } from "../tiers/app/capacity";
+import { renderRuntimeFiles, getAppRuntime } from "../tiers/app/runtimes";
 import type { Deployed } from "./deployed";
 import { fileInBundle } from "./files";
-import { possibleBundlesOf } from "./pushedBundles";
+import { listPossiblyDeployedConfigs } from "./pushedBundles";
 import type { ServerPair } from "./matched";
 
 /*
@@ -14,15 +14,15 @@ import type { ServerPair } from "./matched";
 
 /** Reads how many concurrent requests the application handles, from each configuration that the server may have. */
 export function parseRequestCapacities(node: PlannedAppServer, texts: readonly string[]): number[] {
-  const paths = runtimeFiles(node).map(({ path }) => path);
-  const { capacityPatterns: says, capacity } = runtimeOf(node);
+  const paths = renderRuntimeFiles(node).map(({ path }) => path);
+  const { capacityPatterns: says, capacity } = getAppRuntime(node);
   return texts.map((text) => {
     const settings = paths.map((path) => fileInBundle(text, path)).join("");
     const configured = says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
     // After an interrupted upgrade, the state holds only references to the old files. Only files with default settings
     // are stored by reference.
     return Number.isNaN(configured) && paths.every((path) => text.includes(path))
-      ? concurrentRequestsOf(capacity)
+      ? countConcurrentRequests(capacity)
       : configured;
   });
 }
@@ -49,7 +49,7 @@ export function describeCapacityDecrease(node: PlannedAppServer, texts: readonly
 export function describeCapacityChanges(kept: readonly ServerPair[], deployed: Deployed): string[] {
   const lines = kept.flatMap(({ planned, current }) => {
     if (planned.role !== "app-server") return [];
-    const texts = possibleBundlesOf(current, deployed);
+    const texts = listPossiblyDeployedConfigs(current, deployed);
     return [
       ...describeCapacityIncrease(planned, texts).map(
         (each) => `${each}: the load balancers raise their limit after all servers of the group are updated`,
@@ -67,6 +67,6 @@ function formatCapacityChange(
   { capacity }: PlannedAppServer,
   differs: (before: number, planned: number) => boolean,
 ): string[] {
-  const planned = concurrentRequestsOf(capacity);
+  const planned = countConcurrentRequests(capacity);
   return Number.isFinite(before) && differs(before, planned) ? [`${before} to ${planned} requests at a time`] : [];
 }

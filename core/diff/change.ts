@@ -2,14 +2,24 @@ import { type Plan, type PlannedServer, listServers } from "../plan/plan";
 import {
   type Deployed,
   type DeployedServer,
-  PRELIMINARY_PUSHES,
-  type PreliminaryPush,
+  PRE_CONFIG_STEPS,
+  type PreConfigStep,
   type ActiveSecretVersions,
 } from "./deployed";
 import { computePushTrigger } from "./pushTriggers";
 import { type HealthTransition, planHealthTransition } from "./healthTransition";
-import { type SshAccessChanges, planSshAccess, encodeLogin, decodeLogin } from "./logins";
-import { type ServerTransition, planTransitions, type TransitionPause, planPause } from "./transitions";
+import {
+  type SshAccessChanges,
+  planSshAccess,
+  formatSshUserAndKeyVersions,
+  parseSshUserAndKeyVersions,
+} from "./logins";
+import {
+  type ServerTransition,
+  planTransitions,
+  type ConnectionDrainPause,
+  planConnectionDrainPause,
+} from "./transitions";
 import { findServersWithRelease } from "./releases";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
@@ -56,7 +66,7 @@ export interface CloudFacts {
   stoppedServers?: readonly string[];
 }
 
-export const NO_INTENT: OperatorIntent = { mayDelete: [], mayReplace: [], mayRepair: [] };
+export const DEFAULT_OPERATOR_INTENT: OperatorIntent = { mayDelete: [], mayReplace: [], mayRepair: [] };
 
 export const NO_CLOUD_FACTS: CloudFacts = { images: {}, zones: {} };
 
@@ -124,11 +134,11 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    * The events that make Pulumi repeat the steps before a configuration push, such as the script upload, by step and
    * server ID. Only an interrupted run is such an event. Includes partly configured servers.
    */
-  preliminaryPushTriggers: Record<PreliminaryPush, Record<string, string>>;
+  preliminaryPushTriggers: Record<PreConfigStep, Record<string, string>>;
   /** Each server's temporary configuration in the current or most recent two-step rollout, by server ID. */
   transitions: Record<string, ServerTransition>;
   /** The wait for old connections to close, after the load balancers are updated and before the applications are. */
-  pause?: TransitionPause;
+  pause?: ConnectionDrainPause;
   healthTransition?: HealthTransition;
   versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
@@ -158,7 +168,7 @@ export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
 export function computeChange(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, lostServers = [], rebuilt = [], unhealthy = [] }: OperatorIntent = NO_INTENT,
+  { mayReplace, mayRepair, lostServers = [], rebuilt = [], unhealthy = [] }: OperatorIntent = DEFAULT_OPERATOR_INTENT,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Change {
   const servers = matchServers(plan, deployed);
@@ -168,7 +178,7 @@ export function computeChange(
     ...unfinished.map((pair) => pair.planned),
   ];
   const wanted = kept.flatMap((pair): Replacement[] => {
-    const reasons = mayReplace.includes(pair.planned.id) ? describeImmutableChanges(pair, cloud) : [];
+    const reasons = mayReplace.includes(pair.planned.id) ? describeImageAndZoneChanges(pair, cloud) : [];
     return reasons.length > 0 ? [{ ...pair, reasons }] : [];
   });
   const toResize = kept.flatMap((pair): Replacement[] =>
@@ -199,11 +209,13 @@ export function computeChange(
     ...Object.fromEntries(forgotten.map(({ id, decommissionReason }) => [id, decommissionReason!])),
   };
   const transitions = planTransitions(plan, kept, deployed);
-  const pause = planPause(transitions, kept, deployed);
+  const pause = planConnectionDrainPause(transitions, kept, deployed);
   const healthTransition = planHealthTransition(plan, deployed);
   const existing = [...kept, ...unfinished];
   const reachable = existing.filter((pair) => !isBeingRepaired(pair));
-  const keys = existing.flatMap(({ current: { user } }) => (user === undefined ? [] : [decodeLogin(user)]));
+  const keys = existing.flatMap(({ current: { user } }) =>
+    user === undefined ? [] : [parseSshUserAndKeyVersions(user)],
+  );
   const versions = activeSecretVersions(plan.secretVersions, deployed, keys);
   const password = kept.some(({ planned }) => planned.role === "database")
     ? planPasswordRotation(versions, deployed)
@@ -237,7 +249,7 @@ export function computeChange(
     zoneMoves,
     postponed,
     recreatedUnfinished: unfinished.flatMap((pair): Replacement[] => {
-      const reasons = pair.current.adopted ? [] : describeImmutableChanges(pair, cloud, { byName: true });
+      const reasons = pair.current.adopted ? [] : describeImageAndZoneChanges(pair, cloud, { byName: true });
       return reasons.length > 0 ? [{ ...pair, reasons }] : [];
     }),
     images: cloud.images,
@@ -246,7 +258,7 @@ export function computeChange(
     unhealthy: kept.filter(({ current }) => unhealthy.includes(current.hostname)).map(({ planned }) => planned.id),
     removedByPeers: forgotten.map(({ id }) => id),
     leftoverMayReplace: kept
-      .filter((pair) => mayReplace.includes(pair.planned.id) && describeImmutableChanges(pair, cloud).length === 0)
+      .filter((pair) => mayReplace.includes(pair.planned.id) && describeImageAndZoneChanges(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
     decommissionReasons,
     pushTriggers: computeTriggers(deployed.pushTriggers, (id) => {
@@ -258,7 +270,7 @@ export function computeChange(
       ];
     }),
     preliminaryPushTriggers: Object.fromEntries(
-      PRELIMINARY_PUSHES.map((what) => [
+      PRE_CONFIG_STEPS.map((what) => [
         what,
         computeTriggers(deployed.preliminaryPushTriggers[what], () => [[], false]),
       ]),
@@ -269,7 +281,7 @@ export function computeChange(
     versions,
     ...(password && { password }),
     serversWithRelease: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
-    ...planSshAccess(encodeLogin(plan), versions, { existing, reachable, rebuilt }),
+    ...planSshAccess(formatSshUserAndKeyVersions(plan), versions, { existing, reachable, rebuilt }),
   };
 }
 
@@ -284,7 +296,7 @@ export function serversToRepair({ kept, protectedServers }: Pick<Change, "kept" 
  * @param options.byName treat images with the same name as equal, so that a newer build does not recreate an unfinished
  * server
  */
-export function describeImmutableChanges(
+export function describeImageAndZoneChanges(
   { planned, current }: ServerPair,
   { images, zones }: CloudFacts,
   { byName = false }: { byName?: boolean } = {},

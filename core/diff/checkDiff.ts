@@ -7,12 +7,12 @@ import { checkDatacenterRemoval } from "./checks/departures";
 import { checkServiceContinuity } from "./checks/endpoints";
 import { checkHostChanges } from "./checks/hosts";
 import {
-  checkEngine,
+  checkDatabaseEngineUnchanged,
   checkInternalNetwork,
   checkInternalAddresses,
-  checkClusterName,
-  checkRuntimes,
-  sourceChangeProblem,
+  checkClusterNameUnchanged,
+  checkAppRuntimesUnchanged,
+  refuseSwitchToExistingHosts,
   checkSshUser,
 } from "./checks/identity";
 import { checkConcurrentStops, checkFailedServers, checkDecommissionSupport } from "./checks/machines";
@@ -23,7 +23,7 @@ import {
   checkVrrpPasswordRotation,
 } from "./checks/secrets";
 import {
-  checkIncompleteStores,
+  checkStoresCanRotatePasswords,
   checkStoreRemoval,
   checkStoreDowngrades,
   checkStoreRecreation,
@@ -54,7 +54,7 @@ export function checkDiff(
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Problem[] {
   if (plan.source === "existing") {
-    if (!change.isFirstDeployment) return [sourceChangeProblem(deployed)];
+    if (!change.isFirstDeployment) return [refuseSwitchToExistingHosts(deployed)];
     return [
       ...checkHostChanges(plan, deployed),
       ...checkVrrpChangeOnHosts(plan, deployed),
@@ -65,11 +65,11 @@ export function checkDiff(
   const network = checkInternalNetwork(plan, deployed);
   const root = checkRootSecret(plan, secrets, deployed, change);
   return [
-    ...checkClusterName(plan, deployed),
+    ...checkClusterNameUnchanged(plan, deployed),
     ...network,
     ...(network.length > 0 ? [] : checkInternalAddresses(change)),
-    ...checkRuntimes(change, deployed),
-    ...checkEngine(plan, deployed),
+    ...checkAppRuntimesUnchanged(change, deployed),
+    ...checkDatabaseEngineUnchanged(plan, deployed),
     ...checkSshUser(plan, deployed, change),
     ...(root.length > 0
       ? root
@@ -82,7 +82,7 @@ export function checkDiff(
     ...checkStoreRemoval(plan, deployed, change, mayDelete),
     ...checkTlsChange(plan, deployed, change, deployedDatabaseTls),
     ...checkStoreRecreation(change),
-    ...checkIncompleteStores(plan, change, deployed),
+    ...checkStoresCanRotatePasswords(plan, change, deployed),
     ...firstProblemPerPath(checkStoreDowngrades(plan, deployed)),
     ...firstProblemPerPath(checkStoreRestarts(change, deployed)),
     ...checkServiceContinuity(plan, deployed, change),

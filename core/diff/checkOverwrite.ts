@@ -1,10 +1,10 @@
-import { SWITCHES } from "../base/switches";
+import { RUN_ENV_VARIABLES } from "../base/switches";
 import type { Problem } from "../config/problems";
 import { parseRunNote, formatAuthor } from "./author";
 import type { RunAuthor, LastRollout } from "./deployed";
 
 /** Whether this checkout's Git history lacks the commit or the stack file that the last `pulumi up` deployed. */
-export interface MissingHistory {
+export interface MissingGitHistory {
   commit: boolean;
   file: boolean;
 }
@@ -26,12 +26,12 @@ interface RunNote {
  * file is allowed, because that is how a change is rolled back.
  *
  * @param notes the run notes found in the cloud, which the state should know about; see {@link formatRunNote}
- * @param allowed the value of {@link SWITCHES.overwriteRun}
+ * @param allowed the value of {@link RUN_ENV_VARIABLES.overwriteRun}
  */
 export function checkOverwrite(
   rollout: Pick<LastRollout, "number" | "by" | "note">,
   me: Pick<RunAuthor, "who" | "committed">,
-  lacking: MissingHistory,
+  lacking: MissingGitHistory,
   notes: readonly string[],
   allowed: string | undefined,
 ): Problem[] {
@@ -39,8 +39,8 @@ export function checkOverwrite(
   // The last run may have been by an earlier release, which records no author.
   if (by === undefined) return [];
   const overrideHint = (runNumber: number, command = "pulumi up"): string =>
-    `to overwrite that run's changes, use \`${SWITCHES.overwriteRun}=${runNumber} ${command}\``;
-  const unknownRun = findUnknownRun(rollout, notes);
+    `to overwrite that run's changes, use \`${RUN_ENV_VARIABLES.overwriteRun}=${runNumber} ${command}\``;
+  const unknownRun = findRunMissingFromState(rollout, notes);
   // The operator's own next run may have been interrupted after it wrote the cloud note but before it updated the
   // state.
   if (unknownRun && (unknownRun.who !== me.who || unknownRun.number > number + 1)) {
@@ -78,7 +78,7 @@ export function checkOverwrite(
  * Finds the newest `pulumi up` that left a note in OpenStack but is unknown to this Pulumi state. Returns undefined if
  * OpenStack still has the note of this state's last run.
  */
-function findUnknownRun(
+function findRunMissingFromState(
   { number, note }: Pick<LastRollout, "number" | "note">,
   notes: readonly string[],
 ): RunNote | undefined {

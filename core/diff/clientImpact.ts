@@ -68,8 +68,8 @@ export function describeClientImpact(deployed: Deployed, bundles: Record<string,
 }
 
 function describeLiftedUploadLimits(before: string, after: string): string[] {
-  const limits = uploadLimits(after);
-  return [...uploadLimits(before)]
+  const limits = parseUploadLimits(after);
+  return [...parseUploadLimits(before)]
     .filter(([name, limit]) => limit !== undefined && limits.has(name) && limits.get(name) === undefined)
     .map(
       ([name, limit]) =>
@@ -78,7 +78,7 @@ function describeLiftedUploadLimits(before: string, after: string): string[] {
 }
 
 /** Each backend of a haproxy.cfg, with its limit of uploads per client if it has one. */
-function uploadLimits(config: string): Map<string, string | undefined> {
+function parseUploadLimits(config: string): Map<string, string | undefined> {
   const backends = [...config.matchAll(/^backend (\S+)\n((?: .*\n)*)/gm)];
   return new Map(backends.map(([, name, body]) => [name!, /status 429 if \{ sc1_conn_cur gt (\d+)/.exec(body!)?.[1]]));
 }

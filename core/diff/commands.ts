@@ -1,5 +1,5 @@
-import { HALF_RECOVERED } from "../plan/serverMetadata";
-import { groupOfHost } from "../tiers/app/runningRelease";
+import { INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata";
+import { getExistingHostAppGroup } from "../tiers/app/runningRelease";
 import type { PendingOperation, StateResource } from "./deployed";
 
 export const COMMAND_TYPE = "command:remote:Command";
@@ -13,14 +13,14 @@ export function resourceName({ urn }: StateResource): string {
   return urn.slice(urn.lastIndexOf("::") + 2);
 }
 
-export function stringInput(resource: StateResource | undefined, key: string): string {
+export function readStringInput(resource: StateResource | undefined, key: string): string {
   const value = resource?.inputs?.[key];
   return typeof value === "string" ? value : "";
 }
 
 /** Reads a Pulumi Command's label: the trailing shell comment that gives the reason for its last run. */
 export function readCommandLabel(commands: CommandsByName, name: string): string | undefined {
-  return / # (.*)$/.exec(stringInput(commands.get(name), "create"))?.[1];
+  return / # (.*)$/.exec(readStringInput(commands.get(name), "create"))?.[1];
 }
 
 /**
@@ -36,7 +36,7 @@ export function readScriptVersions(commands: CommandsByName): Record<string, str
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
       name.endsWith("-scripts")
-        ? [[name.slice(0, -"-scripts".length), parseScriptVersion(stringInput(command, "create"))]]
+        ? [[name.slice(0, -"-scripts".length), parseScriptVersion(readStringInput(command, "create"))]]
         : [],
     ),
   );
@@ -44,8 +44,8 @@ export function readScriptVersions(commands: CommandsByName): Record<string, str
 
 export function supportsDecommission(scripts: StateResource | undefined): boolean {
   return (
-    parseScriptVersion(stringInput(scripts, "create")) !== undefined ||
-    stringInput(scripts, "stdin").includes("farewell.sh")
+    parseScriptVersion(readStringInput(scripts, "create")) !== undefined ||
+    readStringInput(scripts, "stdin").includes("farewell.sh")
   );
 }
 
@@ -73,7 +73,7 @@ export function readConfigAuthors(commands: CommandsByName): Record<string, stri
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) => {
       const [, id] = /^(.+)-config$/.exec(name) ?? [];
-      const [, signature] = /push\.sh \S+ files ([^\s#]\S*)/.exec(stringInput(command, "create")) ?? [];
+      const [, signature] = /push\.sh \S+ files ([^\s#]\S*)/.exec(readStringInput(command, "create")) ?? [];
       return id === undefined || signature === undefined ? [] : [[id, signature]];
     }),
   );
@@ -84,7 +84,7 @@ export function readUploadedReleases(commands: CommandsByName): Record<string, s
   return Object.fromEntries(
     [...commands].flatMap(([name, command]): [string, string][] => {
       const [, id] = /^(.+)-release$/.exec(name) ?? [];
-      const [, release] = /bring-release\.sh (\S+) /.exec(stringInput(command, "create")) ?? [];
+      const [, release] = /bring-release\.sh (\S+) /.exec(readStringInput(command, "create")) ?? [];
       const failed = (command.initErrors ?? []).length > 0;
       return id === undefined || release === undefined || failed ? [] : [[id, `releases/${release}`]];
     }),
@@ -95,7 +95,7 @@ export function readUploadedReleases(commands: CommandsByName): Record<string, s
  * Reads the machine on which each `<server ID>-<step>` Command ran, by server ID: a Nova ID, or the host key of a
  * pre-existing host.
  */
-export function readCommandMachines(commands: CommandsByName, step: string): Record<string, string> {
+export function readCommandTargetIds(commands: CommandsByName, step: string): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, { inputs }]) => {
       const [machine] = (inputs?.["triggers"] ?? []) as unknown[];
@@ -114,7 +114,7 @@ export function readPushTriggers(commands: CommandsByName, step: string): Record
         ? [
             [
               name.slice(0, -step.length - 1),
-              / # after: (.*?)(?: # as \S+)?$/.exec(stringInput(command, "create"))?.[1],
+              / # after: (.*?)(?: # as \S+)?$/.exec(readStringInput(command, "create"))?.[1],
             ],
           ]
         : [],
@@ -145,9 +145,9 @@ export function findInterruptedCommands(
 export function findBootstrappedGroups(commands: CommandsByName): string[] {
   const groups = [...commands.values()].flatMap((each) => {
     if (!each.urn.includes("$ha-cluster:index:AppServer$")) return [];
-    const host = groupOfHost(resourceName(each).replace(/-config$/, ""), stringInput(each, "stdin"));
+    const host = getExistingHostAppGroup(resourceName(each).replace(/-config$/, ""), readStringInput(each, "stdin"));
     if (host !== undefined) return [host];
-    const [, datacenter] = /^DATACENTER=(.+)$/m.exec(stringInput(each, "stdin")) ?? [];
+    const [, datacenter] = /^DATACENTER=(.+)$/m.exec(readStringInput(each, "stdin")) ?? [];
     const id = /^(.+)-\d+-config$/.exec(resourceName(each))?.[1];
     return datacenter !== undefined && id?.endsWith(`-${datacenter}`) ? [id.slice(0, -datacenter.length - 1)] : [];
   });
@@ -176,12 +176,12 @@ export function findPendingCreates(
     .filter(({ type, resource }) => type === "creating" && resource.type.startsWith("openstack:"))
     .map(({ resource }) => resource)
     .filter(({ urn }) => !liveUrns.has(urn));
-  const halfRecovered = live.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
+  const halfRecovered = live.filter(({ initErrors = [] }) => initErrors.includes(INCOMPLETE_RECOVERY_MARKER));
   return [...new Set([...creating, ...halfRecovered].map(resourceName))].sort();
 }
 
 /** Extracts the cause from a provider error, where it follows the resource name and the error count. */
-export function extractProviderCause(error: string): string {
+export function extractProviderErrorCause(error: string): string {
   const [, last = error] = /^[^]*^\s*\* (.+)$/m.exec(error) ?? [];
   return last.trim();
 }

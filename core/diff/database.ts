@@ -1,6 +1,6 @@
 import type { Bind } from "../plan/haproxy";
 import type { Plan } from "../plan/plan";
-import { databaseOf } from "../tiers/database/cluster";
+import { requireDatabaseCluster } from "../tiers/database/cluster";
 import { fileInBundle } from "./files";
 
 export const formatEndpoint = ({ address, port }: Bind): string => `${address}:${port}`;
@@ -34,9 +34,11 @@ export function findOldReadEndpoints(bundles: readonly string[], plan: Plan): Bi
     )
   )
     return undefined;
-  const served = [databaseOf(plan), ...(planned ? [planned] : []), ...findOldDatabaseEndpoints(appBundles, plan)].map(
-    formatEndpoint,
-  );
+  const served = [
+    requireDatabaseCluster(plan),
+    ...(planned ? [planned] : []),
+    ...findOldDatabaseEndpoints(appBundles, plan),
+  ].map(formatEndpoint);
   return parseDatabaseEndpoints(appBundles, "DATABASE_READ_PORT").filter(
     (each) => !served.includes(formatEndpoint(each)),
   );

@@ -1,8 +1,8 @@
-import { storeName } from "../tiers/store/stores";
+import { getStoreNameOfServer } from "../tiers/store/stores";
 import type { Deployed, DeployedServer } from "./deployed";
 import { fileInBundle } from "./files";
 import type { ServerPair } from "./matched";
-import { possibleBundlesOf } from "./pushedBundles";
+import { listPossiblyDeployedConfigs } from "./pushedBundles";
 
 /** The decommissioning reason of a server that is removed permanently. Stored in the state, so it must never change. */
 export const REMOVAL_REASON = "leaves";
@@ -20,11 +20,11 @@ export function isBlockedByPeer(server: DeployedServer, kept: readonly ServerPai
   const { role, addresses } = server;
   const isPeer = ({ current }: ServerPair): boolean =>
     role === "store"
-      ? current.role === role && storeName(current) === storeName(server)
+      ? current.role === role && getStoreNameOfServer(current) === getStoreNameOfServer(server)
       : current.role === "database" && (role === "database" || role === "witness");
   return kept
     .filter(isPeer)
-    .flatMap(({ current }) => possibleBundlesOf(current, deployed))
+    .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed))
     .some(
       (text) =>
         !fileInBundle(text, "/etc/nftables.conf")

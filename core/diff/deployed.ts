@@ -52,7 +52,7 @@ export interface Deployed {
   /** The reason recorded for the last wait between the load balancer updates and the application updates. */
   pause?: string;
   /** The password versions that each step of a database password rotation last set, as text; see secretVersions.ts. */
-  passwords: Partial<Record<PasswordStep, string>>;
+  passwords: Partial<Record<PasswordRotationStep, string>>;
   /**
    * The program's SSH public key, recorded at the start of the last run. For earlier releases, it is read from the Nova
    * key pair.
@@ -80,7 +80,7 @@ export interface Deployed {
   /** The events, such as a resize, that last forced a server's configuration push and health check, by server ID. */
   pushTriggers: Record<string, string | undefined>;
   /** The events that last forced a rerun of each step before the configuration push, by step and server ID. */
-  preliminaryPushTriggers: Record<PreliminaryPush, Record<string, string | undefined>>;
+  preliminaryPushTriggers: Record<PreConfigStep, Record<string, string | undefined>>;
   rollout: LastRollout;
   /** The release that the last run deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
@@ -240,12 +240,12 @@ export interface SecretFingerprints {
 export type ActiveSecretVersions = Record<keyof SecretVersions, SecretVersion[]>;
 
 /** The two steps of a database password rotation. The values are also the names of their Commands. */
-export type PasswordStep = "database-passwords" | "database-password";
+export type PasswordRotationStep = "database-passwords" | "database-password";
 
 /**
  * The steps that run before a server receives its configuration files, in order. `adoption` saves the original
  * configuration of a pre-existing host, and does not run on cloud servers.
  */
-export const PRELIMINARY_PUSHES = ["scripts", "adoption", "secrets"] as const;
+export const PRE_CONFIG_STEPS = ["scripts", "adoption", "secrets"] as const;
 
-export type PreliminaryPush = (typeof PRELIMINARY_PUSHES)[number];
+export type PreConfigStep = (typeof PRE_CONFIG_STEPS)[number];

@@ -1,7 +1,7 @@
 import { parseIp, parseNetwork } from "../config/ip";
 import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../config/slots";
-import { SERVERS_PER_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec";
-import { type ServerPosition, positionOfAddress } from "../plan/addresses";
+import { SERVERS_PER_ADDRESS_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec";
+import { type ServerPosition, serverPositionOfAddress } from "../plan/addresses";
 import type { Deployed, DeployedServer } from "./deployed";
 
 /**
@@ -21,7 +21,7 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
   if (internalCidr === undefined || !network) return { ...UNKNOWN_DEPLOYMENT, ...known };
   const place = ({ role, addresses }: DeployedServer): ServerPosition | undefined => {
     const ip = parseIp(addresses.internal?.[0] ?? "");
-    return ip && role !== "store" ? positionOfAddress(role, ip, network) : undefined;
+    return ip && role !== "store" ? serverPositionOfAddress(role, ip, network) : undefined;
   };
   const placed = servers.flatMap((each) => {
     const found = place(each);
@@ -37,8 +37,8 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
     if (each.role !== "app-server") continue;
     const found = parseAppServerId(each.id, each.place.slot, datacenters);
     if (found)
-      (groups[found.group] ??= [])[Math.floor(found.index / SERVERS_PER_SLOT)] =
-        Math.floor(each.place.row / SERVERS_PER_SLOT) + 1;
+      (groups[found.group] ??= [])[Math.floor(found.index / SERVERS_PER_ADDRESS_SLOT)] =
+        Math.floor(each.place.row / SERVERS_PER_ADDRESS_SLOT) + 1;
   }
   return {
     ...(customer !== undefined && { customer }),

@@ -1,12 +1,17 @@
-import { APP_EFFECTS } from "../tiers/app/effects";
-import { keyEffect, IMAGE_EFFECT, type KeyEffect, sshKeyEffects } from "../base/effect";
-import { BACKUP_EFFECTS } from "../tiers/backup/schema";
-import { ENGINE_EFFECTS } from "../tiers/database/schema";
-import { STORE_EFFECTS } from "../tiers/store/schema";
-import { ACCESS_EFFECTS } from "../tiers/database/users/schema";
+import { APP_SETTING_CHANGE_EFFECTS } from "../tiers/app/effects";
+import {
+  defineStackKeyEffect,
+  IMAGE_CHANGE_EFFECT,
+  type StackKeyEffect,
+  defineSshSettingEffects,
+} from "../base/effect";
+import { BACKUP_SETTING_CHANGE_EFFECTS } from "../tiers/backup/schema";
+import { ENGINE_SETTING_CHANGE_EFFECTS } from "../tiers/database/schema";
+import { STORE_SETTING_CHANGE_EFFECTS } from "../tiers/store/schema";
+import { DATABASE_ACCESS_CHANGE_EFFECTS } from "../tiers/database/users/schema";
 
 /** The effect of changing each stack key on a running cluster. `<name>` is any name that the operator chooses. */
-export const EFFECTS: Record<string, KeyEffect> = {
+export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
   customer: {
     effect: "refused",
     details:
@@ -17,32 +22,54 @@ export const EFFECTS: Record<string, KeyEffect> = {
     details: "OpenStack server groups and the database cluster cannot be renamed after creation",
   },
 
-  "machines.source": { effect: "refused", details: "Switching between OpenStack servers and pre-existing hosts requires a new stack" },
-  "machines.privateKey": keyEffect("nothing", "ha-cluster logs in with the new SSH key, so authorize that key on the hosts first"),
-  "machines.configureIpv6": keyEffect("handover", "ha-cluster starts or stops managing the hosts' own IPv6 addresses"),
-  "machines.acceptLostRules": keyEffect("nothing", "The list of accepted rule losses is read only before ha-cluster first replaces a host's HAProxy and keepalived configuration"),
-  "machines.loadBalancers.<name>.hostname": keyEffect("handover", "The load balancer's host name is updated in keepalived.conf"),
-  "machines.loadBalancers.<name>.release": keyEffect(
+  "machines.source": {
+    effect: "refused",
+    details: "Switching between OpenStack servers and pre-existing hosts requires a new stack",
+  },
+  "machines.privateKey": defineStackKeyEffect(
+    "nothing",
+    "ha-cluster logs in with the new SSH key, so authorize that key on the hosts first",
+  ),
+  "machines.configureIpv6": defineStackKeyEffect(
+    "handover",
+    "ha-cluster starts or stops managing the hosts' own IPv6 addresses",
+  ),
+  "machines.acceptLostRules": defineStackKeyEffect(
+    "nothing",
+    "The list of accepted rule losses is read only before ha-cluster first replaces a host's HAProxy and keepalived configuration",
+  ),
+  "machines.loadBalancers.<name>.hostname": defineStackKeyEffect(
+    "handover",
+    "The load balancer's host name is updated in keepalived.conf",
+  ),
+  "machines.loadBalancers.<name>.release": defineStackKeyEffect(
     "handover",
     "The load balancer's configuration files are regenerated for the new operating system release",
   ),
-  "machines.loadBalancers.<name>.external.ipv4": keyEffect(
+  "machines.loadBalancers.<name>.external.ipv4": defineStackKeyEffect(
     "handover",
     "The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
   ),
-  "machines.loadBalancers.<name>.external.ipv6": keyEffect("handover", "Set the load balancer's own IPv6 address when you enable IPv6 for the cluster"),
-  "machines.loadBalancers.<name>.internal": keyEffect(
+  "machines.loadBalancers.<name>.external.ipv6": defineStackKeyEffect(
+    "handover",
+    "Set the load balancer's own IPv6 address when you enable IPv6 for the cluster",
+  ),
+  "machines.loadBalancers.<name>.internal": defineStackKeyEffect(
     "handover",
     "The stack file must match the host's internal address. Stop keepalived and change the address on the host first",
   ),
-  ...sshKeyEffects("machines.loadBalancers.<name>", "handover"),
+  ...defineSshSettingEffects("machines.loadBalancers.<name>", "handover"),
 
   "datacenters.<name>.availabilityZone": {
     effect: "replace",
     details:
       "Nothing changes if Nova reports that the servers are already in the new availability zone, as after a provider renames its zones. Servers listed in `mayReplace` move if the new zone has no other server of their role by then, or has spare capacity. Otherwise the change is refused",
   },
-  "datacenters.<name>.slot": { effect: "refused", details: "A datacenter's slot number determines its servers' IP addresses, and cannot be changed once the datacenter has servers" },
+  "datacenters.<name>.slot": {
+    effect: "refused",
+    details:
+      "A datacenter's slot number determines its servers' IP addresses, and cannot be changed once the datacenter has servers",
+  },
   "datacenters.<name>.witness": {
     effect: "refused",
     details:
@@ -53,33 +80,53 @@ export const EFFECTS: Record<string, KeyEffect> = {
 
   "external.network": {
     effect: "refused",
-    details: "The load balancers' Neutron ports cannot move to a different external network. Create a new stack instead",
+    details:
+      "The load balancers' Neutron ports cannot move to a different external network. Create a new stack instead",
   },
   "external.ipv4.cidr": {
     effect: "handover",
     details:
       "One `pulumi up` can move the cluster to another subnet of the same external network: the load balancers first have both their old and new addresses, then only the new ones. See [Change a cluster](change-a-cluster.md)",
   },
-  "external.ipv4.gateway": { effect: "handover", details: "The load balancers' IPv4 default route changes to the new gateway" },
+  "external.ipv4.gateway": {
+    effect: "handover",
+    details: "The load balancers' IPv4 default route changes to the new gateway",
+  },
   "external.ipv4.loadBalancers": {
     effect: "handover",
     details:
       "Each load balancer first has both its old and new IPv4 address, then only the new one, and SSH switches to the new address. Giving one load balancer the address of another takes two runs of `pulumi up`",
   },
-  "external.ipv4.former": { effect: "nothing", details: "The previous IPv4 subnet is used only to validate the VIP addresses in the stack file" },
+  "external.ipv4.former": {
+    effect: "nothing",
+    details: "The previous IPv4 subnet is used only to validate the VIP addresses in the stack file",
+  },
   "external.ipv6.prefix": {
     effect: "handover",
     details:
       "Add or remove the IPv6 prefix together with the VIPs' `ipv6` addresses. When the prefix changes, the load balancers first have both their old and new addresses, then only the new ones",
   },
-  "external.ipv6.gateway": { effect: "handover", details: "The load balancers' IPv6 default route changes to the new gateway" },
-  "external.ipv6.firstSubnet": { effect: "handover", details: "Each load balancer first has both its old and new IPv6 address, then only the new one, as for `external.ipv4.loadBalancers`" },
-  "external.ipv6.former": { effect: "nothing", details: "The previous IPv6 prefix is used only to validate the VIP addresses in the stack file" },
+  "external.ipv6.gateway": {
+    effect: "handover",
+    details: "The load balancers' IPv6 default route changes to the new gateway",
+  },
+  "external.ipv6.firstSubnet": {
+    effect: "handover",
+    details:
+      "Each load balancer first has both its old and new IPv6 address, then only the new one, as for `external.ipv4.loadBalancers`",
+  },
+  "external.ipv6.former": {
+    effect: "nothing",
+    details: "The previous IPv6 prefix is used only to validate the VIP addresses in the stack file",
+  },
   "external.reserveVips": {
     effect: "nothing",
     details: "The unattached Neutron ports that reserve the VIP addresses are created or deleted",
   },
-  "external.vipRanges": { effect: "nothing", details: "The allowed VIP ranges are used only to validate the VIP addresses in the stack file" },
+  "external.vipRanges": {
+    effect: "nothing",
+    details: "The allowed VIP ranges are used only to validate the VIP addresses in the stack file",
+  },
   "internal.cidr": {
     effect: "handover",
     details:
@@ -95,21 +142,38 @@ export const EFFECTS: Record<string, KeyEffect> = {
       "In one `pulumi up`, the load balancers add the new internal VIP, databases and applications switch to it one at a time, and the old VIP is removed. See [Change a cluster](change-a-cluster.md)",
   },
 
-  "vips.<name>.ipv4": { effect: "handover", details: "Clients that still connect to the VIP's old IPv4 address get no response" },
+  "vips.<name>.ipv4": {
+    effect: "handover",
+    details: "Clients that still connect to the VIP's old IPv4 address get no response",
+  },
   "vips.<name>.ipv6": {
     effect: "handover",
-    details: "Adding an IPv6 address makes the VIP reachable over IPv6. Clients that still connect to a removed address get no response",
+    details:
+      "Adding an IPv6 address makes the VIP reachable over IPv6. Clients that still connect to a removed address get no response",
   },
   "vips.<name>.primary": {
     effect: "handover",
-    details: "Changing the primary VIP does not affect clients, because the load balancers still exchange VRRP advertisements on the internal network",
+    details:
+      "Changing the primary VIP does not affect clients, because the load balancers still exchange VRRP advertisements on the internal network",
   },
-  "vips.<name>.advertised": { effect: "handover", details: "Changing which VIPs are listed in VRRP advertisements does not affect clients" },
+  "vips.<name>.advertised": {
+    effect: "handover",
+    details: "Changing which VIPs are listed in VRRP advertisements does not affect clients",
+  },
 
   "services.<name>.vips": { effect: "handover", details: "" },
-  "services.<name>.http": { effect: "handover", details: "Clients that still connect to the old HTTP port get no response" },
-  "services.<name>.https": { effect: "handover", details: "Clients that still connect to the old HTTPS port get no response" },
-  "services.<name>.tcp": { effect: "handover", details: "Clients that still connect to the old TCP port get no response" },
+  "services.<name>.http": {
+    effect: "handover",
+    details: "Clients that still connect to the old HTTP port get no response",
+  },
+  "services.<name>.https": {
+    effect: "handover",
+    details: "Clients that still connect to the old HTTPS port get no response",
+  },
+  "services.<name>.tcp": {
+    effect: "handover",
+    details: "Clients that still connect to the old TCP port get no response",
+  },
   "services.<name>.certificate": { effect: "handover", details: "" },
   "services.<name>.servers": {
     effect: "handover",
@@ -121,9 +185,21 @@ export const EFFECTS: Record<string, KeyEffect> = {
     details:
       "Application servers that fail the new health check are taken out of rotation. The change is refused if all of them fail. The health check and the application release can change together",
   },
-  "services.<name>.healthCheck.path": { effect: "handover", details: "Application servers that fail the health check at the new path are taken out of rotation; see `healthCheck`" },
-  "services.<name>.healthCheck.host": { effect: "handover", details: "Application servers that fail the health check with the new Host header are taken out of rotation; see `healthCheck`" },
-  "services.<name>.healthCheck.status": { effect: "handover", details: "Application servers that do not return the expected HTTP status are taken out of rotation; see `healthCheck`" },
+  "services.<name>.healthCheck.path": {
+    effect: "handover",
+    details:
+      "Application servers that fail the health check at the new path are taken out of rotation; see `healthCheck`",
+  },
+  "services.<name>.healthCheck.host": {
+    effect: "handover",
+    details:
+      "Application servers that fail the health check with the new Host header are taken out of rotation; see `healthCheck`",
+  },
+  "services.<name>.healthCheck.status": {
+    effect: "handover",
+    details:
+      "Application servers that do not return the expected HTTP status are taken out of rotation; see `healthCheck`",
+  },
   "services.<name>.healthCheck.interval": {
     effect: "handover",
     details: "With a longer health check interval, rollouts wait longer for each application server",
@@ -152,15 +228,24 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "services.<name>.timeouts.server": { effect: "handover", details: "" },
   "services.<name>.timeouts.tunnel": { effect: "handover", details: "" },
   "services.<name>.timeouts.queue": { effect: "handover", details: "" },
-  "services.<name>.maxConnectionsPerServer": { effect: "handover", details: "Changing the per-server connection limit does not close open connections" },
-  "services.<name>.maxUploadsPerClient": { effect: "handover", details: "Changing the per-client upload limit does not interrupt uploads in progress" },
+  "services.<name>.maxConnectionsPerServer": {
+    effect: "handover",
+    details: "Changing the per-server connection limit does not close open connections",
+  },
+  "services.<name>.maxUploadsPerClient": {
+    effect: "handover",
+    details: "Changing the per-client upload limit does not interrupt uploads in progress",
+  },
   "services.<name>.underscoresInHeaders": {
     effect: "handover",
     details: "`underscoresInHeaders` has no effect with HAProxy older than 2.4",
   },
   "services.<name>.trustedProxies": { effect: "handover", details: "" },
 
-  "clients.connections": { effect: "handover", details: "Changing the per-client connection limit does not close open connections" },
+  "clients.connections": {
+    effect: "handover",
+    details: "Changing the per-client connection limit does not close open connections",
+  },
   "clients.abortOnClose": { effect: "handover", details: "" },
   "clients.unlimited": { effect: "handover", details: "" },
 
@@ -171,16 +256,16 @@ export const EFFECTS: Record<string, KeyEffect> = {
     effect: "stop",
     details: "Nova resizes one load balancer at a time, while another one holds the VIPs",
   },
-  "loadBalancers.image": IMAGE_EFFECT,
+  "loadBalancers.image": IMAGE_CHANGE_EFFECT,
   "loadBalancers.packages.haproxy": { effect: "handover", details: "" },
   "loadBalancers.packages.keepalived": { effect: "handover", details: "" },
-  ...APP_EFFECTS,
-  ...STORE_EFFECTS,
+  ...APP_SETTING_CHANGE_EFFECTS,
+  ...STORE_SETTING_CHANGE_EFFECTS,
   "database.engine": {
     effect: "refused",
     details: "Data is not converted between database engines. Create a new stack and migrate the data",
   },
-  ...ENGINE_EFFECTS,
+  ...ENGINE_SETTING_CHANGE_EFFECTS,
   "database.port": {
     effect: "restart",
     details:
@@ -191,10 +276,11 @@ export const EFFECTS: Record<string, KeyEffect> = {
     details:
       "The load balancers open the new read-only database port and route the old port to the writer node. The applications then switch one at a time, and the old port is closed",
   },
-  ...ACCESS_EFFECTS,
+  ...DATABASE_ACCESS_CHANGE_EFFECTS,
   "database.flavor": {
     effect: "stop",
-    details: "Nova resizes one database server at a time, once the others are synced. Client sessions on the writer node are disconnected",
+    details:
+      "Nova resizes one database server at a time, once the others are synced. Client sessions on the writer node are disconnected",
   },
 
   "database.image": {
@@ -202,7 +288,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
     details:
       "The database servers listed in `mayReplace` are recreated one at a time, once the others are synced. An image of a different Debian release is refused unless the database engine supports that upgrade",
   },
-  ...BACKUP_EFFECTS,
+  ...BACKUP_SETTING_CHANGE_EFFECTS,
 
   "vrrp.advertInterval": { effect: "handover", details: "" },
   "vrrp.firstRouterId": {
@@ -214,8 +300,14 @@ export const EFFECTS: Record<string, KeyEffect> = {
     details:
       "If all three VRRP router IDs change, `pulumi up` applies them in two steps, so that the load balancers always share one working VRRP instance",
   },
-  "vrrp.routerIds.ipv6": { effect: "handover", details: "Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`" },
-  "vrrp.routerIds.internal": { effect: "handover", details: "Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`" },
+  "vrrp.routerIds.ipv6": {
+    effect: "handover",
+    details: "Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`",
+  },
+  "vrrp.routerIds.internal": {
+    effect: "handover",
+    details: "Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`",
+  },
   "vrrp.version": { effect: "handover", details: "" },
   "vrrp.authentication": { effect: "handover", details: "" },
   "vrrp.password": { effect: "handover", details: "" },
@@ -230,7 +322,10 @@ export const EFFECTS: Record<string, KeyEffect> = {
     details:
       "ha-cluster logs in to each running server as the old SSH user and creates the new user. The old user remains until you remove it. See [Change a cluster](change-a-cluster.md)",
   },
-  "ssh.allowedFrom": { effect: "reload", details: "The networks allowed to use SSH must still include the machine that runs `pulumi up`" },
+  "ssh.allowedFrom": {
+    effect: "reload",
+    details: "The networks allowed to use SSH must still include the machine that runs `pulumi up`",
+  },
   "ssh.authorizedKeys.<name>": {
     effect: "reload",
     details:
@@ -242,18 +337,35 @@ export const EFFECTS: Record<string, KeyEffect> = {
   },
   "interfaces.external": {
     effect: "refused",
-    details: "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have",
+    details:
+      "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have",
   },
-  "interfaces.internal": { effect: "refused", details: "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have" },
-  "interfaces.server": { effect: "refused", details: "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have" },
-  image: IMAGE_EFFECT,
+  "interfaces.internal": {
+    effect: "refused",
+    details:
+      "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have",
+  },
+  "interfaces.server": {
+    effect: "refused",
+    details:
+      "The server image determines the network interface names. A server rejects a configuration that names an interface it does not have",
+  },
+  image: IMAGE_CHANGE_EFFECT,
   nameservers: { effect: "reload", details: "" },
-  mayDelete: { effect: "nothing", details: "`mayDelete` deletes nothing by itself. It permits deleting the listed servers once you remove them from the stack file" },
+  mayDelete: {
+    effect: "nothing",
+    details:
+      "`mayDelete` deletes nothing by itself. It permits deleting the listed servers once you remove them from the stack file",
+  },
   mayReplace: {
     effect: "nothing",
-    details: "A server listed in `mayReplace` is recreated only if its image or availability zone differs from the stack file",
+    details:
+      "A server listed in `mayReplace` is recreated only if its image or availability zone differs from the stack file",
   },
-  mayDestroy: { effect: "nothing", details: "`mayDestroy` deletes nothing by itself. It permits a later `pulumi destroy`" },
+  mayDestroy: {
+    effect: "nothing",
+    details: "`mayDestroy` deletes nothing by itself. It permits a later `pulumi destroy`",
+  },
   "secretVersions.databasePassword": {
     effect: "restart",
     details:

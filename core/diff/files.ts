@@ -1,10 +1,10 @@
-import type { Samples } from "../tiers/app/samples";
+import type { SampleAppFiles } from "../tiers/app/samples";
 import { type Plan, listServers } from "../plan/plan";
 import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../render/bundle";
 import { renderServerFiles } from "../render/files";
 
 /** Renders each server's configuration files and joins them into one text bundle, by server ID. */
-export function renderBundles(plan: Plan, samples: Samples): Record<string, string> {
+export function renderBundles(plan: Plan, samples: SampleAppFiles): Record<string, string> {
   return Object.fromEntries(
     listServers(plan).map((node) => [node.id, bundleFiles(renderServerFiles(plan, node, samples))]),
   );

@@ -1,7 +1,12 @@
 import { isWebSocketBackend } from "../plan/haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
-import { parseDefaultCheckHosts, HEALTH_FILE, HEALTH_SETTINGS_FILE, formatHealthCheckLine } from "../render/probes";
-import { RELEASE_FILE } from "../tiers/app/release";
+import {
+  parseDefaultCheckHosts,
+  HEALTH_CHECKS_FILE,
+  HEALTH_SETTINGS_FILE,
+  formatHealthCheckLine,
+} from "../render/probes";
+import { TARGET_RELEASE_FILE } from "../tiers/app/release";
 import type { Deployed } from "./deployed";
 import { fileInBundle } from "./files";
 import type { HttpCheck } from "../plan/health";
@@ -35,7 +40,11 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
         ({ id, internal, release }) =>
           release !== undefined &&
           servers.some(({ address }) => address === internal) &&
-          possibleBundles(id).some((text) => !linesOf(text, RELEASE_FILE).includes(release) && isNewCheck(check, text)),
+          possibleBundles(id).some(
+            (text) =>
+              !readBundledFileLines(text, TARGET_RELEASE_FILE).includes(release) &&
+              isHealthCheckNewToRelease(check, text),
+          ),
       ),
   ).map(({ name }) => name);
   if (backends.length + previouslyTransitioned.length === 0) return undefined;
@@ -45,23 +54,23 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
 /**
  * Whether the deployed application release may fail this health check, because it was only tested with other checks.
  */
-function isNewCheck(check: HttpCheck, bundle: string): boolean {
-  if (fileInBundle(bundle, HEALTH_FILE) === "") return false;
-  if (!linesOf(bundle, HEALTH_FILE).includes(formatHealthCheckLine(check))) return true;
+function isHealthCheckNewToRelease(check: HttpCheck, bundle: string): boolean {
+  if (fileInBundle(bundle, HEALTH_CHECKS_FILE) === "") return false;
+  if (!readBundledFileLines(bundle, HEALTH_CHECKS_FILE).includes(formatHealthCheckLine(check))) return true;
   const wasDefault = parseDefaultCheckHosts(fileInBundle(bundle, HEALTH_SETTINGS_FILE)).includes(check.host);
   return wasDefault && check.path === "/healthz" && check.accepts === undefined;
 }
 
-function linesOf(bundle: string, path: string): string[] {
+function readBundledFileLines(bundle: string, path: string): string[] {
   return fileInBundle(bundle, path).split("\n");
 }
 
-export function isTransitionDue(transition: HealthTransition | undefined): boolean {
+export function mustRelaxHealthChecks(transition: HealthTransition | undefined): boolean {
   return transition !== undefined && transition.backends.length > 0;
 }
 
 /** Returns a copy of the load balancer in which the affected backends' health checks accept any HTTP status. */
-export function withRelaxedChecks(node: PlannedLoadBalancer, transition: HealthTransition): PlannedLoadBalancer {
+export function withRelaxedHealthChecks(node: PlannedLoadBalancer, transition: HealthTransition): PlannedLoadBalancer {
   const backends = node.haproxy.backends.map((backend) =>
     backend.check.kind === "http" && transition.backends.includes(backend.name)
       ? { ...backend, check: { ...backend.check, accepts: "any" as const } }

@@ -6,11 +6,11 @@ import type { ServerPair } from "./matched";
 /** Changes to SSH access on the deployed servers. */
 export interface SshAccessChanges {
   /** The pending or most recent authorization of a new SSH user or key, by server ID. */
-  logins: Record<string, LoginStep>;
+  logins: Record<string, SshAccessStep>;
   /** The SSH keys to revoke at the end of the run, by server ID. */
   clientKeyRemovals: Record<string, KeyRemoval>;
   /** The pending or most recent addition of a host key, by server ID. */
-  hostKeys: Record<string, LoginStep>;
+  hostKeys: Record<string, SshAccessStep>;
   /** The host keys to remove at the end of the run, by server ID. */
   hostKeyRemovals: Record<string, KeyRemoval>;
   /** Fingerprints of the temporary host keys from user data that are still trusted, by server ID. */
@@ -40,7 +40,7 @@ export function planSshAccess(
 }
 
 /** A step that authorizes a new SSH user or key on a server, or adds a new host key. */
-export interface LoginStep {
+export interface SshAccessStep {
   /** The encoded SSH user and key versions that the server accepts before this step. */
   previousLogin: string;
   /** The shell comment appended to the remote command. The text changes only when the command must run again. */
@@ -52,14 +52,18 @@ export interface LoginStep {
  * Encodes a login for the state as `USER/SSH_KEY_VERSION/HOST_KEY_VERSION`, omitting trailing versions that are 1. User
  * names cannot contain a slash.
  */
-export function encodeLogin({
+export function formatSshUserAndKeyVersions({
   sshUser,
   secretVersions: { sshKey, hostKeys },
 }: Pick<Plan, "sshUser" | "secretVersions">): string {
   return [sshUser, sshKey, hostKeys].join("/").replace(/(\/1)+$/, "");
 }
 
-export function decodeLogin(login: string): { user: string; sshKey: SecretVersion; hostKeys: SecretVersion } {
+export function parseSshUserAndKeyVersions(login: string): {
+  user: string;
+  sshKey: SecretVersion;
+  hostKeys: SecretVersion;
+} {
   const [user, sshKey = "1", hostKeys = "1"] = login.split("/");
   return { user: user!, sshKey: parseSecretVersion(sshKey), hostKeys: parseSecretVersion(hostKeys) };
 }
@@ -68,21 +72,21 @@ export function decodeLogin(login: string): { user: string; sshKey: SecretVersio
  * The steps that authorize a new user or key, by server ID. Each depends only on that server's resources, because a run
  * may have been interrupted after any server.
  */
-function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<string, LoginStep> {
+function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<string, SshAccessStep> {
   const describeLogin = (each: string): string => {
-    const { user, sshKey } = decodeLogin(each);
+    const { user, sshKey } = parseSshUserAndKeyVersions(each);
     return sshKey === 1 ? user : `${user} with key ${sshKey}`;
   };
-  return planSteps(login, pairs, "login", (by) =>
+  return planSshAccessSteps(login, pairs, "login", (by) =>
     describeLogin(by) === describeLogin(login) ? undefined : `${describeLogin(by)} lets ${describeLogin(login)} in`,
   );
 }
 
 /** The steps that add a new host key next to the current one, by server ID. */
-function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<string, LoginStep> {
-  const { hostKeys: wanted } = decodeLogin(login);
-  return planSteps(login, pairs, "hostKeyAdditionLabel", (by) => {
-    const { hostKeys } = decodeLogin(by);
+function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<string, SshAccessStep> {
+  const { hostKeys: wanted } = parseSshUserAndKeyVersions(login);
+  return planSshAccessSteps(login, pairs, "hostKeyAdditionLabel", (by) => {
+    const { hostKeys } = parseSshUserAndKeyVersions(by);
     return hostKeys === wanted ? undefined : `shows host key ${wanted} beside ${hostKeys}`;
   });
 }
@@ -95,14 +99,14 @@ function trustedTemporaryHostKeys(pairs: readonly ServerPair[], rebuilt: readonl
   );
 }
 
-function planSteps(
+function planSshAccessSteps(
   login: string,
   pairs: readonly ServerPair[],
   property: "login" | "hostKeyAdditionLabel",
   labelFor: (by: string) => string | undefined,
-): Record<string, LoginStep> {
+): Record<string, SshAccessStep> {
   return Object.fromEntries(
-    pairs.flatMap(({ planned: { id }, current: { user: by, [property]: last } }): [string, LoginStep][] => {
+    pairs.flatMap(({ planned: { id }, current: { user: by, [property]: last } }): [string, SshAccessStep][] => {
       const label = by === undefined ? undefined : labelFor(by);
       if (label !== undefined)
         return [[id, { previousLogin: by!, label: distinctStepLabel(label, last), isDue: true }]];

@@ -1,13 +1,13 @@
 import { ROLE_BY_COMPONENT_TYPE } from "../plan/servers";
 import {
   type CommandsByName,
-  stringInput,
+  readStringInput,
   supportsDecommission,
   resourceName,
-  extractProviderCause,
+  extractProviderErrorCause,
   readCommandLabel,
 } from "./commands";
-import { ADOPTED_METADATA_KEY, HOST_KEY_METADATA_KEY, HALF_RECOVERED } from "../plan/serverMetadata";
+import { ADOPTED_METADATA_KEY, HOST_KEY_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata";
 import type { DeployedServer, PortName, StateResource } from "./deployed";
 import { parseBundleAddresses } from "./sshRoutes";
 
@@ -25,15 +25,15 @@ export function parseDeployedServer(
     const found = ports.get(`${id}-${portName}`)?.outputs?.["allFixedIps"];
     return Array.isArray(found)
       ? found.map(String)
-      : (parseBundleAddresses(role, stringInput(commands.get(`${id}-config`), "stdin"))[portName] ?? []);
+      : (parseBundleAddresses(role, readStringInput(commands.get(`${id}-config`), "stdin"))[portName] ?? []);
   };
   const expectedPorts: PortName[] = role === "load-balancer" ? ["external", "internal"] : ["internal"];
   const externalPort = role === "load-balancer" ? ports.get(`${id}-external`)?.id : undefined;
   const labelOf = (step: string): string | undefined => readCommandLabel(commands, `${id}-${step}`);
-  const user = readLogin(instance, commands.get(`${id}-scripts`));
+  const user = readSshUserAndKeyVersions(instance, commands.get(`${id}-scripts`));
   const failed = instance.initErrors
-    ?.filter((error) => error !== HALF_RECOVERED)
-    .map(extractProviderCause)
+    ?.filter((error) => error !== INCOMPLETE_RECOVERY_MARKER)
+    .map(extractProviderErrorCause)
     .join("; ");
   const metadata = (instance.outputs?.["allMetadata"] ?? {}) as Partial<Record<string, string>>;
   const firstHostKey = metadata[HOST_KEY_METADATA_KEY];
@@ -42,11 +42,11 @@ export function parseDeployedServer(
     id,
     role,
     machine: instance.id ?? "",
-    hostname: stringProperty(instance, "name"),
-    zone: stringProperty(instance, "availabilityZone"),
-    flavor: stringProperty(instance, "flavorName"),
+    hostname: readStringProperty(instance, "name"),
+    zone: readStringProperty(instance, "availabilityZone"),
+    flavor: readStringProperty(instance, "flavorName"),
     image: readImageName(instance),
-    imageId: stringProperty(instance, "imageId"),
+    imageId: readStringProperty(instance, "imageId"),
     addresses: {
       ...(role === "load-balancer" && { external: addresses("external") }),
       internal: addresses("internal"),
@@ -74,8 +74,8 @@ export function parseDeployedServer(
 }
 
 /** Reads the SSH user and key versions of the instance's last script upload or, without one, of its creation. */
-function readLogin(instance: StateResource, scripts: StateResource | undefined): string | undefined {
-  if (hasRunOnInstance(instance, scripts)) return / # as (\S+)$/.exec(stringInput(scripts, "create"))?.[1];
+function readSshUserAndKeyVersions(instance: StateResource, scripts: StateResource | undefined): string | undefined {
+  if (hasRunOnInstance(instance, scripts)) return / # as (\S+)$/.exec(readStringInput(scripts, "create"))?.[1];
   return ((instance.inputs?.["metadata"] ?? {}) as Partial<Record<string, string>>)["sshUser"];
 }
 
@@ -84,15 +84,15 @@ function hasRunOnInstance({ id }: StateResource, command: StateResource | undefi
   return machine === id;
 }
 
-export function stringProperty({ inputs, outputs }: StateResource, key: string): string {
+export function readStringProperty({ inputs, outputs }: StateResource, key: string): string {
   const value = outputs?.[key] ?? inputs?.[key];
   return typeof value === "string" ? value : "";
 }
 
 /** The image name, or the image ID if the provider reports that Glance no longer has the image. */
 function readImageName(instance: StateResource): string {
-  const name = stringProperty(instance, "imageName");
-  return name === "Image not found" ? stringProperty(instance, "imageId") : name;
+  const name = readStringProperty(instance, "imageName");
+  return name === "Image not found" ? readStringProperty(instance, "imageId") : name;
 }
 
 export function omitUndefined<T extends object>(value: T): Partial<T> {

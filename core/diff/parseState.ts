@@ -6,9 +6,9 @@ import {
   COMMAND_TYPE,
   findInterruptedCommands,
   findBootstrappedGroups,
-  stringInput,
+  readStringInput,
   isDatabaseBootstrapped,
-  readCommandMachines,
+  readCommandTargetIds,
   resourceName,
   readCommandLabel,
   readConfigAuthors,
@@ -17,9 +17,9 @@ import {
 import { extractSharedTexts, expandBundle } from "../render/bundle";
 import type { RecordedReleases } from "../tiers/app/release";
 import { type RolloutRecord, mapRecordBundles, readLastRollout } from "./rollout";
-import { omitUndefined, parseDeployedServer, stringProperty } from "./parseServer";
+import { omitUndefined, parseDeployedServer, readStringProperty } from "./parseServer";
 import { chooseSshAddress } from "./sshRoutes";
-import { type Deployed, PRELIMINARY_PUSHES, type PendingOperation, type StateResource, vipPortName } from "./deployed";
+import { type Deployed, PRE_CONFIG_STEPS, type PendingOperation, type StateResource, vipPortName } from "./deployed";
 
 /** Parses the resources of a Pulumi state. Secrets may stay encrypted, because none is read. */
 export function parseDeployedState(
@@ -44,10 +44,10 @@ export function parseDeployedState(
   const [external] = externalPorts;
   const [root] = ofType("pulumi:pulumi:Stack").values();
   const [cluster] = ofType("ha-cluster:index:Cluster").values();
-  const texts = extractSharedTexts(stringInput(cluster, "texts"));
+  const texts = extractSharedTexts(readStringInput(cluster, "texts"));
   const expand = (bundle: string): string => expandBundle(bundle, texts);
   const [bundles, pushTriggers] = [readBundles(commands, "config", expand), readPushTriggers(commands, "config")];
-  const transitionalBundles = Object.fromEntries(
+  const transitionLabels = Object.fromEntries(
     servers.flatMap(({ id, transitionLabel }) => (transitionLabel === undefined ? [] : [[id, transitionLabel]])),
   );
   const [protection] = ofType("ha-cluster:index:Protection").values();
@@ -68,16 +68,16 @@ export function parseDeployedState(
     ),
     reserved: [...ports.keys()].filter((name) => name.startsWith(vipPortName(""))),
     ...omitUndefined({
-      customer: withoutSuffix(ofType("openstack:networking/network:Network").get("internal"), "-internal"),
-      clusterName: withoutSuffix(
+      customer: readNameWithoutSuffix(ofType("openstack:networking/network:Network").get("internal"), "-internal"),
+      clusterName: readNameWithoutSuffix(
         ofType("openstack:compute/serverGroup:ServerGroup").get("group-database"),
         "-database",
       ),
-      internalCidr: internal && stringProperty(internal, "cidr"),
+      internalCidr: internal && readStringProperty(internal, "cidr"),
       sshUser: /(\S+)@\S+$/.exec(logins[0] ?? "")?.[1],
-      externalNetwork: external && stringProperty(external, "networkId"),
+      externalNetwork: external && readStringProperty(external, "networkId"),
       pause: readCommandLabel(commands, "ports-pause"),
-      publicKey: keySource && stringProperty(keySource, "publicKey"),
+      publicKey: keySource && readStringProperty(keySource, "publicKey"),
     }),
     serverGroups: Object.fromEntries(
       [...ofType("openstack:compute/serverGroup:ServerGroup")].map(([name, { id }]) => [
@@ -99,16 +99,16 @@ export function parseDeployedState(
     versions: readScriptVersions(commands),
     releases: (cluster?.inputs?.["releases"] ?? {}) as RecordedReleases,
     uploadedReleases: readUploadedReleases(commands),
-    uploadTargets: readCommandMachines(commands, "release"),
+    uploadTargets: readCommandTargetIds(commands, "release"),
     pushTriggers,
     preliminaryPushTriggers: Object.fromEntries(
-      PRELIMINARY_PUSHES.map((what) => [what, readPushTriggers(commands, what)]),
+      PRE_CONFIG_STEPS.map((what) => [what, readPushTriggers(commands, what)]),
     ) as Deployed["preliminaryPushTriggers"],
     rollout: readLastRollout(
       record && mapRecordBundles(record, expand),
       protection?.outputs?.["rollout"] as number | undefined,
       findInterruptedCommands(pending, commands),
-      { bundles, transitionalBundles, after: pushTriggers },
+      { bundles, transitionLabels, after: pushTriggers },
     ),
   };
   return {
@@ -120,7 +120,7 @@ export function parseDeployedState(
   };
 }
 
-function withoutSuffix(resource: StateResource | undefined, suffix: string): string | undefined {
-  const name = resource && stringProperty(resource, "name");
+function readNameWithoutSuffix(resource: StateResource | undefined, suffix: string): string | undefined {
+  const name = resource && readStringProperty(resource, "name");
   return name?.endsWith(suffix) ? name.slice(0, -suffix.length) : undefined;
 }

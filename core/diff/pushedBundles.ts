@@ -1,7 +1,7 @@
 import type { Deployed, DeployedServer } from "./deployed";
 
 /** Whether the server still has the temporary configuration of a two-step rollout, according to the Pulumi state. */
-export function isInTransition(
+export function hasTemporaryConfig(
   { id, transitionLabel }: Pick<DeployedServer, "id" | "transitionLabel">,
   { pushTriggers }: Deployed,
 ): boolean {
@@ -12,13 +12,13 @@ export function isInTransition(
  * Lists each set of configuration files that a server may have: the set in the Pulumi state, and any that an
  * interrupted run was installing.
  */
-export function possibleBundlesOf(
+export function listPossiblyDeployedConfigs(
   server: Pick<DeployedServer, "id" | "transitionLabel">,
   deployed: Deployed,
 ): string[] {
   const { id } = server;
   const { bundles, transitionalBundles, rollout } = deployed;
-  const known = isInTransition(server, deployed) ? transitionalBundles[id] : bundles[id];
+  const known = hasTemporaryConfig(server, deployed) ? transitionalBundles[id] : bundles[id];
   return [known, ...(rollout.isComplete ? [] : (rollout.possibleBundles[id] ?? []))].filter(
     (each) => each !== undefined,
   );

@@ -1,6 +1,6 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
 import type { Deployed } from "./deployed";
-import { MIGRATE_FILE } from "../tiers/app/release";
+import { MIGRATION_COMMAND_PATH } from "../tiers/app/release";
 import { fileInBundle } from "./files";
 import type { MatchedServers, ServerPair } from "./matched";
 
@@ -15,7 +15,7 @@ export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Depl
   const isDeployed = ({ id, host }: PlannedAppServer): boolean =>
     host === undefined ? deployedIds.has(id) : bundles[id] !== undefined;
   const preferences: ((node: PlannedAppServer) => boolean)[] = [
-    (node) => isDeployed(node) && fileInBundle(bundles[node.id] ?? "", MIGRATE_FILE) !== "",
+    (node) => isDeployed(node) && fileInBundle(bundles[node.id] ?? "", MIGRATION_COMMAND_PATH) !== "",
     isDeployed,
     () => true,
   ];

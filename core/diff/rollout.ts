@@ -1,4 +1,4 @@
-import type { Samples } from "../tiers/app/samples";
+import type { SampleAppFiles } from "../tiers/app/samples";
 import { digestPem } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
 import { bundleFiles } from "../render/bundle";
@@ -8,10 +8,10 @@ import type { Deployed, StateResource, LastRollout, ActiveSecretVersions } from 
 import { renderBundles, diffBundles, applyBundleDiff } from "./files";
 import { sortAppServersForRollout } from "./releases";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
-import { versionsToRecord } from "./secretVersions";
-import { storeName } from "../tiers/store/stores";
+import { selectSecretVersionsToRecord } from "./secretVersions";
+import { getStoreNameOfServer } from "../tiers/store/stores";
 import { renderTransitionFiles } from "./transitions";
-import { jumpDatacenterOf } from "../plan/servers";
+import { jumpHostDatacenterOf } from "../plan/servers";
 
 /**
  * The record that a run saves in the state before it changes anything. The property names are stored and must not
@@ -56,10 +56,7 @@ interface RolloutStep {
  * What the Pulumi state records about completed configuration pushes, by server ID: the files, the description of the
  * last two-step change, and the rerun reason.
  */
-type CompletedPushes = Record<
-  "bundles" | "transitionalBundles" | "after",
-  Readonly<Record<string, string | undefined>>
->;
+type CompletedPushes = Record<"bundles" | "transitionLabels" | "after", Readonly<Record<string, string | undefined>>>;
 
 /**
  * Reconstructs the outcome of the last run.
@@ -80,7 +77,7 @@ export function readLastRollout(
     const possibleBundles = findPossiblyPushedBundles(record, arrived);
     const served = certificates && possiblyServedCertificates(certificates, isComplete);
     return {
-      ...{ number, isComplete, possibleBundles, ...versionsToRecord(versions, isComplete) },
+      ...{ number, isComplete, possibleBundles, ...selectSecretVersionsToRecord(versions, isComplete) },
       ...{ ...(by && { by }), ...(note !== undefined && { note }), ...(served && { certificates: served }) },
       ...(secrets && { secrets }),
     };
@@ -125,13 +122,13 @@ export function mapRecordBundles(record: RolloutRecord, transform: (text: string
 
 function findPossiblyPushedBundles(
   { number, left, made, ...record }: RolloutRecord,
-  { bundles, transitionalBundles, after }: CompletedPushes,
+  { bundles, transitionLabels, after }: CompletedPushes,
 ): LastRollout["possibleBundles"] {
   const steps = record.steps.map((step) =>
     step.partly ? { ...step, text: applyBundleDiff(bundles[step.id] ?? "", step.text) } : step,
   );
   const arrived = (step: RolloutStep): boolean => {
-    if (step.between !== undefined) return transitionalBundles[step.id] === step.between;
+    if (step.between !== undefined) return transitionLabels[step.id] === step.between;
     return step.after === undefined ? bundles[step.id] === step.text : after[step.id] === step.after;
   };
   const mayHaveBegun = ({ chain: [number, name] }: RolloutStep, index: number): boolean =>
@@ -173,14 +170,14 @@ function isReachableAtStart(
   { kept, configuredServers }: Pick<Change, "kept" | "configuredServers">,
 ): boolean {
   const known = node.jump === undefined || configuredServers.includes(`witness-${node.datacenter}`);
-  return known && kept.some(({ planned }) => planned.id === `lb-${jumpDatacenterOf(node)}`);
+  return known && kept.some(({ planned }) => planned.id === `lb-${jumpHostDatacenterOf(node)}`);
 }
 
 /**
  * Whether to update the witness before the databases. A witness that is not voting comes first if the databases are
  * healthy, because they may refuse to restart without its vote. Otherwise the witness needs the databases first.
  */
-export function isWitnessFirst(
+export function shouldUpdateWitnessFirst(
   { witness, databases }: Plan,
   change: Pick<Change, "kept" | "protectedServers" | "configuredServers" | keyof UpdateOrderFacts>,
 ): boolean {
@@ -216,7 +213,9 @@ export function orderStoreServers<Node extends PlannedServer>(
   const all = partitionByReachability(nodes, change).flat();
   // When a store is first created, its bootstrap server comes first, regardless of which load balancers exist.
   const isNew = (node: Node): boolean =>
-    !change.kept.some(({ planned }) => storeName(planned) === storeName(node) && planned.role === "store");
+    !change.kept.some(
+      ({ planned }) => getStoreNameOfServer(planned) === getStoreNameOfServer(node) && planned.role === "store",
+    );
   const reached = all.filter((node) => !isNew(node) && isReachableAtStart(node, change));
   const stays = ({ id }: Node): boolean => change.protectedServers.includes(id);
   return [
@@ -230,7 +229,7 @@ export function createRolloutRecord(
   plan: Plan,
   change: Change,
   { rollout, bundles }: Pick<Deployed, "rollout" | "bundles">,
-  samples: Samples,
+  samples: SampleAppFiles,
 ): RolloutRecord {
   const left = rollout.isComplete
     ? []
@@ -270,7 +269,7 @@ export function createRolloutRecord(
     left: Object.fromEntries(left),
     steps,
     made,
-    ...versionsToRecord(change.versions, false),
+    ...selectSecretVersionsToRecord(change.versions, false),
     certificates: {
       brought: plan.certificates.map(({ certificate }) => digestPem(certificate)),
       ...(before && { before }),

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import { UNREADABLE } from "../base/encrypted";
+import { ENCRYPTED_PLACEHOLDER } from "../base/encrypted";
 import type { Problem } from "../config/problems";
 import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec";
 import type { Plan } from "../plan/plan";
 import {
-  rootFingerprintOf,
+  rootSecretFingerprintOf,
   type SecretVersion,
   formatSecretVersion,
   type PlannedSecretVersions,
@@ -13,7 +13,7 @@ import { DerivedSecrets } from "../secrets/derive";
 import type { Change } from "./change";
 import { checkRootSecretStrength } from "./checks/secrets";
 import type { Deployed } from "./deployed";
-import { decodeLogin } from "./logins";
+import { parseSshUserAndKeyVersions } from "./logins";
 
 /*
  * A new root secret changes every derived secret. The rotation code sees this as a new version of each secret, so it
@@ -42,7 +42,7 @@ function fingerprintRootSecret(
   plan: Plan,
   { publicKey, clusterName = plan.clusterName }: ClusterIdentity,
 ): string | undefined {
-  if (publicKey === undefined || root === UNREADABLE) return undefined;
+  if (publicKey === undefined || root === ENCRYPTED_PLACEHOLDER) return undefined;
   const derivedKey = DerivedSecrets.of(
     { root },
     { ...plan, clusterName, secretVersions: INITIAL_SECRET_VERSIONS },
@@ -51,7 +51,7 @@ function fingerprintRootSecret(
 }
 
 /** Lists the fingerprints of earlier `rootSecret` values whose derived keys and passwords may still be on servers. */
-function oldRootFingerprints(
+function listOldRootSecretFingerprints(
   { secretVersions }: Pick<Plan, "secretVersions">,
   { servers }: Pick<Deployed, "servers">,
   { versions }: Pick<Change, "versions">,
@@ -59,11 +59,11 @@ function oldRootFingerprints(
   const known: SecretVersion[] = [
     ...Object.values(versions).flat(),
     ...servers.flatMap(({ user }) =>
-      user === undefined ? [] : [decodeLogin(user).sshKey, decodeLogin(user).hostKeys],
+      user === undefined ? [] : [parseSshUserAndKeyVersions(user).sshKey, parseSshUserAndKeyVersions(user).hostKeys],
     ),
   ];
-  const wanted = rootFingerprintOf(secretVersions.sshKey);
-  return [...new Set(known.map(rootFingerprintOf))].filter((fingerprint) => fingerprint !== wanted);
+  const wanted = rootSecretFingerprintOf(secretVersions.sshKey);
+  return [...new Set(known.map(rootSecretFingerprintOf))].filter((fingerprint) => fingerprint !== wanted);
 }
 
 /** Refuses a run if the servers' SSH keys and host keys derive from a root secret that is not in the stack file. */
@@ -74,8 +74,8 @@ export function checkRootSecret(
   change: Pick<Change, "versions">,
 ): Problem[] {
   const { root, formerRoot } = secrets;
-  const oldFingerprints = oldRootFingerprints(plan, deployed, change);
-  if (oldFingerprints.length === 0 || root === UNREADABLE) return [];
+  const oldFingerprints = listOldRootSecretFingerprints(plan, deployed, change);
+  if (oldFingerprints.length === 0 || root === ENCRYPTED_PLACEHOLDER) return [];
   if (formerRoot === undefined)
     return [
       {
@@ -103,8 +103,10 @@ export function checkRootSecret(
     ];
   // A root secret that servers may already use is not checked for strength: this run finishes or reverts an interrupted
   // rotation.
-  const inUse = [undefined, ...(deployed.rollout.versions?.sshKey ?? []).map(rootFingerprintOf)];
-  return inUse.includes(rootFingerprintOf(plan.secretVersions.sshKey)) ? [] : checkRootSecretStrength(plan, secrets);
+  const inUse = [undefined, ...(deployed.rollout.versions?.sshKey ?? []).map(rootSecretFingerprintOf)];
+  return inUse.includes(rootSecretFingerprintOf(plan.secretVersions.sshKey))
+    ? []
+    : checkRootSecretStrength(plan, secrets);
 }
 
 /** Summary line on the progress of a root secret rotation, and on when to remove `formerRootSecret`. */
@@ -116,7 +118,7 @@ export function describeRootSecretRotation(
 ): string[] {
   if (formerRoot === undefined) return [];
   const removeCommand = "`pulumi config rm ha-cluster:formerRootSecret`";
-  return oldRootFingerprints(plan, deployed, change).length === 0
+  return listOldRootSecretFingerprints(plan, deployed, change).length === 0
     ? [`root secret: no server uses the former root secret any more; remove it with ${removeCommand}`]
     : [
         `root secret: all derived secrets are rotated to the new root secret; after this run, remove the former one with ${removeCommand}`,

@@ -1,15 +1,15 @@
-import { type Plan, listServers, tierOf } from "../plan/plan";
+import { type Plan, listServers, serverSoftwareOf } from "../plan/plan";
 import { groupBy } from "../plan/lint/report";
-import { type AllScripts, selectScripts, computeScriptsVersion } from "../render/scripts";
+import { type AllScripts, selectScriptsForRole, computeScriptsVersion } from "../render/scripts";
 import type { Deployed } from "./deployed";
 
 /** Returns preview lines for servers that get new scripts: one per role and runtime, database engine or store. */
 export function describeScriptUpgrade(all: AllScripts, plan: Plan, { versions }: Pick<Deployed, "versions">): string[] {
   const servers = listServers(plan).filter(({ id }) => id in versions);
-  const kinds = [...groupBy(servers, (each) => [each.role, tierOf(plan, each)].join()).values()];
+  const kinds = [...groupBy(servers, (each) => [each.role, serverSoftwareOf(plan, each)].join()).values()];
   return kinds.flatMap((members) => {
-    const [{ role }, tier] = [members[0]!, tierOf(plan, members[0]!)];
-    const version = computeScriptsVersion(selectScripts(all, role, tier));
+    const [{ role }, tier] = [members[0]!, serverSoftwareOf(plan, members[0]!)];
+    const version = computeScriptsVersion(selectScriptsForRole(all, role, tier));
     const label = kinds.filter(([first]) => first!.role === role).length > 1 ? `${role} (${tier!})` : role;
     const outdated = members.map(({ id }) => versions[id]).filter((each) => each !== version);
     if (outdated.length === 0) return [];

@@ -1,5 +1,5 @@
 import type { Secrets } from "../config/spec";
-import { parseCertificates, formatDay, digestPem, earliestExpiry } from "../plan/lint/chain";
+import { parseCertificates, formatIsoDate, digestPem, earliestExpiry } from "../plan/lint/chain";
 import type { Plan } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import type { Deployed, SecretFingerprints } from "./deployed";
@@ -106,7 +106,7 @@ export function describeCertificateChanges(
     .filter(({ certificate }) => !served.includes(digestPem(certificate)))
     .map(
       ({ name, certificate }) =>
-        `certificates.${name}: changed, valid until ${formatDay(earliestExpiry(parseCertificates(certificate)))}; ${HANDOVER_NOTICE}`,
+        `certificates.${name}: changed, valid until ${formatIsoDate(earliestExpiry(parseCertificates(certificate)))}; ${HANDOVER_NOTICE}`,
     );
 }
 

@@ -1,6 +1,6 @@
 import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../config/spec";
 import type { SecretVersion, PlannedSecretVersions } from "../plan/versions";
-import type { Deployed, PasswordStep, LastRollout, ActiveSecretVersions } from "./deployed";
+import type { Deployed, PasswordRotationStep, LastRollout, ActiveSecretVersions } from "./deployed";
 
 const SECRET_KINDS = Object.keys(INITIAL_SECRET_VERSIONS) as (keyof SecretVersions)[];
 
@@ -8,7 +8,7 @@ const SECRET_KINDS = Object.keys(INITIAL_SECRET_VERSIONS) as (keyof SecretVersio
  * The secret versions to record for the next run. Empty if every secret is at version 1, as in releases without
  * rotation.
  */
-export function versionsToRecord(
+export function selectSecretVersionsToRecord(
   versions: Partial<ActiveSecretVersions> | undefined,
   ended: boolean,
 ): { versions?: ActiveSecretVersions } {
@@ -60,7 +60,7 @@ export interface PasswordRotation {
   /** The versions that the databases accept during the rotation, with the new one last. */
   versions: SecretVersion[];
   /** The shell comment appended to each rotation command. The texts change only when the commands must run again. */
-  labels: Record<PasswordStep, string>;
+  labels: Record<PasswordRotationStep, string>;
   isDue: boolean;
 }
 
@@ -79,14 +79,14 @@ export function planPasswordRotation(
   return {
     versions,
     labels: {
-      "database-passwords": distinctLabel(`versions ${versions.join(" and ")}`, both),
-      "database-password": distinctLabel(`version ${wanted} alone`, one),
+      "database-passwords": makeLabelDifferFromLast(`versions ${versions.join(" and ")}`, both),
+      "database-password": makeLabelDifferFromLast(`version ${wanted} alone`, one),
     },
     isDue: true,
   };
 }
 
 /** Appends ", again" to an unchanged command label, because Pulumi only reruns a command whose text has changed. */
-export function distinctLabel(label: string, last: string | undefined): string {
+export function makeLabelDifferFromLast(label: string, last: string | undefined): string {
   return last === label ? `${label}, again` : label;
 }

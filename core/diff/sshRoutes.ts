@@ -3,7 +3,7 @@ import type { Plan } from "../plan/plan";
 import type { Role } from "../plan/servers";
 import type { Deployed, DeployedServer, PortName } from "./deployed";
 import { fileInBundle } from "./files";
-import { possibleBundlesOf } from "./pushedBundles";
+import { listPossiblyDeployedConfigs } from "./pushedBundles";
 import type { MatchedServers, ServerPair } from "./matched";
 
 /**
@@ -24,7 +24,9 @@ export function parseBundleAddresses(role: Role, bundle: string): Partial<Record
 export function chooseSshAddress(server: DeployedServer, found: Deployed): string | undefined {
   const portAddresses = (server.addresses.external ?? []).filter((each) => !each.includes(":"));
   if (server.lostPorts.includes("external")) return undefined;
-  const texts = possibleBundlesOf(server, found).map((text) => parseBundleAddresses(server.role, text).external ?? []);
+  const texts = listPossiblyDeployedConfigs(server, found).map(
+    (text) => parseBundleAddresses(server.role, text).external ?? [],
+  );
   return portAddresses.find((each) => texts.length > 0 && texts.every((all) => all.includes(each))) ?? portAddresses[0];
 }
 
@@ -62,7 +64,7 @@ export function findOutdatedPrefixLengths(
   deployed: Deployed,
 ): string[] {
   const prefixLengths = ({ planned, current }: ServerPair): string[] =>
-    possibleBundlesOf(current, deployed).flatMap((text) =>
+    listPossiblyDeployedConfigs(current, deployed).flatMap((text) =>
       [...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ ([0-9.]+)\/(\d+) \S+$/gm)].flatMap(
         ([, address, length]) => (address === planned.internal ? [length!] : []),
       ),

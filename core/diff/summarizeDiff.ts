@@ -6,13 +6,13 @@ import type { Deployed } from "./deployed";
 import { changedFiles } from "./files";
 import { describeHealthTransition } from "./healthTransition";
 import type { PlannedServer } from "../plan/plan";
-import { KEEP_FILE, RELEASE_FILE } from "../tiers/app/release";
+import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
-import { ENGINES } from "../tiers/database/engines";
-import { restartsForSample } from "../tiers/app/samples";
-import { storeConfigFiles } from "../render/stores";
-import { storeOf, describeMajorityLoss } from "../tiers/store/stores";
-import { parseTlsStep } from "../tiers/database/tls";
+import { DATABASE_ENGINES } from "../tiers/database/engines";
+import { needsSampleAppRestart } from "../tiers/app/samples";
+import { renderStoreConfigFiles } from "../render/stores";
+import { getStoreDefinition, describeMajorityLoss } from "../tiers/store/stores";
+import { parseDatabaseTlsLevel } from "../tiers/database/tls";
 
 const APP_RESTART_FILES = [
   "/etc/systemd/system/app.service",
@@ -25,7 +25,7 @@ const APP_RESTART_FILES = [
 /** For each role, the files whose change causes a restart, and the summary text for that restart. */
 const RESTART_RULES: Partial<Record<Role, { path: (path: string) => boolean; message: string }>> = {
   database: {
-    path: (path) => Object.values(ENGINES).some(({ restartsFor }) => restartsFor(path)),
+    path: (path) => Object.values(DATABASE_ENGINES).some(({ needsRestartForFile }) => needsRestartForFile(path)),
     message: "the database restarts once the other nodes are synced; clients of the writer must reconnect",
   },
   witness: {
@@ -51,10 +51,10 @@ const RECREATION_NOTICES: Record<Role, string> = {
  * Files whose change makes a load balancer hand over first. Must match balancer_apply in
  * core/scripts/balancer/role-load-balancer.sh.
  */
-const HANDOVER_FILES =
+const FILES_REQUIRING_VIP_HANDOVER =
   /^\/etc\/(haproxy|keepalived|systemd\/system\/keepalived\.service\.d|sysctl\.d)\/|^\/etc\/ha-cluster\/(addresses|packages)$/;
 
-const HANDOVER_SUMMARY = "if active, it hands over the VIPs and drains first";
+const VIP_HANDOVER_SUMMARY = "if active, it hands over the VIPs and drains first";
 
 /**
  * The preview summary: what happens to each server, grouped by datacenter, and the impact on customers. Empty if
@@ -143,7 +143,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
   const restarted = pushed.filter(({ planned, files }) => describeRestart(planned, files) !== undefined);
   const forPassword = change.kept.filter(
-    ({ planned }) => change.password?.isDue === true && restartsForPassword(planned, bundles[planned.id]),
+    ({ planned }) => change.password?.isDue === true && restartsOnPasswordRotation(planned, bundles[planned.id]),
   );
   const stopped = [...restarted, ...forPassword, ...change.resized, ...change.replaced].map(({ planned }) => planned);
   return [
@@ -193,22 +193,25 @@ function describeServerPasswordChange(
   if (
     (node.role === "database" || node.role === "witness") &&
     password?.isDue === true &&
-    restartsForPassword(node, files)
+    restartsOnPasswordRotation(node, files)
   )
     return `gets new certificates with the new password; at the end ${RESTART_RULES[node.role]!.message}`;
   if (node.role === "app-server" && password?.isDue === true)
-    return `gets the new database password; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
-  if (node.role === "store" && password?.isDue === true && storeOf(node.store).passwords)
-    return `gets new passwords together with the databases; ${restartsForPassword(node) ? `${storeOf(node.store).title} restarts twice, each time once its other servers are healthy` : "nothing stops"}`;
+    return `gets the new database password; the application ${restartsOnPasswordRotation(node) ? "restarts" : "reads it from its file"}`;
+  if (node.role === "store" && password?.isDue === true && getStoreDefinition(node.store).usesPasswords)
+    return `gets new passwords together with the databases; ${restartsOnPasswordRotation(node) ? `${getStoreDefinition(node.store).title} restarts twice, each time once its other servers are healthy` : "nothing stops"}`;
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
-    return `gets a new VRRP password; ${HANDOVER_SUMMARY}`;
+    return `gets a new VRRP password; ${VIP_HANDOVER_SUMMARY}`;
   return undefined;
 }
 
-function restartsForPassword(node: PlannedServer, files = ""): boolean {
-  if (node.role === "database" || node.role === "witness") return parseTlsStep(files) !== "none";
-  if (node.role === "store") return storeOf(node.store).restartsForPasswords === true;
-  return node.role === "app-server" && (!node.readsPasswordFile || node.uses.some((name) => storeOf(name).passwords));
+function restartsOnPasswordRotation(node: PlannedServer, files = ""): boolean {
+  if (node.role === "database" || node.role === "witness") return parseDatabaseTlsLevel(files) !== "none";
+  if (node.role === "store") return getStoreDefinition(node.store).restartsOnPasswordChange === true;
+  return (
+    node.role === "app-server" &&
+    (!node.readsPasswordFile || node.uses.some((name) => getStoreDefinition(name).usesPasswords))
+  );
 }
 
 /** Explains that the databases accept both passwords during a rotation, so no application is locked out. */
@@ -263,7 +266,7 @@ function describeRepeatedPushes(
     .filter(({ planned: { id } }) => !others.includes(id) && pushTriggers[id] !== deployed.pushTriggers[id])
     .map(({ planned: { id, datacenter, role } }) => [
       datacenter,
-      `${id}: its files are pushed again to finish an interrupted change (${pushTriggers[id]!}); ${role === "load-balancer" ? HANDOVER_SUMMARY : "services whose files differ restart"}`,
+      `${id}: its files are pushed again to finish an interrupted change (${pushTriggers[id]!}); ${role === "load-balancer" ? VIP_HANDOVER_SUMMARY : "services whose files differ restart"}`,
     ]);
 }
 
@@ -297,18 +300,24 @@ function describeFileChanges(planned: PlannedServer, files: string[]): string {
   // Include the directory of a drop-in file, because its name alone is ambiguous.
   const names = files.map((path) => /([^/]+\.d\/)?[^/]+$/.exec(path)![0]);
   const shown = names.length > 4 ? `${names.slice(0, 3).join(", ")} and ${names.length - 3} more` : names.join(", ");
-  const needsHandover = planned.role === "load-balancer" && files.some((path) => HANDOVER_FILES.test(path));
-  const released = planned.role === "app-server" && planned.release !== undefined && files.includes(RELEASE_FILE);
+  const needsHandover =
+    planned.role === "load-balancer" && files.some((path) => FILES_REQUIRING_VIP_HANDOVER.test(path));
+  const released =
+    planned.role === "app-server" && planned.release !== undefined && files.includes(TARGET_RELEASE_FILE);
   const effect =
     describeRestart(planned, files) ??
-    (needsHandover ? HANDOVER_SUMMARY : released ? "it drains before switching to the new release" : "nothing stops");
-  return `${shown} changed; ${effect}${files.includes(KEEP_FILE) ? "; old releases beyond the number to keep are deleted" : ""}`;
+    (needsHandover
+      ? VIP_HANDOVER_SUMMARY
+      : released
+        ? "it drains before switching to the new release"
+        : "nothing stops");
+  return `${shown} changed; ${effect}${files.includes(RELEASE_RETENTION_PATH) ? "; old releases beyond the number to keep are deleted" : ""}`;
 }
 
 function describeRestart(node: PlannedServer, files: string[]): string | undefined {
-  if (node.role === "store" && storeConfigFiles(node).some(({ path }) => files.includes(path)))
-    return `${storeOf(node.store).title} restarts once its other servers are healthy; its clients must reconnect`;
-  if (node.role === "app-server" && restartsForSample(node, files)) return RESTART_RULES[node.role]!.message;
+  if (node.role === "store" && renderStoreConfigFiles(node).some(({ path }) => files.includes(path)))
+    return `${getStoreDefinition(node.store).title} restarts once its other servers are healthy; its clients must reconnect`;
+  if (node.role === "app-server" && needsSampleAppRestart(node, files)) return RESTART_RULES[node.role]!.message;
   const restart = RESTART_RULES[node.role];
   return restart && files.some((path) => restart.path(path)) ? restart.message : undefined;
 }

@@ -1,24 +1,24 @@
 import type { InterfaceAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
-import { applyTransition, type Transition } from "../plan/transition";
+import { applyRolloutOverrides, type RolloutOverrides } from "../plan/transition";
 import { type Bind, isWebSocketBackend } from "../plan/haproxy";
 import { parseRequestCapacities, describeCapacityDecrease, describeCapacityIncrease } from "./capacity";
 import { requestsPerService } from "../tiers/app/capacity";
-import { databaseOf } from "../tiers/database/cluster";
+import { requireDatabaseCluster } from "../tiers/database/cluster";
 import {
   pickAdvertFields,
-  type AdvertsByInstance,
-  parseAdverts,
-  plannedAdverts,
-  findTransitionAdverts,
+  type VrrpSettingsByInstance,
+  parseVrrpAdvertSettings,
+  getPlannedVrrpSettings,
+  findCompatibleVrrpSettings,
 } from "./adverts";
 import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "./database";
 import type { Deployed } from "./deployed";
 import { fileInBundle } from "./files";
-import { isInTransition, possibleBundlesOf } from "./pushedBundles";
+import { hasTemporaryConfig, listPossiblyDeployedConfigs } from "./pushedBundles";
 import type { ServerPair } from "./matched";
-import type { Samples } from "../tiers/app/samples";
+import type { SampleAppFiles } from "../tiers/app/samples";
 import type { ConfigFile } from "../base/file";
-import { appServerFiles, renderServerFiles } from "../render/files";
+import { renderAppServerFiles, renderServerFiles } from "../render/files";
 
 /**
  * A server's transitional configuration. It is needed when two sides must agree on a setting but are updated one server
@@ -32,7 +32,7 @@ export interface ServerTransition {
   /** An application server's old TCP ports, to which the load balancers may still connect. Empty for other roles. */
   previousPorts: number[];
   /** The old settings that a load balancer keeps supporting during the rollout. Absent for other roles. */
-  transition?: Transition;
+  transition?: RolloutOverrides;
   /** A description of the change, appended to the remote command. A new text makes Pulumi rerun the command. */
   label: string;
   isDue: boolean;
@@ -44,7 +44,7 @@ export interface ServerTransition {
  * A wait for the connections opened before the load balancers were updated. They may still use an old port or exceed
  * the new capacity.
  */
-export interface TransitionPause {
+export interface ConnectionDrainPause {
   label: string;
   isDue: boolean;
 }
@@ -63,7 +63,7 @@ interface CurrentSettings {
    * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
    */
   connectionLimits: Record<string, number>;
-  adverts: AdvertsByInstance[];
+  adverts: VrrpSettingsByInstance[];
   /** The old addresses that each load balancer may still have, by ID. Empty if no load balancer has any. */
   previousAddresses: Record<string, InterfaceAddress[]>;
 }
@@ -78,7 +78,12 @@ export function planTransitions(
   return Object.fromEntries(
     kept.flatMap(({ planned, current }): [string, ServerTransition][] => {
       const { transitionLabel } = current;
-      const { why, ...own } = planServerTransition(planned, possibleBundlesOf(current, deployed), plan, found);
+      const { why, ...own } = planServerTransition(
+        planned,
+        listPossiblyDeployedConfigs(current, deployed),
+        plan,
+        found,
+      );
       if (why.length > 0) {
         const label = why.join(", ");
         // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
@@ -90,7 +95,9 @@ export function planTransitions(
         ];
       }
       if (transitionLabel === undefined) return [];
-      return [[planned.id, { ...own, label: transitionLabel, isDue: false, open: isInTransition(current, deployed) }]];
+      return [
+        [planned.id, { ...own, label: transitionLabel, isDue: false, open: hasTemporaryConfig(current, deployed) }],
+      ];
     }),
   );
 }
@@ -99,7 +106,7 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
   const [balancers, backendBundles] = [true, false].map((isBalancer) =>
     kept
       .filter(({ planned }) => (planned.role === "load-balancer") === isBalancer)
-      .flatMap(({ current }) => possibleBundlesOf(current, deployed)),
+      .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed)),
   ) as [string[], string[]];
   const asked = parseBackendPorts(balancers);
   return {
@@ -110,7 +117,7 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
     ports: Object.fromEntries(
       kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const answered = parseListeningPorts(possibleBundlesOf(current, deployed));
+        const answered = parseListeningPorts(listPossiblyDeployedConfigs(current, deployed));
         const [port] = answered;
         return port === undefined || answered.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
@@ -118,7 +125,7 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
     connectionLimits: Object.fromEntries(
       kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const texts = possibleBundlesOf(current, deployed);
+        const texts = listPossiblyDeployedConfigs(current, deployed);
         const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
           ({ name, servers }) =>
             !isWebSocketBackend(name) && servers.some(({ address }) => address === planned.internal),
@@ -129,7 +136,7 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
         ]);
       }),
     ),
-    adverts: balancers.map(parseAdverts),
+    adverts: balancers.map(parseVrrpAdvertSettings),
     previousAddresses: findOldAddresses(kept, deployed),
   };
 }
@@ -139,7 +146,7 @@ function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): Curr
   const found = kept.flatMap(({ planned, current }): [string, InterfaceAddress[]][] => {
     if (planned.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = planned.external;
-    const own = possibleBundlesOf(current, deployed)
+    const own = listPossiblyDeployedConfigs(current, deployed)
       .flatMap((text) => [...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^(\S+) (\S+)\/(\d+) \S+$/gm)])
       .filter(([, device]) => device === planned.externalInterface)
       .map(([, , address, length]) => ({ address: address!, prefixLength: Number(length) }))
@@ -167,17 +174,17 @@ function planServerTransition(
 ): Pick<ServerTransition, "previousPorts" | "transition"> & { why: string[] } {
   const planned = plannedReadEndpoint(plan);
   if (node.role === "load-balancer") {
-    const adverts = transitionalAdverts(node, currentAdverts);
+    const adverts = planTemporaryVrrpSettings(node, currentAdverts);
     const why = [
       ...endpoints.map(({ address, port }) => `the database also at ${address}:${port}`),
       ...(readers
         ? [
-            `readers at ${[...(planned ? [planned] : []), ...readers].map(formatEndpoint).join(" and ") || formatEndpoint(databaseOf(plan))}`,
+            `readers at ${[...(planned ? [planned] : []), ...readers].map(formatEndpoint).join(" and ") || formatEndpoint(requireDatabaseCluster(plan))}`,
           ]
         : []),
       ...gateways.map((each) => `${each} also a gateway`),
       ...(Object.keys(adverts).length > 0 ? [`${Object.keys(adverts).join(" and ")} as before`] : []),
-      ...labelAddressChange(node.id, previousAddresses),
+      ...describeAddressChange(node.id, previousAddresses),
     ];
     const transition = {
       endpoints,
@@ -197,7 +204,8 @@ function planServerTransition(
     ...gateway,
     ...(previousPorts.length > 0 ? [`port ${previousPorts.join(" and ")} to ${node.port}`] : []),
     ...findOldDatabaseEndpoints(texts, plan).map(
-      ({ address, port }) => `database ${address}:${port} to ${databaseOf(plan).address}:${databaseOf(plan).port}`,
+      ({ address, port }) =>
+        `database ${address}:${port} to ${requireDatabaseCluster(plan).address}:${requireDatabaseCluster(plan).port}`,
     ),
     ...(findOldReadEndpoints(texts, plan)
       ? [planned ? `readers at ${formatEndpoint(planned)}` : "no port for readers"]
@@ -211,29 +219,29 @@ function planServerTransition(
  * Describes a load balancer's part in a change of external IP addresses. A load balancer that already has only its new
  * address also gets a description, because its peers still change theirs.
  */
-function labelAddressChange(id: string, previousAddresses: CurrentSettings["previousAddresses"]): string[] {
+function describeAddressChange(id: string, previousAddresses: CurrentSettings["previousAddresses"]): string[] {
   const own = previousAddresses[id];
   if (own === undefined) return [];
   return [own.length > 0 ? `${own.map(({ address }) => address).join(" and ")} as well` : "neighbours that move"];
 }
 
 /** Whether a two-step rollout in this run changes the external IP addresses of this load balancer or of a peer. */
-export function changesAddresses(move: ServerTransition | undefined): boolean {
+export function changesLoadBalancerAddresses(move: ServerTransition | undefined): boolean {
   return move?.isDue === true && Object.keys(move.transition?.previousAddresses ?? {}).length > 0;
 }
 
-export function planPause(
+export function planConnectionDrainPause(
   moves: Record<string, ServerTransition>,
   kept: readonly ServerPair[],
   deployed: Deployed,
-): TransitionPause | undefined {
+): ConnectionDrainPause | undefined {
   const { pause: last } = deployed;
   const why = kept.flatMap(({ planned, current }) => {
     if (planned.role !== "app-server") return [];
     const move = moves[planned.id];
     return [
       ...(move?.open === true ? [move.label] : []),
-      ...describeCapacityDecrease(planned, possibleBundlesOf(current, deployed)),
+      ...describeCapacityDecrease(planned, listPossiblyDeployedConfigs(current, deployed)),
     ];
   });
   if (why.length === 0) return last === undefined ? undefined : { label: last, isDue: false };
@@ -245,12 +253,12 @@ export function planPause(
  * The VRRP settings that differ from the plan during the transition. Empty if no safe transition exists, which
  * checks/transitions.ts refuses.
  */
-function transitionalAdverts(
+function planTemporaryVrrpSettings(
   { syncGroup }: PlannedLoadBalancer,
-  found: readonly AdvertsByInstance[],
-): Transition["adverts"] {
-  const wanted = plannedAdverts(syncGroup);
-  const transitional = findTransitionAdverts(found, wanted) ?? wanted;
+  found: readonly VrrpSettingsByInstance[],
+): RolloutOverrides["adverts"] {
+  const wanted = getPlannedVrrpSettings(syncGroup);
+  const transitional = findCompatibleVrrpSettings(found, wanted) ?? wanted;
   return Object.fromEntries(
     Object.entries(transitional).flatMap(([name, advert]) =>
       JSON.stringify(advert) === JSON.stringify(wanted[name]) ? [] : [[name, pickAdvertFields(advert)]],
@@ -296,11 +304,11 @@ export function renderTransitionFiles(
   plan: Plan,
   node: PlannedServer,
   move: ServerTransition,
-  samples: Samples,
+  samples: SampleAppFiles,
 ): ConfigFile[] {
   // The release is deployed later, by its own push.
   if (node.role === "app-server")
-    return appServerFiles(plan, { ...node, release: undefined }, samples, move.previousPorts);
-  const between = node.role === "load-balancer" ? applyTransition(plan, node, move.transition!) : { plan, node };
+    return renderAppServerFiles(plan, { ...node, release: undefined }, samples, move.previousPorts);
+  const between = node.role === "load-balancer" ? applyRolloutOverrides(plan, node, move.transition!) : { plan, node };
   return renderServerFiles(between.plan, between.node, samples);
 }

@@ -1,4 +1,4 @@
-import { contains, containsNetwork, type Family, parseIp } from "../config/ip";
+import { networkContainsIp, containsNetwork, type IpFamily, parseIp } from "../config/ip";
 import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../config/spec";
 import { parseNetworkOrThrow } from "./addresses";
 
@@ -8,7 +8,7 @@ import { parseNetworkOrThrow } from "./addresses";
  * first, because a /64 for VIPs is not shared with other customers.
  */
 export function planVipAddressPairs({ vips, external }: Pick<Spec, "vips" | "external">): string[] {
-  const pairs: Record<Family, string[]> = { ipv4: [], ipv6: [] };
+  const pairs: Record<IpFamily, string[]> = { ipv4: [], ipv6: [] };
   for (const family of ["ipv4", "ipv6"] as const) pairs[family] = vips.flatMap((vip) => vip[family] ?? []);
   for (const family of ["ipv6", "ipv4"] as const) {
     if (pairs.ipv4.length + pairs.ipv6.length <= (external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS)) break;
@@ -23,6 +23,6 @@ export function planVipAddressPairs({ vips, external }: Pick<Spec, "vips" | "ext
 export function rangeContains(range: string, inner: string): boolean {
   const ip = parseIp(inner);
   return ip
-    ? contains(parseNetworkOrThrow(range), ip)
+    ? networkContainsIp(parseNetworkOrThrow(range), ip)
     : containsNetwork(parseNetworkOrThrow(range), parseNetworkOrThrow(inner));
 }

@@ -1,9 +1,9 @@
 import {
-  contains,
+  networkContainsIp,
   containsNetwork,
   formatIp,
   formatNetwork,
-  expansionSubnets,
+  listNetworkExpansionSubnets,
   type Ip,
   networkSize,
   nthIp,
@@ -12,17 +12,17 @@ import {
   parseNetwork,
   type Network,
 } from "../config/ip";
-import { type AppServers, SERVERS_PER_SLOT, MAX_DATACENTERS, type Spec } from "../config/spec";
+import { type AppServers, SERVERS_PER_ADDRESS_SLOT, MAX_DATACENTERS, type Spec } from "../config/spec";
 import type { Role } from "./servers";
 
 /**
  * The offset of each role's first IP address in a network. A server's offset depends only on its
  * {@link ServerPosition}, so adding or removing another server never changes its address.
  */
-const FIRST_OFFSET_BY_ROLE = { "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
+const FIRST_ADDRESS_OFFSET_BY_ROLE = { "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
 
 /** The first IP address offset for each kind of data store. The offsets use the gaps between the other server roles. */
-const STORE_ROW_OFFSETS = [14, 17, 24, 27];
+const STORE_ADDRESS_OFFSETS = [14, 17, 24, 27];
 
 /**
  * The two numbers that determine a server's IP address: `slot` is the permanent number of its datacenter (from 1), and
@@ -35,7 +35,9 @@ export interface ServerPosition {
 
 function addressOffset(role: Role, { slot, row }: ServerPosition): bigint {
   return BigInt(
-    (role === "store" ? STORE_ROW_OFFSETS[row]! : FIRST_OFFSET_BY_ROLE[role] + row * MAX_DATACENTERS) + slot - 1,
+    (role === "store" ? STORE_ADDRESS_OFFSETS[row]! : FIRST_ADDRESS_OFFSET_BY_ROLE[role] + row * MAX_DATACENTERS) +
+      slot -
+      1,
   );
 }
 
@@ -43,21 +45,24 @@ function addressOffset(role: Role, { slot, row }: ServerPosition): bigint {
  * Finds the server position that an internal IP address belongs to: the inverse of {@link internalAddress}. `builtAs`
  * is the internal network's original range, which may have been enlarged since.
  */
-export function positionOfAddress(
-  role: keyof typeof FIRST_OFFSET_BY_ROLE,
+export function serverPositionOfAddress(
+  role: keyof typeof FIRST_ADDRESS_OFFSET_BY_ROLE,
   ip: Ip,
   builtAs: Network,
 ): ServerPosition | undefined {
   let skipped = 0n;
-  for (const subnet of expansionSubnets(builtAs)) {
-    if (contains(subnet, ip)) return positionAtOffset(role, skipped + ip.value - subnet.first);
+  for (const subnet of listNetworkExpansionSubnets(builtAs)) {
+    if (networkContainsIp(subnet, ip)) return serverPositionAtOffset(role, skipped + ip.value - subnet.first);
     skipped += countUsableAddresses(subnet);
   }
   return undefined;
 }
 
-function positionAtOffset(role: keyof typeof FIRST_OFFSET_BY_ROLE, offset: bigint): ServerPosition | undefined {
-  const distance = Number(offset) - FIRST_OFFSET_BY_ROLE[role];
+function serverPositionAtOffset(
+  role: keyof typeof FIRST_ADDRESS_OFFSET_BY_ROLE,
+  offset: bigint,
+): ServerPosition | undefined {
+  const distance = Number(offset) - FIRST_ADDRESS_OFFSET_BY_ROLE[role];
   return distance < 0
     ? undefined
     : { slot: (distance % MAX_DATACENTERS) + 1, row: Math.floor(distance / MAX_DATACENTERS) };
@@ -67,8 +72,11 @@ function positionAtOffset(role: keyof typeof FIRST_OFFSET_BY_ROLE, offset: bigin
  * The index that determines an application server's IP address, computed from the address blocks (`slots`) of its
  * group. `index` counts the group's servers in one datacenter from 0.
  */
-export function appServerRow({ slots }: Pick<AppServers, "slots">, index: number): number {
-  return (slots[Math.floor(index / SERVERS_PER_SLOT)]! - 1) * SERVERS_PER_SLOT + (index % SERVERS_PER_SLOT);
+export function appServerAddressRow({ slots }: Pick<AppServers, "slots">, index: number): number {
+  return (
+    (slots[Math.floor(index / SERVERS_PER_ADDRESS_SLOT)]! - 1) * SERVERS_PER_ADDRESS_SLOT +
+    (index % SERVERS_PER_ADDRESS_SLOT)
+  );
 }
 
 export function internalAddress(spec: Spec, role: Role, place: ServerPosition): string {
@@ -85,7 +93,7 @@ export function internalSubnets(internal: Spec["internal"]): string[] {
 
 /** Returns the entry of {@link internalSubnets} that contains the address. */
 export function findInternalSubnet(internal: Spec["internal"], ip: string): string {
-  const found = internalSubnets(internal).find((each) => contains(parseNetworkOrThrow(each), parseIp(ip)!));
+  const found = internalSubnets(internal).find((each) => networkContainsIp(parseNetworkOrThrow(each), parseIp(ip)!));
   if (found === undefined) throw new Error(`${ip} is outside the internal network ${internal.cidr}`);
   return found;
 }
@@ -93,7 +101,7 @@ export function findInternalSubnet(internal: Spec["internal"], ip: string): stri
 function parseInternalSubnets({ cidr, builtAs }: Spec["internal"]): Network[] {
   const whole = parseNetworkOrThrow(cidr);
   const found: Network[] = [];
-  for (const subnet of expansionSubnets(parseNetworkOrThrow(builtAs))) {
+  for (const subnet of listNetworkExpansionSubnets(parseNetworkOrThrow(builtAs))) {
     if (!containsNetwork(whole, subnet)) break;
     found.push(subnet);
   }
@@ -128,7 +136,7 @@ export function externalAddress(spec: Spec, place: ServerPosition): { ipv4: stri
   const ipv4 =
     loadBalancers?.[place.slot - 1] ??
     formatIp(nthIp(parseNetworkOrThrow(cidr), addressOffset("load-balancer", place)));
-  const subnet = serverSubnet(spec, "load-balancer", place);
+  const subnet = serverIpv6Subnet(spec, "load-balancer", place);
   return subnet === undefined ? { ipv4 } : { ipv4, ipv6: formatIp(nthIp(parseNetworkOrThrow(subnet), 1n)) };
 }
 
@@ -136,10 +144,10 @@ export function externalAddress(spec: Spec, place: ServerPosition): { ipv4: stri
  * The server's own /64 in the external prefix. Without `firstSubnet`, the /64s are numbered by the same offsets as the
  * IPv4 addresses, and /64 number 0 belongs to the provider.
  */
-export function serverSubnet({ external }: Spec, role: Role, place: ServerPosition): string | undefined {
+export function serverIpv6Subnet({ external }: Spec, role: Role, place: ServerPosition): string | undefined {
   if (!external.ipv6) return undefined;
   const { prefix, firstSubnet } = external.ipv6;
-  const first = FIRST_OFFSET_BY_ROLE["load-balancer"];
+  const first = FIRST_ADDRESS_OFFSET_BY_ROLE["load-balancer"];
   const start =
     firstSubnet === undefined
       ? nthSubnet(parseNetworkOrThrow(prefix), 64, BigInt(first))

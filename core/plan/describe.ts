@@ -1,9 +1,9 @@
-import { endpoint } from "../config/ip";
+import { formatEndpoint } from "../config/ip";
 import { metricsBinds } from "./haproxy";
 import { type Plan, listServers } from "./plan";
 import type { SshLogin } from "../config/hosts";
-import { type AppServer, jumpDatacenterOf, type Server } from "./servers";
-import { storeOf } from "../tiers/store/stores";
+import { type AppServer, jumpHostDatacenterOf, type Server } from "./servers";
+import { getStoreDefinition } from "../tiers/store/stores";
 
 /** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
 export interface ClusterSummary {
@@ -37,7 +37,7 @@ export function describePlan(plan: Plan): ClusterSummary {
       plan.loadBalancers.map((node) => [
         node.hostname,
         [...node.haproxy.frontends.flatMap((frontend) => frontend.binds), ...metricsBinds(node.haproxy.metrics)].map(
-          endpoint,
+          formatEndpoint,
         ),
       ]),
     ),
@@ -49,7 +49,7 @@ export function describePlan(plan: Plan): ClusterSummary {
 /** Builds the `quorumRisk` stack output: what can fail with only two datacenters, and who accepted that risk. */
 function describeQuorumRisk({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
   const storesNeedingQuorum = [...new Set(stores.map(({ store }) => store))].filter(
-    (name) => storeOf(name).needsMajority,
+    (name) => getStoreDefinition(name).needsMajority,
   );
   const consequences = [
     "if the link between them fails, both sides hold the VIPs",
@@ -59,7 +59,8 @@ function describeQuorumRisk({ database, stores }: Plan, { acceptedBy, on }: NonN
         ]
       : []),
     ...storesNeedingQuorum.map(
-      (name) => `${storeOf(name).title} may stop until both are back, or until you declare one lost (docs/${name}.md)`,
+      (name) =>
+        `${getStoreDefinition(name).title} may stop until both are back, or until you declare one lost (docs/${name}.md)`,
     ),
   ];
   return `two datacenters have no majority: ${consequences.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
@@ -90,7 +91,7 @@ function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host">): strin
       sshDestination(login),
     ].join(" ");
   }
-  const balancer = plan.loadBalancers.find((node) => node.datacenter === jumpDatacenterOf(server));
+  const balancer = plan.loadBalancers.find((node) => node.datacenter === jumpHostDatacenterOf(server));
   if (!balancer) throw new Error(`datacenter ${server.datacenter} has no load balancer`);
   return balancer.id === server.id
     ? `ssh ${plan.sshUser}@${balancer.external.ipv4}`

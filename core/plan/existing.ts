@@ -4,7 +4,7 @@ import type { AppServers, ExistingMachines, Spec } from "../config/spec";
 import type { HaproxyPlan } from "./haproxy";
 import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
-import { storeOf, storeVariableName } from "../tiers/store/stores";
+import { getStoreDefinition, storeVariableName } from "../tiers/store/stores";
 
 /** Plans the load balancers on pre-existing hosts, which keep their own IP addresses. Sorted by datacenter number. */
 export function planExistingLoadBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
@@ -95,9 +95,9 @@ export function planApplication(
       ...group.environment,
       ...group.uses.flatMap((name): [string, string][] => [
         [storeVariableName(name, "HOST"), internal.vip],
-        [storeVariableName(name, "PORT"), String(storeOf(name).port)],
+        [storeVariableName(name, "PORT"), String(getStoreDefinition(name).port)],
       ]),
     ],
-    hasSecrets: group.secrets.length > 0 || group.uses.some((name) => storeOf(name).passwords),
+    hasSecrets: group.secrets.length > 0 || group.uses.some((name) => getStoreDefinition(name).usesPasswords),
   };
 }

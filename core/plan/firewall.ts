@@ -1,13 +1,13 @@
 import { formatNetwork, parseNetwork } from "../config/ip";
-import { RELEASE_PORT, type Spec } from "../config/spec";
+import { RELEASE_TRANSFER_PORT, type Spec } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { engineOf, databasePortsOf } from "../tiers/database/engines";
-import { METRICS_PORT, PEERS_PORT } from "./haproxy";
-import { RELAY_PORT } from "./relay";
+import { getDatabaseEngine, databasePortsOf } from "../tiers/database/engines";
+import { METRICS_PORT, HAPROXY_PEERS_PORT } from "./haproxy";
+import { RELAY_VXLAN_PORT } from "./relay";
 import { planVipAddressPairs } from "./addressPairs";
 import type { AppServer, DatabaseServer, ServersByRole, StoreServer, WitnessServer } from "./servers";
-import { storeOf } from "../tiers/store/stores";
-import { AGENT_PORT } from "../tiers/app/agent";
+import { getStoreDefinition } from "../tiers/store/stores";
+import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
 
 /** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
 export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
@@ -90,15 +90,15 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   });
   const ping: FirewallRule = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
   const flows: Record<FirewallZone, FirewallRule[]> = {
-    "lb-external": planExternalRules(spec, servers),
+    "lb-external": planExternalFirewallRules(spec, servers),
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
-      { ...tcp(RELAY_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
-      ...(database && engineOf(database).writer === "sticky"
-        ? [tcp(PEERS_PORT, balancers, "haproxy peers, which share the database writer")]
+      { ...tcp(RELAY_VXLAN_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
+      ...(database && getDatabaseEngine(database).writer === "sticky"
+        ? [tcp(HAPROXY_PEERS_PORT, balancers, "haproxy peers, which share the database writer")]
         : []),
       ...(database ? databasePortsOf(database) : []).map((port) => databaseFrontendRule(port, spec.internal.cidr)),
-      ...spec.stores.map(({ name }) => tcp(storeOf(name).port, internal, `${name} frontend`)),
+      ...spec.stores.map(({ name }) => tcp(getStoreDefinition(name).port, internal, `${name} frontend`)),
       tcp(METRICS_PORT, internal, "Prometheus exporter"),
       ping,
     ],
@@ -108,8 +108,8 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       ...[...new Set(servers.apps.map((node) => node.port))]
         .sort((a, b) => a - b)
         .map((port) => tcp(port, balancers, "application, from load balancers")),
-      tcp(AGENT_PORT, balancers, "whether load balancers are to drain it"),
-      tcp(RELEASE_PORT, apps, "an application server takes its release from another"),
+      tcp(HAPROXY_AGENT_PORT, balancers, "whether load balancers are to drain it"),
+      tcp(RELEASE_TRANSFER_PORT, apps, "an application server takes its release from another"),
       ping,
     ],
   };
@@ -120,7 +120,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   return { masquerade: spec.internal.cidr, flows, cloudFlows, ...(reserved && { reserved }) };
 
   function storeFlows(name: string): FirewallRule[] {
-    const { title, port, peerPorts } = storeOf(name);
+    const { title, port, peerPorts } = getStoreDefinition(name);
     const from = servers.stores.filter(({ store }) => store === name).map((node) => node.internal);
     return [
       tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
@@ -131,7 +131,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   }
 
   function databaseFlows(): FirewallRule[] {
-    const { clients, status, nodes } = engineOf(database!).ports;
+    const { clients, status, nodes } = getDatabaseEngine(database!).ports;
     return [
       tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
       tcp(clients.port, balancers, clients.why),
@@ -144,7 +144,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
 }
 
 function planRestrictedPorts(database: DatabaseCluster): RestrictedPorts | undefined {
-  const { ports, trustedUsers: users } = engineOf(database);
+  const { ports, trustedUsers: users } = getDatabaseEngine(database);
   return (
     users && { addresses: database.possiblePeers, ports: [ports.status, ...ports.nodes].map(({ port }) => port), users }
   );
@@ -161,7 +161,7 @@ export function databaseFrontendRule(port: number, cidr: string): FirewallRule {
 
 type RuleSources = Pick<FirewallRule, "from" | "fromZone">;
 
-function planExternalRules(spec: Spec, servers: ServersByRole): FirewallRule[] {
+function planExternalFirewallRules(spec: Spec, servers: ServersByRole): FirewallRule[] {
   const families = spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const);
   // If a port may send from a whole range, a rule that names its security group would allow that whole range.
   const sourceZone = planVipAddressPairs(spec).some((pair) => pair.includes("/"))

@@ -15,11 +15,11 @@ export interface HaproxyPlan {
   /** Whether haproxy aborts an HTTP request when its client disconnects (`option abortonclose`). */
   abortOnClose: boolean;
   /** The `peers` section of haproxy.cfg. Present if a backend has {@link Backend.stickyWriter}. */
-  peers?: Peers;
+  peers?: HaproxyPeers;
 }
 
 /** The load balancers that synchronize their stick tables. */
-export interface Peers {
+export interface HaproxyPeers {
   /** This load balancer's own name in the haproxy `peers` section. */
   local: string;
   members: { name: string; address: string; port: number }[];
@@ -167,15 +167,15 @@ export function findRoutingRule({ rules }: Frontend, bind: Bind, host: string, p
 }
 
 /** The name suffix of a service's WebSocket backend, which has the same servers but no connection limit. */
-export const WEBSOCKET_SUFFIX = "_websockets";
+export const WEBSOCKET_BACKEND_SUFFIX = "_websockets";
 
 export function isWebSocketBackend(name: string): boolean {
-  return name.endsWith(WEBSOCKET_SUFFIX);
+  return name.endsWith(WEBSOCKET_BACKEND_SUFFIX);
 }
 
 export const METRICS_PORT = 8404;
 
-export const PEERS_PORT = 8406;
+export const HAPROXY_PEERS_PORT = 8406;
 
 export function metricsBinds({ address, port, external }: MetricsListener): Bind[] {
   return [address, ...external].map((each) => ({ address: each, port }));

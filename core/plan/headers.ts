@@ -33,10 +33,10 @@ const MOUNT_PATH_HEADERS = ["path-info", "script-name"];
  * too. Unless the service sets `underscoresInHeaders`, so is every header whose name contains anything but letters,
  * digits and hyphens.
  */
-export function planHeaders(service: HttpService, { deleteByExpression }: HaproxyFeatures): ClientHeaders {
+export function planClientHeaders(service: HttpService, { canDeleteHeadersByRegex }: HaproxyFeatures): ClientHeaders {
   const { trustedProxies, underscoresInHeaders } = service;
   const known = [...HEADERS_SET_BY_HAPROXY, ...SPOOFABLE_HEADERS, ...MOUNT_PATH_HEADERS];
-  if (!deleteByExpression) {
+  if (!canDeleteHeadersByRegex) {
     const names = [...known.flatMap(underscoreSpellings), ...SPOOFABLE_HEADERS];
     return { trustedProxies, dropped: names.sort().map((name) => ({ name, expression: false })) };
   }

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import type { HealthCheck, HttpService, Spec } from "../config/spec";
-import { HTTP_CHECK } from "./timers";
+import { HTTP_CHECK_DEFAULTS } from "./timers";
 
 /** A health check with its defaults applied. Without `status` and `accepts`, haproxy accepts 200 to 399. */
 export interface HttpCheck extends Required<Omit<HealthCheck, "status">>, Pick<HealthCheck, "status"> {
@@ -13,7 +13,7 @@ export interface HttpCheck extends Required<Omit<HealthCheck, "status">>, Pick<H
 }
 
 /** A regular expression for the HTTP status codes that pass the health check. */
-export function statusPattern({ accepts, status }: HttpCheck): string {
+export function healthyStatusPattern({ accepts, status }: HttpCheck): string {
   if (accepts === "any") return "^[1-5]";
   // An application without a health endpoint still proves that it is running by these statuses.
   if (accepts === "default") return "^([23]|40[134])";
@@ -33,7 +33,7 @@ export function planHttpCheck(spec: Spec, service: HttpService): HttpCheck {
     kind: "http",
     path: "/healthz",
     host: serviceHost ?? certificateHost ?? firstVipAddress(spec, service),
-    ...HTTP_CHECK,
+    ...HTTP_CHECK_DEFAULTS,
     ...service.healthCheck,
     ...(path === undefined && status === undefined && { accepts: "default" }),
   };

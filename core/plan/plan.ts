@@ -1,18 +1,24 @@
 import type { ExistingHost } from "../config/hosts";
 import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { externalAddress, internalAddress, type ServerPosition, appServerRow, serverSubnet } from "./addresses";
+import {
+  externalAddress,
+  internalAddress,
+  type ServerPosition,
+  appServerAddressRow,
+  serverIpv6Subnet,
+} from "./addresses";
 import { planApplication, planExistingAppServers, planUnmanagedBackends, planExistingLoadBalancers } from "./existing";
 import { planFirewall, type Firewall } from "./firewall";
 import type { HaproxyPlan } from "./haproxy";
 import { planHaproxy } from "./planHaproxy";
 import { type MonitoredNetwork, planMonitoredNetworks } from "./networks";
 import { planVipAddressPairs } from "./addressPairs";
-import { planRelay, type Relay } from "./relay";
+import { planConnectionRelay, type ConnectionRelay } from "./relay";
 import type { AppServer, DatabaseServer, LoadBalancer, Role, Server, StoreServer, WitnessServer } from "./servers";
 import type { PlannedSecretVersions } from "./versions";
 import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
-import { storeOf } from "../tiers/store/stores";
+import { getStoreDefinition } from "../tiers/store/stores";
 import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/slots";
 
@@ -80,7 +86,7 @@ export interface PlannedLoadBalancer extends LoadBalancer {
   previousAddresses?: InterfaceAddress[];
   syncGroup: SyncGroup;
   haproxy: HaproxyPlan;
-  relay: Relay;
+  relay: ConnectionRelay;
   networks: MonitoredNetwork[];
   /**
    * The allowed address pairs of the external and internal ports: source addresses that the server may use besides its
@@ -118,7 +124,7 @@ export function listServers(
  * The name of the runtime, store or database engine that a server runs, which is also its folder in core/tiers/.
  * Undefined for load balancers.
  */
-export function tierOf({ database }: Plan, node: PlannedServer): string | undefined {
+export function serverSoftwareOf({ database }: Plan, node: PlannedServer): string | undefined {
   if (node.role === "load-balancer") return undefined;
   return node.role === "app-server" ? node.runtime : node.role === "store" ? node.store : database!.engine;
 }
@@ -139,7 +145,7 @@ export function requireExistingHost(node: { id: string; host?: ExistingHost }): 
  * The OS release assumed for cloud servers, whatever their image. Debian 13 accepts every configuration written for
  * Debian 12.
  */
-const CLOUD_SERVER_RELEASE = "debian-12";
+const CLOUD_SERVER_OS_RELEASE = "debian-12";
 
 /**
  * The allowed address pairs of a gateway's port, which forwards packets from any source. They cover all of IPv4 below
@@ -181,7 +187,7 @@ export function createPlan(spec: Spec): Plan {
         ...node,
         syncGroup: planVrrp(spec, node, balancers),
         haproxy,
-        relay: planRelay(node, balancers, haproxy),
+        relay: planConnectionRelay(node, balancers, haproxy),
         networks: planMonitoredNetworks(spec, node, balancers),
         externalPairs: planVipAddressPairs(spec),
         internalPairs: [spec.internal.vip, ...ALL_UNICAST_RANGES],
@@ -209,7 +215,7 @@ function planLoadBalancers(spec: Spec): LoadBalancer[] {
       internalInterface: spec.interfaces.internal,
       external: externalAddress(spec, place),
       basePriority: basePriority(datacenter.slot),
-      release: CLOUD_SERVER_RELEASE,
+      release: CLOUD_SERVER_OS_RELEASE,
       configureIpv6: true,
     };
   });
@@ -247,7 +253,7 @@ function planCloudStoreServers(spec: Spec): StoreServer[] {
   return spec.stores.flatMap((store) =>
     allDatacenters(spec).map((datacenter) => {
       const { name, settings } = store;
-      const place = { slot: datacenter.slot, row: storeOf(name).addressRow };
+      const place = { slot: datacenter.slot, row: getStoreDefinition(name).addressBlockIndex };
       return {
         ...planCloudServer(spec, "store", `${name}-${datacenter.name}`, datacenter, place, store),
         role: "store" as const,
@@ -263,7 +269,7 @@ function planCloudAppServers(spec: Spec): AppServer[] {
   return spec.appServers.flatMap((group) =>
     spec.datacenters.flatMap((datacenter) =>
       Array.from({ length: group.count[datacenter.name] ?? 0 }, (_, index) => {
-        const place = { slot: datacenter.slot, row: appServerRow(group, index) };
+        const place = { slot: datacenter.slot, row: appServerAddressRow(group, index) };
         return {
           ...planCloudServer(
             spec,
@@ -290,7 +296,7 @@ function planCloudServer(
   place: ServerPosition,
   { flavor, image }: { flavor: Record<string, string>; image: string },
 ): Omit<Server, "role" | "internalInterface"> {
-  const subnet = serverSubnet(spec, role, place);
+  const subnet = serverIpv6Subnet(spec, role, place);
   return {
     id,
     hostname: `${spec.customer}-${id}`,
@@ -360,7 +366,7 @@ export interface PlannedStoreServer extends StoreServer {
 function planStoreServers(spec: Spec, servers: readonly StoreServer[]): PlannedStoreServer[] {
   return servers.map((node) => {
     const members = servers.filter(({ store }) => store === node.store);
-    const { addressRow: row } = storeOf(node.store);
+    const { addressBlockIndex: row } = getStoreDefinition(node.store);
     return {
       ...node,
       isBootstrapNode: members[0] === node,

@@ -1,9 +1,9 @@
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
-import { concurrentRequestsOf, requestsPerService } from "../tiers/app/capacity";
+import { countConcurrentRequests, requestsPerService } from "../tiers/app/capacity";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { databaseBackends, databaseFrontends, planPeers } from "./database/haproxy";
+import { planDatabaseBackends, planDatabaseFrontends, planHaproxyPeers } from "./database/haproxy";
 import {
   type Backend,
   type Bind,
@@ -14,16 +14,16 @@ import {
   type MetricsListener,
   METRICS_PORT,
   type RoutingRule,
-  WEBSOCKET_SUFFIX,
+  WEBSOCKET_BACKEND_SUFFIX,
 } from "./haproxy";
-import { planHeaders } from "./headers";
+import { planClientHeaders } from "./headers";
 import { planHttpCheck } from "./health";
-import { type HaproxyFeatures, FEATURES_BY_RELEASE } from "./releases";
+import { type HaproxyFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./releases";
 import { compareBySpecificity, listRequestMatches } from "./routing";
 import type { BackendServer, LoadBalancer, ServersByRole } from "./servers";
 import { HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
-import { storeBackendOf, storeOf } from "../tiers/store/stores";
-import { AGENT_PORT } from "../tiers/app/agent";
+import { getStoreBackendName, getStoreDefinition } from "../tiers/store/stores";
+import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
 
 export function planHaproxy(
   spec: Spec,
@@ -31,25 +31,25 @@ export function planHaproxy(
   servers: ServersByRole,
   database: DatabaseCluster | undefined,
 ): HaproxyPlan {
-  const release = FEATURES_BY_RELEASE[node.release].haproxy;
+  const release = DAEMON_FEATURES_BY_OS_RELEASE[node.release].haproxy;
   const serverTimeouts = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
-  const backends = spec.services.flatMap((service) => serviceBackends(spec, service, servers, release));
-  const peers = database && planPeers(database, node, servers.balancers);
+  const backends = spec.services.flatMap((service) => planServiceBackends(spec, service, servers, release));
+  const peers = database && planHaproxyPeers(database, node, servers.balancers);
   return {
     release,
     ...(peers && { peers }),
     abortOnClose: spec.clients.abortOnClose,
     frontends: [
-      ...withConnectionLimits(spec, [...httpFrontends(spec, backends), ...tcpFrontends(spec)], release),
-      ...(database ? databaseFrontends(database) : []),
-      ...spec.stores.map(({ name }) => storeFrontend(spec, name)),
+      ...withConnectionLimits(spec, [...planHttpFrontends(spec, backends), ...planTcpFrontends(spec)], release),
+      ...(database ? planDatabaseFrontends(database) : []),
+      ...spec.stores.map(({ name }) => planStoreFrontend(spec, name)),
     ],
     backends: [
       ...backends,
-      ...(database ? databaseBackends(database) : []),
-      ...spec.stores.map((store) => storeBackend(store, servers)),
+      ...(database ? planDatabaseBackends(database) : []),
+      ...spec.stores.map((store) => planStoreBackend(store, servers)),
     ],
-    metrics: planMetrics(spec, node),
+    metrics: planMetricsListener(spec, node),
     timers: { ...HAPROXY_TIMERS, hardStopAfter: Math.max(HAPROXY_TIMERS.hardStopAfter, ...serverTimeouts) },
   };
 }
@@ -58,7 +58,7 @@ export function planHaproxy(
  * haproxy's Prometheus exporter listens on an external address only if `monitoring.from` has a network of that address
  * family.
  */
-function planMetrics({ monitoring: { from } }: Spec, { internal, external }: LoadBalancer): MetricsListener {
+function planMetricsListener({ monitoring: { from } }: Spec, { internal, external }: LoadBalancer): MetricsListener {
   const ipv4 = from.some((network) => parseNetwork(network)!.family === "ipv4");
   const ipv6 = from.some((network) => parseNetwork(network)!.family === "ipv6");
   return {
@@ -85,20 +85,20 @@ function withConnectionLimits(
   const limits: ConnectionLimits = {
     total: Math.floor((capacity * 0.8) / frontends.length),
     perClient: spec.clients.connections,
-    unlimited: listExemptNetworks(spec),
+    unlimited: listNetworksExemptFromLimits(spec),
   };
   return frontends.map((front) => ({ ...front, limits }));
 }
 
 /** The networks that are exempt from per-client limits, because many clients share one address there. */
-function listExemptNetworks({ clients, services }: Spec): string[] {
+function listNetworksExemptFromLimits({ clients, services }: Spec): string[] {
   const proxies = services.flatMap((service) => (service.kind === "http" ? service.trustedProxies : []));
   return [...new Set([...clients.unlimited, ...proxies])].sort();
 }
 
-function httpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
+function planHttpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
   const toServers = ({ name }: HttpService): RoutingRule["action"] => {
-    const webSocketBackend = backends.find((each) => each.name === name + WEBSOCKET_SUFFIX)?.name;
+    const webSocketBackend = backends.find((each) => each.name === name + WEBSOCKET_BACKEND_SUFFIX)?.name;
     return { backend: name, ...(webSocketBackend !== undefined && { webSocketBackend }) };
   };
   const services = spec.services.filter((service): service is HttpService => service.kind === "http");
@@ -195,7 +195,7 @@ function planRoutingRules(
     .sort((a, b) => compareBySpecificity(a.match, b.match));
 }
 
-function tcpFrontends(spec: Spec): Frontend[] {
+function planTcpFrontends(spec: Spec): Frontend[] {
   return spec.services.flatMap((service) =>
     service.kind !== "tcp"
       ? []
@@ -210,22 +210,22 @@ function tcpFrontends(spec: Spec): Frontend[] {
   );
 }
 
-function storeFrontend({ internal }: Spec, name: string): Frontend {
-  const backend = storeBackendOf(name);
+function planStoreFrontend({ internal }: Spec, name: string): Frontend {
+  const backend = getStoreBackendName(name);
   return {
     name: `${name}.in`,
     mode: "tcp",
-    binds: [{ address: internal.vip, port: storeOf(name).port }],
+    binds: [{ address: internal.vip, port: getStoreDefinition(name).port }],
     waitsFor: { backend, seconds: STORE_TIMERS.wait },
     rules: [{ service: name, action: { backend } }],
   };
 }
 
-function storeBackend({ name, settings }: Spec["stores"][number], { stores }: ServersByRole): Backend {
-  const { check, port } = storeOf(name);
-  const silence = storeOf(name).checkTimeoutSeconds?.(settings);
+function planStoreBackend({ name, settings }: Spec["stores"][number], { stores }: ServersByRole): Backend {
+  const { check, port } = getStoreDefinition(name);
+  const silence = getStoreDefinition(name).checkTimeoutSeconds?.(settings);
   return {
-    name: storeBackendOf(name),
+    name: getStoreBackendName(name),
     mode: "tcp",
     check: {
       kind: "dialogue",
@@ -240,7 +240,7 @@ function storeBackend({ name, settings }: Spec["stores"][number], { stores }: Se
 }
 
 /** A server's `maxconn`. Further requests wait in haproxy's queue. */
-function connectionLimit(
+function planServerConnectionLimit(
   spec: Spec,
   service: Service,
   { group, capacity }: BackendServer,
@@ -250,7 +250,7 @@ function connectionLimit(
   if (!capacity) return {};
   return {
     maxConnections: requestsPerService(
-      concurrentRequestsOf(capacity),
+      countConcurrentRequests(capacity),
       spec.services.filter(({ servers }) => servers === group).length,
     ),
   };
@@ -260,11 +260,14 @@ function planUploadLimits(
   spec: Spec,
   { maxUploadsPerClient: perClient }: HttpService,
   servers: Backend["servers"],
-  { waitsForBody }: HaproxyFeatures,
+  { supportsWaitForBody }: HaproxyFeatures,
 ): Pick<Backend, "uploads"> {
-  if (!waitsForBody || (perClient === undefined && servers.every(({ maxConnections }) => maxConnections === undefined)))
+  if (
+    !supportsWaitForBody ||
+    (perClient === undefined && servers.every(({ maxConnections }) => maxConnections === undefined))
+  )
     return {};
-  return { uploads: { ...(perClient !== undefined && { perClient }), unlimited: listExemptNetworks(spec) } };
+  return { uploads: { ...(perClient !== undefined && { perClient }), unlimited: listNetworksExemptFromLimits(spec) } };
 }
 
 /**
@@ -278,7 +281,7 @@ function planUploadLimits(
 function planDrainSettings(apps: BackendServer[]): Pick<Backend, "errorLimit" | "agent"> {
   const managed = apps.filter(({ capacity }) => capacity !== undefined);
   return managed.length > 1
-    ? { errorLimit: HAPROXY_TIMERS.retries - 1, agent: { port: AGENT_PORT, inter: HAPROXY_TIMERS.inter } }
+    ? { errorLimit: HAPROXY_TIMERS.retries - 1, agent: { port: HAPROXY_AGENT_PORT, inter: HAPROXY_TIMERS.inter } }
     : {};
 }
 
@@ -286,7 +289,7 @@ function planDrainSettings(apps: BackendServer[]): Pick<Backend, "errorLimit" | 
  * Plans a service's haproxy backend. Adds an unlimited backend for WebSockets if the connection limit is computed from
  * the application's threads and the runtime handles WebSockets asynchronously.
  */
-function serviceBackends(
+function planServiceBackends(
   spec: Spec,
   service: Service,
   { apps: all }: ServersByRole,
@@ -298,7 +301,7 @@ function serviceBackends(
     name: service.name,
     mode: service.kind,
     check: service.kind === "http" ? planHttpCheck(spec, service) : { kind: "tcp" },
-    ...(service.kind === "http" && { headers: planHeaders(service, release) }),
+    ...(service.kind === "http" && { headers: planClientHeaders(service, release) }),
     ...(server !== undefined && { serverTimeout: server }),
     ...(tunnel !== undefined && { tunnelTimeout: tunnel }),
     ...planDrainSettings(apps),
@@ -306,7 +309,7 @@ function serviceBackends(
   };
   const servers = unlimited.servers.map((each, index) => ({
     ...each,
-    ...connectionLimit(spec, service, apps[index]!),
+    ...planServerConnectionLimit(spec, service, apps[index]!),
   }));
   const hasComputedLimit = service.maxConnectionsPerServer === undefined && apps.some(({ capacity }) => capacity);
   const backend: Backend = {
@@ -318,7 +321,7 @@ function serviceBackends(
   };
   const hasAsyncWebSockets = apps.every(({ runtime = "" }) => RUNTIMES[runtime]?.hasAsyncWebSockets);
   return service.kind === "http" && hasComputedLimit && hasAsyncWebSockets
-    ? [backend, { ...unlimited, name: service.name + WEBSOCKET_SUFFIX }]
+    ? [backend, { ...unlimited, name: service.name + WEBSOCKET_BACKEND_SUFFIX }]
     : [backend];
 }
 

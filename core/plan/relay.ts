@@ -3,7 +3,7 @@ import type { Bind, HaproxyPlan } from "./haproxy";
 import type { LoadBalancer } from "./servers";
 
 /** UDP ports on the load balancers' internal addresses, for the VXLAN tunnel (RFC 7348) and for drain announcements. */
-export const RELAY_PORT = 4789;
+export const RELAY_VXLAN_PORT = 4789;
 export const DRAIN_PORT = 8405;
 
 /**
@@ -11,7 +11,7 @@ export const DRAIN_PORT = 8405;
  * packets of TCP connections that it has no state for to the draining former master, which still serves the connections
  * that it accepted.
  */
-export interface Relay {
+export interface ConnectionRelay {
   self: RelayEndpoint;
   peers: RelayEndpoint[];
   externalInterface: string;
@@ -32,7 +32,11 @@ export interface RelayEndpoint {
   mark: string;
 }
 
-export function planRelay(node: LoadBalancer, balancers: LoadBalancer[], haproxy: HaproxyPlan): Relay {
+export function planConnectionRelay(
+  node: LoadBalancer,
+  balancers: LoadBalancer[],
+  haproxy: HaproxyPlan,
+): ConnectionRelay {
   const binds = haproxy.frontends.flatMap((frontend) => frontend.binds);
   const family = (address: string): "ipv4" | "ipv6" => (address.includes(":") ? "ipv6" : "ipv4");
   return {

@@ -4,34 +4,34 @@ import type { OsRelease } from "../config/hosts";
 export interface KeepalivedFeatures {
   version: string;
   /** `keepalived -t` validates a configuration without running it (from 2.0.19). */
-  configTest: boolean;
+  supportsConfigTest: boolean;
   /**
    * Whether keepalived logs "Reload complete" (from 2.2). Older versions do not report the result of a reload, so they
    * are restarted instead.
    */
-  reloadReport: boolean;
+  logsReloadResult: boolean;
   /**
    * Whether keepalived supports `script_user` and `enable_script_security`. Versions that support them fail
    * `keepalived -t` without them.
    */
-  scriptSecurity: boolean;
+  supportsScriptSecurity: boolean;
   /** Whether keepalived supports `vrrp_garp_master_refresh`. */
-  garpRefresh: boolean;
+  supportsGarpRefresh: boolean;
   /**
    * Whether keepalived supports `track_script` in a sync group (from 2.0). Older versions ignore it there, 1.2
    * silently. For those, each instance tracks the scripts, and the group needs `global_tracking` for the weights to
    * have any effect.
    */
-  groupTracking: boolean;
+  supportsSyncGroupTrackScript: boolean;
   /** Whether a VRRP instance needs `native_ipv6` before its unicast peers may be IPv6 addresses. */
-  nativeIpv6: boolean;
+  needsNativeIpv6Keyword: boolean;
   /**
    * IPv6 adverts carry a link-local address instead of a VIP, so that VIPs can be added and removed without changing
    * the adverts. keepalived 2.0 requires this, and older versions may flap while adverts differ. From 2.1, a sync group
    * is stable as long as one instance receives adverts. The address needs no allowed address pair: keepalived adds a
    * /128 as deprecated, so it is never used as a source.
    */
-  linkLocalFirst: boolean;
+  advertisesLinkLocalAddress: boolean;
   /**
    * Whether a VRRP backup adds the VIPs as soon as it preempts the master (from keepalived 2.0). Older versions add
    * them one to three adverts later.
@@ -41,7 +41,7 @@ export interface KeepalivedFeatures {
    * A VRRPv3 instance accepts traffic to its VIPs without `accept` (from 1.3). Older versions drop that traffic with
    * iptables.
    */
-  acceptsByDefault: boolean;
+  acceptsVipTrafficByDefault: boolean;
   /**
    * Whether the keepalived package ships Debian's systemd unit. The upstream unit has `KillMode=process`, so the
    * children of a killed keepalived keep the VIPs.
@@ -51,47 +51,47 @@ export interface KeepalivedFeatures {
    * Whether keepalived supports `unicast_ttl` and a unicast peer's `min_ttl` (from 2.1). Older versions send IPv6
    * unicast adverts with the host's default hop limit.
    */
-  unicastTtl: boolean;
+  supportsUnicastTtl: boolean;
 }
 
 /** The features of an OS release's haproxy, taken from the configuration manual of that version. */
 export interface HaproxyFeatures {
   version: string;
   /** `haproxy -c -dW` treats warnings as errors. */
-  strictCheck: boolean;
+  supportsStrictConfigCheck: boolean;
   /** Whether the haproxy package's systemd unit runs a master process that listens on /run/haproxy-master.sock. */
-  masterSocket: boolean;
+  hasMasterSocket: boolean;
   /** The package's systemd unit provides /dev/log in /var/lib/haproxy, so haproxy can chroot there and still log. */
   chroot: boolean;
   /** Whether haproxy supports `expose-fd listeners` on the stats socket, so that a reload loses no connection. */
-  exposeListeners: boolean;
+  supportsExposeFdListeners: boolean;
   hardStopAfter: boolean;
   /** Whether haproxy supports `fd-hard-limit`. Without it, `maxconn` must be set to a fixed number. */
   fdHardLimit: boolean;
   /** Whether haproxy supports `ssl-min-ver` and `alpn h2`. */
   modernTls: boolean;
   /** Whether haproxy supports `ssl-default-bind-curves` (from 2.2). */
-  defaultCurves: boolean;
+  supportsDefaultBindCurves: boolean;
   /** Whether haproxy includes the Prometheus exporter. Without it, the metrics port serves haproxy's stats page. */
   prometheus: boolean;
   /** Whether haproxy supports `http-request return`. */
-  httpReturn: boolean;
+  supportsHttpRequestReturn: boolean;
   /** Whether haproxy supports `option idle-close-on-response` (from 2.4). */
-  idleClose: boolean;
+  supportsIdleCloseOnResponse: boolean;
   /**
    * Whether haproxy supports `http-check send` (from 2.2). Until 2.6, headers may also follow the HTTP version in
    * `option httpchk`.
    */
-  checkSend: boolean;
+  supportsHttpCheckSend: boolean;
   /** Whether haproxy's `ipmask` converter accepts a second mask for IPv6 (from 1.9). */
-  masksIpv6: boolean;
+  supportsIpv6Mask: boolean;
   /**
    * Whether haproxy supports `http-request del-header … -m reg` (from 2.4). Older versions delete headers only by exact
    * name.
    */
-  deleteByExpression: boolean;
+  canDeleteHeadersByRegex: boolean;
   /** Whether haproxy supports `http-request wait-for-body` (from 2.4). */
-  waitsForBody: boolean;
+  supportsWaitForBody: boolean;
 }
 
 export interface DaemonFeatures {
@@ -99,152 +99,152 @@ export interface DaemonFeatures {
   haproxy: HaproxyFeatures;
 }
 
-const KEEPALIVED_2_2: Omit<KeepalivedFeatures, "version"> = {
-  configTest: true,
-  reloadReport: true,
-  scriptSecurity: true,
-  garpRefresh: true,
-  groupTracking: true,
-  nativeIpv6: false,
-  linkLocalFirst: false,
+const KEEPALIVED_2_2_FEATURES: Omit<KeepalivedFeatures, "version"> = {
+  supportsConfigTest: true,
+  logsReloadResult: true,
+  supportsScriptSecurity: true,
+  supportsGarpRefresh: true,
+  supportsSyncGroupTrackScript: true,
+  needsNativeIpv6Keyword: false,
+  advertisesLinkLocalAddress: false,
   preemptsImmediately: true,
-  acceptsByDefault: true,
+  acceptsVipTrafficByDefault: true,
   hasDebianUnit: true,
-  unicastTtl: true,
+  supportsUnicastTtl: true,
 };
 
-const HAPROXY_2_6: Omit<HaproxyFeatures, "version"> = {
-  strictCheck: true,
-  masterSocket: true,
+const HAPROXY_2_6_FEATURES: Omit<HaproxyFeatures, "version"> = {
+  supportsStrictConfigCheck: true,
+  hasMasterSocket: true,
   chroot: true,
-  exposeListeners: true,
+  supportsExposeFdListeners: true,
   hardStopAfter: true,
   fdHardLimit: true,
   modernTls: true,
-  defaultCurves: true,
+  supportsDefaultBindCurves: true,
   prometheus: true,
-  httpReturn: true,
-  idleClose: true,
-  checkSend: true,
-  deleteByExpression: true,
-  waitsForBody: true,
-  masksIpv6: true,
+  supportsHttpRequestReturn: true,
+  supportsIdleCloseOnResponse: true,
+  supportsHttpCheckSend: true,
+  canDeleteHeadersByRegex: true,
+  supportsWaitForBody: true,
+  supportsIpv6Mask: true,
 };
 
 /** The keepalived and haproxy versions that each OS release ships, and their features. */
-export const FEATURES_BY_RELEASE: Record<OsRelease, DaemonFeatures> = {
+export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = {
   "ubuntu-16.04": {
     keepalived: {
       version: "1.2.19",
-      configTest: false,
-      reloadReport: false,
-      scriptSecurity: false,
-      garpRefresh: false,
-      groupTracking: false,
-      nativeIpv6: true,
-      linkLocalFirst: true,
+      supportsConfigTest: false,
+      logsReloadResult: false,
+      supportsScriptSecurity: false,
+      supportsGarpRefresh: false,
+      supportsSyncGroupTrackScript: false,
+      needsNativeIpv6Keyword: true,
+      advertisesLinkLocalAddress: true,
       preemptsImmediately: false,
-      acceptsByDefault: false,
+      acceptsVipTrafficByDefault: false,
       hasDebianUnit: false,
-      unicastTtl: false,
+      supportsUnicastTtl: false,
     },
     haproxy: {
       version: "1.6.3",
-      strictCheck: false,
-      masterSocket: false,
+      supportsStrictConfigCheck: false,
+      hasMasterSocket: false,
       chroot: false,
-      exposeListeners: false,
+      supportsExposeFdListeners: false,
       hardStopAfter: false,
       fdHardLimit: false,
       modernTls: false,
       prometheus: false,
-      httpReturn: false,
-      idleClose: false,
-      checkSend: false,
-      deleteByExpression: false,
-      waitsForBody: false,
-      masksIpv6: false,
-      defaultCurves: false,
+      supportsHttpRequestReturn: false,
+      supportsIdleCloseOnResponse: false,
+      supportsHttpCheckSend: false,
+      canDeleteHeadersByRegex: false,
+      supportsWaitForBody: false,
+      supportsIpv6Mask: false,
+      supportsDefaultBindCurves: false,
     },
   },
   "ubuntu-18.04": {
     keepalived: {
-      ...KEEPALIVED_2_2,
+      ...KEEPALIVED_2_2_FEATURES,
       version: "1.3.9",
-      linkLocalFirst: true,
+      advertisesLinkLocalAddress: true,
       preemptsImmediately: false,
-      configTest: false,
-      reloadReport: false,
-      groupTracking: false,
+      supportsConfigTest: false,
+      logsReloadResult: false,
+      supportsSyncGroupTrackScript: false,
       hasDebianUnit: false,
-      unicastTtl: false,
+      supportsUnicastTtl: false,
     },
     haproxy: {
-      ...HAPROXY_2_6,
+      ...HAPROXY_2_6_FEATURES,
       version: "1.8.8",
-      strictCheck: false,
-      masterSocket: false,
+      supportsStrictConfigCheck: false,
+      hasMasterSocket: false,
       chroot: false,
       fdHardLimit: false,
       prometheus: false,
-      httpReturn: false,
-      idleClose: false,
-      checkSend: false,
-      deleteByExpression: false,
-      waitsForBody: false,
-      masksIpv6: false,
-      defaultCurves: false,
+      supportsHttpRequestReturn: false,
+      supportsIdleCloseOnResponse: false,
+      supportsHttpCheckSend: false,
+      canDeleteHeadersByRegex: false,
+      supportsWaitForBody: false,
+      supportsIpv6Mask: false,
+      supportsDefaultBindCurves: false,
     },
   },
   "ubuntu-20.04": {
     keepalived: {
-      ...KEEPALIVED_2_2,
+      ...KEEPALIVED_2_2_FEATURES,
       version: "2.0.19",
-      reloadReport: false,
-      linkLocalFirst: true,
+      logsReloadResult: false,
+      advertisesLinkLocalAddress: true,
       hasDebianUnit: false,
-      unicastTtl: false,
+      supportsUnicastTtl: false,
     },
     haproxy: {
-      ...HAPROXY_2_6,
+      ...HAPROXY_2_6_FEATURES,
       version: "2.0.13",
-      strictCheck: false,
+      supportsStrictConfigCheck: false,
       chroot: false,
       fdHardLimit: false,
-      httpReturn: false,
-      idleClose: false,
-      checkSend: false,
-      deleteByExpression: false,
-      waitsForBody: false,
-      defaultCurves: false,
+      supportsHttpRequestReturn: false,
+      supportsIdleCloseOnResponse: false,
+      supportsHttpCheckSend: false,
+      canDeleteHeadersByRegex: false,
+      supportsWaitForBody: false,
+      supportsDefaultBindCurves: false,
     },
   },
   "ubuntu-22.04": {
-    keepalived: { ...KEEPALIVED_2_2, version: "2.2.4" },
-    haproxy: { ...HAPROXY_2_6, version: "2.4.14", chroot: false, fdHardLimit: false },
+    keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.2.4" },
+    haproxy: { ...HAPROXY_2_6_FEATURES, version: "2.4.14", chroot: false, fdHardLimit: false },
   },
   "ubuntu-24.04": {
-    keepalived: { ...KEEPALIVED_2_2, version: "2.2.8" },
-    haproxy: { ...HAPROXY_2_6, version: "2.8.5" },
+    keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.2.8" },
+    haproxy: { ...HAPROXY_2_6_FEATURES, version: "2.8.5" },
   },
   "debian-11": {
-    keepalived: { ...KEEPALIVED_2_2, version: "2.1.5", reloadReport: false },
+    keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.1.5", logsReloadResult: false },
     haproxy: {
-      ...HAPROXY_2_6,
+      ...HAPROXY_2_6_FEATURES,
       version: "2.2.9",
       chroot: false,
       fdHardLimit: false,
-      idleClose: false,
-      deleteByExpression: false,
-      waitsForBody: false,
+      supportsIdleCloseOnResponse: false,
+      canDeleteHeadersByRegex: false,
+      supportsWaitForBody: false,
     },
   },
   "debian-12": {
-    keepalived: { ...KEEPALIVED_2_2, version: "2.2.7" },
-    haproxy: { ...HAPROXY_2_6, version: "2.6.12" },
+    keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.2.7" },
+    haproxy: { ...HAPROXY_2_6_FEATURES, version: "2.6.12" },
   },
   "debian-13": {
-    keepalived: { ...KEEPALIVED_2_2, version: "2.3.3" },
-    haproxy: { ...HAPROXY_2_6, version: "3.0.11" },
+    keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.3.3" },
+    haproxy: { ...HAPROXY_2_6_FEATURES, version: "3.0.11" },
   },
 };

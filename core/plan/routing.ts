@@ -45,6 +45,6 @@ export function matchesRequest(
 }
 
 /** Builds an example host and path that satisfy this routing condition, and normally no more specific condition. */
-export function sampleRequest({ names, domainSuffix, path }: RequestMatch): { host: string; path: string } {
+export function buildMatchingRequest({ names, domainSuffix, path }: RequestMatch): { host: string; path: string } {
   return { host: names?.[0] ?? (domainSuffix === undefined ? "" : `any-other-name${domainSuffix}`), path: path ?? "/" };
 }

@@ -16,7 +16,7 @@ export const HOST_KEY_METADATA_KEY = "ha-cluster-first-host-key";
  * Marks a resource that `ha-cluster recover` has imported but not yet refreshed. The marker is stored in the Pulumi
  * state, so the value must never change.
  */
-export const HALF_RECOVERED = "npm run recover -- run did not come to its end";
+export const INCOMPLETE_RECOVERY_MARKER = "npm run recover -- run did not come to its end";
 
 /**
  * The text that marks a cloud resource as belonging to this cluster. Two clusters of one customer may share a project,

@@ -1,5 +1,5 @@
 import type { ExistingBalancer, ExistingHost, OsRelease } from "../config/hosts";
-import type { Capacity } from "../tiers/app/capacity";
+import type { RequestCapacity } from "../tiers/app/capacity";
 
 /** The server roles, in rollout order. */
 export const ROLES = ["load-balancer", "database", "witness", "store", "app-server"] as const;
@@ -20,11 +20,11 @@ export function isTiedToDatacenter({ role }: { role: Role }): boolean {
 }
 
 /** The datacenter whose load balancer is the SSH jump host for this server. */
-export function jumpDatacenterOf({ datacenter, jump }: Pick<Server, "datacenter" | "jump">): string {
+export function jumpHostDatacenterOf({ datacenter, jump }: Pick<Server, "datacenter" | "jump">): string {
   return jump ?? datacenter;
 }
 
-export function mapRoles<T>(valueFor: (role: Role) => T): Record<Role, T> {
+export function buildRecordByRole<T>(valueFor: (role: Role) => T): Record<Role, T> {
   return Object.fromEntries(ROLES.map((role) => [role, valueFor(role)])) as Record<Role, T>;
 }
 
@@ -86,7 +86,7 @@ export interface BackendServer {
   internal: string;
   port: number;
   /** The application's process and thread counts. Absent for a server that ha-cluster does not manage. */
-  capacity?: Capacity;
+  capacity?: RequestCapacity;
   runtime?: string;
 }
 
@@ -95,7 +95,7 @@ export interface AppServer extends Server, BackendServer {
   /** The prefix of the server names in this group. It stays the same when the group is renamed. */
   serversNamed: string;
   runtime: string;
-  capacity: Capacity;
+  capacity: RequestCapacity;
   /** The database migration command, which one server of the group runs for each new application release. */
   migrate?: string;
   /** The number of application releases to keep on the server. The default is five. */

@@ -45,7 +45,7 @@ export const HAPROXY_TIMERS: HaproxyTimers = {
  * fails at once, and a connection to a powered-off server after `interval`. 4 s is the most that still removes a
  * hanging server within 10 s.
  */
-export const HTTP_CHECK = {
+export const HTTP_CHECK_DEFAULTS = {
   interval: HAPROXY_TIMERS.inter,
   timeout: 4,
   rise: HAPROXY_TIMERS.rise,

@@ -2,13 +2,13 @@ import { databaseFrontendRule } from "./firewall";
 import { type Bind, type Frontend, isDatabaseFrontend } from "./haproxy";
 import type { MonitoredNetwork } from "./networks";
 import type { InterfaceAddress, Plan, PlannedLoadBalancer } from "./plan";
-import { planRelay } from "./relay";
+import { planConnectionRelay } from "./relay";
 import type { VrrpInstance } from "./vrrp";
 import { databasePortsOf } from "../tiers/database/engines";
-import { isStoreSection } from "../tiers/store/stores";
+import { isStoreHaproxySection } from "../tiers/store/stores";
 
 /** The settings that identify a VRRP instance's adverts to its peers. */
-export interface TransitionAdvert {
+export interface VrrpAdvertOverride {
   routerId: number;
   addresses: string[];
   transport: VrrpInstance["transport"];
@@ -18,7 +18,7 @@ export interface TransitionAdvert {
  * Temporary load balancer settings for a two-step rollout, such as old addresses and ports. The load balancers keep
  * these settings until all other servers have the new configuration.
  */
-export interface Transition {
+export interface RolloutOverrides {
   /** Previous database endpoints that applications may still use. */
   endpoints: Bind[];
   /**
@@ -29,7 +29,7 @@ export interface Transition {
   /** Previous internal VIPs that servers may still use as their gateway. */
   gateways: string[];
   /** Temporary VRRP advertisement settings, by VRRP instance name. Unlisted instances use their planned settings. */
-  adverts: Record<string, TransitionAdvert>;
+  adverts: Record<string, VrrpAdvertOverride>;
   /** The old port of each application server that has not moved to its new port yet, keyed by IP address. */
   ports: Record<string, number>;
   /**
@@ -42,10 +42,10 @@ export interface Transition {
 }
 
 /** Returns the plan and one of its load balancers with the temporary rollout settings applied. */
-export function applyTransition(
+export function applyRolloutOverrides(
   plan: Plan,
   node: PlannedLoadBalancer,
-  { endpoints: writers, readers = [], gateways, adverts, ports, connectionLimits, previousAddresses }: Transition,
+  { endpoints: writers, readers = [], gateways, adverts, ports, connectionLimits, previousAddresses }: RolloutOverrides,
 ): { plan: Plan; node: PlannedLoadBalancer } {
   const { firewall, database } = plan;
   const endpoints = [...writers, ...readers];
@@ -57,7 +57,9 @@ export function applyTransition(
   const retainedVips = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];
   const formerBinds = (frontend: Frontend): Bind[] => {
     if (isDatabaseFrontend(frontend)) return endpoints;
-    const vips = isStoreSection(frontend.name) ? retainedVips.filter((address) => address !== plan.internal.vip) : [];
+    const vips = isStoreHaproxySection(frontend.name)
+      ? retainedVips.filter((address) => address !== plan.internal.vip)
+      : [];
     return vips.map((address) => ({ ...frontend.binds[0]!, address }));
   };
   const haproxy = {
@@ -84,7 +86,7 @@ export function applyTransition(
       haproxy,
       previousAddresses: previousAddresses[node.id] ?? [],
       networks: [...node.networks, ...previousMonitoredNetworks(node.id, previousAddresses)],
-      relay: planRelay(node, plan.loadBalancers, haproxy),
+      relay: planConnectionRelay(node, plan.loadBalancers, haproxy),
       syncGroup: {
         ...node.syncGroup,
         instances: node.syncGroup.instances.map((instance) =>
@@ -100,7 +102,10 @@ export function applyTransition(
  * the planned ones, and a network counts as up if a peer answers on either. This is needed because the first load
  * balancer to move has no peers on the new addresses yet.
  */
-function previousMonitoredNetworks(id: string, previousAddresses: Transition["previousAddresses"]): MonitoredNetwork[] {
+function previousMonitoredNetworks(
+  id: string,
+  previousAddresses: RolloutOverrides["previousAddresses"],
+): MonitoredNetwork[] {
   const isIpv6 = (address: string): boolean => address.includes(":");
   return (previousAddresses[id] ?? []).map(({ address: source }) => ({
     name: isIpv6(source) ? "external-ipv6" : "external-ipv4",
@@ -119,7 +124,7 @@ function previousMonitoredNetworks(id: string, previousAddresses: Transition["pr
  */
 function withAdvertSettings(
   instance: VrrpInstance,
-  advert: TransitionAdvert | undefined,
+  advert: VrrpAdvertOverride | undefined,
   extraAddresses: readonly string[],
 ): VrrpInstance {
   const { virtualAddress: own, additionalAddresses, excludedAddresses } = instance;

@@ -16,7 +16,7 @@ export function secretVersionNumber(version: SecretVersion): number {
   return typeof version === "number" ? version : Number.parseInt(version);
 }
 
-export function rootFingerprintOf(version: SecretVersion): string | undefined {
+export function rootSecretFingerprintOf(version: SecretVersion): string | undefined {
   return typeof version === "number" ? undefined : version.slice(version.indexOf(".") + 1);
 }
 

@@ -1,6 +1,6 @@
-import { SCRIPTS } from "../base/file";
+import { SERVER_SCRIPTS_DIR } from "../base/file";
 import type { Spec } from "../config/spec";
-import { type KeepalivedFeatures, FEATURES_BY_RELEASE } from "./releases";
+import { type KeepalivedFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./releases";
 import type { LoadBalancer } from "./servers";
 import { TRACK_SCRIPT_TIMERS } from "./timers";
 
@@ -91,7 +91,7 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
     instances: [
       ...planExternalIpv4Instance(spec, node, balancers),
       ...planExternalIpv6Instance(spec, node, balancers),
-      planInternalInstance(spec, node, balancers),
+      planInternalVrrpInstance(spec, node, balancers),
     ],
     scripts: [
       planTrackScript("haproxy", TRACK_SCRIPT_WEIGHTS.haproxy, 2),
@@ -101,7 +101,7 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
       // Pre-existing hosts have no VXLAN tunnel to forward open connections, so they never drain.
       ...(spec.machines.source === "openstack" ? [planTrackScript("draining", TRACK_SCRIPT_WEIGHTS.draining, 1)] : []),
     ],
-    release: FEATURES_BY_RELEASE[node.release].keepalived,
+    release: DAEMON_FEATURES_BY_OS_RELEASE[node.release].keepalived,
   };
 }
 
@@ -110,7 +110,14 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
  * script's state.
  */
 function planTrackScript(name: string, weight: number, count: number): TrackScript {
-  return { name, script: `${SCRIPTS}/check-${name}.sh`, weight, ...TRACK_SCRIPT_TIMERS, fall: count, rise: count };
+  return {
+    name,
+    script: `${SERVER_SCRIPTS_DIR}/check-${name}.sh`,
+    weight,
+    ...TRACK_SCRIPT_TIMERS,
+    fall: count,
+    rise: count,
+  };
 }
 
 function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
@@ -140,7 +147,7 @@ function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: Loa
  * become a second master, unless another instance of its sync group still receives the master's adverts. Existing hosts
  * keep the version of their hand-written configuration.
  */
-function planInternalInstance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
+function planInternalVrrpInstance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
   const device = spec.interfaces.internal;
   const isCloudServer = spec.machines.source === "openstack";
   return {
@@ -155,7 +162,7 @@ function planInternalInstance(spec: Spec, node: LoadBalancer, balancers: LoadBal
   };
 }
 
-type CommonInstanceSettings = Pick<
+type CommonVrrpSettings = Pick<
   VrrpInstance,
   "priority" | "advertInterval" | "version" | "authentication" | "sourceIp" | "transport" | "peers" | "onLinkPeers"
 >;
@@ -165,7 +172,7 @@ function commonIpv4Settings(
   node: LoadBalancer,
   balancers: LoadBalancer[],
   address: (balancer: LoadBalancer) => string,
-): CommonInstanceSettings {
+): CommonVrrpSettings {
   return {
     priority: node.basePriority,
     advertInterval: vrrp.advertInterval,
@@ -175,7 +182,7 @@ function commonIpv4Settings(
     transport: vrrp.transport,
     peers: otherLoadBalancers(node, balancers).map(address).sort(),
     // Every keepalived version sends IPv4 adverts with a TTL of 255.
-    onLinkPeers: FEATURES_BY_RELEASE[node.release].keepalived.unicastTtl
+    onLinkPeers: DAEMON_FEATURES_BY_OS_RELEASE[node.release].keepalived.supportsUnicastTtl
       ? otherLoadBalancers(node, balancers).map(address).sort()
       : [],
   };
@@ -194,7 +201,9 @@ function planExternalIpv6Instance(spec: Spec, node: LoadBalancer, balancers: Loa
   if (vips.length === 0 || sourceIp === undefined) return [];
   const routerId = spec.vrrp.routerIds.ipv6;
   // If one load balancer needs the link-local address, all use it, because their adverts must match.
-  const linkLocalFirst = balancers.some((each) => FEATURES_BY_RELEASE[each.release].keepalived.linkLocalFirst);
+  const linkLocalFirst = balancers.some(
+    (each) => DAEMON_FEATURES_BY_OS_RELEASE[each.release].keepalived.advertisesLinkLocalAddress,
+  );
   const linkLocal = { address: `fe80::5:${routerId.toString(16)}`, prefixLength: 128, interface: device };
   const [first, ...excluded] = linkLocalFirst ? [linkLocal, ...vips] : vips;
   return [
@@ -209,7 +218,9 @@ function planExternalIpv6Instance(spec: Spec, node: LoadBalancer, balancers: Loa
         .map((peer) => peer.external.ipv6!)
         .sort(),
       onLinkPeers: otherLoadBalancers(node, balancers)
-        .filter((peer) => [node, peer].every(({ release }) => FEATURES_BY_RELEASE[release].keepalived.unicastTtl))
+        .filter((peer) =>
+          [node, peer].every(({ release }) => DAEMON_FEATURES_BY_OS_RELEASE[release].keepalived.supportsUnicastTtl),
+        )
         .map((peer) => peer.external.ipv6!)
         .sort(),
       name: "EXTERN6",

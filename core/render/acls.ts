@@ -1,11 +1,11 @@
 /** haproxy reads at most 64 words per line, and before 2.2 at most 2048 characters. A rule can contain two lists. */
-const MAX_VALUES = 16;
-const MAX_CHARACTERS = 700;
+const MAX_ACL_VALUES_PER_LINE = 16;
+const MAX_ACL_CHARACTERS_PER_LINE = 700;
 
 /**
  * Builds the conditions of one section of haproxy.cfg. A list that is too long for a rule's line becomes a named ACL.
  */
-export class Acls {
+export class HaproxyAclBuilder {
   private readonly names = new Map<string, string>();
   /** The `acl` lines, which must precede the rules that use them. */
   declarations = "";
@@ -29,7 +29,12 @@ function splitIntoLines(values: readonly string[]): string[][] {
   const lines: string[][] = [];
   for (const value of values) {
     const line = lines.at(-1);
-    if (line && line.length < MAX_VALUES && [...line, value].join(" ").length <= MAX_CHARACTERS) line.push(value);
+    if (
+      line &&
+      line.length < MAX_ACL_VALUES_PER_LINE &&
+      [...line, value].join(" ").length <= MAX_ACL_CHARACTERS_PER_LINE
+    )
+      line.push(value);
     else lines.push([value]);
   }
   return lines;

@@ -49,11 +49,11 @@ export function isScript(name: string): boolean {
  * copies of these files with references.
  */
 export function extractSharedTexts(scripts: string): Record<string, string> {
-  return Object.fromEntries(Object.entries(bundleTextsByName(scripts)).filter(([name]) => !isScript(name)));
+  return Object.fromEntries(Object.entries(parseBundleFileContents(scripts)).filter(([name]) => !isScript(name)));
 }
 
 /** Maps file names to contents, for a bundle whose files are all in one directory. */
-export function bundleTextsByName(text: string): Record<string, string> {
+export function parseBundleFileContents(text: string): Record<string, string> {
   return Object.fromEntries(
     splitBundleSections(text).flatMap(([header, body]) => {
       const [, name] = /^==> \S*\/(\S+) /.exec(header) ?? [];

@@ -1,40 +1,43 @@
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import { SCRIPTS, type ConfigFile, file } from "../base/file";
-import { RECOVER_SERVICE } from "./recoverService";
-import { DRAIN_SERVICE, RELAY_SERVICE } from "./relay";
-import type { AllScripts, ScriptOwners } from "./scripts";
-import { updateExclusionFiles } from "./updates";
-import { renderReleaseService } from "./app/files";
-import { sampleFiles, type Samples } from "../tiers/app/samples";
+import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../base/file";
+import { BOOT_ROLLBACK_UNIT } from "./recoverService";
+import { DRAIN_SYSTEMD_UNIT, RELAY_SYSTEMD_UNIT } from "./relay";
+import type { AllScripts, ServerRolesByScript } from "./scripts";
+import { renderAutoUpgradeExclusions } from "./updates";
+import { renderReleaseTransferService } from "./app/files";
+import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { BACKUP_UNITS } from "../tiers/backup/files";
-import { ENGINES } from "../tiers/database/engines";
-import { AGENT_UNIT } from "../tiers/app/agent";
+import { DATABASE_ENGINES } from "../tiers/database/engines";
+import { HAPROXY_AGENT_UNIT_FILE } from "../tiers/app/agent";
 
 /**
  * The file contents that are the same in every cluster, each named after its digest. They are shipped with the scripts,
  * so the state stores them once instead of twice per server; see {@link compactBundle}. A changed text gets a new name,
  * which triggers a push to the servers that use it.
  */
-export function collectSharedTexts(samples: Samples): AllScripts {
+export function collectSharedTexts(samples: SampleAppFiles): AllScripts {
   const filesByOwner: Record<string, ConfigFile[]> = {
     "load-balancer": [
-      file("ha-cluster-recover.service", RECOVER_SERVICE),
-      file("ha-cluster-relay.service", RELAY_SERVICE),
-      file("ha-cluster-drain.service", DRAIN_SERVICE),
+      file("ha-cluster-recover.service", BOOT_ROLLBACK_UNIT),
+      file("ha-cluster-relay.service", RELAY_SYSTEMD_UNIT),
+      file("ha-cluster-drain.service", DRAIN_SYSTEMD_UNIT),
     ],
     database: [...BACKUP_UNITS],
-    "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)), AGENT_UNIT],
+    "app-server": [
+      file("app-release@.service", renderReleaseTransferService(`${SERVER_SCRIPTS_DIR}/give-release.sh`)),
+      HAPROXY_AGENT_UNIT_FILE,
+    ],
   };
-  for (const [name, { commonFiles: common, heldPackages: held, services }] of Object.entries(ENGINES))
-    filesByOwner[`database/${name}`] = [...common, ...updateExclusionFiles(held, services)];
+  for (const [name, { commonFiles: common, heldPackages: held, services }] of Object.entries(DATABASE_ENGINES))
+    filesByOwner[`database/${name}`] = [...common, ...renderAutoUpgradeExclusions(held, services)];
   for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
-    filesByOwner[`app-server/${name}`] = [...files(capacity), ...sampleFiles(name, samples)];
-  const owners: ScriptOwners = {};
+    filesByOwner[`app-server/${name}`] = [...files(capacity), ...renderSampleAppFiles(name, samples)];
+  const owners: ServerRolesByScript = {};
   for (const [owner, files] of Object.entries(filesByOwner))
     for (const name of files.map(sharedTextName)) owners[name] = [owners[name] ?? [], owner].flat().join();
-  const all = [...updateExclusionFiles(), ...Object.values(filesByOwner).flat()];
+  const all = [...renderAutoUpgradeExclusions(), ...Object.values(filesByOwner).flat()];
   return { scripts: Object.fromEntries(all.map((each) => [sharedTextName(each), each.text])), owners };
 }
 

@@ -2,18 +2,18 @@ import { type ConfigFile, file, secretFile } from "../base/file";
 import type { Plan } from "../plan/plan";
 import type { Role } from "../plan/servers";
 import type { DerivedSecrets } from "../secrets/derive";
-import { CERTIFICATES_FILE, hasTls } from "../tiers/database/tls";
+import { CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tiers/database/tls";
 import { DATABASE_CA_FILE } from "./app/environment";
 
-type DatabaseCertificates = Pick<DerivedSecrets, "databaseAuthority" | "databaseCertificates">;
+type DatabaseCertificates = Pick<DerivedSecrets, "databaseCaCertificate" | "databaseCertificates">;
 
 /**
  * The files that `database.tls` adds to a server's secrets. The CA certificate is public, but is derived from the
  * stack's `rootSecret`, which the plan does not contain.
  */
-export function databaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
-  if (!database || !hasTls(database, "offered")) return [];
+export function renderDatabaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
+  if (!database || !isTlsLevelAtLeast(database, "offered")) return [];
   if (role === "database" || role === "witness")
     return [secretFile(CERTIFICATES_FILE, secrets.databaseCertificates(database.address))];
-  return role === "app-server" ? [file(DATABASE_CA_FILE, secrets.databaseAuthority())] : [];
+  return role === "app-server" ? [file(DATABASE_CA_FILE, secrets.databaseCaCertificate())] : [];
 }

@@ -1,15 +1,15 @@
 import { certificatePath } from "../plan/haproxy";
 import { defaultTimeoutsInUse } from "../plan/existing";
-import { RELEASE_PORT } from "../config/spec";
+import { RELEASE_TRANSFER_PORT } from "../config/spec";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
-import { FEATURES_BY_RELEASE } from "../plan/releases";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../plan/releases";
 import type { ConfigFile } from "../base/file";
-import { certificateLists } from "./haproxy";
+import { renderCertificateLists } from "./haproxy";
 import { VRRP_PASSWORD_FILE } from "./keepalived";
 import { SECRET_ENVIRONMENT_FILE, SECRET_SETTINGS_FILE } from "./app/environment";
-import { loadBalancerStanzas, renderAddresses, renderStanzas } from "./network";
-import { AGENT_PORT } from "../tiers/app/agent";
-import { runtimeOf } from "../tiers/app/runtimes";
+import { loadBalancerInterfaceStanzas, renderAddresses, renderInterfaceStanzas } from "./network";
+import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
+import { getAppRuntime } from "../tiers/app/runtimes";
 
 /**
  * The files that ha-cluster manages on a pre-existing load balancer host. The list excludes the firewall, the kernel
@@ -37,16 +37,20 @@ export const MANAGED_INTERFACES_FILE = "/etc/network/interfaces.d/ha-cluster";
  *
  * @param files all files that a cloud server would get
  */
-export function existingHostFiles(plan: Plan, node: PlannedLoadBalancer, files: readonly ConfigFile[]): ConfigFile[] {
+export function selectExistingHostFiles(
+  plan: Plan,
+  node: PlannedLoadBalancer,
+  files: readonly ConfigFile[],
+): ConfigFile[] {
   const stanzas = node.configureIpv6
-    ? loadBalancerStanzas(plan, node).filter(({ address }) => address === node.external.ipv6)
+    ? loadBalancerInterfaceStanzas(plan, node).filter(({ address }) => address === node.external.ipv6)
     : [];
   const text = (path: string, content: string): ConfigFile => ({ path, mode: "0644", text: content });
   return [
     ...files.filter(({ path }) => MANAGED_PATHS.includes(path)),
-    ...certificateLists(node.haproxy),
+    ...renderCertificateLists(node.haproxy),
     ...(stanzas.length > 0
-      ? [text(ADDRESSES_FILE, renderAddresses(stanzas)), text(MANAGED_INTERFACES_FILE, renderStanzas(stanzas))]
+      ? [text(ADDRESSES_FILE, renderAddresses(stanzas)), text(MANAGED_INTERFACES_FILE, renderInterfaceStanzas(stanzas))]
       : []),
   ];
 }
@@ -56,21 +60,21 @@ export function existingHostFiles(plan: Plan, node: PlannedLoadBalancer, files: 
  * release, the features of its daemons, and every path that ha-cluster will manage.
  */
 export function renderTakeoverSettings(plan: Plan, node: PlannedLoadBalancer): string {
-  const { keepalived, haproxy } = FEATURES_BY_RELEASE[node.release];
+  const { keepalived, haproxy } = DAEMON_FEATURES_BY_OS_RELEASE[node.release];
   const yesOrNo = (value: boolean): string => (value ? "yes" : "no");
   const paths = [
     ...MANAGED_PATHS,
     ...(node.configureIpv6 && node.external.ipv6 !== undefined ? [ADDRESSES_FILE, MANAGED_INTERFACES_FILE] : []),
     VRRP_PASSWORD_FILE,
-    ...certificateLists(node.haproxy).map(({ path }) => path),
+    ...renderCertificateLists(node.haproxy).map(({ path }) => path),
     ...plan.certificates.map(({ name }) => certificatePath(name)),
   ];
   return `RELEASE=${node.release}
-KEEPALIVED_TEST=${yesOrNo(keepalived.configTest)}
-KEEPALIVED_RELOAD=${yesOrNo(keepalived.reloadReport)}
+KEEPALIVED_TEST=${yesOrNo(keepalived.supportsConfigTest)}
+KEEPALIVED_RELOAD=${yesOrNo(keepalived.logsReloadResult)}
 LATE_SUCCESSOR=${yesOrNo(plan.loadBalancers.some(({ syncGroup }) => !syncGroup.release.preemptsImmediately))}
-HAPROXY_STRICT=${yesOrNo(haproxy.strictCheck)}
-HAPROXY_MASTER=${yesOrNo(haproxy.masterSocket)}
+HAPROXY_STRICT=${yesOrNo(haproxy.supportsStrictConfigCheck)}
+HAPROXY_MASTER=${yesOrNo(haproxy.hasMasterSocket)}
 ${Object.entries(defaultTimeoutsInUse(node.haproxy))
   .map(([name, seconds]) => `TIMEOUT_${name}=${seconds}\n`)
   .join("")}${renderManagedPaths(paths)}`;
@@ -83,12 +87,12 @@ ${Object.entries(defaultTimeoutsInUse(node.haproxy))
  */
 export function renderAppTakeoverSettings(node: PlannedAppServer, files: readonly ConfigFile[]): string {
   const { host, internal, port } = node;
-  const { folder } = runtimeOf(node);
+  const { cacheDirectory } = getAppRuntime(node);
   return `ROLE=app-server
 RELEASE=${host!.release}
 ADDRESS=${internal}
-PORTS=${port} ${RELEASE_PORT} ${AGENT_PORT}
-${folder === undefined ? "" : `FOLDER=${folder}\n`}${renderManagedPaths([...files.map(({ path }) => path), SECRET_SETTINGS_FILE, SECRET_ENVIRONMENT_FILE])}`;
+PORTS=${port} ${RELEASE_TRANSFER_PORT} ${HAPROXY_AGENT_PORT}
+${cacheDirectory === undefined ? "" : `FOLDER=${cacheDirectory}\n`}${renderManagedPaths([...files.map(({ path }) => path), SECRET_SETTINGS_FILE, SECRET_ENVIRONMENT_FILE])}`;
 }
 
 function renderManagedPaths(paths: readonly string[]): string {

@@ -7,39 +7,45 @@ import type {
   PlannedLoadBalancer,
   PlannedServer,
 } from "../plan/plan";
-import { SCRIPTS, type ConfigFile, file, secretFile, VERSIONS_FILE } from "../base/file";
-import { sandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVERRIDES } from "../base/confinement";
-import { planWriterWatches } from "../plan/writerWatches";
-import { connectivityMonitorFile } from "../tiers/elected/elected";
-import { existingHostFiles } from "./existing";
-import { certificateLists, renderHaproxy } from "./haproxy";
-import { operatorKeyFiles, SSHD_LIMITS } from "./logins";
+import { SERVER_SCRIPTS_DIR, type ConfigFile, file, secretFile, PINNED_PACKAGES_PATH } from "../base/file";
+import { renderSandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVERRIDES } from "../base/confinement";
+import { planFailoverWatchdogs } from "../plan/writerWatches";
+import { renderConnectivityMonitorUnit } from "../tiers/elected/elected";
+import { selectExistingHostFiles } from "./existing";
+import { renderCertificateLists, renderHaproxy } from "./haproxy";
+import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "./logins";
 import { VRRP_PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "./keepalived";
 import {
   DATABASE_SYSCTLS,
   LOAD_BALANCER_SYSCTLS,
-  internalStanzas,
-  loadBalancerStanzas,
+  internalServerInterfaceStanzas,
+  loadBalancerInterfaceStanzas,
   BASE_SYSCTLS,
   APP_SERVER_SYSCTLS,
   renderAddresses,
   renderInterfaces,
   renderNameServers,
-  renderNetworks,
+  renderPingTargets,
   renderVips,
   type InterfaceStanza,
 } from "./network";
 import { type NftablesOptions, renderNftables } from "./nftables";
-import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings, renderProbes } from "./probes";
-import { RECOVER_SERVICE } from "./recoverService";
-import { relayFiles } from "./relay";
-import { updateExclusionFiles } from "./updates";
-import { waitForServerFiles } from "./requestQueue";
+import {
+  HEALTH_CHECKS_FILE,
+  HEALTH_SETTINGS_FILE,
+  renderHealthCheckList,
+  renderHealthSettings,
+  renderListenerProbeList,
+} from "./probes";
+import { BOOT_ROLLBACK_UNIT } from "./recoverService";
+import { renderConnectionRelayFiles } from "./relay";
+import { renderAutoUpgradeExclusions } from "./updates";
+import { listRequiredLuaFiles } from "./requestQueue";
 import {
   DATABASE_PASSWORD_FILE,
-  environmentFiles,
-  resourceLimitFiles,
-  renderVariables,
+  renderEnvironmentFiles,
+  renderResourceLimitFiles,
+  renderEnvironmentVariables,
   SECRET_ENVIRONMENT_FILE,
   SECRET_SETTINGS_FILE,
 } from "./app/environment";
@@ -47,51 +53,57 @@ import {
   APP_OOM_POLICY_FILE,
   renderAppEnvironment,
   renderAppUnit,
-  renderGroupPeers,
-  releaseFiles,
-  appHelperUnits,
+  renderAppPeerAddresses,
+  renderReleaseSettingsFiles,
+  renderAppHelperUnits,
 } from "./app/files";
-import { sampleFiles, type Samples } from "../tiers/app/samples";
-import { workerFiles } from "./app/workers";
-import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
-import { backupFiles, backupSecretFiles } from "../tiers/backup/files";
-import { type DatabaseCluster, databaseOf, databaseNodeOf } from "../tiers/database/cluster";
-import { engineOf, type DatabaseCredentials, databaseCredentialsOf } from "../tiers/database/engines";
-import { storePasswordVariables, storeBackupFiles, storeFiles, type StorePasswords, storeSecretFiles } from "./stores";
-import { storeOf } from "../tiers/store/stores";
+import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
+import { renderWorkerUnits } from "./app/workers";
+import { renderRuntimeFiles, getAppRuntime } from "../tiers/app/runtimes";
+import { renderBackupConfigFiles, renderBackupSecretFiles } from "../tiers/backup/files";
+import { type DatabaseCluster, requireDatabaseCluster, getDatabaseNode } from "../tiers/database/cluster";
+import { getDatabaseEngine, type DatabaseCredentials, databaseCredentialsOf } from "../tiers/database/engines";
+import {
+  storePasswordVariables,
+  renderStoreBackupFiles,
+  renderStoreServerFiles,
+  type StorePasswords,
+  renderStoreSecretFiles,
+} from "./stores";
+import { getStoreDefinition } from "../tiers/store/stores";
 import { firewallZoneOf } from "../plan/firewall";
-import { usersFiles, usersSecretFiles } from "../tiers/database/users/users";
+import { renderDatabaseUserFiles, renderDatabaseUserPasswordFiles } from "../tiers/database/users/users";
 import type { Secrets } from "../config/spec";
-import { witnessFiles } from "../tiers/database/witness";
+import { renderWitnessFiles } from "../tiers/database/witness";
 
 const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
 
 const CONNTRACK_DROP_IN = file(
   "/etc/systemd/system/nftables.service.d/ha-cluster.conf",
-  `[Service]\nExecStartPost=-${SCRIPTS}/connection-table.sh\n`,
+  `[Service]\nExecStartPost=-${SERVER_SCRIPTS_DIR}/connection-table.sh\n`,
 );
 
 /** Renders all files that ha-cluster installs on a server, except secrets. */
-export function renderServerFiles(plan: Plan, node: PlannedServer, samples: Samples): ConfigFile[] {
+export function renderServerFiles(plan: Plan, node: PlannedServer, samples: SampleAppFiles): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
-      return loadBalancerFiles(plan, node);
+      return renderLoadBalancerFiles(plan, node);
     case "database":
-      return databaseFiles(plan, node);
+      return renderDatabaseFiles(plan, node);
     case "witness":
       return [
-        ...quorumMemberFiles(plan, node, engineOf(databaseOf(plan)).witness.trustedUsers),
-        ...witnessFiles(databaseOf(plan)),
+        ...renderQuorumMemberFiles(plan, node, getDatabaseEngine(requireDatabaseCluster(plan)).witness.trustedUsers),
+        ...renderWitnessFiles(requireDatabaseCluster(plan)),
       ];
     case "store":
       return [
-        ...internalServerFiles(plan, node),
-        ...storeFiles(node),
-        ...planWriterWatches(plan, node).map(connectivityMonitorFile),
-        ...storeBackupFiles(plan, node),
+        ...renderInternalServerFiles(plan, node),
+        ...renderStoreServerFiles(node),
+        ...planFailoverWatchdogs(plan, node).map(renderConnectivityMonitorUnit),
+        ...renderStoreBackupFiles(plan, node),
       ];
     case "app-server":
-      return appServerFiles(plan, node, samples);
+      return renderAppServerFiles(plan, node, samples);
   }
 }
 
@@ -113,15 +125,15 @@ export function renderRoleSecretFiles(
 ): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
-      return loadBalancerSecretFiles(plan, passwords.vrrp, passwords.certificateKeys);
+      return renderLoadBalancerSecretFiles(plan, passwords.vrrp, passwords.certificateKeys);
     case "database":
-      return databaseSecretFiles(databaseOf(plan), passwords.database, passwords);
+      return renderDatabaseSecretFiles(requireDatabaseCluster(plan), passwords.database, passwords);
     case "witness":
       return [];
     case "store":
-      return storeSecretFiles(plan, node, passwords, passwords.backup);
+      return renderStoreSecretFiles(plan, node, passwords, passwords.backup);
     case "app-server":
-      return appServerSecretFiles(
+      return renderAppServerSecretFiles(
         plan.database && databaseCredentialsOf(plan.database, passwords.database),
         { ...passwords.environments?.[node.group], ...storePasswordVariables(node.uses, passwords) },
         node,
@@ -129,24 +141,24 @@ export function renderRoleSecretFiles(
   }
 }
 
-export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): ConfigFile[] {
-  const stanzas = loadBalancerStanzas(plan, node);
+export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): ConfigFile[] {
+  const stanzas = loadBalancerInterfaceStanzas(plan, node);
   const binds = node.haproxy.frontends.flatMap((frontend) => frontend.binds);
   const { flows, masquerade } = plan.firewall;
   const [external, internal] = [node.externalInterface, node.internalInterface];
   const files = [
-    ...bootNetworkFiles(plan, stanzas),
+    ...renderBootNetworkFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
     file("/etc/ha-cluster/vips", renderVips(node)),
-    file("/etc/ha-cluster/networks", renderNetworks(node)),
+    file("/etc/ha-cluster/networks", renderPingTargets(node)),
     file(
       "/etc/ha-cluster/listeners",
       [...binds, ...metricsBinds(node.haproxy.metrics), ...peerBinds(node.haproxy)]
         .map(({ address, port }) => `${address} ${port}\n`)
         .join(""),
     ),
-    file("/etc/ha-cluster/probes", renderProbes(node.haproxy)),
-    ...(plan.packages.length > 0 ? [file(VERSIONS_FILE, renderPackages(plan))] : []),
+    file("/etc/ha-cluster/probes", renderListenerProbeList(node.haproxy)),
+    ...(plan.packages.length > 0 ? [file(PINNED_PACKAGES_PATH, renderPinnedPackageVersions(plan))] : []),
     file(SYSCTL_FILE, LOAD_BALANCER_SYSCTLS),
     file(
       "/etc/nftables.conf",
@@ -159,24 +171,24 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
       ),
     ),
     CONNTRACK_DROP_IN,
-    ...relayFiles(node.relay),
-    file("/etc/systemd/system/ha-cluster-recover.service", RECOVER_SERVICE),
+    ...renderConnectionRelayFiles(node.relay),
+    file("/etc/systemd/system/ha-cluster-recover.service", BOOT_ROLLBACK_UNIT),
     file("/etc/keepalived/keepalived.conf", renderKeepalived(node.hostname, node.syncGroup)),
     file("/etc/systemd/system/keepalived.service.d/ha-cluster.conf", renderKeepalivedDropIn(node.syncGroup)),
-    sandboxDropIn("keepalived", KEEPALIVED_SANDBOX_OVERRIDES),
+    renderSandboxDropIn("keepalived", KEEPALIVED_SANDBOX_OVERRIDES),
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
-    ...certificateLists(node.haproxy),
-    ...waitForServerFiles(node.haproxy),
-    sandboxDropIn("haproxy", HAPROXY_SANDBOX_OVERRIDES),
-    ...operatorKeyFiles(plan),
-    SSHD_LIMITS,
-    ...updateExclusionFiles(),
+    ...renderCertificateLists(node.haproxy),
+    ...listRequiredLuaFiles(node.haproxy),
+    renderSandboxDropIn("haproxy", HAPROXY_SANDBOX_OVERRIDES),
+    ...renderOperatorSshKeyFiles(plan),
+    SSHD_LIMITS_FILE,
+    ...renderAutoUpgradeExclusions(),
   ];
-  return node.host ? existingHostFiles(plan, node, files) : files;
+  return node.host ? selectExistingHostFiles(plan, node, files) : files;
 }
 
 /** The files that configure the network at the next boot; see boot-network.sh. */
-function bootNetworkFiles({ nameservers }: Plan, stanzas: readonly InterfaceStanza[]): ConfigFile[] {
+function renderBootNetworkFiles({ nameservers }: Plan, stanzas: readonly InterfaceStanza[]): ConfigFile[] {
   return [
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),
     ...(nameservers.length > 0 ? [file("/etc/resolv.conf", renderNameServers(nameservers))] : []),
@@ -184,18 +196,18 @@ function bootNetworkFiles({ nameservers }: Plan, stanzas: readonly InterfaceStan
 }
 
 /** Renders one line "NAME VERSION" per pinned package; see packages.sh. */
-function renderPackages(plan: Plan): string {
+function renderPinnedPackageVersions(plan: Plan): string {
   return plan.packages.map(({ name, version }) => `${name} ${version}\n`).join("");
 }
 
-export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
-  const cluster = databaseOf(plan);
+export function renderDatabaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
+  const cluster = requireDatabaseCluster(plan);
   return [
-    ...quorumMemberFiles(plan, node),
-    ...engineOf(cluster).files(cluster, databaseNodeOf(cluster, node.id)),
-    ...planWriterWatches(plan, node).map(connectivityMonitorFile),
-    ...backupFiles(cluster),
-    ...usersFiles(cluster.access),
+    ...renderQuorumMemberFiles(plan, node),
+    ...getDatabaseEngine(cluster).files(cluster, getDatabaseNode(cluster, node.id)),
+    ...planFailoverWatchdogs(plan, node).map(renderConnectivityMonitorUnit),
+    ...renderBackupConfigFiles(cluster),
+    ...renderDatabaseUserFiles(cluster.access),
   ];
 }
 
@@ -204,29 +216,29 @@ export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
  *
  * @param previousPorts ports that load balancers may still connect to, which are redirected to the current port
  */
-export function appServerFiles(
+export function renderAppServerFiles(
   plan: Plan,
   node: PlannedAppServer,
-  samples: Samples,
+  samples: SampleAppFiles,
   previousPorts: readonly number[] = [],
 ): ConfigFile[] {
   const redirects = previousPorts.map((from) => ({ from, to: node.port }));
   return [
     // On an existing host, ha-cluster manages only the application.
-    ...(node.host ? [] : internalServerFiles(plan, node, { redirects })),
+    ...(node.host ? [] : renderInternalServerFiles(plan, node, { redirects })),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_OOM_POLICY_FILE,
-    ...runtimeFiles(node),
+    ...renderRuntimeFiles(node),
     file("/etc/ha-cluster/app.env", renderAppEnvironment(node, plan.database)),
-    ...workerFiles(node),
-    ...environmentFiles(node),
-    ...resourceLimitFiles(node),
-    ...sampleFiles(node.runtime, samples),
-    ...releaseFiles(node),
-    file("/etc/ha-cluster/neighbours", renderGroupPeers(node)),
-    file(HEALTH_FILE, renderHealth(plan.loadBalancers[0]!.haproxy, node)),
+    ...renderWorkerUnits(node),
+    ...renderEnvironmentFiles(node),
+    ...renderResourceLimitFiles(node),
+    ...renderSampleAppFiles(node.runtime, samples),
+    ...renderReleaseSettingsFiles(node),
+    file("/etc/ha-cluster/neighbours", renderAppPeerAddresses(node)),
+    file(HEALTH_CHECKS_FILE, renderHealthCheckList(plan.loadBalancers[0]!.haproxy, node)),
     file(HEALTH_SETTINGS_FILE, renderHealthSettings(plan.loadBalancers[0]!.haproxy, node)),
-    ...appHelperUnits(node),
+    ...renderAppHelperUnits(node),
   ];
 }
 
@@ -235,17 +247,17 @@ const SYSCTLS_BY_ROLE: Partial<Record<InternalServer["role"], string>> = {
   database: DATABASE_SYSCTLS,
 };
 
-function internalServerFiles(plan: Plan, node: InternalServer, extras?: NftablesOptions): ConfigFile[] {
-  const stanzas = internalStanzas(plan, node);
+function renderInternalServerFiles(plan: Plan, node: InternalServer, extras?: NftablesOptions): ConfigFile[] {
+  const stanzas = internalServerInterfaceStanzas(plan, node);
   return [
-    ...bootNetworkFiles(plan, stanzas),
+    ...renderBootNetworkFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
     file(SYSCTL_FILE, SYSCTLS_BY_ROLE[node.role] ?? BASE_SYSCTLS),
     file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[firewallZoneOf(node)]! }], extras)),
     CONNTRACK_DROP_IN,
-    ...operatorKeyFiles(plan),
-    SSHD_LIMITS,
-    ...updateExclusionsFor(plan, node),
+    ...renderOperatorSshKeyFiles(plan),
+    SSHD_LIMITS_FILE,
+    ...renderServerAutoUpgradeExclusions(plan, node),
   ];
 }
 
@@ -254,26 +266,30 @@ function internalServerFiles(plan: Plan, node: InternalServer, extras?: Nftables
  *
  * @param users the trusted users that exist on this server, if it lacks some: nft rejects an unknown user name
  */
-function quorumMemberFiles(plan: Plan, node: InternalServer, users?: string[]): ConfigFile[] {
+function renderQuorumMemberFiles(plan: Plan, node: InternalServer, users?: string[]): ConfigFile[] {
   const { reserved } = plan.firewall;
-  return internalServerFiles(plan, node, reserved && { reserved: { ...reserved, ...(users && { users }) } });
+  return renderInternalServerFiles(plan, node, reserved && { reserved: { ...reserved, ...(users && { users }) } });
 }
 
-function updateExclusionsFor(plan: Plan, node: InternalServer): ConfigFile[] {
-  if (node.role === "app-server") return updateExclusionFiles(runtimeOf(node).heldPackages);
+function renderServerAutoUpgradeExclusions(plan: Plan, node: InternalServer): ConfigFile[] {
+  if (node.role === "app-server") return renderAutoUpgradeExclusions(getAppRuntime(node).heldPackages);
   if (node.role !== "store") {
-    const { heldPackages: held, services, witness } = engineOf(databaseOf(plan));
-    return updateExclusionFiles(held, node.role === "witness" ? [witness.service] : services);
+    const { heldPackages: held, services, witness } = getDatabaseEngine(requireDatabaseCluster(plan));
+    return renderAutoUpgradeExclusions(held, node.role === "witness" ? [witness.service] : services);
   }
-  const { packages, daemons } = storeOf(node.store);
-  return updateExclusionFiles(
+  const { packages, daemons } = getStoreDefinition(node.store);
+  return renderAutoUpgradeExclusions(
     packages.map((name) => `^${name}$`),
     daemons.map(({ unit }) => unit.replace(/\.service$/, "")),
   );
 }
 
 /** A load balancer's secret files: the VRRP password, and the certificates with their private keys. */
-export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: Record<string, string>): ConfigFile[] {
+export function renderLoadBalancerSecretFiles(
+  plan: Plan,
+  vrrpPassword: string,
+  keys: Record<string, string>,
+): ConfigFile[] {
   return [
     secretFile(VRRP_PASSWORD_FILE, renderVrrpPassword(vrrpPassword)),
     ...plan.certificates.map(({ name, certificate }) =>
@@ -285,15 +301,15 @@ export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: 
 /** The secrets from the stack file that database servers receive. */
 export type DatabaseSecrets = Pick<Secrets, "backup" | "userPasswords">;
 
-export function databaseSecretFiles(
+export function renderDatabaseSecretFiles(
   { backup, access }: DatabaseCluster,
   password: string,
   { backup: backupSecrets, userPasswords }: DatabaseSecrets = {},
 ): ConfigFile[] {
   return [
     secretFile("/etc/ha-cluster/secrets/database", `DATABASE_PASSWORD=${password}\n`),
-    ...(backup && backupSecrets ? backupSecretFiles(backup, backupSecrets) : []),
-    ...usersSecretFiles(access, userPasswords),
+    ...(backup && backupSecrets ? renderBackupSecretFiles(backup, backupSecrets) : []),
+    ...renderDatabaseUserPasswordFiles(access, userPasswords),
   ];
 }
 
@@ -304,7 +320,7 @@ export function databaseSecretFiles(
  * units read it
  * @param environment the application's secret variables, by name
  */
-export function appServerSecretFiles(
+export function renderAppServerSecretFiles(
   account: DatabaseCredentials | undefined,
   environment: Readonly<Record<string, string>> = {},
   { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
@@ -314,7 +330,7 @@ export function appServerSecretFiles(
   const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
     secretFile(SECRET_SETTINGS_FILE, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
-    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderVariables(variables))] : []),
+    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderEnvironmentVariables(variables))] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]
       : []),

@@ -10,18 +10,18 @@ import type {
   UploadLimits,
 } from "../plan/haproxy";
 import type { ClientHeaders } from "../plan/headers";
-import { type HttpCheck, statusPattern } from "../plan/health";
+import { type HttpCheck, healthyStatusPattern } from "../plan/health";
 import type { HaproxyFeatures } from "../plan/releases";
-import { Acls } from "./acls";
-import { localPeer, peersSection, stickyWriterRules } from "./stickyWriter";
-import { renderWaitForServer, renderLuaLoad } from "./requestQueue";
+import { HaproxyAclBuilder } from "./acls";
+import { renderLocalPeerLine, renderPeersSection, renderStickyWriterRules } from "./stickyWriter";
+import { renderWaitForServerRules, renderLuaLoad } from "./requestQueue";
 
 /** Renders haproxy.cfg for the haproxy version of the server. */
 export function renderHaproxy(haproxy: HaproxyPlan): string {
   return [
     renderGlobalSection(haproxy),
     renderDefaultsSection(haproxy),
-    ...(haproxy.peers ? [peersSection(haproxy.peers)] : []),
+    ...(haproxy.peers ? [renderPeersSection(haproxy.peers)] : []),
     ...haproxy.frontends.map((front) => renderFrontend(front, haproxy.release)),
     ...haproxy.backends.map((back) => renderBackend(back, haproxy)),
     renderMetricsFrontend(haproxy),
@@ -29,7 +29,7 @@ export function renderHaproxy(haproxy: HaproxyPlan): string {
 }
 
 /** The crt-list files that haproxy.cfg refers to. */
-export function certificateLists({ frontends }: HaproxyPlan): ConfigFile[] {
+export function renderCertificateLists({ frontends }: HaproxyPlan): ConfigFile[] {
   return frontends
     .flatMap(({ binds }) => binds)
     .flatMap(({ certificateList, otherCertificates = [] }) =>
@@ -40,7 +40,7 @@ export function certificateLists({ frontends }: HaproxyPlan): ConfigFile[] {
 }
 
 function renderGlobalSection({ release, timers, frontends, peers }: HaproxyPlan): string {
-  const expose = release.exposeListeners ? " expose-fd listeners" : "";
+  const expose = release.supportsExposeFdListeners ? " expose-fd listeners" : "";
   const fdLimit = `    # HAProxy derives maxconn from the open file limit, capped at this value. A fixed maxconn would prevent
     # HAProxy from starting on a server with a lower limit.
     fd-hard-limit 50000
@@ -62,7 +62,7 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
-${release.defaultCurves ? curves : ""}${renderLuaLoad({ frontends })}${peers ? localPeer(peers) : ""}`;
+${release.supportsDefaultBindCurves ? curves : ""}${renderLuaLoad({ frontends })}${peers ? renderLocalPeerLine(peers) : ""}`;
 }
 
 /**
@@ -109,13 +109,13 @@ function renderFrontend(front: Frontend, release: HaproxyFeatures): string {
   const http =
     front.mode === "http"
       ? `    option httplog
-${release.idleClose ? "    option idle-close-on-response\n" : ""}    option http-server-close
+${release.supportsIdleCloseOnResponse ? "    option idle-close-on-response\n" : ""}    option http-server-close
 `
       : `    option tcplog
 `;
   return `frontend ${front.name}
     mode ${front.mode}
-${front.binds.map((each) => renderBind(each, release)).join("")}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${http}${front.waitsFor ? renderWaitForServer(front.waitsFor) : ""}${renderRoutingRules(front.rules, release)}`;
+${front.binds.map((each) => renderBind(each, release)).join("")}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${http}${front.waitsFor ? renderWaitForServerRules(front.waitsFor) : ""}${renderRoutingRules(front.rules, release)}`;
 }
 
 function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
@@ -132,7 +132,7 @@ function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string
  * backend, and warns about any other order.
  */
 function renderRoutingRules(all: RoutingRule[], release: HaproxyFeatures): string {
-  const acls = new Acls();
+  const acls = new HaproxyAclBuilder();
   const routesByHostOrPath = all.some(({ match }) => match);
   const actions = routesByHostOrPath
     ? [...new Map(all.map((each) => [each.service, each])).values()].map((each) => ({
@@ -152,30 +152,37 @@ function renderRoutingRules(all: RoutingRule[], release: HaproxyFeatures): strin
   ].join("");
 }
 
-function renderDestinationCondition({ addresses, port }: RoutingRule["destinations"] & {}, acls: Acls): string {
+function renderDestinationCondition(
+  { addresses, port }: RoutingRule["destinations"] & {},
+  acls: HaproxyAclBuilder,
+): string {
   return `${acls.anyOf("dst", addresses)} { dst_port ${port} }`;
 }
 
 /** The Host header without its port, and without the trailing dot of a fully qualified name. */
-const HOST_NAME = "hdr(host),field(1,:),regsub([.]$,)";
+const HOST_HEADER_EXPRESSION = "hdr(host),field(1,:),regsub([.]$,)";
 
 /**
  * Selects the service by the first matching rule. `Host` may include a port. A slash is appended to the path, so that
  * /api does not match /apis.
  */
-function renderServiceSelection(all: RoutingRule[], { httpReturn }: HaproxyFeatures, acls: Acls): string {
+function renderServiceSelection(
+  all: RoutingRule[],
+  { supportsHttpRequestReturn }: HaproxyFeatures,
+  acls: HaproxyAclBuilder,
+): string {
   const lines = all.map(({ service, destinations, match = {} }, index) => {
     const { names, domainSuffix, path } = match;
     const conditions = [
       ...(index === 0 ? [] : ["!{ var(txn.service) -m found }"]),
       ...(destinations ? [renderDestinationCondition(destinations, acls)] : []),
-      ...(names ? [acls.anyOf(`${HOST_NAME} -i`, names)] : []),
-      ...(domainSuffix === undefined ? [] : [`{ ${HOST_NAME} -i -m end ${domainSuffix} }`]),
+      ...(names ? [acls.anyOf(`${HOST_HEADER_EXPRESSION} -i`, names)] : []),
+      ...(domainSuffix === undefined ? [] : [`{ ${HOST_HEADER_EXPRESSION} -i -m end ${domainSuffix} }`]),
       ...(path === undefined ? [] : [`{ path,regsub(/*$,/) -m beg ${path}/ }`]),
     ];
     return `    http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}\n`;
   });
-  const unmatchedAction = httpReturn ? "return status 404" : "deny";
+  const unmatchedAction = supportsHttpRequestReturn ? "return status 404" : "deny";
   return `${lines.join("")}    http-request ${unmatchedAction} if !{ var(txn.service) -m found }\n`;
 }
 
@@ -203,13 +210,13 @@ function renderBind(
  */
 function renderConnectionLimits(
   { total, perClient, unlimited }: ConnectionLimits,
-  { masksIpv6 }: HaproxyFeatures,
+  { supportsIpv6Mask }: HaproxyFeatures,
 ): string {
   const lines = [
     `maxconn ${total}`,
     "stick-table type ipv6 size 100k expire 1m store conn_cur",
     ...unlimited.map((network) => `tcp-request connection accept if { src ${network} }`),
-    `tcp-request connection track-sc0 src${masksIpv6 ? ",ipmask(32,64)" : ""}`,
+    `tcp-request connection track-sc0 src${supportsIpv6Mask ? ",ipmask(32,64)" : ""}`,
     `tcp-request connection reject if { sc0_conn_cur gt ${perClient} }`,
   ];
   return lines.map((line) => `    ${line}\n`).join("");
@@ -228,7 +235,7 @@ function renderUploadLimits({ perClient, unlimited }: UploadLimits): string {
     http-request wait-for-body time 10s if small
 `;
   if (perClient === undefined) return buffering;
-  const acls = new Acls();
+  const acls = new HaproxyAclBuilder();
   const others = unlimited.length === 0 ? "" : ` !${acls.anyOf("src", unlimited)}`;
   const track = "http-request track-sc1 src,ipmask(32,64) if";
   return `    stick-table type ipv6 size 100k expire 1m store conn_cur
@@ -270,7 +277,7 @@ function renderBackend(back: Backend, { release, abortOnClose }: HaproxyPlan): s
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? stickyWriterRules(back) : ""}${halfClose}${renderBackendCheck(back, release)}${back.uploads ? renderUploadLimits(back.uploads) : ""}${back.headers ? renderClientHeaders(back.headers) : ""}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderBackendCheck(back, release)}${back.uploads ? renderUploadLimits(back.uploads) : ""}${back.headers ? renderClientHeaders(back.headers) : ""}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
 function renderServerCheckOptions({ check, agent }: Backend): string {
@@ -310,12 +317,12 @@ function renderTimeout(side: "check" | "client" | "queue" | "server" | "tunnel",
   return seconds === undefined ? "" : `    timeout ${side} ${formatHaproxyDuration(seconds)}\n`;
 }
 
-function renderBackendCheck({ check }: Backend, { checkSend }: HaproxyFeatures): string {
+function renderBackendCheck({ check }: Backend, { supportsHttpCheckSend }: HaproxyFeatures): string {
   switch (check.kind) {
     case "http":
       return `    balance roundrobin
 ${
-  checkSend
+  supportsHttpCheckSend
     ? `    option httpchk
     http-check send meth GET uri ${check.path} ver HTTP/1.1 hdr Host ${check.host}
 `
@@ -342,7 +349,7 @@ ${
  * because haproxy accepts a list only from 2.2.
  */
 function renderExpectedStatus(check: HttpCheck): string {
-  if (check.accepts !== undefined) return `    http-check expect rstatus ${statusPattern(check)}\n`;
+  if (check.accepts !== undefined) return `    http-check expect rstatus ${healthyStatusPattern(check)}\n`;
   return check.status === undefined ? "" : `    http-check expect status ${check.status}\n`;
 }
 
@@ -362,14 +369,14 @@ function renderTcpCheckStep({ send, expect, binary }: ProtocolCheck["steps"][num
  * ha-cluster does not manage the firewall of pre-existing hosts.
  */
 function renderMetricsFrontend({ release, metrics: { address, port, external, from } }: HaproxyPlan): string {
-  const acls = new Acls();
+  const acls = new HaproxyAclBuilder();
   const allowed = acls.anyOf("src", from);
   const externalBinds =
     external.length === 0
       ? ""
       : `${external.map((each) => renderBind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
 `;
-  const unmatchedAction = release.httpReturn ? "return status 404" : "deny";
+  const unmatchedAction = release.supportsHttpRequestReturn ? "return status 404" : "deny";
   const rules = release.prometheus
     ? `    http-request use-service prometheus-exporter if { path /metrics }
     http-request ${unmatchedAction}

@@ -1,4 +1,4 @@
-import { SCRIPTS } from "../base/file";
+import { SERVER_SCRIPTS_DIR } from "../base/file";
 import type { SyncGroup, TrackScript, VirtualAddress, VrrpInstance } from "../plan/vrrp";
 
 /**
@@ -26,7 +26,7 @@ function renderGlobalDefinitions(hostname: string, { release }: SyncGroup): stri
 `;
   return `global_defs {
     router_id ${hostname}
-${release.scriptSecurity ? security : ""}${release.garpRefresh ? refresh : ""}}
+${release.supportsScriptSecurity ? security : ""}${release.supportsGarpRefresh ? refresh : ""}}
 `;
 }
 
@@ -60,7 +60,7 @@ ${indentLines(
   group.instances.map((each) => each.name),
 )}
     }
-${group.release.groupTracking ? renderTrackScriptList(group) : "    global_tracking\n"}    notify "${SCRIPTS}/notify.sh"
+${group.release.supportsSyncGroupTrackScript ? renderTrackScriptList(group) : "    global_tracking\n"}    notify "${SERVER_SCRIPTS_DIR}/notify.sh"
 }
 `;
 }
@@ -73,9 +73,9 @@ function renderVrrpInstance(vrrp: VrrpInstance, group: SyncGroup): string {
     priority ${vrrp.priority}
     advert_int ${vrrp.advertInterval}
     version ${vrrp.version}
-${vrrp.version === 3 && !group.release.acceptsByDefault ? "    accept\n" : ""}${group.release.nativeIpv6 && vrrp.sourceIp.includes(":") ? "    native_ipv6\n" : ""}${renderAdvertTransport(vrrp, group)}${
+${vrrp.version === 3 && !group.release.acceptsVipTrafficByDefault ? "    accept\n" : ""}${group.release.needsNativeIpv6Keyword && vrrp.sourceIp.includes(":") ? "    native_ipv6\n" : ""}${renderAdvertTransport(vrrp, group)}${
     vrrp.authentication ? `    include ${VRRP_PASSWORD_FILE}\n` : ""
-  }${group.release.groupTracking ? "" : renderTrackScriptList(group)}    virtual_ipaddress {
+  }${group.release.supportsSyncGroupTrackScript ? "" : renderTrackScriptList(group)}    virtual_ipaddress {
 ${indentLines(8, [vrrp.virtualAddress, ...vrrp.additionalAddresses].map(formatVirtualAddress))}
     }
 ${renderExcludedAddresses(vrrp.excludedAddresses)}}
@@ -91,7 +91,7 @@ function renderAdvertTransport(
   { release }: SyncGroup,
 ): string {
   if (transport === "multicast") return `    mcast_src_ip ${sourceIp}\n`;
-  return `${release.unicastTtl ? "    unicast_ttl 255\n" : ""}    unicast_src_ip ${sourceIp}
+  return `${release.supportsUnicastTtl ? "    unicast_ttl 255\n" : ""}    unicast_src_ip ${sourceIp}
     unicast_peer {
 ${indentLines(
   8,
@@ -130,8 +130,8 @@ KillMode=control-group
 StartLimitIntervalSec=0
 
 [Service]
-${release.hasDebianUnit ? "" : upstreamUnitOverrides}ExecStartPre=${SCRIPTS}/drop-vips.sh
-ExecStopPost=${SCRIPTS}/drop-vips.sh
+${release.hasDebianUnit ? "" : upstreamUnitOverrides}ExecStartPre=${SERVER_SCRIPTS_DIR}/drop-vips.sh
+ExecStopPost=${SERVER_SCRIPTS_DIR}/drop-vips.sh
 Restart=on-failure
 RestartSec=1
 `;

@@ -12,7 +12,10 @@ const SSHD_KEYS_CONFIG_FILE = "/etc/ssh/sshd_config.d/10-ha-cluster.conf";
  * ha-cluster's own key, is never modified. The file is outside /etc/ha-cluster, because sshd reads it as the login
  * user, who may have no access there.
  */
-export function operatorKeyFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUser" | "authorizedKeys">): ConfigFile[] {
+export function renderOperatorSshKeyFiles({
+  sshUser,
+  authorizedKeys,
+}: Pick<Plan, "sshUser" | "authorizedKeys">): ConfigFile[] {
   if (authorizedKeys.length === 0) return [];
   return [
     file(
@@ -29,7 +32,7 @@ export function operatorKeyFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUse
  * than that. The per-source limit is still far above what `ha-cluster verify` opens through one load balancer in a
  * large cluster.
  */
-export const SSHD_LIMITS = file(
+export const SSHD_LIMITS_FILE = file(
   "/etc/ssh/sshd_config.d/11-ha-cluster-limits.conf",
   `MaxStartups 300:30:600
 PerSourceMaxStartups 100

@@ -12,7 +12,7 @@ export interface InterfaceStanza {
 }
 
 /** A load balancer's static addresses. They never include a VIP, because only keepalived manages those. */
-export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): InterfaceStanza[] {
+export function loadBalancerInterfaceStanzas(plan: Plan, node: PlannedLoadBalancer): InterfaceStanza[] {
   const { ipv4, ipv6 } = plan.external;
   const device = node.externalInterface;
   const stanzas: InterfaceStanza[] = [
@@ -34,7 +34,7 @@ export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): Inte
 }
 
 /** The interface settings of a server behind the load balancers: IPv4 only, with the internal VIP as gateway. */
-export function internalStanzas(plan: Plan, node: Server): InterfaceStanza[] {
+export function internalServerInterfaceStanzas(plan: Plan, node: Server): InterfaceStanza[] {
   return [
     {
       device: node.internalInterface,
@@ -58,7 +58,7 @@ iface lo inet loopback
         `auto ${device}\n`,
         ...stanzas
           .filter((each) => each.device === device)
-          .map((each, k) => renderStanza(each, index === 0 && k === 0 ? dns : "")),
+          .map((each, k) => renderInterfaceStanza(each, index === 0 && k === 0 ? dns : "")),
       ].join(""),
     ),
   ].join("\n");
@@ -72,11 +72,14 @@ export function renderNameServers(nameservers: readonly string[]): string {
 }
 
 /** Renders interfaces(5) stanzas without `auto`, for interfaces that another file brings up. */
-export function renderStanzas(stanzas: readonly InterfaceStanza[]): string {
-  return stanzas.map((each) => renderStanza(each, "")).join("");
+export function renderInterfaceStanzas(stanzas: readonly InterfaceStanza[]): string {
+  return stanzas.map((each) => renderInterfaceStanza(each, "")).join("");
 }
 
-function renderStanza({ device, address, prefixLength: length, gateway }: InterfaceStanza, dns: string): string {
+function renderInterfaceStanza(
+  { device, address, prefixLength: length, gateway }: InterfaceStanza,
+  dns: string,
+): string {
   return `iface ${device} ${address.includes(":") ? "inet6" : "inet"} static
     address ${address}/${length}
 ${gateway === undefined ? "" : `    gateway ${gateway}\n`}${dns}`;
@@ -96,7 +99,7 @@ export function renderVips(node: PlannedLoadBalancer): string {
 }
 
 /** Lists the addresses that check-network.sh pings. */
-export function renderNetworks({ networks, externalInterface }: PlannedLoadBalancer): string {
+export function renderPingTargets({ networks, externalInterface }: PlannedLoadBalancer): string {
   // fe80::/10 exists on every link, so ping needs the interface name.
   const withInterface = (gateway: string): string =>
     gateway.startsWith("fe80:") ? `${gateway}%${externalInterface}` : gateway;

@@ -1,5 +1,5 @@
 import { type FirewallRule, type RestrictedPorts, SSH_PORT } from "../plan/firewall";
-import { DRAIN_PORT, RELAY_PORT } from "../plan/relay";
+import { DRAIN_PORT, RELAY_VXLAN_PORT } from "../plan/relay";
 
 /** The input rules of one interface, or of all interfaces if `device` is absent. */
 export interface InputRules {
@@ -70,7 +70,7 @@ const SET_CONNTRACK_TIMEOUTS = `        ct state new meta nfproto ipv4 meta l4pr
  * server, and draining. Forwarded traffic is never exempt, because masquerading needs conntrack.
  */
 function renderNotrackChains({ external, masquerade: internal }: GatewaySettings): string {
-  const drain = `ip daddr ${internal} udp dport { ${RELAY_PORT}, ${DRAIN_PORT} } notrack`;
+  const drain = `ip daddr ${internal} udp dport { ${RELAY_VXLAN_PORT}, ${DRAIN_PORT} } notrack`;
   return `    chain untracked_in {
         type filter hook prerouting priority raw; policy accept;
         meta l4proto vrrp notrack

@@ -1,14 +1,14 @@
 import type { Backend, HaproxyPlan } from "../plan/haproxy";
 import type { HttpCheck } from "../plan/health";
 import type { PlannedAppServer } from "../plan/plan";
-import { HTTP_CHECK } from "../plan/timers";
+import { HTTP_CHECK_DEFAULTS } from "../plan/timers";
 
 /**
  * Lists the haproxy listeners that probe.sh tests after a configuration push, as "ADDRESS PORT http|https|tcp
  * [CERTIFICATE]". The external metrics addresses are omitted, because they reject the loopback address that the probes
  * come from.
  */
-export function renderProbes({ frontends, metrics: { address, port } }: HaproxyPlan): string {
+export function renderListenerProbeList({ frontends, metrics: { address, port } }: HaproxyPlan): string {
   const lines = frontends.flatMap(({ mode, binds }) =>
     binds.map((each) =>
       [each.address, each.port, ...(each.certificate ? ["https", each.certificate] : [mode])].join(" "),
@@ -17,14 +17,14 @@ export function renderProbes({ frontends, metrics: { address, port } }: HaproxyP
   return [...lines, `${address} ${port} http`].map((line) => `${line}\n`).join("");
 }
 
-export const HEALTH_FILE = "/etc/ha-cluster/health";
+export const HEALTH_CHECKS_FILE = "/etc/ha-cluster/health";
 export const HEALTH_SETTINGS_FILE = "/etc/ha-cluster/health-settings";
 
 /**
  * The checks that load balancers run against an application server, one per line; see
  * core/tiers/app/node/app-health.sh.
  */
-export function renderHealth(haproxy: HaproxyPlan, node: PlannedAppServer): string {
+export function renderHealthCheckList(haproxy: HaproxyPlan, node: PlannedAppServer): string {
   return [...new Set(listServerHealthChecks(haproxy, node).map(formatHealthCheckLine))]
     .map((line) => `${line}\n`)
     .join("");
@@ -41,9 +41,9 @@ export function formatHealthCheckLine(check: Backend["check"]): string {
  */
 export function renderHealthSettings(haproxy: HaproxyPlan, node: PlannedAppServer): string {
   const all = listServerHealthChecks(haproxy, node);
-  const timers = all.map((check) => (check.kind === "http" ? check : HTTP_CHECK));
-  const largest = (key: keyof typeof HTTP_CHECK): number =>
-    timers.length === 0 ? HTTP_CHECK[key] : Math.max(...timers.map((each) => each[key]));
+  const timers = all.map((check) => (check.kind === "http" ? check : HTTP_CHECK_DEFAULTS));
+  const largest = (key: keyof typeof HTTP_CHECK_DEFAULTS): number =>
+    timers.length === 0 ? HTTP_CHECK_DEFAULTS[key] : Math.max(...timers.map((each) => each[key]));
   const checks = all.filter((check): check is HttpCheck => check.kind === "http");
   const strict = checks.filter(({ accepts }) => accepts === undefined).map(formatHealthCheckLine);
   const hosts = checks.filter((check) => !strict.includes(formatHealthCheckLine(check))).map(({ host }) => host);

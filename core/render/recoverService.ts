@@ -1,13 +1,13 @@
-import { SCRIPTS } from "../base/file";
+import { SERVER_SCRIPTS_DIR } from "../base/file";
 
 /**
  * The systemd unit that rolls back an interrupted configuration push at boot, before any service reads the half-updated
  * files.
  */
-export const RECOVER_SERVICE = `[Unit]
+export const BOOT_ROLLBACK_UNIT = `[Unit]
 Description=Roll back a push that a power failure interrupted
 DefaultDependencies=no
-RequiresMountsFor=/etc /var/lib/ha-cluster ${SCRIPTS}
+RequiresMountsFor=/etc /var/lib/ha-cluster ${SERVER_SCRIPTS_DIR}
 ConditionPathExists=/var/lib/ha-cluster/journal
 After=local-fs.target
 Before=network-pre.target networking.service nftables.service systemd-sysctl.service haproxy.service keepalived.service
@@ -16,7 +16,7 @@ Before=shutdown.target
 
 [Service]
 Type=oneshot
-ExecStart=${SCRIPTS}/recover.sh
+ExecStart=${SERVER_SCRIPTS_DIR}/recover.sh
 
 [Install]
 WantedBy=sysinit.target

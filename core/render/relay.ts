@@ -1,10 +1,10 @@
 import type { Bind } from "../plan/haproxy";
-import { DRAIN_PORT, RELAY_PORT, type Relay } from "../plan/relay";
-import { SCRIPTS, type ConfigFile, file } from "../base/file";
-import { renderSandbox } from "../base/confinement";
+import { DRAIN_PORT, RELAY_VXLAN_PORT, type ConnectionRelay } from "../plan/relay";
+import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../base/file";
+import { renderSystemdSandbox } from "../base/confinement";
 
 /** The VXLAN device that relay.sh creates. */
-const RELAY_DEVICE = "ha-relay";
+const RELAY_VXLAN_DEVICE = "ha-relay";
 
 /**
  * Packet marks. `deliver`: deliver locally, even while the VIP is elsewhere. `relay`: forward to the peers. `answer`: a
@@ -13,25 +13,25 @@ const RELAY_DEVICE = "ha-relay";
 const PACKET_MARKS = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68610003" };
 
 /** How long a load balancer counts as draining after its last announcement. It sends five announcements per second. */
-const DRAINING_SECONDS = 3;
+const DRAIN_ANNOUNCEMENT_TTL_SECONDS = 3;
 
 /** Renders the files for the VXLAN tunnel that forwards open connections to a draining load balancer. */
-export function relayFiles(relay: Relay): ConfigFile[] {
+export function renderConnectionRelayFiles(relay: ConnectionRelay): ConfigFile[] {
   return [
     file("/etc/ha-cluster/relay", renderRelaySettings(relay)),
     file("/etc/ha-cluster/relay-peers", renderRelayPeers(relay)),
     file("/etc/ha-cluster/relay.nft", renderRelayRules(relay)),
-    file("/etc/systemd/system/ha-cluster-relay.service", RELAY_SERVICE),
-    file("/etc/systemd/system/ha-cluster-drain.service", DRAIN_SERVICE),
+    file("/etc/systemd/system/ha-cluster-relay.service", RELAY_SYSTEMD_UNIT),
+    file("/etc/systemd/system/ha-cluster-drain.service", DRAIN_SYSTEMD_UNIT),
     file("/etc/systemd/system/haproxy.service.d/ha-cluster.conf", HAPROXY_DROP_IN),
   ];
 }
 
 /** Renders /etc/ha-cluster/relay: the VXLAN tunnel settings that relay.sh and drain.sh read. */
-function renderRelaySettings(relay: Relay): string {
+function renderRelaySettings(relay: ConnectionRelay): string {
   return `INTERNAL=${relay.self.internal}
 MAC=${relay.self.mac}
-PORT=${RELAY_PORT}
+PORT=${RELAY_VXLAN_PORT}
 MTU_OF=${relay.externalInterface}
 FAMILIES="${relay.services.ipv6.length > 0 ? "4 6" : "4"}"
 DELIVER_MARK=${PACKET_MARKS.deliver}
@@ -40,7 +40,7 @@ DRAIN_PORT=${DRAIN_PORT}
 }
 
 /** Renders /etc/ha-cluster/relay-peers: the internal IP, MAC and link-local address of each other load balancer. */
-function renderRelayPeers(relay: Relay): string {
+function renderRelayPeers(relay: ConnectionRelay): string {
   return relay.peers.map((peer) => `${peer.internal} ${peer.mac} ${peer.linkLocal}\n`).join("");
 }
 
@@ -49,7 +49,7 @@ function renderRelayPeers(relay: Relay): string {
  * because the inet family does not support `dup`. A route cannot replace `dup`: the VIP is a local address, and the
  * local routing table takes precedence.
  */
-function renderRelayRules(relay: Relay): string {
+function renderRelayRules(relay: ConnectionRelay): string {
   const { ipv4, ipv6 } = relay.services;
   const markByPeer = `ct mark set ether saddr map { ${relay.peers.map(({ mac, mark }) => `${mac} : ${mark}`).join(", ")} }`;
   return `#!/usr/sbin/nft -f
@@ -61,22 +61,22 @@ table inet ha_cluster_relay {
     set draining {
         type mark
         flags dynamic,timeout
-        timeout ${DRAINING_SECONDS}s
+        timeout ${DRAIN_ANNOUNCEMENT_TTL_SECONDS}s
     }
     chain prerouting {
         type filter hook prerouting priority mangle; policy accept;
         iifname { "${relay.internalInterface}", "lo" } ip saddr { ${[relay.self, ...relay.peers].map((end) => end.internal).join(", ")} } udp dport ${DRAIN_PORT} meta mark set ${PACKET_MARKS.relay} update @draining { meta mark } drop
-${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderServiceRule("ip", ipv4)}${renderServiceRule("ip6", ipv6)}${renderNeighbourAdvertRule(ipv6)}        iifname "${RELAY_DEVICE}" drop
+${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderServiceRule("ip", ipv4)}${renderServiceRule("ip6", ipv6)}${renderNeighbourAdvertRule(ipv6)}        iifname "${RELAY_VXLAN_DEVICE}" drop
     }
     chain service {
         # Replies take the path of the client's last packet, because cloud port security drops replies to packets that it
         # has not seen. A TTL of 255 marks a peer that forwards replies; peers with an older configuration do not.
-        iifname "${RELAY_DEVICE}" ip ttl 255 ${markByPeer}
-        iifname "${RELAY_DEVICE}" ip6 hoplimit 255 ${markByPeer}
-        iifname != "${RELAY_DEVICE}" ct mark set 0
+        iifname "${RELAY_VXLAN_DEVICE}" ip ttl 255 ${markByPeer}
+        iifname "${RELAY_VXLAN_DEVICE}" ip6 hoplimit 255 ${markByPeer}
+        iifname != "${RELAY_VXLAN_DEVICE}" ct mark set 0
         # Accept relayed packets only for local connections, and never relay a packet twice.
-        iifname "${RELAY_DEVICE}" ct state established,related meta mark set ${PACKET_MARKS.deliver} accept
-        iifname "${RELAY_DEVICE}" drop
+        iifname "${RELAY_VXLAN_DEVICE}" ct state established,related meta mark set ${PACKET_MARKS.deliver} accept
+        iifname "${RELAY_VXLAN_DEVICE}" drop
         # The packet belongs to no local connection.
         ct state new,invalid tcp flags & (fin | syn | rst | ack) != syn goto unknown
         # Deliver locally even while the VIP is not assigned here, because HAProxy still listens on it. Testing for the VIP
@@ -96,17 +96,17 @@ ${renderPacketTooBigRule("ip", "icmp type destination-unreachable", ipv4)}${rend
     chain postrouting {
         type filter hook postrouting priority mangle; policy accept;
         # Clear the mark, or the encapsulated packet would be routed into the tunnel again.
-        oifname "${RELAY_DEVICE}" meta mark set 0
-        oifname "${RELAY_DEVICE}" ip ttl set 255
-        oifname "${RELAY_DEVICE}" ip6 hoplimit set 255
+        oifname "${RELAY_VXLAN_DEVICE}" meta mark set 0
+        oifname "${RELAY_VXLAN_DEVICE}" ip ttl set 255
+        oifname "${RELAY_VXLAN_DEVICE}" ip6 hoplimit set 255
     }
 }
-${renderDupTable(
+${renderPacketDuplicationTable(
   "ip",
   relay.peers.map((peer) => peer.internal),
 )}${
     ipv6.length > 0
-      ? renderDupTable(
+      ? renderPacketDuplicationTable(
           "ip6",
           relay.peers.map((peer) => peer.linkLocal),
         )
@@ -128,7 +128,7 @@ const formatEndpointSet = (binds: readonly Bind[]): string =>
 /** Renders the nftables rule that marks a draining load balancer's tunnelled replies for forwarding to the client. */
 function renderPeerReplyRule(family: "ip" | "ip6", binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
-  return `        iifname "${RELAY_DEVICE}" ${family} saddr . tcp sport { ${formatEndpointSet(binds)} } meta mark set ${PACKET_MARKS.answer} accept\n`;
+  return `        iifname "${RELAY_VXLAN_DEVICE}" ${family} saddr . tcp sport { ${formatEndpointSet(binds)} } meta mark set ${PACKET_MARKS.answer} accept\n`;
 }
 
 /**
@@ -152,13 +152,13 @@ function renderNeighbourAdvertRule(binds: readonly Bind[]): string {
 `;
 }
 
-function renderDupTable(family: "ip" | "ip6", nextHops: readonly string[]): string {
+function renderPacketDuplicationTable(family: "ip" | "ip6", nextHops: readonly string[]): string {
   return `table ${family} ha_cluster_relay
 delete table ${family} ha_cluster_relay
 table ${family} ha_cluster_relay {
     chain prerouting {
         type filter hook prerouting priority mangle + 1; policy accept;
-        meta mark ${PACKET_MARKS.relay} ${nextHops.map((hop) => `dup to ${hop} device "${RELAY_DEVICE}"`).join(" ")} drop
+        meta mark ${PACKET_MARKS.relay} ${nextHops.map((hop) => `dup to ${hop} device "${RELAY_VXLAN_DEVICE}"`).join(" ")} drop
         meta mark ${PACKET_MARKS.answer} dup to ${family} daddr drop
     }
 }
@@ -170,7 +170,7 @@ table ${family} ha_cluster_relay {
  * directly. `PartOf` (systemd.unit(5)) is needed because nftables.service flushes all rules when it stops, and Debian
  * restarts it on every package upgrade.
  */
-export const RELAY_SERVICE = `[Unit]
+export const RELAY_SYSTEMD_UNIT = `[Unit]
 Description=Relay to load balancers that drain
 After=networking.service nftables.service
 PartOf=nftables.service
@@ -179,8 +179,8 @@ Before=haproxy.service keepalived.service
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=${SCRIPTS}/relay.sh up
-ExecStop=${SCRIPTS}/relay.sh down
+ExecStart=${SERVER_SCRIPTS_DIR}/relay.sh up
+ExecStop=${SERVER_SCRIPTS_DIR}/relay.sh down
 
 [Install]
 WantedBy=multi-user.target
@@ -191,14 +191,14 @@ WantedBy=multi-user.target
  * keepalived's check when an operator marks the server for maintenance. It stops after haproxy, which waits for the
  * drain.
  */
-export const DRAIN_SERVICE = `[Unit]
+export const DRAIN_SYSTEMD_UNIT = `[Unit]
 Description=Tells the other load balancers that this one drains
 Before=haproxy.service
 
 [Service]
-ExecStart=${SCRIPTS}/drain.sh run
+ExecStart=${SERVER_SCRIPTS_DIR}/drain.sh run
 ExecStopPost=/bin/rm -f /run/ha-cluster/draining
-${renderSandbox()}`;
+${renderSystemdSandbox()}`;
 
 /**
  * A systemd drop-in that lets draining connections finish when haproxy is stopped, or restarted by a package upgrade.
@@ -209,5 +209,5 @@ const HAPROXY_DROP_IN = `[Unit]
 StartLimitIntervalSec=0
 
 [Service]
-ExecStop=${SCRIPTS}/drain.sh wait 30
+ExecStop=${SERVER_SCRIPTS_DIR}/drain.sh wait 30
 `;

@@ -7,7 +7,7 @@ import { type ConfigFile, file } from "../base/file";
  * The Lua action that waits for a backend server. haproxy reads this file only on a reload, and a change to this file
  * alone triggers none. Rename the file whenever its content changes.
  */
-const WAIT_ACTION_FILE = file(
+const WAIT_FOR_SERVER_LUA_FILE = file(
   "/etc/haproxy/wait.lua",
   `-- HAProxy reevaluates a condition only when the client sends more data, or when inspect-delay expires.
 core.register_action("wait_for_server", { "tcp-req" }, function(txn, backend, seconds)
@@ -19,13 +19,13 @@ end, 2)
 `,
 );
 
-export function waitForServerFiles({ frontends }: Pick<HaproxyPlan, "frontends">): ConfigFile[] {
-  return frontends.some(({ waitsFor }) => waitsFor) ? [WAIT_ACTION_FILE] : [];
+export function listRequiredLuaFiles({ frontends }: Pick<HaproxyPlan, "frontends">): ConfigFile[] {
+  return frontends.some(({ waitsFor }) => waitsFor) ? [WAIT_FOR_SERVER_LUA_FILE] : [];
 }
 
 /** Renders the `lua-load` lines for haproxy's `global` section. */
 export function renderLuaLoad(haproxy: Pick<HaproxyPlan, "frontends">): string {
-  return waitForServerFiles(haproxy)
+  return listRequiredLuaFiles(haproxy)
     .map(({ path }) => `    lua-load ${path}\n`)
     .join("");
 }
@@ -34,7 +34,7 @@ export function renderLuaLoad(haproxy: Pick<HaproxyPlan, "frontends">): string {
  * Renders the haproxy frontend rules that hold a connection until its backend has a server. A Lua action can only wait
  * within `inspect-delay`.
  */
-export function renderWaitForServer({ backend, seconds }: Frontend["waitsFor"] & {}): string {
+export function renderWaitForServerRules({ backend, seconds }: Frontend["waitsFor"] & {}): string {
   return `    tcp-request inspect-delay ${seconds + 1}s
     tcp-request content lua.wait_for_server ${backend} ${seconds} if { nbsrv(${backend}) eq 0 }
 `;

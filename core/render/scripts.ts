@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Role } from "../plan/servers";
-import { bundleFiles, bundleTextsByName } from "./bundle";
+import { bundleFiles, parseBundleFileContents } from "./bundle";
 
 /** The contents of the server scripts, by file name. */
 export type Scripts = Record<string, string>;
@@ -9,12 +9,12 @@ export type Scripts = Record<string, string>;
  * Maps a script's name to the servers that get it: `ROLE` or `ROLE/TIER`, separated by commas. TIER is a runtime,
  * database engine or data store. All servers get the unlisted scripts.
  */
-export type ScriptOwners = Partial<Record<string, string>>;
+export type ServerRolesByScript = Partial<Record<string, string>>;
 
 /** The scripts for all server roles, and the roles on which each script is installed. */
 export interface AllScripts {
   scripts: Scripts;
-  owners: ScriptOwners;
+  owners: ServerRolesByScript;
 }
 
 /**
@@ -23,18 +23,18 @@ export interface AllScripts {
  *
  * @param tier the name of the runtime, engine or store; if absent, the scripts for all of them are included
  */
-export function selectScripts(all: AllScripts, role: Role, tier?: string): Scripts {
-  const selectedTiers = [undefined, ...(tier === undefined ? listScriptTiers(all, role) : [tier])];
+export function selectScriptsForRole(all: AllScripts, role: Role, tier?: string): Scripts {
+  const selectedTiers = [undefined, ...(tier === undefined ? listSoftwareWithScripts(all, role) : [tier])];
   return Object.fromEntries(
     Object.entries(all.scripts).filter(([name]) =>
-      parseOwnerTiers(all.owners[name], role).some((each) => selectedTiers.includes(each)),
+      parseSoftwareForRole(all.owners[name], role).some((each) => selectedTiers.includes(each)),
     ),
   );
 }
 
 /** Lists the runtimes, database engines or data stores that have their own scripts for a server role. */
-export function listScriptTiers({ owners }: AllScripts, role: Role): string[] {
-  return [...new Set(Object.values(owners).flatMap((each) => parseOwnerTiers(each, role)))].filter(
+export function listSoftwareWithScripts({ owners }: AllScripts, role: Role): string[] {
+  return [...new Set(Object.values(owners).flatMap((each) => parseSoftwareForRole(each, role)))].filter(
     (each) => each !== undefined,
   );
 }
@@ -43,7 +43,7 @@ export function listScriptTiers({ owners }: AllScripts, role: Role): string[] {
  * Parses a script's `ROLE/TIER` list, and returns the runtimes, database engines or data stores named for `role`. An
  * `undefined` entry stands for every server of the role.
  */
-function parseOwnerTiers(owners: string | undefined, role: Role): (string | undefined)[] {
+function parseSoftwareForRole(owners: string | undefined, role: Role): (string | undefined)[] {
   // A witness queries the database nodes with the same scripts that the nodes use.
   const ownerRole = role === "witness" ? "database" : role;
   return (owners ?? ownerRole)
@@ -88,7 +88,7 @@ export function createScriptManifest({ scripts, owners }: AllScripts, directory:
  */
 export function parseScriptManifest({ names, texts }: ScriptManifest): AllScripts {
   const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role] as const);
-  return { scripts: bundleTextsByName(texts), owners: Object.fromEntries(owned) };
+  return { scripts: parseBundleFileContents(texts), owners: Object.fromEntries(owned) };
 }
 
 /**

@@ -2,7 +2,7 @@ import type { ConfigFile } from "../base/file";
 import type { Secrets } from "../config/spec";
 import type { Plan, PlannedServer } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
-import { databaseTlsFiles } from "./databaseTls";
+import { renderDatabaseTlsFiles } from "./databaseTls";
 import { renderRoleSecretFiles } from "./files";
 
 /**
@@ -23,6 +23,6 @@ export function renderServerSecrets(
       database: plan.database ? derived.databasePassword(plan.database.user) : "",
       storePassword: derived.storePassword.bind(derived),
     }),
-    ...databaseTlsFiles(plan, node.role, derived),
+    ...renderDatabaseTlsFiles(plan, node.role, derived),
   ];
 }

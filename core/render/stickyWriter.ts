@@ -1,4 +1,4 @@
-import type { Backend, Peers } from "../plan/haproxy";
+import type { Backend, HaproxyPeers } from "../plan/haproxy";
 
 /*
  * In a multi-primary database every node accepts writes, but locks such as GET_LOCK() and SELECT … FOR UPDATE are local
@@ -6,25 +6,25 @@ import type { Backend, Peers } from "../plan/haproxy";
  * peers protocol copies the entry to the other load balancers, and to the new process after a reload.
  */
 
-const PEERS = "load-balancers";
+const PEERS_SECTION_NAME = "load-balancers";
 
 /** Renders the `localpeer` line of haproxy's `global` section, which names this load balancer among its peers. */
-export function localPeer({ local }: Peers): string {
+export function renderLocalPeerLine({ local }: HaproxyPeers): string {
   return `    localpeer ${local}\n`;
 }
 
-export function peersSection({ members }: Peers): string {
-  return `peers ${PEERS}\n${members.map(({ name, address, port }) => `    peer ${name} ${address}:${port}\n`).join("")}`;
+export function renderPeersSection({ members }: HaproxyPeers): string {
+  return `peers ${PEERS_SECTION_NAME}\n${members.map(({ name, address, port }) => `    peer ${name} ${address}:${port}\n`).join("")}`;
 }
 
 /**
  * Renders the haproxy backend rules that send all connections to one database node, the writer. A node's status service
  * reads from the health check's X-Writer header whether it is the writer.
  */
-export function stickyWriterRules({ name, servers }: Backend): string {
+export function renderStickyWriterRules({ name, servers }: Backend): string {
   const lines = [
     "# The only entry is the writer. It changes when that server is down.",
-    `stick-table type integer size 10 peers ${PEERS}`,
+    `stick-table type integer size 10 peers ${PEERS_SECTION_NAME}`,
     "stick on int(1)",
     "# A new process accepts connections just before it receives the entry from its peers.",
     "tcp-request inspect-delay 1s",

@@ -2,14 +2,14 @@ import type { Plan, PlannedStoreServer } from "../plan/plan";
 import type { SecretVersion } from "../plan/versions";
 import { type ConfigFile, file, secretFile } from "../base/file";
 import type { DerivedSecrets } from "../secrets/derive";
-import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, userForPassword } from "../tiers/store/store";
-import { storeOf, storeVariableName } from "../tiers/store/stores";
-import { sourcesFile, type VendorSettings, versionFile } from "../tiers/store/vendor";
+import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, deriveUserNameFromPassword } from "../tiers/store/store";
+import { getStoreDefinition, storeVariableName } from "../tiers/store/stores";
+import { renderAptSourcesFile, type VendorSettings, renderPinnedVersionFile } from "../tiers/store/vendor";
 import type { BackupSecrets } from "../tiers/backup/backup";
-import { backupFiles, backupSecretFiles } from "../tiers/backup/files";
+import { renderBackupConfigFiles, renderBackupSecretFiles } from "../tiers/backup/files";
 
-export function storeFiles(node: PlannedStoreServer): ConfigFile[] {
-  const store = storeOf(node.store);
+export function renderStoreServerFiles(node: PlannedStoreServer): ConfigFile[] {
+  const store = getStoreDefinition(node.store);
   const { port, packages, daemons, vendor } = store;
   const facts = `STORE=${node.store}
 NODE=${node.internal}
@@ -18,31 +18,34 @@ PEERS="${node.peers.join(" ")}"
 PLACES="${node.possiblePeers.join(" ")}"
 PACKAGES="${packages.join(" ")}"
 UNITS="${daemons.map(({ unit }) => unit).join(" ")}"
-RESTARTS_FOR="${storeConfigFiles(node)
+RESTARTS_FOR="${renderStoreConfigFiles(node)
     .map(({ path }) => path)
     .join(" ")}"
-${vendor?.forbidsDowngrade === true ? "ONE_WAY=yes\n" : ""}${store.facts?.(node.settings) ?? ""}`;
-  const sources = vendor ? [sourcesFile(vendor, node.settings as VendorSettings)] : [];
-  return [file(STORE_SETTINGS_FILE, facts), ...storeConfigFiles(node), ...sources];
+${vendor?.forbidsDowngrade === true ? "ONE_WAY=yes\n" : ""}${store.renderScriptSettings?.(node.settings) ?? ""}`;
+  const sources = vendor ? [renderAptSourcesFile(vendor, node.settings as VendorSettings)] : [];
+  return [file(STORE_SETTINGS_FILE, facts), ...renderStoreConfigFiles(node), ...sources];
 }
 
-export function storeBackupFiles({ database }: Plan, { store, settings }: PlannedStoreServer): ConfigFile[] {
+export function renderStoreBackupFiles({ database }: Plan, { store, settings }: PlannedStoreServer): ConfigFile[] {
   if (!database?.backup || settings["backup"] !== true) return [];
-  return backupFiles({ backup: { ...database.backup, logDays: 0 }, engine: store, name: database.name }, false);
+  return renderBackupConfigFiles(
+    { backup: { ...database.backup, logDays: 0 }, engine: store, name: database.name },
+    false,
+  );
 }
 
 /** Renders the data store's configuration files. A change to any of them restarts the data store. */
-export function storeConfigFiles({ store, settings, internal, possiblePeers }: PlannedStoreServer): ConfigFile[] {
-  const { vendor } = storeOf(store);
+export function renderStoreConfigFiles({ store, settings, internal, possiblePeers }: PlannedStoreServer): ConfigFile[] {
+  const { vendor } = getStoreDefinition(store);
   return [
-    ...storeOf(store).files(settings, internal, possiblePeers),
-    ...(vendor ? [versionFile(vendor, settings as VendorSettings)] : []),
+    ...getStoreDefinition(store).files(settings, internal, possiblePeers),
+    ...(vendor ? [renderPinnedVersionFile(vendor, settings as VendorSettings)] : []),
   ];
 }
 
 export type StorePasswords = Pick<DerivedSecrets, "storePassword">;
 
-export function storeSecretFiles(
+export function renderStoreSecretFiles(
   { database }: Plan,
   { store: name, settings }: PlannedStoreServer,
   secrets: StorePasswords,
@@ -50,9 +53,9 @@ export function storeSecretFiles(
 ): ConfigFile[] {
   const text = `CLIENT_PASSWORD=${secrets.storePassword(name, "clients")}\nPEER_PASSWORD=${secrets.storePassword(name, "peers")}\n`;
   return [
-    secretFile(STORE_SECRETS_FILE, storeOf(name).passwords ? text : ""),
+    secretFile(STORE_SECRETS_FILE, getStoreDefinition(name).usesPasswords ? text : ""),
     ...(database?.backup && backupSecrets && settings["backup"] === true
-      ? backupSecretFiles(database.backup, backupSecrets)
+      ? renderBackupSecretFiles(database.backup, backupSecrets)
       : []),
   ];
 }
@@ -75,12 +78,12 @@ export function renderAcceptedPasswords(
 export function storePasswordVariables(uses: readonly string[], secrets: StorePasswords): Record<string, string> {
   return Object.fromEntries(
     uses
-      .filter((name) => storeOf(name).passwords)
+      .filter((name) => getStoreDefinition(name).usesPasswords)
       .flatMap((name): [string, string][] => {
         const password = secrets.storePassword(name, "clients");
         const passwordVariable: [string, string] = [storeVariableName(name, "PASSWORD"), password];
-        return storeOf(name).userPerPassword
-          ? [[storeVariableName(name, "USER"), userForPassword(password)], passwordVariable]
+        return getStoreDefinition(name).userPerPassword
+          ? [[storeVariableName(name, "USER"), deriveUserNameFromPassword(password)], passwordVariable]
           : [passwordVariable];
       }),
   );

@@ -10,7 +10,10 @@ import { type ConfigFile, file } from "../base/file";
  * @param packages regular expressions for the packages of the server's runtime, database or store
  * @param services the services of its database or store
  */
-export function updateExclusionFiles(packages: readonly string[] = [], services: readonly string[] = []): ConfigFile[] {
+export function renderAutoUpgradeExclusions(
+  packages: readonly string[] = [],
+  services: readonly string[] = [],
+): ConfigFile[] {
   return [
     file("/etc/apt/apt.conf.d/52ha-cluster", renderUnattendedUpgrades(packages)),
     file("/etc/needrestart/conf.d/ha-cluster.conf", renderNeedrestart(services)),

@@ -4,9 +4,9 @@ import { isScript } from "../render/bundle";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { STORES } from "../tiers/store/stores";
 import { collectSharedTexts } from "../render/common";
-import type { AllScripts, ScriptOwners } from "../render/scripts";
-import { samplePaths, type Samples } from "../tiers/app/samples";
-import { ENGINES } from "../tiers/database/engines";
+import type { AllScripts, ServerRolesByScript } from "../render/scripts";
+import { listSampleAppPaths, type SampleAppFiles } from "../tiers/app/samples";
+import { DATABASE_ENGINES } from "../tiers/database/engines";
 
 /**
  * The scripts that are installed on servers, the static files uploaded with them ({@link collectSharedTexts}), and the
@@ -21,23 +21,23 @@ export interface NodeFiles extends AllScripts {
   hostKey: string;
   /** The script that sets the accepted database passwords, by engine. */
   passwords: Readonly<Record<string, string>>;
-  samples: Samples;
+  samples: SampleAppFiles;
 }
 
-const ROOT = join(__dirname, "..", "..");
+const PROJECT_ROOT = join(__dirname, "..", "..");
 
 /** Folders of on-demand scripts, which are sent over SSH and never installed. */
 const ON_DEMAND_FOLDERS = ["inspect", "login", "preflight", "on-demand"];
 
 /** The folders whose scripts are installed only on certain roles. */
-const ROLES_BY_FOLDER: ScriptOwners = {
+const ROLES_BY_FOLDER: ServerRolesByScript = {
   "core/scripts/balancer": "load-balancer",
   "core/scripts/keepalived": "load-balancer",
   "core/tiers/app": "app-server",
   "core/tiers/backup": "database,store",
   "core/tiers/database": "database",
-  "core/tiers/elected": Object.keys(ENGINES)
-    .filter((name) => ENGINES[name]!.writer === "elected")
+  "core/tiers/elected": Object.keys(DATABASE_ENGINES)
+    .filter((name) => DATABASE_ENGINES[name]!.writer === "elected")
     .map((name) => `database/${name}`)
     .concat("store")
     .join(),
@@ -57,7 +57,7 @@ export function readScript(path: string): string {
  */
 export function readScripts(paths: readonly string[]): string[] {
   const texts = paths.map((path) => readFileSync(path, "utf8"));
-  const withCrLf = paths.filter((_, index) => texts[index]!.includes("\r")).map((path) => relative(ROOT, path));
+  const withCrLf = paths.filter((_, index) => texts[index]!.includes("\r")).map((path) => relative(PROJECT_ROOT, path));
   if (withCrLf.length === 0) return texts;
   const [first, ...others] = withCrLf;
   throw new Error(
@@ -71,24 +71,26 @@ export function readNodeFiles(): NodeFiles {
   const [login, revokeKey, hostKey] = readScripts(
     ["login.sh", "forget.sh", "host-key.sh"].map((name) => join(__dirname, "login", name)),
   ) as [string, string, string];
-  const engines = Object.keys(ENGINES);
+  const engines = Object.keys(DATABASE_ENGINES);
   const passwordScripts = readScripts(engines.map((name) => onDemandScriptPath(name, "passwords.sh")));
   const passwords = Object.fromEntries(engines.map((name, index) => [name, passwordScripts[index]!]));
-  const paths = samplePaths();
-  const texts = readScripts(paths.map((path) => join(ROOT, "core/tiers/app", path)));
+  const paths = listSampleAppPaths();
+  const texts = readScripts(paths.map((path) => join(PROJECT_ROOT, "core/tiers/app", path)));
   const samples = Object.fromEntries(paths.map((path, index) => [path, texts[index]!]));
-  return { ...withScripts(collectSharedTexts(samples)), login, revokeKey, hostKey, passwords, samples };
+  return { ...addServerScripts(collectSharedTexts(samples)), login, revokeKey, hostKey, passwords, samples };
 }
 
 /** Returns the path of a database engine's or data store's script that is run over SSH without being installed. */
 export function onDemandScriptPath(tier: string, name: string): string {
-  return join(ROOT, "core", "tiers", tier in ENGINES ? "database" : "store", tier, "on-demand", name);
+  return join(PROJECT_ROOT, "core", "tiers", tier in DATABASE_ENGINES ? "database" : "store", tier, "on-demand", name);
 }
 
-function withScripts(texts: AllScripts): AllScripts {
+function addServerScripts(texts: AllScripts): AllScripts {
   const paths = ["core/scripts", "core/tiers"]
     .flatMap((folder) =>
-      readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) => join(ROOT, folder, path)),
+      readdirSync(join(PROJECT_ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) =>
+        join(PROJECT_ROOT, folder, path),
+      ),
     )
     .filter((path) => isScript(path) && ![...ON_DEMAND_FOLDERS, "sample"].includes(basename(dirname(path))));
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
@@ -102,7 +104,7 @@ function withScripts(texts: AllScripts): AllScripts {
 }
 
 function rolesOfScript(path: string): string | undefined {
-  const [, top, folder, tier = ""] = relative(ROOT, path).split(sep);
+  const [, top, folder, tier = ""] = relative(PROJECT_ROOT, path).split(sep);
   const roles = ROLES_BY_FOLDER[`core/${top!}/${folder!}`];
-  return tier in { ...ENGINES, ...RUNTIMES, ...STORES } ? `${roles!}/${tier}` : roles;
+  return tier in { ...DATABASE_ENGINES, ...RUNTIMES, ...STORES } ? `${roles!}/${tier}` : roles;
 }

@@ -1,7 +1,7 @@
 import { createHmac, createPrivateKey, hkdfSync, type KeyObject, scryptSync } from "node:crypto";
 import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec";
 import {
-  rootFingerprintOf,
+  rootSecretFingerprintOf,
   secretVersionNumber,
   type SecretVersion,
   type PlannedSecretVersions,
@@ -111,7 +111,7 @@ export class DerivedSecrets {
    * The CA certificate (PEM) that applications use to verify the database servers. It is rotated with the database
    * password, and its private key is never stored on a server.
    */
-  databaseAuthority(version = this.versions.databasePassword): string {
+  databaseCaCertificate(version = this.versions.databasePassword): string {
     return createCaCertificate(this.deriveTlsKey("authority", version));
   }
 
@@ -127,7 +127,7 @@ export class DerivedSecrets {
       this.deriveTlsKey("authority", versions.at(-1)!),
     ];
     return [
-      ...versions.map((version) => this.databaseAuthority(version)),
+      ...versions.map((version) => this.databaseCaCertificate(version)),
       key.export({ format: "pem", type: "pkcs8" }).toString(),
       createServerCertificate(key, authority, address),
       ...versions
@@ -157,7 +157,7 @@ export class DerivedSecrets {
 
   private deriveKeyPair(label: string, version: SecretVersion, comment: string, kind: KeyKind = "ed25519"): KeyPair {
     const id = `${label} ${version}`;
-    const [root, name] = [this.rootForVersion(version), versionedLabel(label, version)];
+    const [root, name] = [this.rootForVersion(version), versionedDerivationLabel(label, version)];
     const pair =
       this.pairs.get(id) ??
       keyPairFromSeed(kind, root.deriveBytes(name, SEED_BYTES[kind]), root.deriveBytes(`${name}/check`, 4), comment);
@@ -168,14 +168,14 @@ export class DerivedSecrets {
   /** Derives a password of letters and digits only, so that no file format needs to quote it. */
   private derivePassword(label: string, version: SecretVersion, length: number): string {
     return this.rootForVersion(version)
-      .deriveBytes(versionedLabel(label, version), 4 * length)
+      .deriveBytes(versionedDerivationLabel(label, version), 4 * length)
       .toString("base64")
       .replace(/[^A-Za-z0-9]/g, "")
       .slice(0, length);
   }
 
   private rootForVersion(version: SecretVersion): RootSecret {
-    if (rootFingerprintOf(version) === rootFingerprintOf(this.versions.sshKey)) return this.root;
+    if (rootSecretFingerprintOf(version) === rootSecretFingerprintOf(this.versions.sshKey)) return this.root;
     if (!this.former)
       throw new Error(`secret version ${version} was derived from a root secret that is not in the stack file`);
     return this.former;
@@ -190,6 +190,6 @@ export function hostKeyKindForVersion(version: SecretVersion): KeyKind {
 }
 
 /** Appends the version to a derivation label. Version 1 has no suffix, for compatibility with unversioned secrets. */
-function versionedLabel(label: string, version: SecretVersion): string {
+function versionedDerivationLabel(label: string, version: SecretVersion): string {
   return secretVersionNumber(version) === 1 ? label : `${label}/version ${secretVersionNumber(version)}`;
 }

@@ -8,8 +8,11 @@ import * as x509 from "@peculiar/asn1-x509";
  */
 
 const ED25519 = new x509.AlgorithmIdentifier({ algorithm: "1.3.101.112" });
-const COMMON_NAME = "2.5.4.3";
-const VALIDITY = { notBefore: new Date("2020-01-01T00:00:00Z"), notAfter: new Date("9999-12-31T23:59:59Z") };
+const COMMON_NAME_OID = "2.5.4.3";
+const CERTIFICATE_VALIDITY = {
+  notBefore: new Date("2020-01-01T00:00:00Z"),
+  notAfter: new Date("9999-12-31T23:59:59Z"),
+};
 
 /** Creates a CA certificate in PEM format, either self-signed or cross-signed by `issuer`. */
 export function createCaCertificate(key: KeyObject, issuer = key): string {
@@ -42,7 +45,7 @@ function signCertificate(key: KeyObject, issuer: KeyObject, extensions: x509.Ext
     signature: ED25519,
     issuer: distinguishedNameForKey(issuer),
     subject: distinguishedNameForKey(key),
-    validity: new x509.Validity(VALIDITY),
+    validity: new x509.Validity(CERTIFICATE_VALIDITY),
     subjectPublicKeyInfo: AsnConvert.parse(exportPublicKey(key), x509.SubjectPublicKeyInfo),
     extensions: new x509.Extensions([
       ...extensions,
@@ -76,7 +79,7 @@ function distinguishedNameForKey(key: KeyObject): x509.Name {
     utf8String: `ha-cluster-${truncatedSha256(exportPublicKey(key)).toString("hex")}`,
   });
   return new x509.Name([
-    new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })]),
+    new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME_OID, value })]),
   ]);
 }
 

@@ -5,14 +5,14 @@ export interface Daemon {
    * Whether the systemd unit runs continuously (`always`), or once per boot (`boot`). A `boot` unit can only be checked
    * for being enabled.
    */
-  runs: "always" | "boot";
+  runMode: "always" | "boot";
   /** Matches the paths of the configuration files that the daemon reads on start or reload. */
   configPaths: RegExp;
   /**
    * When the daemon last read its configuration: at the start of its main process, at the start of HAProxy's newest
    * worker, or at the systemd unit's last start or reload.
    */
-  since: "main" | "worker" | "unit";
+  configLoadedAtStartOf: "main" | "worker" | "unit";
   /**
    * The path of a file that a server must have for ha-cluster to manage this daemon. Pre-existing hosts may lack it.
    */
@@ -20,4 +20,4 @@ export interface Daemon {
 }
 
 /** The `configPaths` pattern of a daemon without configuration files. */
-export const READS_NO_FILES = /^$/;
+export const NO_CONFIG_FILES_PATTERN = /^$/;

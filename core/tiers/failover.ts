@@ -12,5 +12,5 @@ export interface FailoverGuarantee {
   /** Closes connections to an unreachable peer on `port` after `seconds`. Used instead of `stepDownSeconds`. */
   closesDeadConnections?: { port: number; seconds: number };
   /** The stack file key that enables resetting the writer's server when its daemons hang or crash. */
-  resetBy?: string;
+  watchdogSettingName?: string;
 }

@@ -10,14 +10,14 @@ import { buildLabClientCommand } from "../../clients/lab/lab";
 import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
 import { Stack } from "../../clients/pulumi/stack";
-import { measureGapsByUrl } from "../../operations/traffic/gap";
+import { measureOutagesByUrl } from "../../operations/traffic/gap";
 import { Traffic } from "../../operations/traffic/traffic";
 import { StackFile } from "../stackFile";
 import { WrongCloudError } from "../../operations/recover/decide";
 import { recoverStackState } from "../../operations/recover/run";
 import { DemoSteps } from "./steps";
 
-const BOTH_FAMILIES: IpFamily[] = ["ipv4", "ipv6"];
+const BOTH_IP_FAMILIES: IpFamily[] = ["ipv4", "ipv6"];
 const STACK_FILE = join(ROOT, "Pulumi.dev.yaml");
 const VIP = { ipv4: "203.0.113.180", ipv6: "2001:db8:45:67bb::1" };
 
@@ -39,7 +39,7 @@ async function runDemo(folder: string): Promise<void> {
   const ipv4Stack = await openDevStack(StackFile.read(STACK_FILE).withoutIpv6().write(join(folder, "Pulumi.dev.yaml")));
   const dualStack = await openDevStack();
 
-  await removeLeftovers(steps, dualStack);
+  await removePreviousDemoCluster(steps, dualStack);
   await steps.run("pulumi up: deploy the cluster with IPv4 only", async () =>
     extractResourceCounts(await ipv4Stack.up()),
   );
@@ -52,7 +52,7 @@ async function runDemo(folder: string): Promise<void> {
     return summarizePreview(stdout);
   });
   await steps.run("pulumi up: add IPv6", async () => extractResourceCounts(await dualStack.up()));
-  await checkCluster(steps, BOTH_FAMILIES, caFile);
+  await checkCluster(steps, BOTH_IP_FAMILIES, caFile);
   await steps.run("pulumi up: nothing to do", async () =>
     extractResourceCounts(await dualStack.up(["--expect-no-changes"])),
   );
@@ -87,7 +87,7 @@ async function openDevStack(configFile?: string): Promise<Stack> {
   });
 }
 
-async function removeLeftovers(steps: DemoSteps, stack: Stack): Promise<void> {
+async function removePreviousDemoCluster(steps: DemoSteps, stack: Stack): Promise<void> {
   const found: string[] = [];
   await recoverStackState(stack, { unlock: false, lost: false, log: (line) => found.push(line) }).catch(
     (error: unknown) => {
@@ -146,7 +146,7 @@ async function demonstrateDriftRepair(stack: Stack): Promise<string> {
       () => false,
     );
   for (const name of cluster.loadBalancers) {
-    await lab.openstackDo(
+    await lab.runOpenStackCommand(
       "port",
       "set",
       "--no-allowed-address",
@@ -162,9 +162,9 @@ async function demonstrateDriftRepair(stack: Stack): Promise<string> {
 }
 
 async function demonstrateFailover(): Promise<string> {
-  const addresses = cluster.addresses(BOTH_FAMILIES);
+  const addresses = cluster.addresses(BOTH_IP_FAMILIES);
   const oldMaster = await cluster.waitForMaster(addresses);
-  const targets = BOTH_FAMILIES.map((family) => ({ url: cluster.url(family, "/healthz") }));
+  const targets = BOTH_IP_FAMILIES.map((family) => ({ url: cluster.url(family, "/healthz") }));
   const traffic = Traffic.start(targets, { perSecond: 100, via: buildLabClientCommand });
   let newMaster: string;
   try {
@@ -172,14 +172,14 @@ async function demonstrateFailover(): Promise<string> {
     await lab.power(oldMaster, "off");
     newMaster = await cluster.waitForMaster(addresses);
     await lab.power(oldMaster, "on");
-    await cluster.waitForBackup(oldMaster);
+    await cluster.waitForVrrpBackupState(oldMaster);
     await until("steady successful responses", () => Promise.resolve(traffic.isSteady(200)), Boolean);
   } finally {
     if ((await lab.ssh(oldMaster, "true")).code !== 0) await lab.power(oldMaster, "on");
   }
   const finalMaster = await cluster.waitForMaster(addresses);
   if (finalMaster !== newMaster) throw new Error(`the VIPs moved again, from ${newMaster} to ${finalMaster}`);
-  const gaps = [...measureGapsByUrl(await traffic.stop())].map(
+  const gaps = [...measureOutagesByUrl(await traffic.stop())].map(
     ([url, gap]) => `${url}: gap ${gap.longest} ms, ${gap.failed} of ${gap.sent} new connections failed`,
   );
   return [

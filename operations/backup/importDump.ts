@@ -1,17 +1,17 @@
 import { randomBytes } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
-import { SCRIPTS } from "../../core/base/file";
-import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
-import type { Engine } from "../../core/tiers/database/engine";
-import { deployedEngine } from "../../core/tiers/database/engines";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import type { DatabaseEngine } from "../../core/tiers/database/engine";
+import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import {
-  scopeToDatabase,
+  scopeNodesToDatabase,
   hasBackups,
   runBackupCommand,
   type BackupNode,
   type BackupNodes,
-  queryNodes,
+  queryBackupFlags,
   type BackupServer,
   requireNodeWithRole,
 } from "./nodes";
@@ -19,12 +19,12 @@ import { checkDumpFile, readDump } from "./readDump";
 import { areApplicationsLockedOut, readmitApplications } from "./restore";
 
 /** The exit code of `backup.sh import replace` when the import failed and the database has its previous data. */
-const DATA_UNCHANGED = 3;
-const PROGRESS_MS = 5000;
+const EXIT_DATA_UNCHANGED = 3;
+const PROGRESS_INTERVAL_MS = 5000;
 
 export interface ImportTarget {
   database: string;
-  engine: Engine;
+  engine: DatabaseEngine;
   nodes: BackupNodes;
   hasBackups: boolean;
 }
@@ -46,11 +46,11 @@ export async function findImportTarget(
   database: string,
 ): Promise<ImportTarget> {
   const servers = machines.filter(({ role }) => role === "database");
-  const deployed = deployedEngine(servers.flatMap(({ files }) => files));
+  const deployed = detectDeployedDatabaseEngine(servers.flatMap(({ files }) => files));
   if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
   const outdated = "the scripts installed on this server do not support database imports yet. Run pulumi up first.";
-  const script = `[ -e ${SCRIPTS}/import.sh ] || { echo '${outdated}' >&2; exit 1; }; ${SCRIPTS}/backup.sh --engine ${deployed.name}`;
-  const nodes = scopeToDatabase(database, await queryNodes(fleet, machines, servers, script));
+  const script = `[ -e ${SERVER_SCRIPTS_DIR}/import.sh ] || { echo '${outdated}' >&2; exit 1; }; ${SERVER_SCRIPTS_DIR}/backup.sh --engine ${deployed.name}`;
+  const nodes = scopeNodesToDatabase(database, await queryBackupFlags(fleet, machines, servers, script));
   return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
 }
 
@@ -65,8 +65,8 @@ export async function importDump(file: string, target: ImportTarget, options: Im
   const id = randomBytes(4).toString("hex");
   let isEmpty: boolean;
   try {
-    isEmpty = await checkTarget(writer, target, options);
-    await uploadAndTry(file, id, target, options);
+    isEmpty = await requireEmptyOrConfirmedDatabase(writer, target, options);
+    await uploadAndTestDump(file, id, target, options);
     signal.throwIfAborted();
   } catch (cause) {
     await writer.run(`import remove ${id}`);
@@ -84,9 +84,11 @@ export async function importDump(file: string, target: ImportTarget, options: Im
     await writer.run(`import remove ${id}`);
     throw await unlockAfterFailure((error as Error).message, target);
   }
-  const { code, stderr } = await writer.run(`import replace ${id}${isEmpty ? "" : " force"}`, { echo: byLine(print) });
-  if (code === DATA_UNCHANGED) throw await unlockAfterFailure(stderr.trim(), target);
-  if (code === SSH_FAILED)
+  const { code, stderr } = await writer.run(`import replace ${id}${isEmpty ? "" : " force"}`, {
+    echo: createStdoutLinePrinter(print),
+  });
+  if (code === EXIT_DATA_UNCHANGED) throw await unlockAfterFailure(stderr.trim(), target);
+  if (code === SSH_FAILURE_EXIT_CODE)
     throw new Error(
       `Lost the connection to ${writer.name}. If the server is running, it finishes the import and lets applications in. ` +
         "If they stay locked out, run the import again with --replace.",
@@ -106,7 +108,7 @@ export async function reopenDatabase({ database, nodes }: ImportTarget): Promise
 }
 
 /** Returns whether the database is empty. Throws if it has contents that the operator did not agree to overwrite. */
-async function checkTarget(
+async function requireEmptyOrConfirmedDatabase(
   writer: BackupNode,
   target: ImportTarget,
   { replace, confirm }: ImportOptions,
@@ -124,14 +126,19 @@ async function checkTarget(
   return false;
 }
 
-async function uploadAndTry(file: string, id: string, target: ImportTarget, options: ImportOptions): Promise<void> {
+async function uploadAndTestDump(
+  file: string,
+  id: string,
+  target: ImportTarget,
+  options: ImportOptions,
+): Promise<void> {
   const { print, signal, skipEndCheck } = options;
   const writer = requireNodeWithRole("writer", target.nodes);
   const size = checkDumpFile(file);
   const adapter = target.engine.dump.createAdapter(target.database);
   let printedAt = Date.now();
   const onProgress = (bytes: number): void => {
-    if (Date.now() < printedAt + PROGRESS_MS) return;
+    if (Date.now() < printedAt + PROGRESS_INTERVAL_MS) return;
     printedAt = Date.now();
     print(`Upload: ${Math.round(bytes / 2 ** 20)} MiB${size > 0 ? ` (${Math.floor((100 * bytes) / size)}%)` : ""}`);
   };
@@ -153,7 +160,7 @@ async function uploadAndTry(file: string, id: string, target: ImportTarget, opti
   const input = Readable.from(read(), { objectMode: false });
   const { code, stderr } = await writer.run(`import try ${id}`, {
     input: pipeline(input, createGzip({ level: 1 }), () => undefined),
-    echo: byLine(print),
+    echo: createStdoutLinePrinter(print),
   });
   if (code !== 0) throw readError ?? new Error(stderr.trim() || `Lost the connection to ${writer.name}.`);
 }
@@ -172,7 +179,7 @@ async function unlockAfterFailure(cause: string, { database, nodes }: ImportTarg
 }
 
 /** Prints the complete lines of a command's standard output. */
-function byLine(print: (line: string) => void): (text: string, stream: "stdout" | "stderr") => void {
+function createStdoutLinePrinter(print: (line: string) => void): (text: string, stream: "stdout" | "stderr") => void {
   let rest = "";
   return (text, stream) => {
     if (stream !== "stdout") return;

@@ -4,7 +4,7 @@ import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { STORES } from "../../core/tiers/store/stores";
 
 /** A restic snapshot: either a backup or a segment of a transaction log. */
-export interface RepositoryEntry {
+export interface ResticSnapshot {
   /** The short restic snapshot ID: eight hexadecimal digits. */
   id: string;
   time: Date;
@@ -22,9 +22,9 @@ export interface RepositoryEntry {
 }
 
 /** One backup, of one database. */
-export type BackupSnapshot = Omit<RepositoryEntry, "tags">;
+export type BackupSnapshot = Omit<ResticSnapshot, "tags">;
 
-const REASON_LABELS: Record<string, string> = {
+const BACKUP_REASON_LABELS: Record<string, string> = {
   schedule: "scheduled",
   operator: "manual",
   restore: "before a restore",
@@ -51,24 +51,24 @@ export async function fetchSnapshotsJson({ reachable, errors: silent }: BackupNo
 }
 
 export function parseBackups(json: string): BackupSnapshot[] {
-  return parseRepositoryEntries(json).filter(({ why }) => why !== "base" && why !== "logs");
+  return parseResticSnapshots(json).filter(({ why }) => why !== "base" && why !== "logs");
 }
 
 /** Parses the output of `restic snapshots --json`, which is `null` for an empty repository. */
-export function parseRepositoryEntries(json: string): RepositoryEntry[] {
+export function parseResticSnapshots(json: string): ResticSnapshot[] {
   const all = JSON.parse(json) as
     { id: string; time: string; hostname: string; paths?: string[]; tags: string[] }[] | null;
   return (all ?? [])
     .map(({ id, time, hostname, paths = [], tags: rawTags }) => {
-      const tags: RepositoryEntry["tags"] = Object.fromEntries(
-        rawTags.map((each) => each.split("=").map(sanitizeLabel) as [string, string]),
+      const tags: ResticSnapshot["tags"] = Object.fromEntries(
+        rawTags.map((each) => each.split("=").map(sanitizeSnapshotMetadata) as [string, string]),
       );
       const { engine = "", data = "", why = "" } = tags;
       const database = /^\/dump-(\w+)\.sql$/.exec(paths.join())?.[1] ?? APP_DATABASE_NAME;
       return {
         id: id.slice(0, 8),
         time: new Date(time),
-        cluster: sanitizeLabel(hostname),
+        cluster: sanitizeSnapshotMetadata(hostname),
         engine,
         data,
         why,
@@ -83,12 +83,12 @@ export function parseRepositoryEntries(json: string): RepositoryEntry[] {
  * Replaces unsafe characters. Any server that ever had the repository key can write tags and host names, and they end
  * up in terminal output and shell commands.
  */
-const sanitizeLabel = (text: string): string => text.replaceAll(/[^\w.-]/g, "_");
+const sanitizeSnapshotMetadata = (text: string): string => text.replaceAll(/[^\w.-]/g, "_");
 
 export const formatUtc = (time: Date): string => `${time.toISOString().slice(0, 19).replace("T", " ")} UTC`;
 
 /** Returns the store that a backup belongs to, or undefined for a database backup. */
-export const storeOfBackup = ({ engine }: BackupSnapshot): string | undefined =>
+export const getBackupStoreName = ({ engine }: BackupSnapshot): string | undefined =>
   Object.hasOwn(STORES, engine) ? engine : undefined;
 
 /**
@@ -97,7 +97,7 @@ export const storeOfBackup = ({ engine }: BackupSnapshot): string | undefined =>
  */
 export function selectLatestBackups(snapshots: readonly BackupSnapshot[], store?: string): BackupSnapshot[] {
   const candidates = snapshots.filter(
-    (each) => storeOfBackup(each) === store && !["restore", "moment"].includes(each.why),
+    (each) => getBackupStoreName(each) === store && !["restore", "moment"].includes(each.why),
   );
   const clusterBackups = candidates.filter(({ data }) => data === candidates.at(-1)!.data);
   return [...new Map(clusterBackups.map((each) => [each.database, each])).values()];
@@ -114,7 +114,7 @@ export function formatBackupTable(snapshots: readonly BackupSnapshot[]): string 
         id,
         formatUtc(time),
         ...(hasMultipleDatabases ? [database] : []),
-        REASON_LABELS[why] ?? why,
+        BACKUP_REASON_LABELS[why] ?? why,
       ]),
     );
     return [
@@ -131,7 +131,7 @@ export function formatBackupTable(snapshots: readonly BackupSnapshot[]): string 
 export function findBackupById(id: string, snapshots: readonly BackupSnapshot[], engine: string): BackupSnapshot {
   const found = snapshots.find((each) => each.id === id);
   if (!found) throw new Error(`Backup ${id} does not exist. Available backups:\n${formatBackupTable(snapshots)}`);
-  if (found.engine !== (storeOfBackup(found) ?? engine))
+  if (found.engine !== (getBackupStoreName(found) ?? engine))
     throw new Error(
       `Backup ${id} is from ${found.engine}, but this cluster runs ${engine}. Restore it into a cluster with \`database.engine: ${found.engine}\`.`,
     );

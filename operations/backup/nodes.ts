@@ -1,7 +1,7 @@
 import { runViaAnyJumpHost, type ServerRoute } from "../../clients/ssh/anyJumpHost";
 import type { ExecResult } from "../../clients/exec";
-import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
-import { SCRIPTS } from "../../core/base/file";
+import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
@@ -27,13 +27,13 @@ export interface BackupNodes {
 
 export type BackupServer = Pick<DeployedMachine, "name" | "role" | "files">;
 
-const findBackupFactsFile = ({ files }: BackupServer) => files.find(({ path }) => path === BACKUP_SETTINGS_FILE);
+const findBackupSettingsFile = ({ files }: BackupServer) => files.find(({ path }) => path === BACKUP_SETTINGS_FILE);
 
-export const hasBackups = (server: BackupServer): boolean => findBackupFactsFile(server) !== undefined;
+export const hasBackups = (server: BackupServer): boolean => findBackupSettingsFile(server) !== undefined;
 
 /** Returns the sorted names of the stores that have backups enabled. */
-export function storesWithBackups(machines: readonly BackupServer[]): string[] {
-  const facts = machines.filter(({ role }) => role === "store").map((each) => findBackupFactsFile(each)?.text ?? "");
+export function listStoresWithBackups(machines: readonly BackupServer[]): string[] {
+  const facts = machines.filter(({ role }) => role === "store").map((each) => findBackupSettingsFile(each)?.text ?? "");
   return [...new Set(facts.flatMap((text) => /^ENGINE=(.+)$/m.exec(text)?.[1] ?? []))].sort();
 }
 
@@ -48,7 +48,7 @@ export async function queryBackupNodes(
   machines: readonly BackupServer[],
   store?: string,
 ): Promise<BackupNodes> {
-  const servers = machines.filter((each) => findBackupFactsFile(each) && storesWithBackups([each])[0] === store);
+  const servers = machines.filter((each) => findBackupSettingsFile(each) && listStoresWithBackups([each])[0] === store);
   if (servers.length === 0 && store !== undefined)
     throw new Error(
       `This cluster has no backups of ${store}. Set \`stores.${store}.backup: true\`, then run: pulumi up`,
@@ -57,12 +57,12 @@ export async function queryBackupNodes(
     throw new Error(
       "This cluster has no backups. Add `backup` to the stack file (docs/backups.md), then run: pulumi up",
     );
-  const nodes = await queryNodes(fleet, machines, servers, `${SCRIPTS}/backup.sh`);
+  const nodes = await queryBackupFlags(fleet, machines, servers, `${SERVER_SCRIPTS_DIR}/backup.sh`);
   return { ...(store !== undefined && { store }), ...nodes };
 }
 
 /** Reads each server's backup status flags over SSH. `script` is the backup.sh command, without a subcommand. */
-export async function queryNodes(
+export async function queryBackupFlags(
   fleet: Pick<Fleet, "run">,
   machines: readonly BackupServer[],
   servers: readonly BackupServer[],
@@ -81,7 +81,7 @@ export async function queryNodes(
 }
 
 /** Returns the same nodes with their flags and commands scoped to `database` instead of the default database. */
-export function scopeToDatabase(database: string, nodes: BackupNodes): BackupNodes {
+export function scopeNodesToDatabase(database: string, nodes: BackupNodes): BackupNodes {
   if (database === APP_DATABASE_NAME) return nodes;
   const reachable = nodes.reachable.map(({ name, flags, run }): BackupNode => ({
     name,
@@ -113,7 +113,7 @@ export async function runBackupCommand(node: BackupNode, args: string): Promise<
 
 export function describeBackupFailure({ name }: BackupNode, { code, stdout, stderr }: ExecResult): string {
   const connectionNote =
-    code === SSH_FAILED
+    code === SSH_FAILURE_EXIT_CODE
       ? `\nThe connection to ${name} was lost. Any operation already started there keeps running.`
       : "";
   return `${stdout}${stderr}`.trimEnd() + connectionNote;

@@ -1,32 +1,32 @@
-import { shellConstant } from "../../core/base/shell";
-import { type RepositoryEntry, fetchSnapshotsJson, parseRepositoryEntries, formatUtc } from "./list";
+import { readShellConstant } from "../../core/base/shell";
+import { type ResticSnapshot, fetchSnapshotsJson, parseResticSnapshots, formatUtc } from "./list";
 import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackupFailure } from "./nodes";
 
 /**
  * A base backup and the unbroken sequence of transaction log segments that follows it. Times are seconds since the
  * epoch. See core/tiers/backup/node/backup-logs.sh.
  */
-export interface LogChain extends Pick<RepositoryEntry, "cluster" | "data"> {
+export interface TransactionLogChain extends Pick<ResticSnapshot, "cluster" | "data"> {
   base: string;
   from: number;
   until: number;
   parts: { id: string; until: number }[];
 }
 
-export async function listLogChains(nodes: BackupNodes): Promise<LogChain[]> {
+export async function listLogChains(nodes: BackupNodes): Promise<TransactionLogChain[]> {
   return parseLogChains(await fetchSnapshotsJson(nodes));
 }
 
 /** Groups the JSON of `restic snapshots` into base backups with their transaction log segments, oldest first. */
-export function parseLogChains(json: string): LogChain[] {
-  const all = parseRepositoryEntries(json);
+export function parseLogChains(json: string): TransactionLogChain[] {
+  const all = parseResticSnapshots(json);
   return all
     .filter(({ why }) => why === "base")
     .flatMap(({ id: base, cluster, data }) => {
       // A node that is interrupted before recording an upload sends the segment again. The next segment continues from
       // the latest copy.
       const sent = new Map(all.filter(({ tags }) => tags.base === base).map((each) => [Number(each.tags.part), each]));
-      const parts: LogChain["parts"] = [];
+      const parts: TransactionLogChain["parts"] = [];
       for (let next = sent.get(1); next; next = sent.get(parts.length + 1))
         parts.push({ id: next.id, until: Number(next.tags.until) });
       const [from, until] = [Number(sent.get(1)?.tags.from), Number(parts.at(-1)?.until)];
@@ -36,9 +36,9 @@ export function parseLogChains(json: string): LogChain[] {
 }
 
 /** A continuous period that is available for point-in-time recovery. */
-type RecoveryWindow = Pick<LogChain, "cluster" | "data" | "from" | "until">;
+type RecoveryWindow = Pick<TransactionLogChain, "cluster" | "data" | "from" | "until">;
 
-export function listRecoveryWindows(chains: readonly LogChain[]): RecoveryWindow[] {
+export function listRecoveryWindows(chains: readonly TransactionLogChain[]): RecoveryWindow[] {
   const windows: RecoveryWindow[] = [];
   for (const chain of chains) {
     const last = windows.findLast(({ data }) => data === chain.data);
@@ -49,7 +49,7 @@ export function listRecoveryWindows(chains: readonly LogChain[]): RecoveryWindow
 }
 
 /** Formats one line for each period that point-in-time recovery can restore to. */
-export function describeRecoveryWindows(chains: readonly LogChain[]): string[] {
+export function describeRecoveryWindows(chains: readonly TransactionLogChain[]): string[] {
   return listRecoveryWindows(chains).map(
     ({ cluster, data, from, until }) =>
       `any time from ${formatEpochSeconds(from)} to ${formatEpochSeconds(until)} of cluster ${cluster} (data ${data})`,
@@ -75,12 +75,15 @@ export function parseRecoveryTime(input: string): number {
 }
 
 /** Finds the newest base backup whose transaction log covers `targetTime`, which minimizes the replay. */
-export function findChainCovering(targetTime: number, chains: readonly LogChain[]): LogChain | undefined {
+export function findLogChainForTime(
+  targetTime: number,
+  chains: readonly TransactionLogChain[],
+): TransactionLogChain | undefined {
   return chains.findLast(({ from, until }) => from <= targetTime && targetTime <= until);
 }
 
 /** Formats the log replay arguments for backup.sh: the target time, the base backup's ID and the log segment IDs. */
-export function formatReplayArguments({ base, parts }: LogChain, targetTime: number): string {
+export function formatReplayArguments({ base, parts }: TransactionLogChain, targetTime: number): string {
   const needed = parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1);
   return [targetTime, base, ...needed.map(({ id }) => id)].join(" ");
 }
@@ -102,12 +105,13 @@ export async function createPointInTimeBackup(
   // the one that takes backups.
   for (const node of nodes.reachable) {
     const sent = await node.run("send");
-    if (sent.code !== 0) log(`${node.name} failed to upload its latest transaction log: ${describeBackupFailure(node, sent)}`);
+    if (sent.code !== 0)
+      log(`${node.name} failed to upload its latest transaction log: ${describeBackupFailure(node, sent)}`);
   }
   const backupNode =
     nodes.reachable.find(({ flags }) => flags.includes("taker")) ?? requireNodeWithRole("writer", nodes);
   const [chains, dataId] = [await listLogChains(nodes), sourceDataId ?? (await runBackupCommand(backupNode, "data"))];
-  const chain = findChainCovering(
+  const chain = findLogChainForTime(
     targetTime,
     chains.filter(({ data }) => data === dataId),
   );
@@ -125,14 +129,14 @@ export async function createPointInTimeBackup(
     `moment ${chain.cluster} ${chain.data} ${formatReplayArguments(chain, targetTime)}`,
   );
   log(output);
-  return newSnapshotId(output);
+  return parseNewSnapshotId(output);
 }
 
-const TAKEN_TOKEN = shellConstant("core/tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
+const BACKUP_TAKEN_TOKEN = readShellConstant("core/tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
 
 /** Extracts the ID of the newly created restic snapshot from the output of `backup.sh`. */
-export function newSnapshotId(output: string): string {
-  const [, id] = new RegExp(`\\b(\\w{8})${TAKEN_TOKEN}`).exec(output) ?? [];
+export function parseNewSnapshotId(output: string): string {
+  const [, id] = new RegExp(`\\b(\\w{8})${BACKUP_TAKEN_TOKEN}`).exec(output) ?? [];
   if (id === undefined)
     throw new Error("The server did not report the id of the new backup. To find it, run: ha-cluster backup list");
   return id;

@@ -4,15 +4,15 @@ import { createReadStream, statSync } from "node:fs";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import type { DumpAdapter, DumpFormat } from "../../core/tiers/database/dump";
-import type { Engine } from "../../core/tiers/database/engine";
-import { ENGINES } from "../../core/tiers/database/engines";
+import type { DatabaseEngine } from "../../core/tiers/database/engine";
+import { DATABASE_ENGINES } from "../../core/tiers/database/engines";
 
-type Chunks = AsyncIterable<Buffer>;
+type ByteStream = AsyncIterable<Buffer>;
 
 const GZIP_MAGIC = "\x1f\x8b";
-const UNSUPPORTED_MAGIC = /^(PK\x03\x04|BZh\d|\xfd7zXZ|\x28\xb5\x2f\xfd|\xff\xfe|toc\.dat\0)/;
+const UNSUPPORTED_FILE_SIGNATURES = /^(PK\x03\x04|BZh\d|\xfd7zXZ|\x28\xb5\x2f\xfd|\xff\xfe|toc\.dat\0)/;
 
-export interface ReadOptions {
+export interface ReadDumpOptions {
   /** Whether to accept a dump that lacks the closing comment by which a complete dump is recognized. */
   skipEndCheck: boolean;
   /** Called with the number of bytes of the file that have been read. */
@@ -28,19 +28,24 @@ export function checkDumpFile(file: string): number {
 }
 
 /** Streams a dump file's SQL, rewritten for the target database. Throws if the dump is damaged or unsupported. */
-export async function* readDump(file: string, engine: Engine, adapter: DumpAdapter, options: ReadOptions): Chunks {
-  let [head, chunks] = await peek(readFile(file, options.onProgress));
-  if (head.startsWith(GZIP_MAGIC)) [head, chunks] = await peek(gunzip(file, chunks));
-  if (UNSUPPORTED_MAGIC.test(head))
+export async function* readDump(
+  file: string,
+  engine: DatabaseEngine,
+  adapter: DumpAdapter,
+  options: ReadDumpOptions,
+): ByteStream {
+  let [head, chunks] = await peekStreamHeader(readFile(file, options.onProgress));
+  if (head.startsWith(GZIP_MAGIC)) [head, chunks] = await peekStreamHeader(gunzip(file, chunks));
+  if (UNSUPPORTED_FILE_SIGNATURES.test(head))
     throw new Error(`Cannot read ${file}: its format is not supported. Convert it to plain or gzipped SQL.`);
   const isFrom = ({ header, archive }: DumpFormat) => header.test(head) || (archive && head.startsWith(archive.magic));
-  const origin = [engine, ...Object.values(ENGINES)].find(({ dump }) => isFrom(dump)) ?? engine;
+  const origin = [engine, ...Object.values(DATABASE_ENGINES)].find(({ dump }) => isFrom(dump)) ?? engine;
   if (origin !== engine)
     throw new Error(
       `${file} is a ${origin.title} dump, but this stack runs ${engine.title}. Check \`database.engine\`.`,
     );
   const { archive, programs } = engine.dump;
-  if (archive && head.startsWith(archive.magic)) chunks = convertArchive(file, archive, chunks);
+  if (archive && head.startsWith(archive.magic)) chunks = convertArchiveToSql(file, archive, chunks);
 
   for await (const chunk of chunks) yield Buffer.from(adapter.push(chunk.toString("latin1")), "latin1");
   const rest = adapter.finish();
@@ -52,19 +57,19 @@ export async function* readDump(file: string, engine: Engine, adapter: DumpAdapt
   yield Buffer.from(rest, "latin1");
 }
 
-async function* readFile(file: string, onProgress: ReadOptions["onProgress"]): Chunks {
+async function* readFile(file: string, onProgress: ReadDumpOptions["onProgress"]): ByteStream {
   const stream = createReadStream(file, { highWaterMark: 1 << 20 });
-  for await (const chunk of stream as Chunks) {
+  for await (const chunk of stream as ByteStream) {
     onProgress(stream.bytesRead);
     yield chunk;
   }
 }
 
 /** Returns up to 512 leading bytes of a stream for format detection, and a stream that still yields all the data. */
-async function peek(chunks: Chunks): Promise<[string, Chunks]> {
+async function peekStreamHeader(chunks: ByteStream): Promise<[string, ByteStream]> {
   const iterator = chunks[Symbol.asyncIterator]();
   const first = await iterator.next();
-  async function* all(): Chunks {
+  async function* all(): ByteStream {
     if (first.done) return;
     yield first.value;
     yield* { [Symbol.asyncIterator]: () => iterator };
@@ -72,9 +77,9 @@ async function peek(chunks: Chunks): Promise<[string, Chunks]> {
   return [first.done ? "" : first.value.toString("latin1", 0, 512), all()];
 }
 
-async function* gunzip(file: string, chunks: Chunks): Chunks {
+async function* gunzip(file: string, chunks: ByteStream): ByteStream {
   try {
-    yield* pipeline(Readable.from(chunks), createGunzip({ chunkSize: 1 << 20 }), () => undefined) as Chunks;
+    yield* pipeline(Readable.from(chunks), createGunzip({ chunkSize: 1 << 20 }), () => undefined) as ByteStream;
   } catch (cause) {
     throw new Error(`${file} is truncated or damaged (gzip: ${(cause as Error).message}). Create or copy it again.`, {
       cause,
@@ -82,7 +87,11 @@ async function* gunzip(file: string, chunks: Chunks): Chunks {
   }
 }
 
-async function* convertArchive(file: string, archive: NonNullable<DumpFormat["archive"]>, chunks: Chunks): Chunks {
+async function* convertArchiveToSql(
+  file: string,
+  archive: NonNullable<DumpFormat["archive"]>,
+  chunks: ByteStream,
+): ByteStream {
   const [program, ...args] = archive.command;
   const child = spawn(program, args);
   await once(child, "spawn").catch((cause: unknown) => {
@@ -96,7 +105,7 @@ async function* convertArchive(file: string, archive: NonNullable<DumpFormat["ar
   // Read errors need no handling here: they truncate the converter's input, and the converter reports that.
   pipeline(Readable.from(chunks), child.stdin, () => undefined);
   try {
-    yield* child.stdout as Chunks;
+    yield* child.stdout as ByteStream;
     if ((await closed)[0] !== 0)
       throw new Error(
         `Cannot read ${file}: ${errors.trim()}\nIt is truncated or damaged, or needs a newer ${program}.`,

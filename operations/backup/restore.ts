@@ -1,5 +1,5 @@
-import { shellConstant } from "../../core/base/shell";
-import { SSH_FAILED } from "../../clients/ssh/fleet";
+import { readShellConstant } from "../../core/base/shell";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackupFailure } from "./nodes";
 
 /** The exit code of `backup.sh replace` when it fails before changing any data. */
@@ -9,7 +9,10 @@ const EXIT_DATA_UNCHANGED = 3;
  * Error texts that mean the disk is too full for a test restore. Older scripts and one data store print "no room"
  * instead of the error code.
  */
-const DISK_FULL_MARKERS = [shellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
+const DISK_FULL_MARKERS = [
+  readShellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"),
+  "no room",
+];
 
 /**
  * Replaces the database or store of `nodes` with a backup. All possible checks run before applications are locked out.
@@ -86,7 +89,7 @@ export async function restoreFromBackup(
         : `${cause}\nIf the current data cannot be backed up and you can afford to lose it, run: ${retryCommand} --discard`,
     );
   const delayNote = nodes.store === undefined ? "" : " ten minutes after the restore has finished";
-  if (result.code === SSH_FAILED)
+  if (result.code === SSH_FAILURE_EXIT_CODE)
     throw new Error(
       `${cause}\nRun \`ha-cluster verify\`${delayNote} to see whether applications are still locked out. If they stay locked out, run: ${retryCommand}`,
     );

@@ -22,6 +22,6 @@ export const COLOUR_STYLES = `
 `;
 
 /** Returns the CSS colour class of the load balancer at `index`, cycling through three colours. */
-export function laneClass(index: number): string {
+export function getBalancerColourClass(index: number): string {
   return `lane-${index % 3}`;
 }

@@ -1,5 +1,5 @@
 import type { DrillRecord, BalancerSample } from "../measure/record";
-import { splitIntoSpans } from "../measure/spans";
+import { convertSamplesToTimeSpans } from "../measure/spans";
 import { formatMilliseconds } from "./markup";
 
 export interface DrillEvent {
@@ -17,10 +17,12 @@ export function listDrillEvents(record: DrillRecord): DrillEvent[] {
     { at: record.healed, what: "fault reverted" },
   ];
   for (const lane of record.balancerSamples) {
-    const spans = splitIntoSpans(lane, record.startedAt - 2500, record.endedAt);
+    const spans = convertSamplesToTimeSpans(lane, record.startedAt - 2500, record.endedAt);
     for (const [index, { from, sample }] of spans.entries()) {
       if (index === 0) continue;
-      const descriptions = sample ? describeSampleChanges(sample, spans[index - 1]!.sample) : ["stops reporting"];
+      const descriptions = sample
+        ? describeBalancerStateChanges(sample, spans[index - 1]!.sample)
+        : ["stops reporting"];
       entries.push(...descriptions.map((what) => ({ at: from, what: `${lane.machine} ${what}` })));
     }
   }
@@ -29,7 +31,7 @@ export function listDrillEvents(record: DrillRecord): DrillEvent[] {
     .map((event) => ({ ...event, when: formatTimeOffset(event.at - record.startedAt) }));
 }
 
-function describeSampleChanges(current: BalancerSample, previous: BalancerSample | undefined): string[] {
+function describeBalancerStateChanges(current: BalancerSample, previous: BalancerSample | undefined): string[] {
   const descriptions: string[] = [];
   if (!previous) descriptions.push(`resumes reporting, in state ${formatVrrpState(current.state)}`);
   else if (previous.state !== current.state) descriptions.push(`becomes ${formatVrrpState(current.state)}`);

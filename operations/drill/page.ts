@@ -58,7 +58,7 @@ ${finalHealth.problems.length === 0 ? "" : `<p><strong>Problems after the drill:
 <table><thead class="hidden"><tr><th scope="col">Metric</th><th scope="col">Value</th></tr></thead><tbody>
 ${buildMetricRows(figures).map(renderMetricRow).join("\n")}
 </tbody></table>
-${record.lag > 100 ? `<p class="faint">The machine that ran the drill was busy and sent requests up to ${Math.round(record.lag)} ms late. The measurements may be off by that much.</p>` : ""}
+${record.maxSendDelayMs > 100 ? `<p class="faint">The machine that ran the drill was busy and sent requests up to ${Math.round(record.maxSendDelayMs)} ms late. The measurements may be off by that much.</p>` : ""}
 </section>
 </div>
 <section aria-labelledby="over-time"><h2 id="over-time">Timeline</h2>

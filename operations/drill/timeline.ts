@@ -1,14 +1,14 @@
 import type { RequestAttempt } from "../traffic/gap";
 import { ipFamilyOfUrl, type BalancerSamples, type DrillRecord, type DrillVip } from "../measure/record";
-import { splitIntoSpans } from "../measure/spans";
-import { COLOUR_STYLES, laneClass } from "./colours";
+import { convertSamplesToTimeSpans } from "../measure/spans";
+import { COLOUR_STYLES, getBalancerColourClass } from "./colours";
 import { listDrillEvents, summarizeDrill } from "./events";
 import { escapeMarkup, formatCoordinate } from "./markup";
 
-const WIDTH = 960;
-const LEFT_MARGIN = 150;
-const RIGHT_MARGIN = 14;
-const TOP_MARGIN = 46;
+const SVG_WIDTH_PX = 960;
+const LEFT_MARGIN_PX = 150;
+const RIGHT_MARGIN_PX = 14;
+const TOP_MARGIN_PX = 46;
 /** How many milliseconds before the fault the timeline starts. */
 const SHOWN_BEFORE_FAULT_MS = 3000;
 
@@ -30,7 +30,7 @@ export function renderTimeline(record: DrillRecord): string {
     Math.max(record.endedAt, healed + 1000),
   );
   const rows: string[] = [];
-  let y = TOP_MARGIN;
+  let y = TOP_MARGIN_PX;
   const addRow = (height: number, draw: (y: number) => string): void => {
     rows.push(draw(y));
     y += height;
@@ -46,11 +46,11 @@ export function renderTimeline(record: DrillRecord): string {
   const text = [summarizeDrill(record), ...listDrillEvents(record).map(({ when, what }) => `${when} ${what}`)].join(
     ". ",
   );
-  return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 28}" role="img" aria-labelledby="timeline-title timeline-text">
+  return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SVG_WIDTH_PX} ${bottom + 28}" role="img" aria-labelledby="timeline-title timeline-text">
 <title id="timeline-title">${escapeMarkup(`${record.fault.name}: requests and VIPs over time`)}</title>
 <desc id="timeline-text">${escapeMarkup(text)}</desc>
 <style>${COLOUR_STYLES}</style>
-<rect class="shade" x="${formatCoordinate(scale.x(startedAt))}" y="${TOP_MARGIN - 10}" width="${formatCoordinate(scale.x(healed) - scale.x(startedAt))}" height="${bottom - TOP_MARGIN + 10}"/>
+<rect class="shade" x="${formatCoordinate(scale.x(startedAt))}" y="${TOP_MARGIN_PX - 10}" width="${formatCoordinate(scale.x(healed) - scale.x(startedAt))}" height="${bottom - TOP_MARGIN_PX + 10}"/>
 ${rows.join("\n")}
 ${renderTimeMarker(scale.x(startedAt), "mark", "bad", "fault", bottom)}
 ${renderTimeMarker(scale.x(healed), "healed", "ok", "reverted", bottom)}
@@ -60,8 +60,8 @@ ${renderTimeAxis(scale, startedAt, bottom)}
 }
 
 function createTimeScale(from: number, to: number): TimeScale {
-  const width = WIDTH - LEFT_MARGIN - RIGHT_MARGIN;
-  return { from, to, x: (at) => LEFT_MARGIN + (width * (Math.min(Math.max(at, from), to) - from)) / (to - from) };
+  const width = SVG_WIDTH_PX - LEFT_MARGIN_PX - RIGHT_MARGIN_PX;
+  return { from, to, x: (at) => LEFT_MARGIN_PX + (width * (Math.min(Math.max(at, from), to) - from)) / (to - from) };
 }
 
 function listTrafficCharts(
@@ -113,13 +113,13 @@ function renderTrafficChart(
 <text class="small ${failed > 0 ? "bad" : "faint"}" x="10" y="${y + 47}">${failed} of ${attempts.length} failed</text>
 <path class="ok" d="${columns.map(({ ok }, index) => bar(index, 0, ok)).join("")}"/>
 <path class="bad" d="${columns.map((each, index) => bar(index, each.ok, each.failed)).join("")}"/>
-<path class="grid" d="M${LEFT_MARGIN} ${formatCoordinate(y + height + 0.5)}H${WIDTH - RIGHT_MARGIN}"/>`;
+<path class="grid" d="M${LEFT_MARGIN_PX} ${formatCoordinate(y + height + 0.5)}H${SVG_WIDTH_PX - RIGHT_MARGIN_PX}"/>`;
 }
 
 const VIP_KINDS: DrillVip["kind"][] = ["ipv4", "ipv6", "internal"];
 
 function renderLegend(y: number): string {
-  return `<text class="faint small" x="${LEFT_MARGIN}" y="${y}">Top to bottom: IPv4, IPv6, internal. Grey: no data from the server. Red line: HAProxy is not responding.</text>`;
+  return `<text class="faint small" x="${LEFT_MARGIN_PX}" y="${y}">Top to bottom: IPv4, IPv6, internal. Grey: no data from the server. Red line: HAProxy is not responding.</text>`;
 }
 
 function renderBalancerRow(
@@ -130,26 +130,26 @@ function renderBalancerRow(
   y: number,
   scale: TimeScale,
 ): string {
-  const spans = splitIntoSpans(lane, scale.from, scale.to);
+  const spans = convertSamplesToTimeSpans(lane, scale.from, scale.to);
   const box = ({ from, to }: { from: number; to: number }, top: number, height: number, style: string): string =>
     `<rect class="${style}" x="${formatCoordinate(scale.x(from))}" y="${formatCoordinate(top)}" width="${formatCoordinate(Math.max(0.6, scale.x(to) - scale.x(from)))}" height="${height}"/>`;
   const bars = VIP_KINDS.flatMap((kind, row) => {
     const addresses = vips.filter((vip) => vip.kind === kind).map(({ address }) => address);
     return spans
       .filter(({ sample }) => addresses.some((address) => sample?.heldVips.includes(address)))
-      .map((span) => box(span, y + 1 + row * 11, 9, laneClass(index)));
+      .map((span) => box(span, y + 1 + row * 11, 9, getBalancerColourClass(index)));
   });
   const silent = spans.filter(({ sample }) => !sample).map((span) => box(span, y + 1, 31, "silent"));
   const down = spans.filter(({ sample }) => sample && !sample.haproxy).map((span) => box(span, y + 35, 4, "bad"));
   return `<text class="mono" x="10" y="${y + 14}">${escapeMarkup(truncateHostName(lane.machine))}</text>
 <text class="faint small" x="10" y="${y + 31}">${role}</text>
 ${[...silent, ...bars, ...down].join("")}
-<path class="grid" d="M${LEFT_MARGIN} ${formatCoordinate(y + 42.5)}H${WIDTH - RIGHT_MARGIN}"/>`;
+<path class="grid" d="M${LEFT_MARGIN_PX} ${formatCoordinate(y + 42.5)}H${SVG_WIDTH_PX - RIGHT_MARGIN_PX}"/>`;
 }
 
 function renderTimeMarker(x: number, line: string, colour: string, name: string, bottom: number): string {
-  return `<path class="${line}" d="M${formatCoordinate(x)} ${TOP_MARGIN - 14}V${bottom}"/>
-<text class="${colour} strong" x="${formatCoordinate(x)}" y="${TOP_MARGIN - 22}" text-anchor="middle">${name}</text>`;
+  return `<path class="${line}" d="M${formatCoordinate(x)} ${TOP_MARGIN_PX - 14}V${bottom}"/>
+<text class="${colour} strong" x="${formatCoordinate(x)}" y="${TOP_MARGIN_PX - 22}" text-anchor="middle">${name}</text>`;
 }
 
 function renderTimeAxis(scale: TimeScale, faultStart: number, y: number): string {

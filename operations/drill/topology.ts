@@ -1,9 +1,9 @@
 import type { ClusterSummary, ServerDescription } from "../../core/plan/describe";
 import type { DrillVip } from "../measure/record";
-import { COLOUR_STYLES, laneClass } from "./colours";
+import { COLOUR_STYLES, getBalancerColourClass } from "./colours";
 import { escapeMarkup } from "./markup";
 
-export interface DrillRoles {
+export interface HighlightedServers {
   /** The load balancer that held the VIPs before the fault. */
   before: string;
   /** The load balancer that held the VIPs after the drill. */
@@ -12,11 +12,11 @@ export interface DrillRoles {
   affectedServers: readonly string[];
 }
 
-const WIDTH = 960;
-const MARGIN = 10;
-const GUTTER = 14;
-const BOX_HEIGHT = 54;
-const ROW_HEIGHT = BOX_HEIGHT + 10;
+const SVG_WIDTH_PX = 960;
+const SVG_MARGIN_PX = 10;
+const COLUMN_GAP_PX = 14;
+const SERVER_BOX_HEIGHT_PX = 54;
+const SERVER_ROW_HEIGHT_PX = SERVER_BOX_HEIGHT_PX + 10;
 
 type NamedServer = [name: string, server: ServerDescription];
 
@@ -24,22 +24,22 @@ type NamedServer = [name: string, server: ServerDescription];
 export function renderTopology(
   servers: ClusterSummary["servers"],
   vips: readonly DrillVip[],
-  roles: DrillRoles,
+  roles: HighlightedServers,
 ): string {
   const all: NamedServer[] = Object.entries(servers);
   const datacenters = [...new Set(all.map(([, { datacenter }]) => datacenter))].sort();
   const balancers = all.filter(([, { role }]) => role === "load-balancer").map(([name]) => name);
-  const width = (WIDTH - 2 * MARGIN - GUTTER * (datacenters.length - 1)) / datacenters.length;
+  const width = (SVG_WIDTH_PX - 2 * SVG_MARGIN_PX - COLUMN_GAP_PX * (datacenters.length - 1)) / datacenters.length;
   const columns = datacenters.map((datacenter, index) => ({
     datacenter,
-    x: MARGIN + index * (width + GUTTER),
+    x: SVG_MARGIN_PX + index * (width + COLUMN_GAP_PX),
     balancers: all.filter(([name, server]) => server.datacenter === datacenter && balancers.includes(name)),
     others: all.filter(([name, server]) => server.datacenter === datacenter && !balancers.includes(name)),
   }));
-  const [outer, top] = [MARGIN, 92];
-  const upper = Math.max(...columns.map((column) => column.balancers.length)) * ROW_HEIGHT;
+  const [outer, top] = [SVG_MARGIN_PX, 92];
+  const upper = Math.max(...columns.map((column) => column.balancers.length)) * SERVER_ROW_HEIGHT_PX;
   const inner = top + 30 + upper;
-  const lower = Math.max(...columns.map((column) => column.others.length)) * ROW_HEIGHT;
+  const lower = Math.max(...columns.map((column) => column.others.length)) * SERVER_ROW_HEIGHT_PX;
   const bottom = inner + 46 + lower;
   const renderServer = createServerRenderer(balancers, roles, width - 20);
   const frames = columns.map(
@@ -47,15 +47,15 @@ export function renderTopology(
       column,
     ) => `<rect class="frame" x="${column.x}" y="${top - 12}" width="${width}" height="${bottom - top + 14}" rx="8"/>
 <text class="faint strong" x="${column.x + 10}" y="${top + 8}">${escapeMarkup(column.datacenter)}</text>
-${column.balancers.map((server, row) => renderServer(server, column.x + 10, top + 20 + row * ROW_HEIGHT)).join("\n")}
-${column.others.map((server, row) => renderServer(server, column.x + 10, inner + 44 + row * ROW_HEIGHT)).join("\n")}`,
+${column.balancers.map((server, row) => renderServer(server, column.x + 10, top + 20 + row * SERVER_ROW_HEIGHT_PX)).join("\n")}
+${column.others.map((server, row) => renderServer(server, column.x + 10, inner + 44 + row * SERVER_ROW_HEIGHT_PX)).join("\n")}`,
   );
   const addresses = (isInternal: boolean): string =>
     vips
       .filter(({ kind }) => (kind === "internal") === isInternal)
       .map(({ address }) => address)
       .join("   ");
-  return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 12}" role="img" aria-labelledby="topology-title topology-text">
+  return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SVG_WIDTH_PX} ${bottom + 12}" role="img" aria-labelledby="topology-title topology-text">
 <title id="topology-title">The machines of the stack</title>
 <desc id="topology-text">${escapeMarkup(describeTopology(columns, roles))}</desc>
 <style>${COLOUR_STYLES}</style>
@@ -67,12 +67,12 @@ ${renderNetworkBand(inner, "internal VIP, gateway of the servers", addresses(tru
 }
 
 function renderNetworkBand(y: number, name: string, addresses: string): string {
-  return `<rect class="box" x="${MARGIN}" y="${y}" width="${WIDTH - 2 * MARGIN}" height="34" rx="6"/>
-<text class="strong" x="${MARGIN + 12}" y="${y + 22}">${name}</text>
-<text class="mono" x="${WIDTH - MARGIN - 12}" y="${y + 22}" text-anchor="end">${escapeMarkup(addresses)}</text>`;
+  return `<rect class="box" x="${SVG_MARGIN_PX}" y="${y}" width="${SVG_WIDTH_PX - 2 * SVG_MARGIN_PX}" height="34" rx="6"/>
+<text class="strong" x="${SVG_MARGIN_PX + 12}" y="${y + 22}">${name}</text>
+<text class="mono" x="${SVG_WIDTH_PX - SVG_MARGIN_PX - 12}" y="${y + 22}" text-anchor="end">${escapeMarkup(addresses)}</text>`;
 }
 
-function createServerRenderer(balancers: readonly string[], roles: DrillRoles, width: number) {
+function createServerRenderer(balancers: readonly string[], roles: HighlightedServers, width: number) {
   return ([name, { role, internal, external }]: NamedServer, x: number, y: number): string => {
     const index = balancers.indexOf(name);
     const notes = [
@@ -81,8 +81,10 @@ function createServerRenderer(balancers: readonly string[], roles: DrillRoles, w
       ...(roles.affectedServers.includes(name) ? ["affected"] : []),
     ];
     const stripe =
-      index < 0 ? "" : `<rect class="${laneClass(index)}" x="${x}" y="${y}" width="6" height="${BOX_HEIGHT}" rx="2"/>`;
-    return `<rect class="box${roles.affectedServers.includes(name) ? " hit" : ""}" x="${x}" y="${y}" width="${width}" height="${BOX_HEIGHT}" rx="5"/>${stripe}
+      index < 0
+        ? ""
+        : `<rect class="${getBalancerColourClass(index)}" x="${x}" y="${y}" width="6" height="${SERVER_BOX_HEIGHT_PX}" rx="2"/>`;
+    return `<rect class="box${roles.affectedServers.includes(name) ? " hit" : ""}" x="${x}" y="${y}" width="${width}" height="${SERVER_BOX_HEIGHT_PX}" rx="5"/>${stripe}
 <text class="strong mono" x="${x + 16}" y="${y + 21}">${escapeMarkup(name)}</text>
 <text class="small ${roles.affectedServers.includes(name) ? "bad" : "ok"} strong" x="${x + width - 10}" y="${y + 21}" text-anchor="end">${notes.join(", ")}</text>
 <text class="faint small" x="${x + 16}" y="${y + 41}">${escapeMarkup((external ? [external.ipv4, internal] : [role.replace("-", " "), internal]).join(" · "))}</text>`;
@@ -91,7 +93,7 @@ function createServerRenderer(balancers: readonly string[], roles: DrillRoles, w
 
 function describeTopology(
   columns: { datacenter: string; balancers: NamedServer[]; others: NamedServer[] }[],
-  roles: DrillRoles,
+  roles: HighlightedServers,
 ): string {
   const lists = columns.map(
     ({ datacenter, balancers, others }) =>

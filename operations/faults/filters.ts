@@ -3,15 +3,15 @@ import type { FaultScripts } from "./unit";
 export type MacAddresses = string[];
 
 /** Faults use their own nftables table, so that deleting it leaves all other rules intact. */
-const FAULT_TABLE = "ha_cluster_fault";
-const CHAIN_OPTIONS = "priority -300; policy accept;";
+const FAULT_NFTABLES_TABLE = "ha_cluster_fault";
+const NFTABLES_CHAIN_OPTIONS = "priority -300; policy accept;";
 
 const DELETE_TABLES_SCRIPT = ["inet", "netdev"]
-  .map((family) => `nft delete table ${family} ${FAULT_TABLE} 2>/dev/null || :`)
+  .map((family) => `nft delete table ${family} ${FAULT_NFTABLES_TABLE} 2>/dev/null || :`)
   .join("\n");
 
 /** Returns shell code that sets `$interface` to the network interface with this address. */
-export function findInterfaceScript(address: string): string {
+export function renderInterfaceLookup(address: string): string {
   return `interface=$(ip -oneline address show | awk -v address='${address}' 'index($4, address "/") == 1 { print $2 }')
 [ -n "$interface" ]`;
 }
@@ -19,17 +19,17 @@ export function findInterfaceScript(address: string): string {
 /**
  * Filters incoming and outgoing IP packets with nftables rules. The rules may use `$interface` if `prepare` sets it.
  */
-export function packetFilterScripts(prepare: string, rules: { in: string; out: string }): FaultScripts {
+export function renderPacketFilterScripts(prepare: string, rules: { in: string; out: string }): FaultScripts {
   return {
     begin: `${prepare}
 nft -f - <<END_OF_RULES
-table inet ${FAULT_TABLE} {
+table inet ${FAULT_NFTABLES_TABLE} {
     chain in {
-        type filter hook prerouting ${CHAIN_OPTIONS}
+        type filter hook prerouting ${NFTABLES_CHAIN_OPTIONS}
         ${rules.in}
     }
     chain out {
-        type filter hook output ${CHAIN_OPTIONS}
+        type filter hook output ${NFTABLES_CHAIN_OPTIONS}
         ${rules.out}
     }
 }
@@ -42,11 +42,11 @@ END_OF_RULES`,
 const LIST_DEVICES_SCRIPT = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
 
 /** Returns scripts that add and remove an nftables netdev table, which filters Ethernet frames of every protocol. */
-function frameFilterScripts(chains: string): FaultScripts {
+function renderEthernetFilterScripts(chains: string): FaultScripts {
   return {
     begin: `${LIST_DEVICES_SCRIPT}
 nft -f - <<END_OF_RULES
-table netdev ${FAULT_TABLE} {
+table netdev ${FAULT_NFTABLES_TABLE} {
 ${chains}}
 END_OF_RULES`,
     end: DELETE_TABLES_SCRIPT,
@@ -55,7 +55,7 @@ END_OF_RULES`,
 
 function renderIngressChain(rule: string): string {
   return `    chain in {
-        type filter hook ingress devices = { $devices } ${CHAIN_OPTIONS}
+        type filter hook ingress devices = { $devices } ${NFTABLES_CHAIN_OPTIONS}
         ${rule}
     }
 `;
@@ -68,9 +68,9 @@ function renderIngressChain(rule: string): string {
  *
  * @param addresses the IP addresses of the same servers, for which ARP broadcasts stay allowed
  */
-export function partitionScripts(macs: MacAddresses, addresses: readonly string[]): FaultScripts {
-  return frameFilterScripts(`${renderIngressChain(`ether saddr != { ${macs.join(", ")} } drop`)}    chain out {
-        type filter hook egress devices = { $devices } ${CHAIN_OPTIONS}
+export function renderNetworkPartitionScripts(macs: MacAddresses, addresses: readonly string[]): FaultScripts {
+  return renderEthernetFilterScripts(`${renderIngressChain(`ether saddr != { ${macs.join(", ")} } drop`)}    chain out {
+        type filter hook egress devices = { $devices } ${NFTABLES_CHAIN_OPTIONS}
         ether daddr { ${macs.join(", ")} } accept
         arp daddr ip { ${addresses.join(", ")} } accept
         drop
@@ -79,18 +79,18 @@ export function partitionScripts(macs: MacAddresses, addresses: readonly string[
 }
 
 /** Drops all incoming frames from the given MAC addresses. */
-export function dropFramesFromScripts(macs: MacAddresses): FaultScripts {
-  return frameFilterScripts(renderIngressChain(`ether saddr { ${macs.join(", ")} } drop`));
+export function renderMacBlockScripts(macs: MacAddresses): FaultScripts {
+  return renderEthernetFilterScripts(renderIngressChain(`ether saddr { ${macs.join(", ")} } drop`));
 }
 
 /**
  * Simulates an unplugged cable. Unlike a real one, setting the interface down removes its IPv6 addresses and routes, so
  * the scripts save and restore them. VIPs are not restored, because keepalived manages them.
  */
-export function linkDownScripts(address: string): FaultScripts {
+export function renderLinkDownScripts(address: string): FaultScripts {
   const stateDirectory = "/run/ha-cluster-fault";
   return {
-    begin: `${findInterfaceScript(address)}
+    begin: `${renderInterfaceLookup(address)}
 echo "$interface" >${stateDirectory}/interface
 ip -oneline -6 address show dev "$interface" scope global | awk '{ print $4 }' | while read -r each; do
     grep -qsF " $each" /etc/ha-cluster/vips || echo "$each"

@@ -11,7 +11,7 @@ const HYPERVISOR_NAMESPACE = "ha-lab-hv";
  * server shares the host's kernel, which would still answer pings and forward packets, so its tap devices are
  * disconnected while it is frozen.
  */
-export async function createLabCloud(lab: Lab): Promise<PowerControl> {
+export async function createLabPowerControl(lab: Lab): Promise<PowerControl> {
   const nova = await createOpenStackPowerControl(
     resolveCloudAccess({ cloud: `lab-${lab.project}` }, await lab.environment()),
   );
@@ -26,13 +26,13 @@ export async function createLabCloud(lab: Lab): Promise<PowerControl> {
     freeze: async (machine) => {
       const taps = await listTapDevices(lab, machine);
       tapsByMachine.set(machine, taps);
-      await Promise.all(taps.map(({ tap }) => runHypervisorIp("link", "set", tap, "nomaster")));
+      await Promise.all(taps.map(({ tap }) => runIpCommandOnHypervisor("link", "set", tap, "nomaster")));
       await nova.freeze(machine);
     },
     thaw: async (machine) => {
       await nova.thaw(machine);
       for (const { tap, bridge } of tapsByMachine.get(machine) ?? [])
-        await runHypervisorIp("link", "set", tap, "master", bridge);
+        await runIpCommandOnHypervisor("link", "set", tap, "master", bridge);
       tapsByMachine.delete(machine);
     },
   };
@@ -48,12 +48,14 @@ async function listTapDevices(lab: Lab, machine: string): Promise<TapDevice[]> {
   return Promise.all(
     ports.map(async ({ ID }) => {
       const tap = `tap${ID.slice(0, 11)}`;
-      const [link] = JSON.parse(await runHypervisorIp("-json", "link", "show", "dev", tap)) as { master: string }[];
+      const [link] = JSON.parse(await runIpCommandOnHypervisor("-json", "link", "show", "dev", tap)) as {
+        master: string;
+      }[];
       return { tap, bridge: link!.master };
     }),
   );
 }
 
-function runHypervisorIp(...args: string[]): Promise<string> {
+function runIpCommandOnHypervisor(...args: string[]): Promise<string> {
   return execOrThrow("ip", ["-netns", HYPERVISOR_NAMESPACE, ...args]);
 }

@@ -1,12 +1,12 @@
 import type { Fleet } from "../../clients/ssh/fleet";
 import { datacenterOf, type Fault, listDatacenterServers, listOtherDatacenters } from "./fault";
-import { defineScriptedFault, assignScripts } from "./onMachines";
+import { defineScriptedFault, assignScriptsToServers } from "./onMachines";
 import {
-  partitionScripts,
-  dropFramesFromScripts,
-  packetFilterScripts,
-  linkDownScripts,
-  findInterfaceScript,
+  renderNetworkPartitionScripts,
+  renderMacBlockScripts,
+  renderPacketFilterScripts,
+  renderLinkDownScripts,
+  renderInterfaceLookup,
   type MacAddresses,
 } from "./filters";
 
@@ -17,7 +17,8 @@ export const networkFaults: Fault[] = [
     description: "the active load balancer's external interface goes down",
     kind: "crash",
     listAffectedServers: ({ active }) => [active],
-    scripts: ({ fleet, active }) => assignScripts([active], linkDownScripts(externalAddress(fleet, active))),
+    scripts: ({ fleet, active }) =>
+      assignScriptsToServers([active], renderLinkDownScripts(externalAddress(fleet, active))),
   }),
   defineScriptedFault({
     name: "ipv6-broken",
@@ -25,9 +26,9 @@ export const networkFaults: Fault[] = [
     kind: "other",
     listAffectedServers: ({ active }) => [active],
     scripts: ({ fleet, active }) =>
-      assignScripts(
+      assignScriptsToServers(
         [active],
-        packetFilterScripts(findInterfaceScript(externalAddress(fleet, active)), {
+        renderPacketFilterScripts(renderInterfaceLookup(externalAddress(fleet, active)), {
           in: 'iifname "$interface" meta nfproto ipv6 drop',
           out: 'oifname "$interface" meta nfproto ipv6 drop',
         }),
@@ -39,7 +40,10 @@ export const networkFaults: Fault[] = [
     kind: "other",
     listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
-      assignScripts([active], packetFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" })),
+      assignScriptsToServers(
+        [active],
+        renderPacketFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
+      ),
   }),
   defineScriptedFault({
     name: "datacenter-cut-off",
@@ -50,7 +54,7 @@ export const networkFaults: Fault[] = [
       const machines = listDatacenterServers(fleet, datacenterOf(fleet, active));
       const macs = await queryMacAddresses(fleet, machines);
       const addresses = machines.map((name) => fleet.outputs.servers[name]!.internal);
-      return assignScripts(machines, partitionScripts(macs, addresses));
+      return assignScriptsToServers(machines, renderNetworkPartitionScripts(macs, addresses));
     },
   }),
   defineScriptedFault({
@@ -67,8 +71,8 @@ export const networkFaults: Fault[] = [
       const otherSide = listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!);
       const [macs, otherMacs] = [await queryMacAddresses(fleet, activeSide), await queryMacAddresses(fleet, otherSide)];
       return new Map([
-        ...assignScripts(activeSide, dropFramesFromScripts(otherMacs)),
-        ...assignScripts(otherSide, dropFramesFromScripts(macs)),
+        ...assignScriptsToServers(activeSide, renderMacBlockScripts(otherMacs)),
+        ...assignScriptsToServers(otherSide, renderMacBlockScripts(macs)),
       ]);
     },
   }),
@@ -79,9 +83,9 @@ export const networkFaults: Fault[] = [
     listAffectedServers: ({ fleet, active }) => listAppServers(fleet, datacenterOf(fleet, active)),
     scripts: ({ fleet, active }) =>
       // Keep SSH open so that the fault can be reverted.
-      assignScripts(
+      assignScriptsToServers(
         listAppServers(fleet, datacenterOf(fleet, active)),
-        packetFilterScripts("", { in: "tcp dport != 22 drop", out: "tcp sport != 22 drop" }),
+        renderPacketFilterScripts("", { in: "tcp dport != 22 drop", out: "tcp sport != 22 drop" }),
       ),
   }),
 ];

@@ -1,6 +1,12 @@
-import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
+import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import type { Fault, FaultContext, RevertFault, FaultTimes } from "./fault";
-import { FAULT_DIRECTORY, prepareFaultScript, startFaultScript, stopFaultScript, type FaultScripts } from "./unit";
+import {
+  FAULT_DIRECTORY,
+  renderFaultSetupScript,
+  renderFaultStartScript,
+  renderFaultStopScript,
+  type FaultScripts,
+} from "./unit";
 
 /** The delay between scheduling a fault and its simultaneous start on all servers. */
 const START_DELAY_SECONDS = 2.5;
@@ -22,15 +28,17 @@ export function defineScriptedFault({ scripts, ...fault }: ScriptedFaultDefiniti
       const scriptsByServer = await scripts(context);
       const { fleet } = context;
       const machines = [...scriptsByServer.keys()];
-      const revert = once(() => revertFault(fleet, machines, Date.now() / 1000 + seconds + 60));
+      const revert = memoizeAsync(() => revertFault(fleet, machines, Date.now() / 1000 + seconds + 60));
       try {
         // Preparing can take seconds on a busy server, so choose the start time afterwards. All servers must be
         // scheduled before then, because the fault on one server can block SSH access to the next.
-        await awaitAllThenThrow(
-          [...scriptsByServer].map(([machine, each]) => fleet.runOrThrow(machine, prepareFaultScript(each, seconds))),
+        await settleAllOrThrow(
+          [...scriptsByServer].map(([machine, each]) =>
+            fleet.runOrThrow(machine, renderFaultSetupScript(each, seconds)),
+          ),
         );
         const at = Date.now() / 1000 + START_DELAY_SECONDS;
-        await awaitAllThenThrow(machines.map((machine) => scheduleFault(fleet, machine, at)));
+        await settleAllOrThrow(machines.map((machine) => scheduleFault(fleet, machine, at)));
       } catch (error) {
         await revert().catch(() => undefined);
         throw error;
@@ -41,9 +49,9 @@ export function defineScriptedFault({ scripts, ...fault }: ScriptedFaultDefiniti
 }
 
 async function scheduleFault(fleet: Fleet, machine: string, at: number): Promise<void> {
-  const { code, stderr } = await fleet.run(machine, startFaultScript(at), { seconds: 20 });
+  const { code, stderr } = await fleet.run(machine, renderFaultStartScript(at), { seconds: 20 });
   // The fault may already have cut the SSH connection. Whether it started is checked when it is reverted.
-  if (code === 0 || (code === SSH_FAILED && Date.now() / 1000 >= at)) return;
+  if (code === 0 || (code === SSH_FAILURE_EXIT_CODE && Date.now() / 1000 >= at)) return;
   throw new Error(`the fault could not be started on ${machine}: ${stderr.trim()}`);
 }
 
@@ -51,13 +59,13 @@ async function scheduleFault(fleet: Fleet, machine: string, at: number): Promise
  * Like `Promise.all`, but waits for every step before rejecting. A pending step could otherwise start the fault after
  * it was reverted.
  */
-async function awaitAllThenThrow(steps: Promise<unknown>[]): Promise<void> {
+async function settleAllOrThrow(steps: Promise<unknown>[]): Promise<void> {
   await Promise.allSettled(steps);
   await Promise.all(steps);
 }
 
 /** Maps each server's name to the same pair of scripts that inject and revert a fault. */
-export function assignScripts(machines: readonly string[], scripts: FaultScripts): Map<string, FaultScripts> {
+export function assignScriptsToServers(machines: readonly string[], scripts: FaultScripts): Map<string, FaultScripts> {
   return new Map(machines.map((machine) => [machine, scripts]));
 }
 
@@ -79,7 +87,7 @@ async function revertFault(fleet: Fleet, machines: readonly string[], deadline: 
 
 async function revertFaultOnServer(fleet: Fleet, machine: string, deadline: number): Promise<FaultTimes | undefined> {
   for (;;) {
-    const { code, stdout, stderr } = await fleet.run(machine, stopFaultScript(), { seconds: 15 });
+    const { code, stdout, stderr } = await fleet.run(machine, renderFaultStopScript(), { seconds: 15 });
     if (code === 0) {
       const [began, healed] = stdout.trim().split(/\s+/).map(Number);
       return Number.isFinite(began) && Number.isFinite(healed) ? { startedAt: began!, healed: healed! } : undefined;
@@ -92,7 +100,7 @@ async function revertFaultOnServer(fleet: Fleet, machine: string, deadline: numb
   }
 }
 
-function once<T>(action: () => Promise<T>): () => Promise<T> {
+function memoizeAsync<T>(action: () => Promise<T>): () => Promise<T> {
   let result: Promise<T> | undefined;
   return () => (result ??= action());
 }

@@ -1,6 +1,6 @@
 import type { Fault } from "./fault";
-import { defineScriptedFault, assignScripts } from "./onMachines";
-import { signalUnitsScript } from "./unit";
+import { defineScriptedFault, assignScriptsToServers } from "./onMachines";
+import { renderSystemctlKill } from "./unit";
 
 /** Faults of individual daemons, which leave the server and its network working. */
 export const processFaults: Fault[] = [
@@ -9,7 +9,7 @@ export const processFaults: Fault[] = [
     description: "no fault is injected, to measure a baseline",
     kind: "planned",
     listAffectedServers: () => [],
-    scripts: ({ active }) => assignScripts([active], { begin: ":", end: ":" }),
+    scripts: ({ active }) => assignScriptsToServers([active], { begin: ":", end: ":" }),
   }),
   defineScriptedFault({
     name: "planned",
@@ -17,7 +17,7 @@ export const processFaults: Fault[] = [
     kind: "planned",
     listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
-      assignScripts([active], {
+      assignScriptsToServers([active], {
         begin: "mkdir -p /run/ha-cluster && touch /run/ha-cluster/maintenance",
         end: "rm -f /run/ha-cluster/maintenance",
       }),
@@ -28,7 +28,10 @@ export const processFaults: Fault[] = [
     kind: "crash",
     listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
-      assignScripts([active], { begin: signalUnitsScript("KILL", "keepalived"), end: "systemctl start keepalived" }),
+      assignScriptsToServers([active], {
+        begin: renderSystemctlKill("KILL", "keepalived"),
+        end: "systemctl start keepalived",
+      }),
   }),
   defineScriptedFault({
     name: "haproxy-killed",
@@ -36,7 +39,10 @@ export const processFaults: Fault[] = [
     kind: "other",
     listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
-      assignScripts([active], { begin: signalUnitsScript("KILL", "haproxy"), end: "systemctl start haproxy" }),
+      assignScriptsToServers([active], {
+        begin: renderSystemctlKill("KILL", "haproxy"),
+        end: "systemctl start haproxy",
+      }),
   }),
   defineScriptedFault({
     name: "haproxy-stopped",
@@ -44,9 +50,9 @@ export const processFaults: Fault[] = [
     kind: "other",
     listAffectedServers: ({ active }) => [active],
     scripts: ({ active }) =>
-      assignScripts([active], {
-        begin: signalUnitsScript("STOP", "haproxy"),
-        end: signalUnitsScript("CONT", "haproxy"),
+      assignScriptsToServers([active], {
+        begin: renderSystemctlKill("STOP", "haproxy"),
+        end: renderSystemctlKill("CONT", "haproxy"),
       }),
   }),
 ];

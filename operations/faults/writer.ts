@@ -1,21 +1,21 @@
 import type { Fault } from "./fault";
-import { packetFilterScripts } from "./filters";
-import { defineScriptedFault, assignScripts } from "./onMachines";
-import { signalUnitsScript, type FaultScripts } from "./unit";
+import { renderPacketFilterScripts } from "./filters";
+import { defineScriptedFault, assignScriptsToServers } from "./onMachines";
+import { renderSystemctlKill, type FaultScripts } from "./unit";
 
 /** Faults of the server that accepts writes for the database or a store. */
 export const writerFaults: Fault[] = [
   defineWriterFault("writer-killed", "all daemons of the writer are killed at once (SIGKILL)", (units) => ({
-    begin: signalUnitsScript("KILL", units),
+    begin: renderSystemctlKill("KILL", units),
     end: `systemctl start --no-block ${units}`,
   })),
   defineWriterFault("writer-stopped", "all daemons of the writer hang (SIGSTOP) and later resume", (units) => ({
-    begin: signalUnitsScript("STOP", units),
-    end: signalUnitsScript("CONT", units),
+    begin: renderSystemctlKill("STOP", units),
+    end: renderSystemctlKill("CONT", units),
   })),
   defineWriterFault("writer-cut-off", "the writer is partitioned from its peers and clients", () =>
     // Keep SSH open so that the fault can be reverted.
-    packetFilterScripts("", {
+    renderPacketFilterScripts("", {
       in: "iif lo accept; tcp dport 22 accept; drop",
       out: "oif lo accept; tcp sport 22 accept; drop",
     }),
@@ -28,6 +28,6 @@ function defineWriterFault(name: string, description: string, scripts: (units: s
     description,
     kind: "writer",
     listAffectedServers: ({ writer }) => [writer!.machine],
-    scripts: ({ writer }) => assignScripts([writer!.machine], scripts(writer!.units.join(" "))),
+    scripts: ({ writer }) => assignScriptsToServers([writer!.machine], scripts(writer!.units.join(" "))),
   });
 }

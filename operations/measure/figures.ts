@@ -1,4 +1,4 @@
-import { type TrafficGap, measureGap } from "../traffic/gap";
+import { type OutageStatistics, measureOutage } from "../traffic/gap";
 import { ipFamilyOfUrl, type DrillRecord, type DrillVip, type WriteProbeResults } from "./record";
 import { mergeBalancerSpans, type TimeSpan } from "./spans";
 
@@ -25,9 +25,9 @@ export interface DrillMetrics {
   heal: number;
 }
 
-export interface IpFamilyMetrics extends TrafficGap {
+export interface IpFamilyMetrics extends OutageStatistics {
   /** Request counts and the longest outage for each URL scheme (http, https). */
-  byScheme: { [scheme: string]: TrafficGap };
+  byScheme: { [scheme: string]: OutageStatistics };
 }
 
 export interface WriteMetrics {
@@ -62,10 +62,10 @@ export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
   const outboundPings = record.pings.filter(({ url }) => url !== internal?.address);
   const internalVipPings = record.pings.filter(({ url }) => url === internal?.address);
   return {
-    ...computeFamilyMetrics(record, "ipv4"),
-    ...computeFamilyMetrics(record, "ipv6"),
-    ...(outboundPings.length === 0 ? {} : { gateway: measureGap(outboundPings).longest }),
-    ...(internalVipPings.length === 0 ? {} : { internalVip: measureGap(internalVipPings).longest }),
+    ...computeIpFamilyMetrics(record, "ipv4"),
+    ...computeIpFamilyMetrics(record, "ipv6"),
+    ...(outboundPings.length === 0 ? {} : { gateway: measureOutage(outboundPings).longest }),
+    ...(internalVipPings.length === 0 ? {} : { internalVip: measureOutage(internalVipPings).longest }),
     ...(record.writes && { writes: computeWriteMetrics(record.writes, record.healed) }),
     splitBrainMs: sumDurations(splitBrainMs),
     familiesSplitMs: sumDurations(apart),
@@ -95,12 +95,12 @@ export function computeWriteMetrics(
   };
 }
 
-function computeFamilyMetrics(record: DrillRecord, ipFamily: "ipv4" | "ipv6"): Partial<DrillMetrics> {
+function computeIpFamilyMetrics(record: DrillRecord, ipFamily: "ipv4" | "ipv6"): Partial<DrillMetrics> {
   const attempts = record.attempts.filter(({ url }) => ipFamilyOfUrl(url) === ipFamily);
   if (attempts.length === 0) return {};
   const schemes = [...new Set(attempts.map(({ url }) => new URL(url).protocol.replace(":", "")))].sort();
   const byScheme = Object.fromEntries(
-    schemes.map((scheme) => [scheme, measureGap(attempts.filter(({ url }) => url.startsWith(`${scheme}:`)))]),
+    schemes.map((scheme) => [scheme, measureOutage(attempts.filter(({ url }) => url.startsWith(`${scheme}:`)))]),
   );
   const all = Object.values(byScheme);
   return {

@@ -10,7 +10,7 @@ export interface Guarantee {
   speed?: true;
 }
 
-export const NO_REQUEST_FAILS = "No request fails";
+export const NO_FAILED_REQUESTS_TEXT = "No request fails";
 
 /** How long the IPv4 and IPv6 VIPs may appear on different load balancers. Allows for a few sampling intervals. */
 const IP_FAMILY_SPLIT_TOLERANCE_MS = 500;
@@ -21,7 +21,7 @@ const RECOVERY_LIMIT_MS = 60_000;
  * Returns the takeover time of the lowest-priority VRRP backup in milliseconds: 3 × advertisement interval + skew (RFC
  * 5798 section 6.1).
  */
-export function vrrpTakeoverLimit(advertInterval: number): number {
+export function computeVrrpFailoverLimitMs(advertInterval: number): number {
   const lowestPriority = Math.min(...[1, 2, 3].map(basePriority));
   return 1000 * (3 * advertInterval + ((256 - lowestPriority) / 256) * advertInterval);
 }
@@ -32,7 +32,7 @@ export function vrrpTakeoverLimit(advertInterval: number): number {
  * @param advertInterval seconds between VRRP advertisements
  * @param interval milliseconds between two requests to one address, which is the resolution of the measured gaps
  */
-export function checkGuarantees(
+export function checkFailoverGuarantees(
   { record, finalHealth }: DrillResult,
   figures: DrillMetrics,
   advertInterval: number,
@@ -55,13 +55,13 @@ export function checkGuarantees(
     },
   ];
   if (record.fault.kind === "planned")
-    guarantees.unshift({ text: NO_REQUEST_FAILS, isMet: families.every(({ failed }) => failed === 0) });
+    guarantees.unshift({ text: NO_FAILED_REQUESTS_TEXT, isMet: families.every(({ failed }) => failed === 0) });
   if (record.fault.kind === "crash") {
-    const limit = vrrpTakeoverLimit(advertInterval);
+    const limit = computeVrrpFailoverLimitMs(advertInterval);
     const longest = Math.max(...families.map((each) => each.longest));
     guarantees.unshift({
       text: `No gap exceeds the VRRP takeover time plus 10% (${((limit * 1.1) / 1000).toFixed(2)} s)`,
-      isMet: longest <= limit * 1.1 + 2 * interval + record.lag,
+      isMet: longest <= limit * 1.1 + 2 * interval + record.maxSendDelayMs,
       speed: true,
     });
   }

@@ -1,6 +1,6 @@
-import { holdsVip, SHOW_ADDRESSES } from "../../clients/vipHolders";
-import { SHOW_BACKENDS } from "../../clients/haproxyStats";
-import { ELECTED_BACKEND } from "../../core/tiers/database/engines";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../clients/vipHolders";
+import { SHOW_BACKENDS_COMMAND } from "../../clients/haproxyStats";
+import { ELECTED_WRITER_BACKEND } from "../../core/tiers/database/engines";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { DrillVip } from "./record";
 import type { Role } from "../../core/plan/servers";
@@ -17,19 +17,19 @@ export interface ClusterHealth {
  * Shell code that prints a load balancer's VRRP state, VIPs and failed HAProxy backend servers. A backend that routes
  * to an elected primary needs only one server up. In all other backends, every server must be up.
  */
-const HEALTH_SCRIPT = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
-${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
+const BALANCER_HEALTH_SCRIPT = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
+${SHOW_ADDRESSES_COMMAND} | grep -xF -f /etc/ha-cluster/vips
 /opt/ha-cluster/check-haproxy.sh && echo haproxy
 [ ! -e /run/ha-cluster/maintenance ] || echo maintenance
 [ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
-${SHOW_BACKENDS} |
+${SHOW_BACKENDS_COMMAND} |
     awk '($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $3 == "DOWN" { print "down " $1 "/" $2 }
-        $1 == "${ELECTED_BACKEND}" { print "elected" }'
+        $1 == "${ELECTED_WRITER_BACKEND}" { print "elected" }'
 true`;
 
 export async function checkClusterHealth(fleet: Fleet, vips: readonly DrillVip[]): Promise<ClusterHealth> {
   const names = fleet.listServers("load-balancer");
-  const results = await Promise.all(names.map((name) => fleet.run(name, HEALTH_SCRIPT, { seconds: 15 })));
+  const results = await Promise.all(names.map((name) => fleet.run(name, BALANCER_HEALTH_SCRIPT, { seconds: 15 })));
   const outputs = results.map(({ code, stdout }) => (code === 0 ? stdout.trim().split("\n") : undefined));
   const problems = names.flatMap((name, index) =>
     outputs[index]

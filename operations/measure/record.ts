@@ -21,7 +21,7 @@ export interface DrillRecord extends FaultTimes {
   /** When the drill stopped measuring, in milliseconds since the epoch. */
   endedAt: number;
   /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
-  lag: number;
+  maxSendDelayMs: number;
 }
 
 /** The results of test writes to the database or a store through the internal VIP. */

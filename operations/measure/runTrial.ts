@@ -6,7 +6,7 @@ import { type TrafficTarget, Traffic, type TrafficOptions } from "../traffic/tra
 import { type ClusterHealth, checkClusterHealth } from "./health";
 import { type BalancerSamples, type DrillRecord, SAMPLE_TIMEOUT_MS, type DrillVip } from "./record";
 import { DrillMonitor } from "./watch";
-import { type DrilledTier, findWriterServer } from "./writes";
+import { type DrilledDataService, findWriterServer } from "./writes";
 
 /** The cluster to run a drill on, and how to measure it. */
 export interface DrillSetup {
@@ -21,7 +21,7 @@ export interface DrillSetup {
   /** The addresses that an internal server pings: an external one, and the gateway. */
   pings: string[];
   /** The database or data store whose primary server the drill disrupts. Set only for faults of the kind `writer`. */
-  tier?: DrilledTier;
+  tier?: DrilledDataService;
   /** The duration of the fault in seconds. See {@link faultDurationSeconds}. */
   hold?: number;
   /** Receives progress messages. */
@@ -90,7 +90,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
       { seconds: 30 },
     );
     log(`${fault.name}: ${fault.description} (${context.writer?.machine ?? active})`);
-    const faultTimes = await injectAndRevert(fault, context, hold, setup.signal, log);
+    const faultTimes = await injectAndRevertFault(fault, context, hold, setup.signal, log);
     const finalHealth = await waitForRecovery(setup, watch, active, seconds);
     const attempts = await traffic.stop();
     const probeResults = await watch.stop();
@@ -104,7 +104,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
       attempts,
       ...probeResults,
       endedAt: ended,
-      lag: traffic.lag,
+      maxSendDelayMs: traffic.lag,
     };
     // OpenStack powers off or pauses a server after a delay, so the last state that the server recorded dates the fault
     // more exactly than the API call does.
@@ -138,7 +138,7 @@ function findLastSampleBeforeOutage(
 }
 
 /** Injects the fault for `hold` seconds or until interrupted, and always reverts it. */
-async function injectAndRevert(
+async function injectAndRevertFault(
   fault: Fault,
   context: FaultContext,
   hold: number,

@@ -13,13 +13,13 @@ export interface BalancerSpan extends TimeSpan {
 }
 
 /** Converts the samples of a load balancer into contiguous spans that cover `from` to `to`. */
-export function splitIntoSpans({ samples }: BalancerSamples, from: number, to: number): BalancerSpan[] {
+export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: number, to: number): BalancerSpan[] {
   const spans: BalancerSpan[] = [];
   const addSpan = (begin: number, end: number, sample: BalancerSample | undefined): void => {
     const span = { from: Math.max(begin, from), to: Math.min(end, to), sample };
     if (span.to <= span.from) return;
     const last = spans.at(-1);
-    if (last && isSameState(last.sample, sample)) last.to = span.to;
+    if (last && isSameBalancerState(last.sample, sample)) last.to = span.to;
     else spans.push(span);
   };
   addSpan(from, samples[0]?.at ?? to, undefined);
@@ -39,7 +39,7 @@ export function mergeBalancerSpans(
   from: number,
   to: number,
 ): (TimeSpan & { samples: (BalancerSample | undefined)[] })[] {
-  const balancerSamples = record.balancerSamples.map((lane) => splitIntoSpans(lane, from, to));
+  const balancerSamples = record.balancerSamples.map((lane) => convertSamplesToTimeSpans(lane, from, to));
   const boundaries = [
     ...new Set(balancerSamples.flatMap((spans) => spans.flatMap((span) => [span.from, span.to]))),
   ].sort((a, b) => a - b);
@@ -54,7 +54,7 @@ export function mergeBalancerSpans(
   }));
 }
 
-function isSameState(one: BalancerSample | undefined, other: BalancerSample | undefined): boolean {
+function isSameBalancerState(one: BalancerSample | undefined, other: BalancerSample | undefined): boolean {
   if (!one || !other) return one === other;
   return one.state === other.state && one.haproxy === other.haproxy && one.heldVips.join() === other.heldVips.join();
 }

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Plan } from "../../core/plan/plan";
-import { firstCertificateHost, statusPattern } from "../../core/plan/health";
+import { firstCertificateHost, healthyStatusPattern } from "../../core/plan/health";
 import { type Bind, type Frontend, type HaproxyPlan, findRoutingRule } from "../../core/plan/haproxy";
 import type { TrafficTarget } from "../traffic/traffic";
 import type { DrillVip } from "./record";
@@ -40,7 +40,7 @@ function buildDrillTarget(
   return {
     url: `${frontend.scheme!}://${host}${port === defaultPort ? "" : `:${port}`}${check?.kind === "http" ? check.path : "/"}`,
     ...(status !== undefined && { status }),
-    ...(check?.kind === "http" && { statusPattern: statusPattern(check) }),
+    ...(check?.kind === "http" && { statusPattern: healthyStatusPattern(check) }),
     ...(bind.certificate === undefined ? {} : buildTlsOptions(plan, bind.certificate, folder)),
   };
 }

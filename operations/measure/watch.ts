@@ -3,14 +3,14 @@ import { readScript } from "../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
 import { parsePings, parseBalancerSamples, parseWrites, type DrillRecord } from "./record";
-import { type DrilledTier, buildWriteProbe } from "./writes";
+import { type DrilledDataService, buildWriteProbe } from "./writes";
 
 /**
  * The server directory for the output of a drill's monitoring scripts. It is on disk to survive a lost connection or
  * power loss, and its parent is not world-writable, so other users cannot create it first.
  */
 const PROBE_DIRECTORY = "/var/lib/ha-cluster-watch";
-const PROBE_UNIT = "ha-cluster-watch";
+const PROBE_SYSTEMD_UNIT = "ha-cluster-watch";
 const SAMPLE_INTERVAL_MS = 40;
 const PING_INTERVAL_MS = 20;
 const PING_TIMEOUT_MS = 800;
@@ -24,7 +24,7 @@ export interface DrillMonitorOptions {
    * The database or data store that receives test writes, and the server that sends them. The sender is one of its own
    * servers, because those have a client program and the password.
    */
-  writeProbe?: { tier: DrilledTier; from: string };
+  writeProbe?: { tier: DrilledDataService; from: string };
   /** The maximum run time of the monitoring scripts on the servers, in seconds. */
   seconds: number;
 }
@@ -45,12 +45,12 @@ function loadPerlProbe(name: string, ...args: ProbeScript["args"]): ProbeScript 
  * pings through the gateway. The probes write to local files, which are collected at the end.
  */
 export class DrillMonitor {
-  private offsets = new Map<string, number>();
+  private clockOffsetsMs = new Map<string, number>();
 
   private constructor(
     private readonly fleet: Fleet,
-    private readonly inside: string | undefined,
-    private readonly writing: DrillMonitorOptions["writeProbe"],
+    private readonly pingSource: string | undefined,
+    private readonly writeProbe: DrillMonitorOptions["writeProbe"],
   ) {}
 
   static async start(
@@ -76,40 +76,40 @@ export class DrillMonitor {
 
   /** Restarts the monitoring script on a load balancer that lost power. Does nothing if the script is running. */
   async restartProbeIfStopped(name: string, seconds: number): Promise<void> {
-    const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${PROBE_UNIT}`);
+    const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${PROBE_SYSTEMD_UNIT}`);
     if (code !== 0) await this.startProbe(name, loadPerlProbe("holders.pl", SAMPLE_INTERVAL_MS), seconds, true);
   }
 
   /** Stops all probes and returns their results. */
   async stop(): Promise<Pick<DrillRecord, "balancerSamples" | "pings" | "writes">> {
-    const { writing } = this;
+    const { writeProbe } = this;
     const balancers = this.fleet.listServers("load-balancer");
     const [outputs, pings, writes] = await Promise.all([
       Promise.all(balancers.map((name) => this.collectProbeOutput(name))),
-      this.inside === undefined ? "" : this.collectProbeOutput(this.inside),
-      writing ? this.collectProbeOutput(writing.from) : "",
+      this.pingSource === undefined ? "" : this.collectProbeOutput(this.pingSource),
+      writeProbe ? this.collectProbeOutput(writeProbe.from) : "",
     ]);
     return {
       balancerSamples: balancers.map((machine, index) => ({
         machine,
-        samples: parseBalancerSamples(outputs[index]!, this.offsets.get(machine) ?? 0),
+        samples: parseBalancerSamples(outputs[index]!, this.clockOffsetsMs.get(machine) ?? 0),
       })),
-      pings: parsePings(pings, this.offsets.get(this.inside ?? "") ?? 0),
-      ...(writing && {
+      pings: parsePings(pings, this.clockOffsetsMs.get(this.pingSource ?? "") ?? 0),
+      ...(writeProbe && {
         writes: {
-          tier: writing.tier.name,
-          guarantee: writing.tier.guarantee,
-          ...parseWrites(writes, this.offsets.get(writing.from) ?? 0),
+          tier: writeProbe.tier.name,
+          guarantee: writeProbe.tier.guarantee,
+          ...parseWrites(writes, this.clockOffsetsMs.get(writeProbe.from) ?? 0),
         },
       }),
     };
   }
 
   /** Starts the test writes and waits for the first acknowledgement, the starting point for measuring outages. */
-  private async startWriteProbe(tier: DrilledTier, from: string, seconds: number): Promise<void> {
+  private async startWriteProbe(tier: DrilledDataService, from: string, seconds: number): Promise<void> {
     await this.startProbe(from, { interpreter: "sh", ...buildWriteProbe(tier) }, seconds);
     await until(
-      `a write to ${tier.name} from ${from} (see \`journalctl -u ${PROBE_UNIT}\` on that server)`,
+      `a write to ${tier.name} from ${from} (see \`journalctl -u ${PROBE_SYSTEMD_UNIT}\` on that server)`,
       async () =>
         parseWrites((await this.fleet.run(from, `cat ${PROBE_DIRECTORY}/seen`)).stdout, 0).attempts.some(
           ({ ok }) => ok,
@@ -126,18 +126,18 @@ export class DrillMonitor {
     keepOutput = false,
   ): Promise<void> {
     const script = `set -eu
-systemctl stop ${PROBE_UNIT} 2>/dev/null || :
-systemctl reset-failed ${PROBE_UNIT} 2>/dev/null || :
+systemctl stop ${PROBE_SYSTEMD_UNIT} 2>/dev/null || :
+systemctl reset-failed ${PROBE_SYSTEMD_UNIT} 2>/dev/null || :
 ${keepOutput ? "" : `rm -rf ${PROBE_DIRECTORY}`}
 mkdir -p -m 0700 ${PROBE_DIRECTORY}
 cat >${PROBE_DIRECTORY}/probe
-systemd-run --quiet --unit=${PROBE_UNIT} ${interpreter} ${PROBE_DIRECTORY}/probe ${PROBE_DIRECTORY}/seen ${seconds} ${args.join(" ")}`;
+systemd-run --quiet --unit=${PROBE_SYSTEMD_UNIT} ${interpreter} ${PROBE_DIRECTORY}/probe ${PROBE_DIRECTORY}/seen ${seconds} ${args.join(" ")}`;
     await this.fleet.runOrThrow(name, script, { input: text, seconds: 20 });
-    this.offsets.set(name, await this.measureClockOffset(name));
+    this.clockOffsetsMs.set(name, await this.measureClockOffset(name));
   }
 
   private async collectProbeOutput(name: string): Promise<string> {
-    const script = `systemctl stop ${PROBE_UNIT} 2>/dev/null || :
+    const script = `systemctl stop ${PROBE_SYSTEMD_UNIT} 2>/dev/null || :
 cat ${PROBE_DIRECTORY}/seen
 rm -rf ${PROBE_DIRECTORY}`;
     return this.fleet.runOrThrow(name, script, { seconds: 90 });

@@ -1,16 +1,16 @@
 import { join } from "node:path";
 import { readScripts, onDemandScriptPath } from "../../core/scripts/readNodeFiles";
-import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
+import { parseServerStatuses, SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../clients/haproxyStats";
 import type { Plan } from "../../core/plan/plan";
 import type { Daemon } from "../../core/tiers/daemon";
-import { databaseBackendOf, engineOf } from "../../core/tiers/database/engines";
+import { databaseBackendOf, getDatabaseEngine } from "../../core/tiers/database/engines";
 import type { FailoverGuarantee } from "../../core/tiers/failover";
-import { storeBackendOf, storeOf } from "../../core/tiers/store/stores";
+import { getStoreBackendName, getStoreDefinition } from "../../core/tiers/store/stores";
 import type { WriterServer } from "../faults/fault";
 import type { Fleet } from "../../clients/ssh/fleet";
 
 /** The database or data store that receives test writes while a drill disrupts its primary server. */
-export interface DrilledTier {
+export interface DrilledDataService {
   /** The name passed to `ha-cluster drill --of`: `database`, or the name of a data store. */
   name: string;
   /** The host names of the servers that run the database or data store. */
@@ -29,7 +29,7 @@ export interface DrilledTier {
 export const WRITE_INTERVAL_MS = 200;
 
 /** Finds the database or data store to drill. Throws if the stack lacks it, or if disrupting its primary is unsafe. */
-export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
+export function resolveDrilledDataService(plan: Plan, name: string): DrilledDataService {
   const all = [...listDrillableDatabases(plan), ...listDrillableStores(plan)];
   const found = all.find((each) => each.name === name);
   if (!found) {
@@ -42,9 +42,9 @@ export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
     throw new Error(
       `No fault was injected: ${name} has only two servers, and one alone has no quorum to take over. Choose another --fault.`,
     );
-  if (found.guarantee.resetBy !== undefined)
+  if (found.guarantee.watchdogSettingName !== undefined)
     throw new Error(
-      `No fault was injected: with ${found.guarantee.resetBy}, a writer fault may reset the server, which a drill cannot revert. Choose another --fault.`,
+      `No fault was injected: with ${found.guarantee.watchdogSettingName}, a writer fault may reset the server, which a drill cannot revert. Choose another --fault.`,
     );
   return found;
 }
@@ -53,13 +53,13 @@ export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
 export function mayLoseWrites({ stores }: Plan, server: string): boolean {
   return stores.some(
     ({ hostname, store, settings }) =>
-      hostname === server && !storeOf(store).failover?.(settings).keepsAcknowledgedWrites,
+      hostname === server && !getStoreDefinition(store).failover?.(settings).keepsAcknowledgedWrites,
   );
 }
 
-function listDrillableDatabases({ database }: Plan): DrilledTier[] {
+function listDrillableDatabases({ database }: Plan): DrilledDataService[] {
   if (!database) return [];
-  const { daemons, failover } = engineOf(database);
+  const { daemons, failover } = getDatabaseEngine(database);
   return [
     {
       name: "database",
@@ -74,14 +74,14 @@ function listDrillableDatabases({ database }: Plan): DrilledTier[] {
   ];
 }
 
-function listDrillableStores({ stores, internal }: Plan): DrilledTier[] {
+function listDrillableStores({ stores, internal }: Plan): DrilledDataService[] {
   return [...new Map(stores.map(({ store, settings }) => [store, settings]))].flatMap(([name, settings]) => {
-    const store = storeOf(name);
+    const store = getStoreDefinition(name);
     if (!store.failover) return [];
     return {
       name,
       servers: stores.filter((each) => each.store === name).map(({ hostname }) => hostname),
-      backend: storeBackendOf(name),
+      backend: getStoreBackendName(name),
       address: internal.vip,
       port: store.port,
       daemons: store.daemons,
@@ -99,9 +99,9 @@ function listDrillableStores({ stores, internal }: Plan): DrilledTier[] {
 export async function findWriterServer(
   fleet: Pick<Fleet, "runOrThrow">,
   balancer: string,
-  tier: DrilledTier,
+  tier: DrilledDataService,
 ): Promise<WriterServer> {
-  const servers = parseServerStatuses(await fleet.runOrThrow(balancer, SHOW_BACKENDS))
+  const servers = parseServerStatuses(await fleet.runOrThrow(balancer, SHOW_BACKENDS_COMMAND))
     .filter(({ backend }) => backend === tier.backend)
     .map(({ server, status }) => ({ machine: server, status }));
   const outOfRotation = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
@@ -110,18 +110,21 @@ export async function findWriterServer(
       `No fault was injected: ${outOfRotation.machine} is out of rotation. To put it back, run: ha-cluster server ready ${outOfRotation.machine}`,
     );
   const up = servers.filter(({ status }) => status.startsWith("UP")).map(({ machine }) => machine);
-  const recorded = (await fleet.runOrThrow(balancer, showStickyWriter(tier.backend))).trim();
+  const recorded = (await fleet.runOrThrow(balancer, buildShowDatabaseWriterCommand(tier.backend))).trim();
   const machine = up.includes(recorded) ? recorded : up[0];
   if (machine === undefined)
     throw new Error(
       `No fault was injected: ${balancer} reports no writer for ${tier.name}. For the cause, run: ha-cluster verify`,
     );
-  const services = tier.daemons.filter(({ unit, runs }) => runs === "always" && unit.endsWith(".service"));
+  const services = tier.daemons.filter(({ unit, runMode }) => runMode === "always" && unit.endsWith(".service"));
   return { machine, units: services.map(({ unit }) => unit) };
 }
 
 /** Returns the script that sends test writes during a drill, with its interval, address and port arguments. */
-export function buildWriteProbe({ script, address, port }: DrilledTier): { text: string; args: (string | number)[] } {
+export function buildWriteProbe({ script, address, port }: DrilledDataService): {
+  text: string;
+  args: (string | number)[];
+} {
   const text = readScripts([script, join(__dirname, "probes", "writes.sh")]).join("");
   return { text, args: [WRITE_INTERVAL_MS / 1000, address, port] };
 }

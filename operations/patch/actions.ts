@@ -1,11 +1,11 @@
 import { dirname } from "node:path";
 import type { Fleet } from "../../clients/ssh/fleet";
-import { SCRIPTS } from "../../core/base/file";
-import { type VerifyCheck, SERVING_CHECKS } from "../verify/finding";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import { type VerifyCheck, AVAILABILITY_CHECKS } from "../verify/finding";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import { inspectServers } from "../verify/gather/machine";
 import { evaluateObservations } from "../verify/verify";
-import { type PatchFacts, parsePatchFacts } from "./facts";
+import { type ServerUpdateStatus, parseServerUpdateStatus } from "./facts";
 import type { PatchTarget } from "./order";
 import { type PatchActions, type PatchHealth, EXIT_NOT_STARTED } from "./rollout";
 
@@ -13,7 +13,7 @@ import { type PatchActions, type PatchHealth, EXIT_NOT_STARTED } from "./rollout
  * The `ha-cluster verify` checks that must pass before a server is patched. The `files` check is included because
  * restarted daemons reread their configuration files.
  */
-const REQUIRED_CHECKS: readonly VerifyCheck[] = [...SERVING_CHECKS, "files", "backends", "disk"];
+const REQUIRED_VERIFY_CHECKS: readonly VerifyCheck[] = [...AVAILABILITY_CHECKS, "files", "backends", "disk"];
 
 /** The time limit for patching one server: downloading, draining, updating and rejoining a database cluster. */
 const PATCH_TIMEOUT_SECONDS = 3600;
@@ -25,10 +25,10 @@ const EXIT_CODE_FILE = "/run/ha-cluster/patch-ended";
 
 /** Creates the actions that patch the stack's servers over SSH. */
 export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log: (text: string) => void): PatchActions {
-  const script = ({ role }: PatchTarget, args: string): string => `${SCRIPTS}/patch.sh ${role} ${args}`;
+  const script = ({ role }: PatchTarget, args: string): string => `${SERVER_SCRIPTS_DIR}/patch.sh ${role} ${args}`;
   return {
     log,
-    health: () => checkPatchHealth(fleet, deployed),
+    health: () => checkClusterHealthForPatching(fleet, deployed),
     run: async (server, rebootPolicy) => {
       // Overwrite the exit code of any earlier run, which would be mistaken for this run's result if the connection
       // dropped before patch.sh started. patch.sh removes the file when it starts.
@@ -53,19 +53,19 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
 }
 
 /** Returns the update status of a server, or an error message if it cannot be determined. */
-export async function queryPatchFacts(fleet: Fleet, { name, role }: PatchTarget): Promise<PatchFacts | string> {
-  const { code, stdout, stderr } = await fleet.run(name, `${SCRIPTS}/patch.sh ${role} look`, {
+export async function queryPatchFacts(fleet: Fleet, { name, role }: PatchTarget): Promise<ServerUpdateStatus | string> {
+  const { code, stdout, stderr } = await fleet.run(name, `${SERVER_SCRIPTS_DIR}/patch.sh ${role} look`, {
     seconds: INSPECT_TIMEOUT_SECONDS,
   });
   if (code !== 0) return stderr.trim() || `patch.sh exited with code ${code}`;
   try {
-    return parsePatchFacts(stdout);
+    return parseServerUpdateStatus(stdout);
   } catch (error) {
     return (error as Error).message;
   }
 }
 
-async function checkPatchHealth(fleet: Fleet, deployed: DeployedCluster): Promise<PatchHealth> {
+async function checkClusterHealthForPatching(fleet: Fleet, deployed: DeployedCluster): Promise<PatchHealth> {
   const observations = await inspectServers(fleet, deployed.machines);
   const findings = evaluateObservations(
     deployed,
@@ -80,7 +80,8 @@ async function checkPatchHealth(fleet: Fleet, deployed: DeployedCluster): Promis
     // Backend warnings count as problems, because a drained server cannot cover for the one being patched.
     problems: findings
       .filter(
-        ({ check, severity }) => REQUIRED_CHECKS.includes(check) && (severity !== "warning" || check === "backends"),
+        ({ check, severity }) =>
+          REQUIRED_VERIFY_CHECKS.includes(check) && (severity !== "warning" || check === "backends"),
       )
       .map(({ where, what, found, expected }) => `${where} ${what}: ${found}; expected: ${expected}`),
     ...(active === undefined ? {} : { active }),

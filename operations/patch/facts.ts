@@ -1,5 +1,5 @@
 /** The update status of one server, parsed from the output of `patch.sh ROLE look`. */
-export interface PatchFacts {
+export interface ServerUpdateStatus {
   /** The kernel's boot ID, which changes on every boot. */
   boot: string;
   updates: PackageUpdate[];
@@ -33,7 +33,7 @@ export const REBOOT_POLICIES = ["needed", "always", "never"] as const;
 export type RebootPolicy = (typeof REBOOT_POLICIES)[number];
 
 /** Parses the output of `patch.sh ROLE look`. Throws if the output is truncated. */
-export function parsePatchFacts(text: string): PatchFacts {
+export function parseServerUpdateStatus(text: string): ServerUpdateStatus {
   const lines = text.trim().split("\n");
   if (lines.at(-1) !== "end") throw new Error("the output of patch.sh is truncated");
   const valuesOf = (key: string): string[] =>
@@ -61,7 +61,7 @@ export function parsePatchFacts(text: string): PatchFacts {
 
 /** Whether the server needs an update, a daemon restart or a reboot. Other servers are skipped. */
 export function needsPatching(
-  { updates, partlyInstalled, stale, reboot }: PatchFacts,
+  { updates, partlyInstalled, stale, reboot }: ServerUpdateStatus,
   rebootPolicy: RebootPolicy,
 ): boolean {
   if (updates.length > 0 || partlyInstalled.length > 0 || stale.length > 0) return true;

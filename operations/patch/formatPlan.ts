@@ -1,9 +1,9 @@
 import type { Role } from "../../core/plan/servers";
-import { type PatchFacts, needsPatching, type RebootPolicy } from "./facts";
+import { type ServerUpdateStatus, needsPatching, type RebootPolicy } from "./facts";
 import type { PatchTarget } from "./order";
 
 export interface PlannedPatch extends PatchTarget {
-  facts: PatchFacts;
+  facts: ServerUpdateStatus;
 }
 
 /** How many updates are listed per server without `--list`. The rest are only counted. */
@@ -58,7 +58,7 @@ function formatServerPlan(
   ];
 }
 
-function summarizeServerPlan(facts: PatchFacts, security: number, rebootPolicy: RebootPolicy): string {
+function summarizeServerPlan(facts: ServerUpdateStatus, security: number, rebootPolicy: RebootPolicy): string {
   if (!needsPatching(facts, rebootPolicy)) return "nothing to do, skipped";
   const { updates, reboot } = facts;
   const count =
@@ -71,7 +71,7 @@ function summarizeServerPlan(facts: PatchFacts, security: number, rebootPolicy: 
   return `${count}; ${willReboot ? "REBOOTS" : rebootNote}`;
 }
 
-function formatPackageUpdate({ name, from, to }: PatchFacts["updates"][number]): string {
+function formatPackageUpdate({ name, from, to }: ServerUpdateStatus["updates"][number]): string {
   return from === undefined ? `${name} ${to} (new)` : `${name} ${from} → ${to}`;
 }
 

@@ -1,4 +1,4 @@
-import { shellConstant } from "../../core/base/shell";
+import { readShellConstant } from "../../core/base/shell";
 import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Role } from "../../core/plan/servers";
@@ -114,7 +114,7 @@ export async function runPatchRollout(
 }
 
 /** The prefix of the line that patch.sh prints just before it reboots the server. */
-const REBOOT_TOKEN = shellConstant("core/scripts/push/patch.sh", "REBOOT_TOKEN");
+const REBOOT_MESSAGE_PREFIX = readShellConstant("core/scripts/push/patch.sh", "REBOOT_TOKEN");
 
 async function patchServer(
   server: PlannedPatch,
@@ -123,7 +123,7 @@ async function patchServer(
   timeouts: PatchTimeouts,
 ): Promise<void> {
   const result = await actions.run(server, rebootPolicy);
-  let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_TOKEN));
+  let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_MESSAGE_PREFIX));
   let { code } = result;
   if (CONNECTION_LOST_EXIT_CODES.includes(code) && !isRebooting) {
     actions.log(`${server.name}: the connection was lost; waiting for patch.sh to finish`);

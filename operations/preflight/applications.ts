@@ -1,4 +1,4 @@
-import { endpoint } from "../../core/config/ip";
+import { formatEndpoint } from "../../core/config/ip";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { ExpectedAppHost } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
@@ -39,8 +39,8 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
       "set the host's `internal` in the stack file to its actual address",
     );
   // If ha-cluster already manages this host, the files and listening ports are its own and are not conflicts.
-  if (facts.adopted) return findings;
-  for (const conflict of [...facts.conflictingNames, ...facts.caches.filter((path) => path === host.folder)])
+  if (facts.isAlreadyManaged) return findings;
+  for (const conflict of [...facts.conflictingNames, ...facts.varCachePaths.filter((path) => path === host.folder)])
     problem(
       `already has ${conflict}, which the deployment would create`,
       "move it out of the way, or use another host",
@@ -48,7 +48,7 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
   for (const { address, port, process } of facts.listeners)
     if (host.ports.includes(port) && bindOverlaps(address, host.internal))
       problem(
-        `${process} listens on ${endpoint({ address, port })}, which the application or its helper services need`,
+        `${process} listens on ${formatEndpoint({ address, port })}, which the application or its helper services need`,
         `stop ${process}${port === host.ports[0] ? ", or choose another port for the group" : ""}`,
       );
   return findings;

@@ -1,5 +1,5 @@
-import { endpoint } from "../../core/config/ip";
-import { FEATURES_BY_RELEASE } from "../../core/plan/releases";
+import { formatEndpoint } from "../../core/config/ip";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/releases";
 import { type AppHostInspection, checkAppHost } from "./applications";
 import type { HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
@@ -13,7 +13,7 @@ import type { VrrpTestPacket } from "./packets";
 import type { HostInspection } from "./inspectHosts";
 
 const LOAD_BALANCER_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mib: 200 };
-const CLOCK_LIMIT_MS = 1000;
+const MAX_CLOCK_SKEW_MS = 1000;
 
 /**
  * Returns the preflight problems and warnings for pre-existing hosts, from their settings and the VRRP packet test.
@@ -48,7 +48,7 @@ export function checkHosts(
     ...applications.flatMap(checkAppHost),
     ...checkHostClocks([...inspections, ...applications]),
     ...checkVridConflicts(expected, inspections),
-    ...checkLostPackets(inspections, sent),
+    ...checkLostVrrpPackets(inspections, sent),
   ];
 }
 
@@ -69,9 +69,9 @@ function checkHostSettings(host: ExpectedLoadBalancer, facts: HostFacts): HostFi
       "has net.ipv4.ip_nonlocal_bind set",
       "haproxy uses transparent binds and does not need it; remove the setting after the takeover",
     );
-  if (facts.unattended.length > 0)
+  if (facts.autoUpgradedDaemons.length > 0)
     warning(
-      `lets unattended-upgrades update ${facts.unattended.join(" and ")}`,
+      `lets unattended-upgrades update ${facts.autoUpgradedDaemons.join(" and ")}`,
       "an update restarts the daemons, possibly on two hosts at once: add them to Unattended-Upgrade::Package-Blacklist, and update one host at a time",
     );
   const mtus = new Set(Object.values(facts.mtu));
@@ -104,7 +104,11 @@ function checkHostAddresses(
       problem(`does not have ${address} on ${name}`, "correct the host's address or interface in the stack file");
   if (vips.ipv6.length > 0 && facts.ipv6Disabled)
     problem("has IPv6 disabled", "set net.ipv6.conf.all.disable_ipv6=0 in sysctl.d");
-  if (host.external.ipv6 !== undefined && !hasAddress(external, host.external.ipv6) && !facts.sourcesInterfaces)
+  if (
+    host.external.ipv6 !== undefined &&
+    !hasAddress(external, host.external.ipv6) &&
+    !facts.includesInterfacesDirectory
+  )
     problem(
       `does not have ${host.external.ipv6} yet, and does not load /etc/network/interfaces.d through ifupdown`,
       "add the line `source /etc/network/interfaces.d/*` to /etc/network/interfaces; or configure the address yourself, for example with netplan, and set `configureIpv6: false` under machines",
@@ -120,7 +124,7 @@ function checkHostAddresses(
     for (const { address, port, process } of facts.listeners)
       if (port === bind.port && process !== "haproxy" && bindOverlaps(address, bind.address))
         problem(
-          `${process} listens on ${endpoint({ address, port })}, but haproxy must bind ${endpoint(bind)}`,
+          `${process} listens on ${formatEndpoint({ address, port })}, but haproxy must bind ${formatEndpoint(bind)}`,
           `stop ${process}, or bind it to the host's own address only`,
         );
   return findings;
@@ -146,7 +150,7 @@ function checkSpoofingExposure(
       `${raRouteInterfaces.includes(name) ? "its default route comes from them: configure a static address and gateway first, then " : ""}echo 'net.ipv6.conf.${name}.accept_ra = 0' >>${file}; sysctl -p ${file}`,
     );
   const outdated = hosts.filter(
-    ({ release }) => release !== undefined && !FEATURES_BY_RELEASE[release].keepalived.unicastTtl,
+    ({ release }) => release !== undefined && !DAEMON_FEATURES_BY_OS_RELEASE[release].keepalived.supportsUnicastTtl,
   );
   if (outdated.length > 0)
     warning(
@@ -173,15 +177,15 @@ function checkHaproxyTimeouts(expected: HostRequirements, host: ExpectedLoadBala
 /** Compares each host's clock with the median of all hosts, because the local clock may be wrong. */
 function checkHostClocks(inspections: readonly { host: { name: string }; facts?: HostFacts }[]): HostFinding[] {
   const known = inspections.flatMap(({ host, facts }) => (facts ? [{ host, facts }] : []));
-  const sorted = known.map(({ facts }) => facts.clockAhead).sort((a, b) => a - b);
+  const sorted = known.map(({ facts }) => facts.clockAheadMs).sort((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)];
   if (median === undefined) return [];
   return known
-    .filter(({ facts }) => Math.abs(facts.clockAhead - median) - facts.clockError > CLOCK_LIMIT_MS)
+    .filter(({ facts }) => Math.abs(facts.clockAheadMs - median) - facts.clockUncertaintyMs > MAX_CLOCK_SKEW_MS)
     .map(({ host, facts }) => ({
       level: "problem",
       host: host.name,
-      what: `its clock differs from the other hosts by ${((facts.clockAhead - median) / 1000).toFixed(1)} s`,
+      what: `its clock differs from the other hosts by ${((facts.clockAheadMs - median) / 1000).toFixed(1)} s`,
       hint: "install and start chrony or systemd-timesyncd: certificates, logs and databases depend on it",
     }));
 }
@@ -217,19 +221,21 @@ function isLinkLocalSource(source: string): boolean {
  * Reports test packets that did not arrive. A lost packet from a VIP is only reported if the path works from the host's
  * own address.
  */
-function checkLostPackets(inspections: readonly HostInspection[], sent: readonly VrrpTestPacket[]): HostFinding[] {
+function checkLostVrrpPackets(inspections: readonly HostInspection[], sent: readonly VrrpTestPacket[]): HostFinding[] {
   const captures = new Map(inspections.map((inspection) => [inspection.host.name, inspection.vrrpCapture]));
   // A firewall may accept VRRP only from the hosts' own addresses, so a packet from a VIP only has to reach the
   // interface.
   const arrived = ({ to, vip, tag }: VrrpTestPacket): boolean =>
-    captures.get(to.name)?.[vip ? "receivedTags" : "passed"].has(tag) ?? false;
+    captures.get(to.name)?.[vip ? "receivedTags" : "tagsPassedByFirewall"].has(tag) ?? false;
   const testable = sent.filter(
     (packet) => captures.get(packet.to.name) !== undefined && captures.get(packet.from.name) !== undefined,
   );
   const lostFromHosts = testable.filter((packet) => !packet.vip && !arrived(packet));
-  const brokenPaths = new Set(lostFromHosts.map((packet) => getPathKey(packet)));
+  const brokenPaths = new Set(lostFromHosts.map((packet) => getNetworkPathKey(packet)));
   const byVip = new Map<string, VrrpTestPacket[]>();
-  for (const packet of testable.filter((each) => each.vip && !arrived(each) && !brokenPaths.has(getPathKey(each)))) {
+  for (const packet of testable.filter(
+    (each) => each.vip && !arrived(each) && !brokenPaths.has(getNetworkPathKey(each)),
+  )) {
     const key = `${packet.from.name} ${packet.source}`;
     byVip.set(key, [...(byVip.get(key) ?? []), packet]);
   }
@@ -249,6 +255,6 @@ function checkLostPackets(inspections: readonly HostInspection[], sent: readonly
   ];
 }
 
-function getPathKey({ from, to, path }: VrrpTestPacket): string {
+function getNetworkPathKey({ from, to, path }: VrrpTestPacket): string {
   return `${from.name} ${to.name} ${path}`;
 }

@@ -5,10 +5,10 @@ import type { Fleet } from "../../clients/ssh/fleet";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
 import { renderServerFiles, renderRoleSecretFiles } from "../../core/render/files";
-import type { Samples } from "../../core/tiers/app/samples";
+import type { SampleAppFiles } from "../../core/tiers/app/samples";
 
 /** The shell script that diffs a host's files, here and in deployments. It redacts passwords on the host itself. */
-const DIFF_SCRIPT = join(__dirname, "..", "..", "core", "scripts", "adopt", "differences.sh");
+const DIFF_SCRIPT_PATH = join(__dirname, "..", "..", "core", "scripts", "adopt", "differences.sh");
 
 /** The changes that the first deployment makes to the files of one host. */
 export interface HostFileDiff {
@@ -28,7 +28,7 @@ export async function diffHostFiles(
   plan: Plan,
   node: PlannedServer,
   secrets: Secrets,
-  samples: Samples,
+  samples: SampleAppFiles,
 ): Promise<HostFileDiff> {
   const host = node.hostname;
   const runScript: HostScriptRunner = async (script, input = "") => {
@@ -60,13 +60,13 @@ export async function collectFileDiffs(
   let text = "";
   for (const { path, mode, text: content } of files)
     text += await runScript(
-      `${readScript(DIFF_SCRIPT)}\nprint_permission_changes ${path} ${mode}\nprint_file_difference ${path}`,
+      `${readScript(DIFF_SCRIPT_PATH)}\nprint_permission_changes ${path} ${mode}\nprint_file_difference ${path}`,
       content,
     );
   return (
     text +
     (await runScript(
-      `${readScript(DIFF_SCRIPT)}\n${secretPaths.map((path) => `print_secret_status ${path}`).join("\n")}`,
+      `${readScript(DIFF_SCRIPT_PATH)}\n${secretPaths.map((path) => `print_secret_status ${path}`).join("\n")}`,
     ))
   );
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { endpoint } from "../../core/config/ip";
+import { formatEndpoint } from "../../core/config/ip";
 import { readScript } from "../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
@@ -8,15 +8,17 @@ import { type VrrpCapture, type HostFacts, parseHostFacts, parseVrrpCapture } fr
 import { type VrrpTestPacket, planTestPackets } from "./packets";
 
 const SERVER_SCRIPTS_FOLDER = join(__dirname, "..", "..", "core", "scripts");
-const FACTS_SCRIPTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) => join(SERVER_SCRIPTS_FOLDER, path));
-const VRRP_PROBE = join(SERVER_SCRIPTS_FOLDER, "preflight", "vrrp-probe.pl");
+const HOST_INSPECTION_SCRIPT_PATHS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) =>
+  join(SERVER_SCRIPTS_FOLDER, path),
+);
+const VRRP_PROBE_SCRIPT_PATH = join(SERVER_SCRIPTS_FOLDER, "preflight", "vrrp-probe.pl");
 const SOCKET_CLIENT_SCRIPT = join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl");
 
 /**
  * How long each host captures VRRP packets: enough for all test packets and for three advertisements of a keepalived
  * that is slower than the default of one per second.
  */
-const LISTEN_SECONDS = 8;
+const VRRP_CAPTURE_SECONDS = 8;
 
 /**
  * Inspects all load balancer hosts in parallel and tests VRRP between them. An unreachable host is recorded and
@@ -29,7 +31,7 @@ export async function inspectHosts(
   const inspections = await Promise.all(expected.hosts.map((host) => inspectHost(fleet, host)));
   const reached = inspections.filter((each) => each.facts !== undefined);
   // An IPv6 address that the deployment has yet to add cannot be tested.
-  const hosts = reached.map(({ host, facts }) => withoutMissingIpv6(host, facts!));
+  const hosts = reached.map(({ host, facts }) => omitUnassignedIpv6Address(host, facts!));
   await Promise.all(
     reached.map(async (each) => {
       each.unreachableBackends = await findUnreachableBackends(fleet, each.host, expected.backends);
@@ -41,7 +43,7 @@ export async function inspectHosts(
   return { inspections, sent };
 }
 
-function withoutMissingIpv6(host: ExpectedLoadBalancer, { addresses }: HostFacts): ExpectedLoadBalancer {
+function omitUnassignedIpv6Address(host: ExpectedLoadBalancer, { addresses }: HostFacts): ExpectedLoadBalancer {
   const { ipv4, ipv6 } = host.external;
   const hasIpv6 = (addresses[host.interfaces.external] ?? []).some((each) => each.split("/")[0] === ipv6);
   return { ...host, external: { ipv4, ...(hasIpv6 && ipv6 !== undefined ? { ipv6 } : {}) } };
@@ -65,7 +67,7 @@ export async function readHostFacts(
   // Open the connection first, so that its setup time does not widen the error of the clock measurement.
   const { code, stderr } = await fleet.run(name, "true");
   if (code !== 0) return { unreachable: stderr.trim() || `ssh exited with code ${code}` };
-  const input = FACTS_SCRIPTS.map(readScript).join("set +e\n");
+  const input = HOST_INSPECTION_SCRIPT_PATHS.map(readScript).join("set +e\n");
   const startedAt = Date.now();
   const { stdout } = await fleet.run(name, `sh -s -- ${interfaces}`, { input });
   return { facts: parseHostFacts(stdout, startedAt, Date.now()) };
@@ -83,7 +85,7 @@ async function findUnreachableBackends(
     seconds: 30 + 3 * backends.length,
   });
   const answers = stdout.split("\n");
-  return backends.filter((_, index) => answers[index] !== "open").map(endpoint);
+  return backends.filter((_, index) => answers[index] !== "open").map(formatEndpoint);
 }
 
 /** Starts a packet capture on every host, then sends the VRRP test packets. Returns the captures by host name. */
@@ -95,8 +97,8 @@ async function captureVrrpPackets(
   const ready = new Set<ExpectedLoadBalancer>();
   const listening = hosts.map(async (host): Promise<[string, VrrpCapture]> => {
     const { external, internal } = host.interfaces;
-    const { stdout } = await fleet.run(host.name, `perl - listen ${LISTEN_SECONDS} ${external} ${internal}`, {
-      input: readScript(VRRP_PROBE),
+    const { stdout } = await fleet.run(host.name, `perl - listen ${VRRP_CAPTURE_SECONDS} ${external} ${internal}`, {
+      input: readScript(VRRP_PROBE_SCRIPT_PATH),
       echo: (text) => text.includes("ready") && ready.add(host),
     });
     return [host.name, parseVrrpCapture(stdout)];
@@ -106,7 +108,7 @@ async function captureVrrpPackets(
       "all hosts to start capturing VRRP packets",
       () => Promise.resolve(ready.size),
       (count) => count === hosts.length,
-      { seconds: LISTEN_SECONDS / 2, intervalMs: 50 },
+      { seconds: VRRP_CAPTURE_SECONDS / 2, intervalMs: 50 },
     );
     await Promise.all(hosts.map((host) => sendTestPackets(fleet, host, sent)));
   } finally {
@@ -122,7 +124,9 @@ async function sendTestPackets(
 ): Promise<void> {
   const outgoing = sent.filter(({ from }) => from.name === host.name);
   const lines = outgoing.map(({ tag, source, target }) => `perl $t send ${tag} ${source} ${target}`).join("\n");
-  await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readScript(VRRP_PROBE) });
+  await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, {
+    input: readScript(VRRP_PROBE_SCRIPT_PATH),
+  });
 }
 
 /** The inspection result of one load balancer host. `facts` is undefined if the host was unreachable. */

@@ -1,10 +1,10 @@
 import { runViaAnyJumpHost, type ServerRoute } from "../../clients/ssh/anyJumpHost";
-import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
-import { SCRIPTS } from "../../core/base/file";
-import type { Engine } from "../../core/tiers/database/engine";
-import { deployedEngine } from "../../core/tiers/database/engines";
+import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import type { DatabaseEngine } from "../../core/tiers/database/engine";
+import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
-import { deployedWitness } from "../../core/tiers/database/witness";
+import { detectWitnessDaemon } from "../../core/tiers/database/witness";
 
 type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
 
@@ -40,12 +40,12 @@ export async function recoverDatabase(
   actions: DatabaseRecoveryActions,
 ): Promise<string> {
   const databases = machines.flatMap((machine) => {
-    const found = deployedEngine(machine.files);
+    const found = detectDeployedDatabaseEngine(machine.files);
     return found ? { ...machine, address: /^NODE=(.*)$/m.exec(found.facts.text)![1]!, engine: found.engine } : [];
   });
   if (databases.length === 0) throw new Error("this stack has no database servers managed by ha-cluster");
   const { quorumRecovery: without } = databases[0]!.engine;
-  const script = `${SCRIPTS}/${without.script}`;
+  const script = `${SERVER_SCRIPTS_DIR}/${without.script}`;
   const all = await Promise.all(
     databases
       .toSorted((a, b) => (a.address < b.address ? -1 : 1))
@@ -54,7 +54,7 @@ export async function recoverDatabase(
         ...(await runViaAnyJumpHost(actions.fleet, machines, each.name, `${script} look`)),
       })),
   );
-  const unreachable = all.filter(({ firstResult }) => firstResult.code === SSH_FAILED);
+  const unreachable = all.filter(({ firstResult }) => firstResult.code === SSH_FAILURE_EXIT_CODE);
   const reachable = all.filter((each) => !unreachable.includes(each));
   const statusOutput = ({ firstResult }: (typeof all)[number]): string =>
     (firstResult.code === 0 ? firstResult.stdout : firstResult.stderr).trim();
@@ -70,8 +70,8 @@ export async function recoverDatabase(
     actions.lostServers.includes(id) || actions.lostServers.includes(name);
   // If the database engine requires lost nodes to be deleted, the quorum witness must not rejoin with its old state
   // either.
-  const witness = without.lost === "deleted" ? await reachWitness(machines, actions) : undefined;
-  const unreachableWitnesses = witness?.firstResult.code === SSH_FAILED ? [witness] : [];
+  const witness = without.lost === "deleted" ? await connectToWitness(machines, actions) : undefined;
+  const unreachableWitnesses = witness?.firstResult.code === SSH_FAILURE_EXIT_CODE ? [witness] : [];
   const invalidName = actions.lostServers.find(
     (selector) =>
       ![...unreachable, ...unreachableWitnesses].some(({ id, name }) => selector === id || selector === name),
@@ -87,7 +87,9 @@ export async function recoverDatabase(
     throw refuse(
       "the database servers hold data from different clusters, and you must choose which to keep (docs/recover-a-database.md)",
     );
-  const mostAdvanced = copies.reduce((best, each) => (isAheadOf(each.numbers, best.numbers) ? each : best));
+  const mostAdvanced = copies.reduce((best, each) =>
+    isReplicationPositionAhead(each.numbers, best.numbers) ? each : best,
+  );
   const unconfirmed = (all: readonly RecoveryServer[]): RecoveryServer[] => all.filter((each) => !isNamed(each));
   const objection =
     (await checkServersAreDown(unconfirmed(unreachable), mostAdvanced, without.lost, actions)) ??
@@ -110,12 +112,12 @@ export async function recoverDatabase(
   return stdout.trimEnd();
 }
 
-async function reachWitness(
+async function connectToWitness(
   machines: readonly RecoveryServer[],
   { fleet }: DatabaseRecoveryActions,
 ): Promise<(RecoveryServer & ServerRoute & { unit: string }) | undefined> {
   for (const machine of machines) {
-    const unit = deployedWitness(machine.files)?.unit;
+    const unit = detectWitnessDaemon(machine.files)?.unit;
     if (unit !== undefined)
       return { ...machine, unit, ...(await runViaAnyJumpHost(fleet, machines, machine.name, "true")) };
   }
@@ -130,7 +132,7 @@ async function reachWitness(
 async function checkServersAreDown(
   unreachable: readonly RecoveryServer[],
   runningServer: RecoveryServer,
-  lost: Engine["quorumRecovery"]["lost"],
+  lost: DatabaseEngine["quorumRecovery"]["lost"],
   { statusOf }: DatabaseRecoveryActions,
 ): Promise<string | undefined> {
   if (unreachable.length === 0) return undefined;
@@ -156,7 +158,7 @@ async function checkServersAreDown(
 }
 
 /** Compares two replication positions by the first number in which they differ. */
-function isAheadOf(position: readonly number[], otherPosition: readonly number[]): boolean {
+function isReplicationPositionAhead(position: readonly number[], otherPosition: readonly number[]): boolean {
   const offset = position.findIndex((each, index) => each !== otherPosition[index]);
   return offset >= 0 && position[offset]! > otherPosition[offset]!;
 }

@@ -2,12 +2,12 @@ import { CUSTOMER_METADATA_KEY } from "../../core/plan/serverMetadata";
 import { getUrnName } from "../../clients/pulumi/resources";
 import type { CloudInventory, InventoryServer } from "./inventory";
 import { RESOURCE_MATCHERS } from "./match";
-import type { AdoptedResource, ExportedDeployment, ExportedResource } from "./state";
+import type { ResourceToImport, ExportedDeployment, ExportedResource } from "./state";
 
 /** The changes that bring the Pulumi state back in line with the cloud. */
-export interface RecoveryDecision {
+export interface StateRecoveryPlan {
   /** Resources to import: they exist in the cloud, but the state lacks them or has an obsolete ID. */
-  adopted: AdoptedResource[];
+  adopted: ResourceToImport[];
   /** Pulumi resources that cannot be imported, because several OpenStack objects match each of them. */
   ambiguous: { urn: string; typeName: string; ids: string[] }[];
   /** The URNs of interrupted creates that left nothing in the cloud. */
@@ -16,7 +16,7 @@ export interface RecoveryDecision {
   missing: string[];
 }
 
-export function emptyRecoveryDecision(): RecoveryDecision {
+export function createEmptyRecoveryPlan(): StateRecoveryPlan {
   return { adopted: [], ambiguous: [], abandonedCreates: [], missing: [] };
 }
 
@@ -29,8 +29,8 @@ export function reconcileStateWithCloud(
   deployment: ExportedDeployment,
   cloud: CloudInventory,
   plannedCreates: readonly ExportedResource[] = [],
-): RecoveryDecision {
-  const decision = emptyRecoveryDecision();
+): StateRecoveryPlan {
+  const decision = createEmptyRecoveryPlan();
   const { resources = [], pending_operations: pending = [] } = deployment;
   const knownIds = new Set(resources.flatMap(({ type, id }) => (id === undefined ? [] : [`${type} ${id}`])));
   const liveUrns = new Set(resources.filter((each) => each.delete !== true).map(({ urn }) => urn));
@@ -96,11 +96,11 @@ export function hasNeverBooted({ status, metadata, "OS-SRV-USG:launched_at": lau
 }
 
 /** Describes the planned corrections to the Pulumi state, as lines to print for the operator. */
-export function describeRecoveryDecision({
+export function describeRecoveryPlan({
   adopted,
   ambiguous,
   abandonedCreates,
-}: Omit<RecoveryDecision, "missing">): string[] {
+}: Omit<StateRecoveryPlan, "missing">): string[] {
   const label = (type: string): string => RESOURCE_MATCHERS[type]!.typeName;
   return [
     ...adopted.map(({ resource: { urn, type }, id, obsoleteId }) =>

@@ -1,25 +1,25 @@
-import { reconcileStateWithCloud, type RecoveryDecision, emptyRecoveryDecision } from "./decide";
+import { reconcileStateWithCloud, type StateRecoveryPlan, createEmptyRecoveryPlan } from "./decide";
 import type { CloudInventory } from "./inventory";
-import { type ExportedDeployment, withAdoptedResources } from "./state";
+import { type ExportedDeployment, addImportedResourcesToState } from "./state";
 
 /**
  * The maximum number of passes that import OpenStack resources into the Pulumi state. Each imported resource can
  * identify others, so rebuilding a lost state takes four passes: network, subnet, Neutron port, server.
  */
-export const MAX_ADOPTION_ROUNDS = 6;
+export const MAX_RESOURCE_IMPORT_ROUNDS = 6;
 
 /** Imports into the Pulumi state every OpenStack resource that can be identified without the stack file. */
-export function adoptFromCloud(
+export function importCloudResourcesIntoState(
   before: ExportedDeployment,
   cloud: CloudInventory,
-): { deployment: ExportedDeployment; decision: RecoveryDecision } {
-  let [deployment, last] = [before, emptyRecoveryDecision()];
-  const adopted: RecoveryDecision["adopted"] = [];
-  for (let round = 0; round < MAX_ADOPTION_ROUNDS; round++) {
+): { deployment: ExportedDeployment; decision: StateRecoveryPlan } {
+  let [deployment, last] = [before, createEmptyRecoveryPlan()];
+  const adopted: StateRecoveryPlan["adopted"] = [];
+  for (let round = 0; round < MAX_RESOURCE_IMPORT_ROUNDS; round++) {
     last = reconcileStateWithCloud(deployment, cloud);
     if (last.adopted.length === 0) break;
     adopted.push(...last.adopted);
-    deployment = withAdoptedResources(deployment, last.adopted);
+    deployment = addImportedResourcesToState(deployment, last.adopted);
   }
   return { deployment, decision: { ...last, adopted } };
 }

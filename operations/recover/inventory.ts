@@ -1,5 +1,5 @@
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
-import type { NeutronRule } from "../../clients/openstack/neutron";
+import type { NeutronSecurityGroupRule } from "../../clients/openstack/neutron";
 
 /** The resources of an OpenStack project by type, in the format of the APIs. */
 export interface CloudInventory {
@@ -7,7 +7,7 @@ export interface CloudInventory {
   subnets: (NamedCloudResource & { network_id: string; cidr: string })[];
   ports: (NamedCloudResource & { network_id: string; device_id: string; fixed_ips: { ip_address: string }[] })[];
   groups: NamedCloudResource[];
-  rules: NeutronRule[];
+  rules: NeutronSecurityGroupRule[];
   servers: InventoryServer[];
   /** The project's Nova server groups. Absent if the OpenStack user may not list them. */
   serverGroups?: Omit<NamedCloudResource, "description">[];
@@ -50,7 +50,7 @@ export async function readInventory(session: CloudSession): Promise<CloudInvento
     listNeutron<CloudInventory["subnets"][number]>("subnets"),
     listNeutron<CloudInventory["ports"][number]>("ports"),
     listNeutron<NamedCloudResource>("security-groups"),
-    listNeutron<NeutronRule>("security-group-rules"),
+    listNeutron<NeutronSecurityGroupRule>("security-group-rules"),
     readAllPages<InventoryServer>(session, "compute", "servers/detail?", "servers"),
     session
       .read<{ server_groups: Omit<NamedCloudResource, "description">[] }>("compute", "os-server-groups")

@@ -66,7 +66,7 @@ function inspectLocalProcesses(): LocalProcesses {
   const engines = listProcessIds().flatMap((pid) => {
     if (readProcFile(`/proc/${pid}/comm`).trim() !== "pulumi") return [];
     const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
-    return [{ numbers: numbers.split(/\s+/).map(Number), startedAt: boot + processStartAfterBoot(pid) }];
+    return [{ numbers: numbers.split(/\s+/).map(Number), startedAt: boot + readProcessStartSecondsSinceBoot(pid) }];
   });
   return { host: hostname(), user: userInfo().username, all: readPidNamespace() === ROOT_PID_NAMESPACE, engines };
 }
@@ -75,7 +75,7 @@ function inspectLocalProcesses(): LocalProcesses {
  * Returns a process's start time in seconds after boot: field 22 of /proc/PID/stat, in hundredths (see proc(5)). Field
  * 2 may contain spaces, and ends at the last parenthesis.
  */
-function processStartAfterBoot(pid: number): number {
+function readProcessStartSecondsSinceBoot(pid: number): number {
   const stat = readProcFile(`/proc/${pid}/stat`);
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[22 - 3]) / 100;
 }

@@ -1,6 +1,6 @@
 import { parseIp } from "../../core/config/ip";
 import { CUSTOMER_METADATA_KEY } from "../../core/plan/serverMetadata";
-import type { NeutronRule } from "../../clients/openstack/neutron";
+import type { NeutronSecurityGroupRule } from "../../clients/openstack/neutron";
 import type { CloudInventory, NamedCloudResource } from "./inventory";
 
 export type ResourceInputs = Readonly<Record<string, unknown>>;
@@ -105,7 +105,7 @@ function matchesNameAndDescription(inputs: ResourceInputs, { name, description =
 }
 
 /** Whether a security group rule equals the Pulumi inputs. Neutron rejects duplicates, so at most one rule does. */
-function matchesSecurityGroupRule(inputs: ResourceInputs, rule: NeutronRule): boolean {
+function matchesSecurityGroupRule(inputs: ResourceInputs, rule: NeutronSecurityGroupRule): boolean {
   return (
     rule.security_group_id === inputs.securityGroupId &&
     rule.direction === inputs.direction &&

@@ -1,5 +1,5 @@
 import type { CloudSession } from "../../clients/openstack/session";
-import { assertStateMatchesCloud, reconcileStateWithCloud, describeRecoveryDecision } from "./decide";
+import { assertStateMatchesCloud, reconcileStateWithCloud, describeRecoveryPlan } from "./decide";
 import { readInventory } from "./inventory";
 import type { ExportedDeployment } from "./state";
 
@@ -13,5 +13,5 @@ export async function listPendingRecoverySteps(session: CloudSession, exported: 
   const cloud = await readInventory(session);
   assertStateMatchesCloud(deployment, cloud);
   const { adopted, ambiguous } = reconcileStateWithCloud(deployment, cloud);
-  return describeRecoveryDecision({ adopted, ambiguous, abandonedCreates: [] });
+  return describeRecoveryPlan({ adopted, ambiguous, abandonedCreates: [] });
 }

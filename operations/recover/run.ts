@@ -1,6 +1,6 @@
 import { interruption } from "../../clients/interruption";
 import type { Stack } from "../../clients/pulumi/stack";
-import { ADOPTED_METADATA_KEY, HALF_RECOVERED } from "../../core/plan/serverMetadata";
+import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata";
 import { type CloudSession, openCloud } from "../../clients/openstack/session";
 import { parseDeployedCluster } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
@@ -11,20 +11,20 @@ import {
   assertStateMatchesCloud,
   reconcileStateWithCloud,
   hasNeverBooted,
-  describeRecoveryDecision,
+  describeRecoveryPlan,
   listUntrackedResources,
 } from "./decide";
 import { readInventory } from "./inventory";
 import { checkLockHolder, parseStackLocks, describeStackLock } from "./lock";
 import { RESOURCE_MATCHERS } from "./match";
-import { SWITCHES } from "../../core/base/switches";
-import { adoptFromCloud, MAX_ADOPTION_ROUNDS } from "./findInCloud";
-import { type ExportedDeployment, type ExportedResource, withAdoptedResources } from "./state";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches";
+import { importCloudResourcesIntoState, MAX_RESOURCE_IMPORT_ROUNDS } from "./findInCloud";
+import { type ExportedDeployment, type ExportedResource, addImportedResourcesToState } from "./state";
 import { probeSecretVersions } from "./secretVersions";
 import { waitForServerBuilds, waitUntilServersDeleted, waitForPendingDeletes } from "./wait";
 
 /** The placeholder for an unknown value in a preview: `UnknownStringValue` in Pulumi's plugin protocol. */
-const UNKNOWN_VALUE = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
+const PULUMI_UNKNOWN_VALUE = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
 export interface RecoverOptions {
   /** Whether to remove a Pulumi stack lock even if this machine cannot confirm that its process has exited. */
@@ -78,16 +78,16 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
   const session = await openCloud(stack, parseDeployedCluster(initial.deployment.resources ?? []));
   let cloud = await waitForPendingDeletes(session, initial.deployment, log);
   assertStateMatchesCloud(initial.deployment, cloud);
-  const { deployment, decision } = adoptFromCloud(initial.deployment, cloud);
-  for (const line of describeRecoveryDecision(decision)) log(line);
+  const { deployment, decision } = importCloudResourcesIntoState(initial.deployment, cloud);
+  for (const line of describeRecoveryPlan(decision)) log(line);
   // Stop before importing, because an import discards the state's pending operations.
   if (decision.ambiguous.length > 0) return { needsOperator: true, wasStateOutdated: false };
   await importState(stack, { ...initial, deployment }, options);
-  await refreshAdoptedResources(stack, session, log, decision.missing);
+  await refreshImportedResources(stack, session, log, decision.missing);
 
   let wasStateOutdated = decision.adopted.some(({ obsoleteId }) => obsoleteId !== undefined);
-  for (let round = 0; round < MAX_ADOPTION_ROUNDS; round++) {
-    const plannedCreates = await previewCreates(stack);
+  for (let round = 0; round < MAX_RESOURCE_IMPORT_ROUNDS; round++) {
+    const plannedCreates = await previewResourcesToCreate(stack);
     if (plannedCreates instanceof Error) {
       log(
         `Cannot preview the next deployment, so only resources already in the state were compared with the cloud: ${plannedCreates.message}`,
@@ -97,16 +97,16 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
     cloud = await readInventory(session);
     const latest = await exportState(stack);
     const nextDecision = reconcileStateWithCloud(latest.deployment, cloud, plannedCreates);
-    for (const line of describeRecoveryDecision(nextDecision)) log(line);
+    for (const line of describeRecoveryPlan(nextDecision)) log(line);
     if (nextDecision.ambiguous.length > 0) return { needsOperator: true, wasStateOutdated };
     if (nextDecision.adopted.length === 0) break;
     wasStateOutdated = true;
     await importState(
       stack,
-      { ...latest, deployment: withAdoptedResources(latest.deployment, nextDecision.adopted, plannedCreates) },
+      { ...latest, deployment: addImportedResourcesToState(latest.deployment, nextDecision.adopted, plannedCreates) },
       options,
     );
-    await refreshAdoptedResources(stack, session, log);
+    await refreshImportedResources(stack, session, log);
   }
   const latest = await exportState(stack);
   const { deployment: after = latest.deployment, lockedOut } = await probeSecretVersions(stack, latest.deployment, log);
@@ -187,14 +187,16 @@ async function removeReportedLocks(stack: Stack, errorOutput: string, options: R
  *
  * @param missing resources that the cloud no longer lists. The refresh drops them if a direct lookup also fails.
  */
-async function refreshAdoptedResources(
+async function refreshImportedResources(
   stack: Stack,
   session: CloudSession,
   log: RecoverOptions["log"],
   missing: readonly string[] = [],
 ): Promise<void> {
   const { deployment } = await exportState(stack);
-  const unrefreshed = (deployment.resources ?? []).filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
+  const unrefreshed = (deployment.resources ?? []).filter(({ initErrors = [] }) =>
+    initErrors.includes(INCOMPLETE_RECOVERY_MARKER),
+  );
   if (unrefreshed.length + missing.length === 0) return;
   const servers = await waitForServerBuilds(
     session,
@@ -231,18 +233,18 @@ async function refreshAdoptedResources(
  * stack file declares no cloud resources.
  */
 async function createCloudProvider(stack: Stack): Promise<boolean> {
-  const plannedCreates = await previewCreates(stack);
+  const plannedCreates = await previewResourcesToCreate(stack);
   if (plannedCreates instanceof Error) throw plannedCreates;
   const provider = plannedCreates.find(({ type }) => type in RESOURCE_MATCHERS)?.provider;
   if (provider === undefined) return false;
   const urn = provider.slice(0, provider.lastIndexOf("::"));
-  await stack.up(["--target", urn], { env: { ...stack.env, [SWITCHES.recoveryRun]: "1" } });
+  await stack.up(["--target", urn], { env: { ...stack.env, [RUN_ENV_VARIABLES.recoveryRun]: "1" } });
   return true;
 }
 
-async function previewCreates(stack: Stack): Promise<ExportedResource[] | Error> {
+async function previewResourcesToCreate(stack: Stack): Promise<ExportedResource[] | Error> {
   try {
-    const steps = await previewUp(stack, [], { ...stack.env, [SWITCHES.recoveryRun]: "1" });
+    const steps = await previewUp(stack, [], { ...stack.env, [RUN_ENV_VARIABLES.recoveryRun]: "1" });
     return steps
       .flatMap(({ op, newState }) =>
         op.startsWith("create") && newState ? [withoutSecrets(newState as ExportedResource)] : [],
@@ -259,7 +261,7 @@ async function previewCreates(stack: Stack): Promise<ExportedResource[] | Error>
  * inputs, so its dependencies are imported first.
  */
 function hasKnownInputs({ type, inputs }: ExportedResource): boolean {
-  return !(type in RESOURCE_MATCHERS) || !JSON.stringify(inputs).includes(UNKNOWN_VALUE);
+  return !(type in RESOURCE_MATCHERS) || !JSON.stringify(inputs).includes(PULUMI_UNKNOWN_VALUE);
 }
 
 /** Removes secret inputs, which a preview replaces with "[secret]". */

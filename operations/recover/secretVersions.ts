@@ -1,15 +1,15 @@
 import type { Deployed, ActiveSecretVersions } from "../../core/diff/deployed";
-import { encodeLogin, decodeLogin } from "../../core/diff/logins";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/diff/logins";
 import { withSecretVersions } from "../../core/diff/rootSecret";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { Stack } from "../../clients/pulumi/stack";
-import { databaseOf } from "../../core/tiers/database/cluster";
+import { requireDatabaseCluster } from "../../core/tiers/database/cluster";
 import { databaseCredentialsOf } from "../../core/tiers/database/engines";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
-import { rootFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions";
-import { appServerSecretFiles } from "../../core/render/files";
+import { rootSecretFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions";
+import { renderAppServerSecretFiles } from "../../core/render/files";
 import { VRRP_PASSWORD_FILE, renderVrrpPassword } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import {
@@ -27,7 +27,7 @@ import { parseDeployedState } from "../../core/diff/parseState";
  */
 
 /** The highest secret version to look for on servers, apart from the versions in the Pulumi state and stack file. */
-const MAX_SEARCHED_VERSION = 20;
+const MAX_SEARCHED_SECRET_VERSION = 20;
 
 /** sshd allows at most six authentication attempts by default (MaxAuthTries). */
 const MAX_SSH_KEY_ATTEMPTS = 5;
@@ -106,7 +106,7 @@ export async function probeSecretVersions(
   log(
     `Secrets were rotated after this state was saved. The servers have SSH key version ${sshKey.join(" and ")}, database password version ${databasePassword.join(" and ")} and VRRP password version ${vrrpPassword.join(" and ")}. Updating the state. The next \`pulumi up\` reconfigures every server.`,
   );
-  return { deployment: withDetectedVersions(deployment, detected), lockedOut };
+  return { deployment: recordDetectedSecretVersions(deployment, detected), lockedOut };
 }
 
 /** Reads the secret files of each reachable server. Adds load balancers that reject the SSH keys to `refused`. */
@@ -116,7 +116,7 @@ async function readServerSecretFiles(
   refused: Set<string>,
 ): Promise<{ id: string; name: string; text: string }[]> {
   const result: { id: string; name: string; text: string }[] = [];
-  const files = [...appServerSecretFiles(undefined), { path: VRRP_PASSWORD_FILE }].map(({ path }) => path);
+  const files = [...renderAppServerSecretFiles(undefined), { path: VRRP_PASSWORD_FILE }].map(({ path }) => path);
   const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
 cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
   const balancers = machines.filter(({ role }) => role === "load-balancer");
@@ -147,14 +147,14 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
 
 /** Lists the versions of a secret to try, most likely first. */
 function listCandidateVersions(wanted: SecretVersion, known: readonly SecretVersion[] = [1]): SecretVersion[] {
-  const mark = rootFingerprintOf(wanted);
+  const mark = rootSecretFingerprintOf(wanted);
   // Skip secret versions from a different `rootSecret`, because the current stack file cannot derive them.
-  const derivable = known.filter((version) => rootFingerprintOf(version) === mark);
+  const derivable = known.filter((version) => rootSecretFingerprintOf(version) === mark);
   return [
     ...new Set([
       wanted,
       ...derivable,
-      ...Array.from({ length: MAX_SEARCHED_VERSION }, (_, index) => formatSecretVersion(index + 1, mark)),
+      ...Array.from({ length: MAX_SEARCHED_SECRET_VERSION }, (_, index) => formatSecretVersion(index + 1, mark)),
     ]),
   ];
 }
@@ -170,11 +170,12 @@ export function detectSecretVersions(
   secrets: DerivedSecrets,
   answers: ReadonlyMap<string, ServerSecretFiles>,
 ): DetectedSecretVersions | undefined {
-  const database = databaseOf(plan);
+  const database = requireDatabaseCluster(plan);
   const renderers: Partial<Record<keyof ActiveSecretVersions, (version: SecretVersion) => string>> = {
     sshKey: (version) => secrets.clientKey(version).publicKey.split(" ")[1]!,
     databasePassword: (version) =>
-      appServerSecretFiles(databaseCredentialsOf(database, secrets.databasePassword(database.user, version)))[0]!.text,
+      renderAppServerSecretFiles(databaseCredentialsOf(database, secrets.databasePassword(database.user, version)))[0]!
+        .text,
     vrrpPassword: (version) => renderVrrpPassword(secrets.vrrpPassword(version)),
   };
   const all = [...answers.values()].map(({ text }) => text).join("\n");
@@ -197,11 +198,11 @@ export function detectSecretVersions(
       const answer = answers.get(id);
       const keys = clientKeys.filter(({ text }) => answer?.text.includes(text)).map(({ version }) => version);
       if (!answer || keys.length === 0) return [];
-      const result = login === undefined ? undefined : decodeLogin(login);
+      const result = login === undefined ? undefined : parseSshUserAndKeyVersions(login);
       if (result?.user === answer.user && keys.includes(result.sshKey)) return [];
       const { hostKeys } = result ?? plan.secretVersions;
       const secretVersions = { ...plan.secretVersions, sshKey: keys[0]!, hostKeys };
-      return [[id, encodeLogin({ sshUser: answer.user, secretVersions })]];
+      return [[id, formatSshUserAndKeyVersions({ sshUser: answer.user, secretVersions })]];
     }),
   );
   return found.some(({ isNew }) => isNew) || Object.keys(logins).length > 0 ? { logins, versions } : undefined;
@@ -211,7 +212,7 @@ export function detectSecretVersions(
  * Records the servers' secret versions in the Pulumi state as an interrupted rotation. The next `pulumi up` then
  * reconfigures every server, which is needed because other changes since the state was saved are unknown.
  */
-export function withDetectedVersions(
+export function recordDetectedSecretVersions(
   deployment: ExportedDeployment,
   { logins, versions }: DetectedSecretVersions,
 ): ExportedDeployment {

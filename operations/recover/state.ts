@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { HALF_RECOVERED } from "../../core/plan/serverMetadata";
+import { INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata";
 import { unwrapSecrets, REMOTE_COMMAND_TYPE, INSTANCE_TYPE, wrapSecret } from "../../clients/pulumi/resources";
 
 /** A resource in the output of `pulumi stack export`. Secrets and unknown fields are passed through unchanged. */
@@ -25,7 +25,7 @@ export interface ExportedDeployment {
   [more: string]: unknown;
 }
 
-export interface AdoptedResource {
+export interface ResourceToImport {
   /** The resource to add to the state. */
   resource: ExportedResource;
   id: string;
@@ -39,9 +39,9 @@ export interface AdoptedResource {
  *
  * @param planned the previewed resources, which supply any parents that the state lacks
  */
-export function withAdoptedResources(
+export function addImportedResourcesToState(
   deployment: ExportedDeployment,
-  adopted: readonly AdoptedResource[],
+  adopted: readonly ResourceToImport[],
   planned: readonly ExportedResource[] = [],
 ): ExportedDeployment {
   const newIds = new Map(
@@ -61,7 +61,7 @@ export function withAdoptedResources(
     delete rest.pendingReplacement;
     const outputs = rest.outputs ?? deriveOutputsFromInputs(rest);
     const entry = withoutDanglingDependencies(
-      { ...rest, id, outputs: { ...outputs, id }, initErrors: [HALF_RECOVERED] },
+      { ...rest, id, outputs: { ...outputs, id }, initErrors: [INCOMPLETE_RECOVERY_MARKER] },
       known,
     );
     if (position < 0) insertAfterDependencies(resources, entry);
@@ -96,7 +96,7 @@ function insertAfterDependencies(resources: ExportedResource[], entry: ExportedR
  * provider would treat the inputs as unknown too.
  */
 function deriveOutputsFromInputs({ type, inputs = {} }: ExportedResource): Record<string, unknown> {
-  const known = withoutDefaults(inputs) as Record<string, unknown>;
+  const known = removePulumiDefaultsKeys(inputs) as Record<string, unknown>;
   const { userData } = known;
   if (type !== INSTANCE_TYPE || userData === undefined) return known;
   const hash = createHash("sha1")
@@ -127,11 +127,13 @@ function replaceIdsDeep(value: unknown, newIds: ReadonlyMap<string, string>): un
 }
 
 /** Removes the `__defaults` keys, in which Pulumi records the inputs that it filled in. */
-function withoutDefaults(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutDefaults);
+function removePulumiDefaultsKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(removePulumiDefaultsKeys);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).flatMap(([key, each]) => (key === "__defaults" ? [] : [[key, withoutDefaults(each)]])),
+    Object.entries(value).flatMap(([key, each]) =>
+      key === "__defaults" ? [] : [[key, removePulumiDefaultsKeys(each)]],
+    ),
   );
 }
 

@@ -4,7 +4,7 @@ import type { CloudSession } from "../../clients/openstack/session";
 import { type CloudInventory, readInventory, type InventoryServer } from "./inventory";
 import type { ExportedDeployment } from "./state";
 
-type LogLine = (line: string) => void;
+type LineLogger = (line: string) => void;
 
 const NOVA_TIMEOUT_MS = 600_000;
 
@@ -16,7 +16,7 @@ async function waitForNova(
   session: CloudSession,
   action: string,
   isBusy: (server: InventoryServer) => boolean,
-  log: LogLine,
+  log: LineLogger,
 ): Promise<{ cloud: CloudInventory; busy: string[] }> {
   let hasLogged = false;
   for (const deadline = Date.now() + NOVA_TIMEOUT_MS; ;) {
@@ -37,7 +37,7 @@ async function waitForNova(
 export async function waitForPendingDeletes(
   session: CloudSession,
   { resources = [] }: ExportedDeployment,
-  log: LogLine,
+  log: LineLogger,
 ): Promise<CloudInventory> {
   const known = new Set(resources.map(({ id }) => id));
   const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: InventoryServer): boolean =>
@@ -54,7 +54,7 @@ export async function waitForPendingDeletes(
 export async function waitForServerBuilds(
   session: CloudSession,
   ids: readonly string[],
-  log: LogLine,
+  log: LineLogger,
 ): Promise<InventoryServer[]> {
   if (ids.length === 0) return [];
   const isBuilding = ({ id, status }: InventoryServer): boolean => ids.includes(id) && status === "BUILD";
@@ -68,7 +68,7 @@ export async function waitForServerBuilds(
 export async function waitUntilServersDeleted(
   session: CloudSession,
   servers: readonly InventoryServer[],
-  log: LogLine,
+  log: LineLogger,
 ): Promise<void> {
   if (servers.length === 0) return;
   const stillExists = ({ id }: InventoryServer): boolean => servers.some((each) => each.id === id);

@@ -1,6 +1,6 @@
 import type { Fleet } from "../../clients/ssh/fleet";
 import { interruption } from "../../clients/interruption";
-import { SCRIPTS } from "../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import type { RotationActions } from "./drain";
 
@@ -16,7 +16,7 @@ export function createRotationActions(
   return {
     balancers: machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name),
     runRotationScript: (balancer, args) =>
-      fleet.run(balancer, `${SCRIPTS}/rotation.sh ${args}`, { seconds: ROTATION_TIMEOUT_SECONDS }),
+      fleet.run(balancer, `${SERVER_SCRIPTS_DIR}/rotation.sh ${args}`, { seconds: ROTATION_TIMEOUT_SECONDS }),
     log,
     signal: interruption,
   };

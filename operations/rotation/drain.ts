@@ -29,7 +29,7 @@ interface DrainOptions {
 }
 
 /** The exit code of `rotation.sh drain` when no other server of the backend is up. */
-const EXIT_LAST_SERVER = 3;
+const EXIT_LAST_HEALTHY_SERVER = 3;
 
 /** The shell's exit code for a missing script. Servers deployed by an earlier release have no `rotation.sh`. */
 const EXIT_SCRIPT_MISSING = 127;
@@ -73,7 +73,7 @@ export async function drainServers(
   const before = await queryRotationStates(actions);
   const servers = records.map(({ server }) => server);
   const names = servers.join(", ");
-  const emptiedBackends = force ? [] : describeEmptiedBackends(before, servers);
+  const emptiedBackends = force ? [] : describeBackendsLeftWithoutServers(before, servers);
   if (emptiedBackends.length > 0) {
     actions.log(
       `${names}: not drained, because a backend would have no healthy server left:\n${emptiedBackends.join("\n")}`,
@@ -84,7 +84,7 @@ export async function drainServers(
   const failures = new Map<string, string>();
   for (const [index, record] of records.entries()) {
     if (await drainOnEachBalancer(record, force, { before, notNotified: failures }, actions)) continue;
-    if (index > 0) actions.log(staysDrainedMessage(servers.slice(0, index)));
+    if (index > 0) actions.log(formatStillDrainedMessage(servers.slice(0, index)));
     return false;
   }
   for (const [name, cause] of failures) actions.log(`${name}: ${cause}`);
@@ -99,23 +99,23 @@ export async function drainServers(
     `${names}: new requests stopped on ${notified.join(", ")}. Waiting up to ${seconds} s for running requests.`,
   );
   const hasDrained = await waitForConnectionsToClose(servers, seconds, actions);
-  for (const line of warnAboutSoleServers(before, servers)) actions.log(line);
+  for (const line of warnAboutLastHealthyServers(before, servers)) actions.log(line);
   if (failures.size > 0)
     actions.log(
       `A load balancer that was not updated still sends requests to the drained servers whenever it is active. Fix the errors above, then rerun: ${formatServerCommand("drain", ...servers)}`,
     );
-  actions.log(staysDrainedMessage(servers));
+  actions.log(formatStillDrainedMessage(servers));
   return hasDrained && failures.size === 0;
 }
 
-function staysDrainedMessage(servers: readonly string[]): string {
+function formatStillDrainedMessage(servers: readonly string[]): string {
   return `${servers.join(", ")}: drained, even across restarts, until you run: ${formatServerCommand("ready", ...servers)}`;
 }
 
 const FORCE_DRAIN_HINT = `Run \`${formatServerCommand("status")}\` to see why the other servers are not up, or add --force to drain anyway.`;
 
 /** Returns one message per load balancer on which draining `servers` would leave a backend without a healthy server. */
-function describeEmptiedBackends(states: RotationStates, servers: readonly string[]): string[] {
+function describeBackendsLeftWithoutServers(states: RotationStates, servers: readonly string[]): string[] {
   return listReachableBalancers(states).flatMap(([name, { backendServers }]) => {
     const up = backendServers.filter(isUp);
     const backends = new Set(up.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
@@ -143,7 +143,7 @@ async function drainOnEachBalancer(
   const notified: string[] = [];
   for (const name of actions.balancers) {
     const result = await actions.runRotationScript(name, args);
-    if (result.code === EXIT_LAST_SERVER) {
+    if (result.code === EXIT_LAST_HEALTHY_SERVER) {
       const toRevert = notified.filter((each) => !hasDrainRecord(before, each, server));
       const remaining = await runOnBalancers(toRevert, `ready ${server}`, actions);
       actions.log(
@@ -205,7 +205,7 @@ function describeOpenConnections(states: RotationStates, server: string): string
 }
 
 /** Warns about each server that is now the only healthy one in its backend, because restarting it causes an outage. */
-function warnAboutSoleServers(states: RotationStates, servers: readonly string[]): string[] {
+function warnAboutLastHealthyServers(states: RotationStates, servers: readonly string[]): string[] {
   const others = listReachableBalancers(states).flatMap(([, { backendServers }]) => {
     const backends = new Set(
       backendServers.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend),

@@ -1,5 +1,5 @@
 import { findClosestMatch } from "../../core/config/schema/messages";
-import { deployedEngine } from "../../core/tiers/database/engines";
+import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 
 export interface RotationTarget {
@@ -38,7 +38,7 @@ export function resolveRotationTarget(
       undrainableHint: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   // The database's leader election ignores HAProxy's drain state, so a drained server could become the primary.
-  if (found && deployedEngine(found.files)?.engine.writer === "elected")
+  if (found && detectDeployedDatabaseEngine(found.files)?.engine.writer === "elected")
     return {
       ...{ server, machine: "-" },
       undrainableHint: `${server} cannot be drained, because the database servers elect their writer and manage their own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,

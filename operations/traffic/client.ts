@@ -3,7 +3,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { constants, setPriority } from "node:os";
 import { type ConnectionOptions, createSecureContext, type SecureContext } from "node:tls";
-import type { AttemptBatch, ClientTarget, TrafficClientConfig, AttemptRow } from "./protocol";
+import type { RequestResultBatch, ClientTarget, TrafficClientConfig, RequestResultRow } from "./protocol";
 
 /**
  * The load generator process. It opens connections at a fixed rate, without waiting for earlier responses (open loop).
@@ -11,59 +11,59 @@ import type { AttemptBatch, ClientTarget, TrafficClientConfig, AttemptRow } from
  * TrafficClientConfig} object as JSON.
  */
 class TrafficClient {
-  private rows: AttemptRow[] = [];
-  private open = 0;
+  private rows: RequestResultRow[] = [];
+  private openRequestCount = 0;
   private sent = 0;
   private ended = false;
-  private readonly begin = performance.now();
-  private readonly contexts: (SecureContext | undefined)[];
+  private readonly startedAt = performance.now();
+  private readonly tlsContexts: (SecureContext | undefined)[];
 
-  constructor(private readonly orders: TrafficClientConfig) {
+  constructor(private readonly config: TrafficClientConfig) {
     // Create each TLS context once, because parsing the certificates costs more than a handshake.
-    this.contexts = orders.targets.map(({ url, ca }) =>
+    this.tlsContexts = config.targets.map(({ url, ca }) =>
       url.startsWith("https:") ? createSecureContext(ca === undefined ? {} : { ca }) : undefined,
     );
   }
 
   run(): void {
-    const sending = setInterval(() => this.send(), TICK_MS);
-    const flushing = setInterval(() => this.flush(), FLUSH_INTERVAL_MS);
+    const sending = setInterval(() => this.sendDueRequests(), SEND_TIMER_INTERVAL_MS);
+    const flushing = setInterval(() => this.flushResults(), FLUSH_INTERVAL_MS);
     // A write error on stdout means that the parent process has exited.
     process.stdout.on("error", () => process.exit(1));
     process.stdin.resume().on("end", () => {
       this.ended = true;
       clearInterval(sending);
       const closing = setInterval(() => {
-        if (this.open > 0) return;
+        if (this.openRequestCount > 0) return;
         clearInterval(closing);
         clearInterval(flushing);
-        this.flush();
-      }, TICK_MS);
+        this.flushResults();
+      }, SEND_TIMER_INTERVAL_MS);
     });
   }
 
   /** Sends all requests that are due. Targets take turns, so that their requests are spread over time. */
-  private send(): void {
-    const { targets, perSecond } = this.orders;
+  private sendDueRequests(): void {
+    const { targets, perSecond } = this.config;
     const interval = 1000 / (perSecond * targets.length);
     for (;;) {
-      const due = this.begin + this.sent * interval;
+      const due = this.startedAt + this.sent * interval;
       if (this.ended || due > performance.now()) return;
       const index = this.sent++ % targets.length;
-      this.attempt(index, targets[index]!, due);
+      this.sendRequest(index, targets[index]!, due);
     }
   }
 
-  private attempt(index: number, target: ClientTarget, due: number): void {
+  private sendRequest(index: number, target: ClientTarget, due: number): void {
     const sent = performance.now();
-    this.open++;
+    this.openRequestCount++;
     let isRecorded = false;
     const record = (error?: string): void => {
       if (isRecorded) return;
       isRecorded = true;
       clearTimeout(timer);
-      this.open--;
-      const row: AttemptRow = [
+      this.openRequestCount--;
+      const row: RequestResultRow = [
         index,
         roundToTenth(performance.timeOrigin + due),
         roundToTenth(sent - due),
@@ -72,7 +72,7 @@ class TrafficClient {
       if (error !== undefined) row.push(error);
       this.rows.push(row);
     };
-    const secureContext = this.contexts[index];
+    const secureContext = this.tlsContexts[index];
     const tlsOptions: https.RequestOptions & ConnectionOptions = {
       agent: false,
       secureContext,
@@ -81,9 +81,9 @@ class TrafficClient {
     const request = secureContext ? https.request(target.url, tlsOptions) : http.request(target.url, { agent: false });
     // Limit the total time. The request's own timeout would restart with every byte received.
     const timer = setTimeout(() => {
-      record(`no answer within ${this.orders.timeout} ms`);
+      record(`no answer within ${this.config.timeout} ms`);
       request.destroy();
-    }, this.orders.timeout);
+    }, this.config.timeout);
     request.on("response", (response) => {
       let body = "";
       response.setEncoding("latin1").on("data", (text: string) => (body += text));
@@ -94,9 +94,9 @@ class TrafficClient {
     request.end();
   }
 
-  private flush(): void {
+  private flushResults(): void {
     const { user, system } = process.cpuUsage();
-    const batch: AttemptBatch = { rows: this.rows, cpu: (user + system) / 1e6 };
+    const batch: RequestResultBatch = { rows: this.rows, cpu: (user + system) / 1e6 };
     this.rows = [];
     process.stdout.write(`${JSON.stringify(batch)}\n`);
   }
@@ -106,7 +106,7 @@ class TrafficClient {
  * Timer intervals in milliseconds. Node.js timers are no finer than 1 ms, so requests due within one tick are sent
  * together.
  */
-const TICK_MS = 1;
+const SEND_TIMER_INTERVAL_MS = 1;
 const FLUSH_INTERVAL_MS = 100;
 
 function describeBadResponse(
@@ -134,7 +134,7 @@ function roundToTenth(milliseconds: number): number {
  * Raises the CPU priority, so that scheduling delays are not mistaken for cluster outages. With autogroup scheduling
  * (sched(7)), the session's priority must be raised too, or the process priority only counts within the session.
  */
-function raisePriority(): void {
+function raiseCpuPriority(): void {
   try {
     setPriority(constants.priority.PRIORITY_HIGH);
     writeFileSync("/proc/self/autogroup", String(constants.priority.PRIORITY_HIGH));
@@ -143,5 +143,5 @@ function raisePriority(): void {
   }
 }
 
-raisePriority();
+raiseCpuPriority();
 new TrafficClient(JSON.parse(process.argv[2]!) as TrafficClientConfig).run();

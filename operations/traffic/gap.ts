@@ -12,7 +12,7 @@ export interface RequestAttempt {
   error?: string;
 }
 
-export interface TrafficGap {
+export interface OutageStatistics {
   sent: number;
   failed: number;
   /** The longest time between the starts of two consecutive successful requests, in milliseconds. */
@@ -25,7 +25,7 @@ export interface TrafficGap {
  */
 export const RETRANSMISSION_THRESHOLD_MS = 900;
 
-export function measureGap(attempts: readonly RequestAttempt[]): TrafficGap {
+export function measureOutage(attempts: readonly RequestAttempt[]): OutageStatistics {
   const successful = attempts
     .filter(({ ok }) => ok)
     .map(({ at }) => at)
@@ -38,12 +38,12 @@ export function measureGap(attempts: readonly RequestAttempt[]): TrafficGap {
 }
 
 /** Measures the failed requests and the longest outage for each URL, in the order of their first requests. */
-export function measureGapsByUrl(attempts: readonly RequestAttempt[]): Map<string, TrafficGap> {
+export function measureOutagesByUrl(attempts: readonly RequestAttempt[]): Map<string, OutageStatistics> {
   const byUrl = new Map<string, RequestAttempt[]>();
   for (const attempt of attempts) {
     const urlAttempts = byUrl.get(attempt.url);
     if (urlAttempts) urlAttempts.push(attempt);
     else byUrl.set(attempt.url, [attempt]);
   }
-  return new Map([...byUrl].map(([url, each]) => [url, measureGap(each)]));
+  return new Map([...byUrl].map(([url, each]) => [url, measureOutage(each)]));
 }

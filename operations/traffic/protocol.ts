@@ -21,11 +21,11 @@ export interface ClientTarget {
  * The result of one request: the target's index, the scheduled time, the sending delay, the duration and any error. An
  * array is used because, at 800 requests per second, objects would cost more CPU than the requests.
  */
-export type AttemptRow = [target: number, at: number, late: number, milliseconds: number, error?: string];
+export type RequestResultRow = [target: number, at: number, late: number, milliseconds: number, error?: string];
 
 /** The request results that the load generator prints as one line of JSON. */
-export interface AttemptBatch {
-  rows: AttemptRow[];
+export interface RequestResultBatch {
+  rows: RequestResultRow[];
   /** The CPU time that the client has used so far, in seconds. */
   cpu: number;
 }

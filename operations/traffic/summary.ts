@@ -1,7 +1,7 @@
-import { type RequestAttempt, type TrafficGap, measureGap, RETRANSMISSION_THRESHOLD_MS } from "./gap";
+import { type RequestAttempt, type OutageStatistics, measureOutage, RETRANSMISSION_THRESHOLD_MS } from "./gap";
 
 /** Request statistics for one or more targets. Times are in milliseconds. */
-export interface TrafficSummary extends TrafficGap {
+export interface TrafficSummary extends OutageStatistics {
   /** The duration of the slowest successful request. */
   slowest: number;
   /** The number of successful requests that were slow enough to imply a TCP retransmission. */
@@ -11,7 +11,7 @@ export interface TrafficSummary extends TrafficGap {
 export function summarizeAttempts(attempts: readonly RequestAttempt[]): TrafficSummary {
   const durations = attempts.filter(({ ok }) => ok).map(({ milliseconds }) => milliseconds);
   return {
-    ...measureGap(attempts),
+    ...measureOutage(attempts),
     slowest: Math.round(durations.reduce((worst, each) => Math.max(worst, each), 0)),
     retransmitted: durations.filter((each) => each > RETRANSMISSION_THRESHOLD_MS).length,
   };

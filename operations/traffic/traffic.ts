@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { IS_INSTALLED } from "../../clients/project";
+import { IS_INSTALLED_PACKAGE } from "../../clients/project";
 import type { RequestAttempt } from "./gap";
-import type { AttemptBatch, TrafficClientConfig } from "./protocol";
+import type { RequestResultBatch, TrafficClientConfig } from "./protocol";
 
 export interface TrafficTarget {
   url: string;
@@ -34,7 +34,7 @@ export interface TrafficOptions {
 }
 
 /** The Node.js arguments that start the load generator: compiled in the installed package, otherwise from source. */
-const CLIENT_ARGUMENTS = IS_INSTALLED
+const LOAD_GENERATOR_ARGUMENTS = IS_INSTALLED_PACKAGE
   ? [join(__dirname, "client.js")]
   : ["--import", "tsx", join(__dirname, "client.ts")];
 
@@ -48,7 +48,7 @@ export class Traffic {
   /** The CPU time that the client has used so far, in seconds. */
   cpu = 0;
   /** The number of successful requests since the last failure, for each target URL. */
-  private readonly streaks: number[];
+  private readonly consecutiveSuccesses: number[];
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
   private readonly closed: Promise<void>;
   private stopped = false;
@@ -57,7 +57,7 @@ export class Traffic {
     readonly targets: readonly TrafficTarget[],
     { perSecond, timeout = 800, via = (file, ...args) => [file, args] }: TrafficOptions,
   ) {
-    this.streaks = targets.map(() => 0);
+    this.consecutiveSuccesses = targets.map(() => 0);
     const clientConfig: TrafficClientConfig = {
       targets: targets.map(({ url, caFile, servername, status = 200, statusPattern, contains }) => ({
         url,
@@ -70,7 +70,7 @@ export class Traffic {
       perSecond,
       timeout,
     };
-    const [file, args] = via(process.execPath, ...CLIENT_ARGUMENTS, JSON.stringify(clientConfig));
+    const [file, args] = via(process.execPath, ...LOAD_GENERATOR_ARGUMENTS, JSON.stringify(clientConfig));
     // The client exits when its stdin closes, so it never outlives this process, even after a kill.
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],
@@ -81,7 +81,7 @@ export class Traffic {
     this.child.stdin.on("error", () => undefined);
     const outputRead = new Promise<void>((resolve) => {
       createInterface({ input: this.child.stdout })
-        .on("line", (line) => this.recordBatch(JSON.parse(line) as AttemptBatch))
+        .on("line", (line) => this.recordBatch(JSON.parse(line) as RequestResultBatch))
         .on("close", resolve);
     });
     this.closed = new Promise((resolve, reject) => {
@@ -101,7 +101,7 @@ export class Traffic {
 
   /** Whether the last `count` requests to every target succeeded. */
   isSteady(count: number): boolean {
-    return this.streaks.every((streak) => streak >= count);
+    return this.consecutiveSuccesses.every((streak) => streak >= count);
   }
 
   /** The load generator's longest delay in sending a request, in milliseconds. Any longer outage is the cluster's. */
@@ -117,11 +117,11 @@ export class Traffic {
     return this.attempts.sort((a, b) => a.at - b.at);
   }
 
-  private recordBatch({ rows, cpu }: AttemptBatch): void {
+  private recordBatch({ rows, cpu }: RequestResultBatch): void {
     this.cpu = cpu;
     for (const [target, at, sendDelayMs, milliseconds, error] of rows) {
       const ok = error === undefined;
-      this.streaks[target] = ok ? this.streaks[target]! + 1 : 0;
+      this.consecutiveSuccesses[target] = ok ? this.consecutiveSuccesses[target]! + 1 : 0;
       this.attempts.push({
         url: this.targets[target]!.url,
         at,

@@ -1,42 +1,51 @@
 import type { Role } from "../../core/plan/servers";
-import { ENGINES } from "../../core/tiers/database/engines";
-import { NOT_RESPONDING } from "./checks/services";
-import type { DatabaseCopy } from "./databaseCopies";
-import { DISK_SUBJECT, type Finding, LOST_DATABASE_HINT, DATABASE_OUTAGE_HINT, REPAIR_COMMAND } from "./finding";
+import { DATABASE_ENGINES } from "../../core/tiers/database/engines";
+import { NOT_RESPONDING_SUFFIX } from "./checks/services";
+import type { DatabaseReplicaState } from "./databaseCopies";
+import {
+  EMPTY_DISK_FINDING_SUBJECT,
+  type Finding,
+  LOST_DATABASE_HINT,
+  DATABASE_OUTAGE_HINT,
+  REPAIR_COMMAND,
+} from "./finding";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import type { PreviewStep } from "../../clients/pulumi/previewSteps";
 import {
   REMOTE_COMMAND_TYPE,
   INSTANCE_TYPE,
   getResourceMachineId,
-  getUrnRole,
+  getServerRoleFromUrn,
   getUrnType,
 } from "../../clients/pulumi/resources";
 
 /** The action that a `pulumi up` would take on one server, such as deleting, resizing or reconfiguring it. */
-export interface ServerEffect {
+export interface PlannedServerAction {
   name: string;
   role: Role;
   action: "delete" | "replace" | "make" | "resize" | "push";
 }
 
 /** Reduces the steps of a Pulumi preview to one action per affected server, sorted by server name. */
-export function listServerEffects(steps: readonly PreviewStep[], { machines }: DeployedCluster): ServerEffect[] {
-  const byServer = new Map<string, ServerEffect>();
+export function listPlannedServerActions(
+  steps: readonly PreviewStep[],
+  { machines }: DeployedCluster,
+): PlannedServerAction[] {
+  const byServer = new Map<string, PlannedServerAction>();
   for (const { op, urn, diffReasons = [] } of steps) {
-    const role = getUrnRole(urn);
+    const role = getServerRoleFromUrn(urn);
     const resized = op === "update" && getUrnType(urn) === INSTANCE_TYPE && diffReasons.includes("flavorName");
-    const does = resized ? "resize" : classifyStep(op, getUrnType(urn));
+    const does = resized ? "resize" : classifyPreviewStep(op, getUrnType(urn));
     if (role === undefined || does === undefined) continue;
     const id = getResourceMachineId({ urn, type: getUrnType(urn) });
     const name = machines.find((machine) => machine.id === id)?.name ?? id;
     const previous = byServer.get(id)?.action;
-    byServer.set(id, { name, role, action: previous === undefined ? does : combineEffects(previous, does) });
+    byServer.set(id, { name, role, action: previous === undefined ? does : combineServerActions(previous, does) });
   }
   return [...byServer.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function classifyStep(op: string, type: string): ServerEffect["action"] | undefined {
+function classifyPreviewStep(op: string, type: string): PlannedServerAction["action"] | undefined {
   if (type === REMOTE_COMMAND_TYPE) return op === "delete" ? undefined : "push";
   if (type !== INSTANCE_TYPE) return undefined;
   if (op === "create") return "make";
@@ -44,7 +53,10 @@ function classifyStep(op: string, type: string): ServerEffect["action"] | undefi
   return op === "replace" || op === "create-replacement" || op === "delete-replaced" ? "replace" : undefined;
 }
 
-function combineEffects(a: ServerEffect["action"], b: ServerEffect["action"]): ServerEffect["action"] {
+function combineServerActions(
+  a: PlannedServerAction["action"],
+  b: PlannedServerAction["action"],
+): PlannedServerAction["action"] {
   const both = new Set([a, b]);
   if (both.has("replace") || (both.has("delete") && both.has("make"))) return "replace";
   return (["delete", "make", "resize", "push"] as const).find((does) => both.has(does))!;
@@ -53,7 +65,10 @@ function combineEffects(a: ServerEffect["action"], b: ServerEffect["action"]): S
 /**
  * Describes the planned effects: which servers are stopped, deleted or recreated, and which databases are redeployed.
  */
-export function describeServerEffects(consequences: readonly ServerEffect[], findings: readonly Finding[]): string[] {
+export function describePlannedServerActions(
+  consequences: readonly PlannedServerAction[],
+  findings: readonly Finding[],
+): string[] {
   return consequences.flatMap(({ name, role, action }) => {
     switch (action) {
       case "delete":
@@ -75,11 +90,11 @@ export function describeServerEffects(consequences: readonly ServerEffect[], fin
 /** Describes how redeploying affects the database on this server. */
 function describeDatabaseRedeploy(name: string, findings: readonly Finding[]): string {
   const serverFindings = findings.filter(({ where }) => where === name);
-  if (serverFindings.some(({ check, found }) => check === "databases" && found.endsWith(NOT_RESPONDING)))
+  if (serverFindings.some(({ check, found }) => check === "databases" && found.endsWith(NOT_RESPONDING_SUFFIX)))
     return "the database will be started";
   const files = serverFindings.filter(({ check }) => check === "files").map(({ what }) => what);
-  if (files.includes(DISK_SUBJECT)) return "the database will copy all data from another node";
-  const restarts = Object.values(ENGINES).some(({ restartsFor }) => files.some(restartsFor));
+  if (files.includes(EMPTY_DISK_FINDING_SUBJECT)) return "the database will copy all data from another node";
+  const restarts = Object.values(DATABASE_ENGINES).some(({ needsRestartForFile }) => files.some(needsRestartForFile));
   return restarts ? "the database will be restarted" : "the database keeps running if it is synced";
 }
 
@@ -89,8 +104,8 @@ function describeDatabaseRedeploy(name: string, findings: readonly Finding[]): s
  * @param dataRisk why the authoritative copy of the data is unclear, if it is
  */
 export function checkRepairSafety(
-  consequences: readonly ServerEffect[],
-  copies: readonly DatabaseCopy[],
+  consequences: readonly PlannedServerAction[],
+  copies: readonly DatabaseReplicaState[],
   dataRisk: string | undefined,
   { replaceServers }: { replaceServers: boolean },
 ): string | undefined {
@@ -101,7 +116,7 @@ export function checkRepairSafety(
       "To keep the new flavor, put it into the stack file and run `pulumi up --refresh`. To revert it, run `pulumi refresh`, then `pulumi up`",
     );
   const databases = consequences.filter(({ role }) => role === "database");
-  const deletesServer = (each: ServerEffect): boolean => each.action === "delete" || each.action === "replace";
+  const deletesServer = (each: PlannedServerAction): boolean => each.action === "delete" || each.action === "replace";
   const deleted = databases.filter(deletesServer);
   if (deleted.length > 0)
     return formatRepairRefusal(`${joinServerNames(deleted)} would be deleted, with its data`, LOST_DATABASE_HINT);
@@ -131,6 +146,6 @@ function formatRepairRefusal(reason: string, hint: string): string {
   return `Repair refused, and nothing was changed: ${reason}. ${hint}`;
 }
 
-function joinServerNames(effects: readonly ServerEffect[]): string {
+function joinServerNames(effects: readonly PlannedServerAction[]): string {
   return effects.map(({ name }) => name).join(", ");
 }

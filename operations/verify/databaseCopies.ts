@@ -1,9 +1,9 @@
-import { deployedEngine } from "../../core/tiers/database/engines";
+import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import type { InspectedServer } from "./checks/vrrp";
 
 /** The replication state of one database server. */
-export interface DatabaseCopy {
+export interface DatabaseReplicaState {
   name: string;
   /** Whether the server could be inspected. */
   isInspected: boolean;
@@ -15,18 +15,21 @@ export interface DatabaseCopy {
 }
 
 /** Returns the state of every database server whose configuration has been deployed. */
-export function listDatabaseCopies({ machines }: DeployedCluster, looks: readonly InspectedServer[]): DatabaseCopy[] {
+export function listDatabaseReplicaStates(
+  { machines }: DeployedCluster,
+  looks: readonly InspectedServer[],
+): DatabaseReplicaState[] {
   return machines
     .filter(({ role, commands }) => role === "database" && commands.config !== undefined)
     .map(({ name, files }) => {
       const status = looks.find(({ machine }) => machine.name === name)?.facts.database;
-      const state = status && deployedEngine(files)?.engine.parseStatus(status);
+      const state = status && detectDeployedDatabaseEngine(files)?.engine.parseStatus(status);
       return {
         name,
         isInspected: status !== undefined,
         synced: state?.problems.length === 0,
         ...(state?.cluster !== undefined && { cluster: state.cluster }),
-        size: state?.size ?? 0,
+        size: state?.dataNodeCount ?? 0,
       };
     });
 }
@@ -34,7 +37,7 @@ export function listDatabaseCopies({ machines }: DeployedCluster, looks: readonl
 /**
  * Explains why an operator must decide which copy of the data is authoritative. Returns undefined if there is no doubt.
  */
-export function describeDataRisk(copies: readonly DatabaseCopy[]): string | undefined {
+export function describeDataLossRisk(copies: readonly DatabaseReplicaState[]): string | undefined {
   if (copies.length === 0) return undefined;
   const synced = copies.filter((each) => each.synced);
   if (synced.length === 0)
@@ -42,7 +45,7 @@ export function describeDataRisk(copies: readonly DatabaseCopy[]): string | unde
   const clusters = [...new Set(copies.flatMap(({ cluster }) => cluster ?? []))];
   if (clusters.length > 1) {
     const memberships = clusters.map(
-      (id) => `${joinCopyNames(copies.filter(({ cluster }) => cluster === id))} in ${id}`,
+      (id) => `${joinDatabaseServerNames(copies.filter(({ cluster }) => cluster === id))} in ${id}`,
     );
     return `the databases are in ${clusters.length} clusters: ${memberships.join("; ")}`;
   }
@@ -50,10 +53,10 @@ export function describeDataRisk(copies: readonly DatabaseCopy[]): string | unde
   // because nodes notice a joining node at different times.
   const components = synced.reduce((sum, { size }) => sum + 1 / Math.max(size, 1), 0);
   if (components >= 1.5)
-    return `the databases accept writes in separate partitions (split brain): ${joinCopyNames(synced)}`;
+    return `the databases accept writes in separate partitions (split brain): ${joinDatabaseServerNames(synced)}`;
   return undefined;
 }
 
-function joinCopyNames(copies: readonly DatabaseCopy[]): string {
+function joinDatabaseServerNames(copies: readonly DatabaseReplicaState[]): string {
   return copies.map(({ name }) => name).join(", ");
 }

@@ -40,7 +40,7 @@ export const VERIFY_CHECKS = [
 export type VerifyCheck = (typeof VERIFY_CHECKS)[number];
 
 /** The `ha-cluster verify` checks that a server must pass before it can be trusted to serve while a peer is down. */
-export const SERVING_CHECKS: readonly VerifyCheck[] = [
+export const AVAILABILITY_CHECKS: readonly VerifyCheck[] = [
   "reachability",
   "daemons",
   "firewall",
@@ -68,16 +68,16 @@ export interface Finding {
 }
 
 /** The subject shown in the verify report if `pulumi up` was interrupted with only unchanged files left to deploy. */
-export const LAST_RUN_SUBJECT = "last pulumi up";
+export const LAST_RUN_FINDING_SUBJECT = "last pulumi up";
 
 /** The subject shown in the verify report if the Pulumi state does not match the cloud. */
-export const STATE_SUBJECT = "state";
+export const PULUMI_STATE_FINDING_SUBJECT = "state";
 
 /** The subject shown in the verify report if a cloud server is missing or in Nova's ERROR status. */
-export const SERVER_SUBJECT = "server";
+export const SERVER_FINDING_SUBJECT = "server";
 
 /** The subject shown in the verify report if a server has lost all deployed files. */
-export const DISK_SUBJECT = "disk";
+export const EMPTY_DISK_FINDING_SUBJECT = "disk";
 
 export const REPAIR_COMMAND = "ha-cluster verify --repair";
 

@@ -33,7 +33,7 @@ const CLOUD_INIT_WORKAROUND = `if [ -d /var/lib/cloud/data ]; then
 fi`;
 
 /** How long to wait for a server to stop or start. Exceeds Nova's timeout for a graceful shutdown. */
-const POWER_TIMEOUT_SECONDS = 300;
+const STOP_START_TIMEOUT_SECONDS = 300;
 
 /**
  * Stops a server, attaches its missing ports and starts it again. Interface names follow the order of the ports in
@@ -54,7 +54,7 @@ export async function reattachPorts(
       `${name} to be ${wanted}`,
       () => nova.status(server),
       (actual) => actual === wanted,
-      { seconds: POWER_TIMEOUT_SECONDS, intervalMs },
+      { seconds: STOP_START_TIMEOUT_SECONDS, intervalMs },
     );
   const waitForPort = (port: string, wanted: boolean): Promise<string[]> =>
     until(

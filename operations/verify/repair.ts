@@ -1,10 +1,10 @@
-import { SWITCHES } from "../../core/base/switches";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches";
 import type { ExecOptions } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
-import { UNIT_ACTIVE } from "./checks/daemons";
-import { describeServerEffects, listServerEffects, checkRepairSafety } from "./consequences";
-import { listDatabaseCopies, describeDataRisk } from "./databaseCopies";
-import { type Finding, LAST_RUN_SUBJECT, DATABASE_OUTAGE_HINT, STATE_SUBJECT } from "./finding";
+import { SYSTEMD_ACTIVE_STATE } from "./checks/daemons";
+import { describePlannedServerActions, listPlannedServerActions, checkRepairSafety } from "./consequences";
+import { listDatabaseReplicaStates, describeDataLossRisk } from "./databaseCopies";
+import { type Finding, LAST_RUN_FINDING_SUBJECT, DATABASE_OUTAGE_HINT, PULUMI_STATE_FINDING_SUBJECT } from "./finding";
 import { openCloud } from "../../clients/openstack/session";
 import { type DeployedCluster, type DeployedMachine, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
@@ -113,12 +113,12 @@ export function describeStackMismatch(
   findings: readonly Finding[],
   action: "a repair" | "a replacement",
 ): string | undefined {
-  const mismatches = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN_SUBJECT);
-  const stack = mismatches.find(({ what }) => what === STATE_SUBJECT) ?? mismatches[0];
+  const mismatches = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN_FINDING_SUBJECT);
+  const stack = mismatches.find(({ what }) => what === PULUMI_STATE_FINDING_SUBJECT) ?? mismatches[0];
   if (!stack) return undefined;
   if (stack.severity === "warning" && findings.some(({ repair: method }) => method?.kind === "attach"))
     return undefined;
-  if (stack.what === STATE_SUBJECT) return `run ${stack.hint} first: ${stack.found}`;
+  if (stack.what === PULUMI_STATE_FINDING_SUBJECT) return `run ${stack.hint} first: ${stack.found}`;
   return stack.severity === "unknown"
     ? `cannot compare the stack file with the deployed cluster: ${stack.found}`
     : `the stack file or the program has changed since the last deployment, or that deployment did not finish (${stack.found}), and ${action} would roll out those changes too. Review them with pulumi preview --diff, then run pulumi up`;
@@ -126,7 +126,7 @@ export function describeStackMismatch(
 
 /** Explains why `--repair` skips the databases, if the operator must first choose which node's data to keep. */
 export function describeSkippedDatabases({ deployed, observations }: VerifyResult): string | undefined {
-  const reason = describeDataRisk(listDatabaseCopies(deployed, observations.inspections));
+  const reason = describeDataLossRisk(listDatabaseReplicaStates(deployed, observations.inspections));
   return reason === undefined ? undefined : `The databases will not be repaired: ${reason}. ${DATABASE_OUTAGE_HINT}`;
 }
 
@@ -146,10 +146,10 @@ export async function runRepairRound(stack: Stack, verdict: VerifyResult, option
   const { findings, deployed, observations } = verdict;
   const { rules, inMaintenance, up, attach } = planRepairs(findings, deployed);
   if (up !== undefined) {
-    const copies = listDatabaseCopies(deployed, observations.inspections);
-    const effects = listServerEffects(await previewUp(stack, up, stack.env), deployed);
-    for (const line of describeServerEffects(effects, findings)) options.log(`repair: ${line}`);
-    const reason = checkRepairSafety(effects, copies, describeDataRisk(copies), options);
+    const copies = listDatabaseReplicaStates(deployed, observations.inspections);
+    const effects = listPlannedServerActions(await previewUp(stack, up, stack.env), deployed);
+    for (const line of describePlannedServerActions(effects, findings)) options.log(`repair: ${line}`);
+    const reason = checkRepairSafety(effects, copies, describeDataLossRisk(copies), options);
     if (reason !== undefined) throw new Error(reason);
   }
   for (const name of attach) options.log(`repair: ${describePortRepair(name, findings)}`);
@@ -176,7 +176,7 @@ export async function runRepairRound(stack: Stack, verdict: VerifyResult, option
  */
 function isOutage({ check, expected, repair: method }: Finding): boolean {
   if (method === undefined) return false;
-  return method.kind === "push-all" || check === "databases" || check === "stores" || expected === UNIT_ACTIVE;
+  return method.kind === "push-all" || check === "databases" || check === "stores" || expected === SYSTEMD_ACTIVE_STATE;
 }
 
 /** Returns the environment variables that flag a `--target` run and list rebuilt and unhealthy servers for Pulumi. */
@@ -188,9 +188,9 @@ export function buildRepairEnvironment(
   const outages = findings.filter(isOutage);
   const names = (subset: readonly Finding[]): string => [...new Set(subset.map(({ where }) => where))].join(",");
   return {
-    ...(up.includes("--target") && { [SWITCHES.targetedRun]: "1" }),
-    ...(attach.length === 0 && rebuilt.length > 0 && { [SWITCHES.rebuiltServers]: names(rebuilt) }),
-    ...(outages.length > 0 && { [SWITCHES.unhealthyServers]: names(outages) }),
+    ...(up.includes("--target") && { [RUN_ENV_VARIABLES.targetedRun]: "1" }),
+    ...(attach.length === 0 && rebuilt.length > 0 && { [RUN_ENV_VARIABLES.rebuiltServers]: names(rebuilt) }),
+    ...(outages.length > 0 && { [RUN_ENV_VARIABLES.unhealthyServers]: names(outages) }),
   };
 }
 

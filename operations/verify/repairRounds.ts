@@ -23,7 +23,7 @@ export interface RepairActions {
 const MAX_REPAIR_ROUNDS = 3;
 
 /** Time for a repaired cluster to settle: health checks must pass and databases must catch up. */
-const SETTLE_SECONDS = 30;
+const REPAIR_SETTLE_SECONDS = 30;
 
 export function hasRepairableFindings({ verdict }: TimedVerification): boolean {
   return verdict.findings.some((finding) => finding.repair !== undefined);
@@ -36,7 +36,7 @@ export function hasRepairableFindings({ verdict }: TimedVerification): boolean {
 export async function repairInRounds(
   initial: TimedVerification,
   { verify, repair, log }: RepairActions,
-  settleSeconds = SETTLE_SECONDS,
+  settleSeconds = REPAIR_SETTLE_SECONDS,
 ): Promise<{ last: TimedVerification; failed: boolean }> {
   let last = initial;
   const skipped = describeSkippedDatabases(initial.verdict);

@@ -1,19 +1,19 @@
-import { SWITCHES } from "../../core/base/switches";
-import { readAuthor } from "../../clients/git";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches";
+import { readDeploymentAuthor } from "../../clients/git";
 import type { ExecOptions } from "../../clients/exec";
 import { findProjectFolder } from "../../clients/project";
 import type { Stack } from "../../clients/pulumi/stack";
 import { parseStackLocks } from "../recover/lock";
 import { listDrainedServers } from "./checks/drained";
-import { describeServerEffects, listServerEffects } from "./consequences";
-import { type DatabaseCopy, listDatabaseCopies, describeDataRisk } from "./databaseCopies";
-import { DATABASE_OUTAGE_HINT, SERVING_CHECKS } from "./finding";
+import { describePlannedServerActions, listPlannedServerActions } from "./consequences";
+import { type DatabaseReplicaState, listDatabaseReplicaStates, describeDataLossRisk } from "./databaseCopies";
+import { DATABASE_OUTAGE_HINT, AVAILABILITY_CHECKS } from "./finding";
 import { type DeployedCluster, type DeployedMachine, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
 import { describeStackMismatch } from "./repair";
 import type { ClusterObservations, VerifyResult } from "./verify";
 import { datacenterOf } from "../../core/diff/checks/departures";
-import { isWriterBackend, storeName } from "../../core/tiers/store/stores";
+import { isWriterBackend, getStoreNameOfServer } from "../../core/tiers/store/stores";
 import type { RunAuthor } from "../../core/diff/deployed";
 
 /** The SSH time limit for decommissioning a server. Slightly exceeds the 300 s limit of the script on the server. */
@@ -68,40 +68,47 @@ export function checkReplacementSafety(
     );
     if (joining.length > 0 && !skipDecommission)
       return `${joining.map(({ name }) => name).join(", ")} was recreated but is not configured yet. Run pulumi up first. If that fails because ${target.name} is permanently lost, use --skip-decommission`;
-    const copies = listDatabaseCopies(deployed, observations.inspections);
+    const copies = listDatabaseReplicaStates(deployed, observations.inspections);
     const [own, others] = [true, false].map((isTarget) =>
       copies.filter(({ name }) => (name === target.name) === isTarget),
-    ) as [DatabaseCopy[], DatabaseCopy[]];
-    const reason = describeDataRisk(others);
+    ) as [DatabaseReplicaState[], DatabaseReplicaState[]];
+    const reason = describeDataLossRisk(others);
     if (reason !== undefined) return `${reason}. ${DATABASE_OUTAGE_HINT}`;
     const unsynced = others.filter(({ synced }) => !synced).map(({ name }) => name);
     const hasHealthyWitness = observations.inspections.some(
-      ({ machine, facts }) => machine.role === "witness" && facts.store.length === 0,
+      ({ machine, facts }) => machine.role === "witness" && facts.storeProblems.length === 0,
     );
     if (
       others.length === 1 &&
       !hasHealthyWitness &&
       !skipDecommission &&
       own.some((each) => !each.isInspected) &&
-      hasOtherMembers(others)
+      hasUnaccountedDatabaseMembers(others)
     )
       return `${target.name} is running but unreachable over SSH, so it cannot leave the cluster cleanly, and ${others[0]!.name} would lose quorum. Restore SSH access first. With --skip-decommission, writes stop until you choose which node's data to keep (see docs/recover-a-database.md)`;
     // If two nodes are lost, one of them has to be replaced first. Removing a node that is not serving does no harm.
-    if (unsynced.length > 0 && !skipDecommission && own.some((each) => !each.isInspected) && hasOtherMembers(others))
+    if (
+      unsynced.length > 0 &&
+      !skipDecommission &&
+      own.some((each) => !each.isInspected) &&
+      hasUnaccountedDatabaseMembers(others)
+    )
       return `${target.name} is unreachable, and the synced databases count one more member, without which they may lose quorum. Check whether that member is ${unsynced.join(" or ")}, and repair it first. If ${target.name} is permanently down, use --skip-decommission`;
     return unsynced.length === 0 || !own.some(({ synced }) => synced)
       ? undefined
       : `${unsynced.join(", ")} ${unsynced.length === 1 ? "is" : "are"} not synced. Fix that first, then replace ${target.name}`;
   }
   if (target.role === "witness") {
-    const unsynced = listDatabaseCopies(deployed, observations.inspections).find(({ synced }) => !synced);
+    const unsynced = listDatabaseReplicaStates(deployed, observations.inspections).find(({ synced }) => !synced);
     if (unsynced === undefined || skipDecommission) return undefined;
     return `${unsynced.name} is not synced, and a single database has no quorum. Fix that first. If ${target.name} is not voting anyway, use --skip-decommission`;
   }
   // A server that receives no requests can always be replaced, even if its whole group is down.
   if (target.role === "app-server" && !receivesRequests(target.name, observations.inspections)) return undefined;
-  const kind = getPeerGroup(target, deployed);
-  const peers = deployed.machines.filter((each) => each.name !== target.name && getPeerGroup(each, deployed) === kind);
+  const kind = getRedundancyGroupKey(target, deployed);
+  const peers = deployed.machines.filter(
+    (each) => each.name !== target.name && getRedundancyGroupKey(each, deployed) === kind,
+  );
   const drained = listDrainedServers(observations.inspections).map(({ server }) => server);
   const describeFault = ({ name, commands }: DeployedMachine): string | undefined => {
     if (commands.config === undefined) return "was never configured";
@@ -111,7 +118,7 @@ export function checkReplacementSafety(
       (each) =>
         each.where === name &&
         each.severity === "drift" &&
-        (SERVING_CHECKS.includes(each.check) || each.repair?.kind === "push-all"),
+        (AVAILABILITY_CHECKS.includes(each.check) || each.repair?.kind === "push-all"),
     );
     if (drift) return `${drift.what}: ${drift.found}`;
     return receivesRequests(name, observations.inspections) ? undefined : "is not UP on any load balancer";
@@ -123,12 +130,12 @@ export function checkReplacementSafety(
     return `${unhealthy.map(({ name }) => name).join(", ")} is unhealthy, and a single server has no quorum. Fix that first. If ${target.name} is not serving either, use --skip-decommission${reason}`;
   if (healthy.length > 0) return undefined;
   if (target.role === "store")
-    return `no other server of this store is healthy. Repair one first (ha-cluster verify --repair). If all but one are permanently lost, see docs/${storeName(target)}.md${reason}`;
+    return `no other server of this store is healthy. Repair one first (ha-cluster verify --repair). If all but one are permanently lost, see docs/${getStoreNameOfServer(target)}.md${reason}`;
   return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is healthy. Repair one first (ha-cluster verify --repair)${drained.length > 0 ? ", or put a drained server back into rotation (see ha-cluster server status)" : ""}${reason}`;
 }
 
 /** Whether a synced database node reports a cluster size larger than the number of synced nodes in `copies`. */
-function hasOtherMembers(copies: readonly DatabaseCopy[]): boolean {
+function hasUnaccountedDatabaseMembers(copies: readonly DatabaseReplicaState[]): boolean {
   const synced = copies.filter((each) => each.synced);
   return synced.some(({ size }) => size > synced.length);
 }
@@ -145,8 +152,8 @@ function receivesRequests(name: string, looks: ClusterObservations["inspections"
  * Returns a key shared by interchangeable servers: the role, the store or the application group. Group and datacenter
  * names may both contain hyphens.
  */
-function getPeerGroup({ id, role }: DeployedMachine, { machines }: DeployedCluster): string {
-  if (role === "store") return `store ${storeName({ id })}`;
+function getRedundancyGroupKey({ id, role }: DeployedMachine, { machines }: DeployedCluster): string {
+  if (role === "store") return `store ${getStoreNameOfServer({ id })}`;
   if (role !== "app-server") return role;
   const datacenters = machines
     .filter((each) => each.role === "load-balancer")
@@ -182,7 +189,7 @@ export async function previewReplacement(
   target: DeployedMachine,
   deployed: DeployedCluster,
 ): Promise<string[]> {
-  const effects = listServerEffects(
+  const effects = listPlannedServerActions(
     await previewUp(stack, buildReplaceArguments(target), buildReplaceEnvironment(stack, target)),
     deployed,
   );
@@ -191,15 +198,17 @@ export async function previewReplacement(
   const allowedActions = wasLastRunInterrupted(deployed) ? ["push", "resize"] : ["push"];
   const others = effects.filter(({ name, action }) => name !== target.name && !allowedActions.includes(action));
   if (others.length > 0)
-    throw new Error(`The replacement would also affect other servers: ${describeServerEffects(others, []).join("; ")}`);
+    throw new Error(
+      `The replacement would also affect other servers: ${describePlannedServerActions(others, []).join("; ")}`,
+    );
   return [
-    ...describeServerEffects(effects, []),
+    ...describePlannedServerActions(effects, []),
     ...(last && wasLastRunInterrupted(deployed)
       ? [`pulumi up ${last.number} did not finish; the replacement will complete it`]
       : []),
     ...(last &&
     wasLastRunInterrupted(deployed) &&
-    !isSameRevision(await readAuthor(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
+    !isSameRevision(await readDeploymentAuthor(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
       ? [
           "the stack file or the program may have changed since that run, and those changes will be deployed too; see pulumi preview --diff",
         ]
@@ -282,5 +291,5 @@ function buildReplaceArguments({ server }: DeployedMachine): string[] {
 
 /** Returns the environment for `pulumi up`, with the variable that permits replacing this server. */
 function buildReplaceEnvironment(stack: Stack, { name }: DeployedMachine): NodeJS.ProcessEnv {
-  return { ...stack.env, [SWITCHES.serversToReplace]: name };
+  return { ...stack.env, [RUN_ENV_VARIABLES.serversToReplace]: name };
 }

@@ -1,4 +1,4 @@
-import { withHintAlias } from "../../core/config/problems";
+import { addLegacyHintField } from "../../core/config/problems";
 import { formatColumns } from "../../core/base/columns";
 import { formatAuthor } from "../../core/diff/author";
 import { getCertificateExpiries } from "./checks/certificates";
@@ -15,7 +15,7 @@ export function getVerifyExitCode(findings: readonly Finding[], strict = false):
 /** Formats the output of `--json`, documented in docs/recover.md. Fields may be added but never removed. */
 export function formatVerifyJson(stack: string, { deployed, findings }: VerifyResult, strict = false): string {
   const shown = findings.map(({ repair, ...finding }) => ({
-    ...withHintAlias(finding),
+    ...addLegacyHintField(finding),
     repairable: repair !== undefined,
   }));
   return JSON.stringify(

@@ -1,9 +1,9 @@
-import { showStickyWriter } from "../../clients/haproxyStats";
+import { buildShowDatabaseWriterCommand } from "../../clients/haproxyStats";
 import { holdsVip } from "../../clients/vipHolders";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
-import { databaseBackendOf, deployedEngine } from "../../core/tiers/database/engines";
-import { deployedStore, isWriterBackend } from "../../core/tiers/store/stores";
+import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
+import { findStoreOfServer, isWriterBackend } from "../../core/tiers/store/stores";
 import { getCertificateExpiries } from "./checks/certificates";
 import { parseDeployedFile } from "./checks/network";
 import { isMaster, type InspectedServer } from "./checks/vrrp";
@@ -58,8 +58,9 @@ const DAY_MS = 86_400_000;
 export async function gatherStatus(fleet: Fleet, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
   const observations = await inspectServers(fleet, provisioned);
-  const [reporter, backend] = [chooseReporter(observations.inspections), databaseBackend(deployed)];
-  const recorded = reporter && backend ? await fleet.run(reporter.machine.name, showStickyWriter(backend)) : undefined;
+  const [reporter, backend] = [chooseBalancerToQuery(observations.inspections), getDatabaseBackendName(deployed)];
+  const recorded =
+    reporter && backend ? await fleet.run(reporter.machine.name, buildShowDatabaseWriterCommand(backend)) : undefined;
   return summarizeStatus(deployed, { ...observations, recordedWriter: recorded?.stdout.trim() }, new Date());
 }
 
@@ -70,11 +71,11 @@ export function summarizeStatus(
 ): ClusterStatus {
   const { inspections, unreachable, recordedWriter } = observations;
   const vipLines = machines.flatMap((machine) => parseDeployedFile(machine, "/etc/ha-cluster/vips"));
-  const reporter = chooseReporter(inspections);
+  const reporter = chooseBalancerToQuery(inspections);
   const backends = reporter ? listBackends(reporter) : [];
   const findLook = (name: string): InspectedServer | undefined =>
     inspections.find(({ machine }) => machine.name === name);
-  const writer = findWriter(backends, databaseBackend({ machines }), recordedWriter);
+  const writer = findDatabaseWriter(backends, getDatabaseBackendName({ machines }), recordedWriter);
   return {
     vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
       address,
@@ -105,7 +106,7 @@ export function summarizeStatus(
   };
 }
 
-function chooseReporter(looks: readonly InspectedServer[]): InspectedServer | undefined {
+function chooseBalancerToQuery(looks: readonly InspectedServer[]): InspectedServer | undefined {
   const candidates = looks.filter(({ facts }) => facts.backends.length > 0);
   return candidates.find(isMaster) ?? candidates[0];
 }
@@ -120,13 +121,13 @@ function listBackends({ facts }: InspectedServer): BackendStatus[] {
 }
 
 /** The name of the HAProxy backend for database writes, if the cluster has a database. */
-function databaseBackend({ machines }: Pick<DeployedCluster, "machines">): string | undefined {
-  const engine = deployedEngine(machines.flatMap(({ files }) => files))?.name;
+function getDatabaseBackendName({ machines }: Pick<DeployedCluster, "machines">): string | undefined {
+  const engine = detectDeployedDatabaseEngine(machines.flatMap(({ files }) => files))?.name;
   return engine === undefined ? undefined : databaseBackendOf({ engine });
 }
 
 /** Finds the database server that HAProxy sends writes to: the pinned server if it is up, else the first that is. */
-function findWriter(backends: BackendStatus[], backend?: string, recordedWriter?: string): string | undefined {
+function findDatabaseWriter(backends: BackendStatus[], backend?: string, recordedWriter?: string): string | undefined {
   const up = backends.find(({ name }) => name === backend)?.servers.filter(({ status }) => status.startsWith("UP"));
   return (up?.find(({ name }) => name === recordedWriter) ?? up?.[0])?.name;
 }
@@ -134,8 +135,8 @@ function findWriter(backends: BackendStatus[], backend?: string, recordedWriter?
 function describeDatabaseState(look: InspectedServer | undefined): string {
   if (!look) return "unreachable";
   const { machine, facts } = look;
-  if (machine.role === "witness") return facts.store.join("; ") || "healthy";
-  const state = deployedEngine(machine.files)?.engine.parseStatus(facts.database);
+  if (machine.role === "witness") return facts.storeProblems.join("; ") || "healthy";
+  const state = detectDeployedDatabaseEngine(machine.files)?.engine.parseStatus(facts.database);
   if (!state) return "not responding";
   return state.problems.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
 }
@@ -144,7 +145,7 @@ function describeDatabaseState(look: InspectedServer | undefined): string {
 function listBackups(looks: readonly InspectedServer[]): BackupStatus[] {
   const backups = new Map<string, BackupStatus>();
   for (const { machine, facts } of looks.filter((look) => look.facts.backup.size > 0)) {
-    const tier = deployedStore(machine)?.title ?? "database";
+    const tier = findStoreOfServer(machine)?.title ?? "database";
     const known = backups.get(tier);
     if (known && known.error === undefined) continue;
     const error = facts.backup.get("trouble") ?? known?.error ?? `the ${tier} is not responding`;

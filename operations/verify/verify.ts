@@ -9,37 +9,54 @@ import {
   checkPendingChanges,
   checkCloudDrift,
   createCloudMismatchFinding,
-  checkLeftoverProbes,
-  checkUnmanagedRules,
+  checkLeftoverCapacityTestServers,
+  checkUnmanagedSecurityGroupRules,
   checkOutdatedState,
 } from "./checks/cloud";
 import { checkDaemons } from "./checks/daemons";
-import { checkFiles, checkUnfinishedParts } from "./checks/files";
-import { type BrokenServer, checkMachine, createUnreachableFinding } from "./checks/machines";
-import { checkConntrackUsage, checkFirewall, checkListeners, checkNetwork } from "./checks/network";
+import { checkDeployedFiles, checkUnfinishedDeploymentSteps } from "./checks/files";
+import { type BrokenServer, detectWholeServerFault, createUnreachableFinding } from "./checks/machines";
+import { checkConntrackUsage, checkFirewall, checkHaproxyListeners, checkNetwork } from "./checks/network";
 import { findCertificateForUrl, checkUrlResponses } from "./checks/endpoints";
-import { checkPorts, listDisconnectedServers, createsMissingPort, listUrnsWithPortFindings } from "./checks/ports";
-import { checkDrained } from "./checks/drained";
-import { checkBackends, checkDatabases, checkStores, checkWriters } from "./checks/services";
-import { checkClock, checkDisk, checkScripts, checkFailedUnits, checkUpdates, checkVersions } from "./checks/system";
+import {
+  checkNeutronPorts,
+  listDisconnectedServers,
+  isStepCreatingMissingPort,
+  listUrnsWithPortFindings,
+} from "./checks/ports";
+import { checkDrainedServers } from "./checks/drained";
+import {
+  checkBackends,
+  checkDatabases,
+  checkStoreAndWitnessHealth,
+  checkBalancersAgreeOnWriter,
+} from "./checks/services";
+import {
+  checkClock,
+  checkDisk,
+  checkOutdatedServerScripts,
+  checkFailedSystemdUnits,
+  checkPendingPackageUpdates,
+  checkPackageVersionsMatch,
+} from "./checks/system";
 import { checkVrrp, isMaster, type InspectedServer } from "./checks/vrrp";
-import { listDatabaseCopies, describeDataRisk } from "./databaseCopies";
+import { listDatabaseReplicaStates, describeDataLossRisk } from "./databaseCopies";
 import {
   VERIFY_CHECKS,
   type VerifyCheck,
   type Finding,
   DATABASE_OUTAGE_HINT,
-  SERVER_SUBJECT,
-  STATE_SUBJECT,
+  SERVER_FINDING_SUBJECT,
+  PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding";
 import { openCloud } from "../../clients/openstack/session";
 import { type DeployedCluster, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { readPendingChanges, readDrift, type PreviewStep } from "../../clients/pulumi/previewSteps";
 import { exportStackState } from "../../clients/pulumi/resources";
 import { inspectServers, type UnreachableServer } from "./gather/machine";
-import { Neutron, type NeutronPort, type NeutronRule } from "../../clients/openstack/neutron";
+import { Neutron, type NeutronPort, type NeutronSecurityGroupRule } from "../../clients/openstack/neutron";
 import { Nova, type NovaServer } from "../../clients/openstack/nova";
-import { type UrlProbeResult, probeUrl, probeUrlFrom, lacksLocalRoute } from "./gather/endpoints";
+import { type UrlProbeResult, probeUrl, probeUrlFromBalancer, lacksLocalRoute } from "./gather/endpoints";
 
 /** Everything observed about the cluster. A query that failed is represented by its error. */
 export interface ClusterObservations {
@@ -48,7 +65,7 @@ export interface ClusterObservations {
   urlProbes: UrlProbeResult[];
   drift: PreviewStep[] | Error;
   /** The cluster's security group rules. Undefined, like `servers` and `ports`, if the stack does not use OpenStack. */
-  rules?: NeutronRule[] | Error;
+  rules?: NeutronSecurityGroupRule[] | Error;
   servers?: NovaServer[] | Error;
   ports?: NeutronPort[] | Error;
   /** Cloud resources that the Pulumi state lacks or has under another ID. `ha-cluster recover run` imports them. */
@@ -91,13 +108,13 @@ async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedClus
     Promise.all(
       direct.map(async (answer) => {
         const { url } = answer;
-        const backup = lacksLocalRoute(answer) ? findBackupLoadBalancer((await inspection).inspections) : undefined;
-        return backup === undefined ? answer : probeUrlFrom(fleet, backup, url, findSniName(url, deployed));
+        const backup = lacksLocalRoute(answer) ? findStandbyLoadBalancer((await inspection).inspections) : undefined;
+        return backup === undefined ? answer : probeUrlFromBalancer(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
-    catchAsValue(readDrift(stack)),
+    resolveToValueOrError(readDrift(stack)),
     cloud.used ? queryCloudResources(stack, deployed) : {},
-    catchAsValue(readPendingChanges(stack)),
+    resolveToValueOrError(readPendingChanges(stack)),
   ]);
   // The load of the Pulumi previews can make SSH time out. Retry now that they have finished, before reporting a server
   // as unreachable.
@@ -107,7 +124,7 @@ async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedClus
 }
 
 /** Returns the name of a load balancer that is not the VRRP master. */
-function findBackupLoadBalancer(looks: readonly InspectedServer[]): string | undefined {
+function findStandbyLoadBalancer(looks: readonly InspectedServer[]): string | undefined {
   return looks.find((look) => look.machine.role === "load-balancer" && !isMaster(look))?.machine.name;
 }
 
@@ -115,26 +132,26 @@ async function queryCloudResources(
   stack: Stack,
   deployed: DeployedCluster,
 ): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "unknown">> {
-  const session = await catchAsValue(openCloud(stack, deployed));
+  const session = await resolveToValueOrError(openCloud(stack, deployed));
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
   const { machines, cloud } = deployed;
   const neutron = new Neutron(session);
   const [rules, servers, ports, unknown] = await Promise.all([
-    catchAsValue(neutron.listRules(cloud.groups.keys())),
-    catchAsValue(new Nova(session).servers()),
-    catchAsValue(
+    resolveToValueOrError(neutron.listRules(cloud.groups.keys())),
+    resolveToValueOrError(new Nova(session).servers()),
+    resolveToValueOrError(
       neutron.listPorts(
         machines.flatMap((machine) => machine.ports.flatMap(({ id }) => (id === "" ? [] : id))),
         machines.flatMap(({ server }) => server?.id ?? []),
         machines.flatMap((machine) => machine.ports.flatMap(({ addresses }) => addresses)),
       ),
     ),
-    catchAsValue(exportStackState(stack).then((text) => listPendingRecoverySteps(session, text))),
+    resolveToValueOrError(exportStackState(stack).then((text) => listPendingRecoverySteps(session, text))),
   ]);
   return { rules, servers, ports, unknown };
 }
 
-function catchAsValue<T>(promise: Promise<T>): Promise<T | Error> {
+function resolveToValueOrError<T>(promise: Promise<T>): Promise<T | Error> {
   return promise.catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
 }
 
@@ -149,7 +166,7 @@ export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObs
   const { machines } = deployed;
   const broken = findBrokenMachines(deployed, seen);
   const fullyBroken = new Set([...broken].filter(([, each]) => each.explainsAllFindings).map(([name]) => name));
-  const ports = listUnlessError(seen.ports);
+  const ports = getListUnlessError(seen.ports);
   const disconnected = new Set(ports ? listDisconnectedServers(machines, ports) : []);
   const looks = seen.inspections.filter(
     ({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name),
@@ -162,11 +179,11 @@ export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObs
     ({ name, role }) =>
       role === "load-balancer" && (disconnected.has(name) || unreachable.some((each) => each.name === name)),
   );
-  const copies = listDatabaseCopies(deployed, looks);
+  const copies = listDatabaseReplicaStates(deployed, looks);
   const reportedUrns = new Set([
     ...(ports ? listUrnsWithPortFindings(machines, ports) : []),
     ...machines.flatMap(({ name, server }) =>
-      broken.get(name)?.finding.what === SERVER_SUBJECT ? (server?.urn ?? []) : [],
+      broken.get(name)?.finding.what === SERVER_FINDING_SUBJECT ? (server?.urn ?? []) : [],
     ),
   ]);
   const loss = seen.unknown instanceof WrongCloudError ? [createCloudMismatchFinding(seen.unknown.reason)] : [];
@@ -174,47 +191,50 @@ export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObs
     ...loss,
     ...[...broken.values()].map(({ finding }) => finding),
     ...unreachable.map(createUnreachableFinding),
-    ...machines.filter(({ name }) => !fullyBroken.has(name)).flatMap(checkUnfinishedParts),
-    ...looks.flatMap(({ machine, facts }) => checkFiles(machine, facts)),
+    ...machines.filter(({ name }) => !fullyBroken.has(name)).flatMap(checkUnfinishedDeploymentSteps),
+    ...looks.flatMap(({ machine, facts }) => checkDeployedFiles(machine, facts)),
     ...configured.flatMap(({ machine, facts }) => [
       ...checkDaemons(machine, facts),
-      ...checkStores(machine, facts),
+      ...checkStoreAndWitnessHealth(machine, facts),
       ...checkFirewall(machine, facts),
       ...checkNetwork(machine, facts),
       ...checkConntrackUsage(machine, facts),
       ...checkClock(machine, facts),
       ...checkDisk(machine, facts),
-      ...checkFailedUnits(machine, facts),
-      ...checkUpdates(machine, facts),
+      ...checkFailedSystemdUnits(machine, facts),
+      ...checkPendingPackageUpdates(machine, facts),
     ]),
     ...balancers.flatMap(({ machine, facts }) => [
-      ...checkListeners(machine, facts),
+      ...checkHaproxyListeners(machine, facts),
       ...checkBackends(machine, facts, new Set([...fullyBroken, ...disconnected])),
     ]),
-    ...checkWriters(balancers),
-    ...checkDrained(balancers, machines),
+    ...checkBalancersAgreeOnWriter(balancers),
+    ...checkDrainedServers(balancers, machines),
     ...checkVrrp(configured, allBalancersInspected),
     ...checkDatabases(configured, countAbsentDatabases(deployed, seen)),
     ...checkBackups(configured),
-    ...checkVersions(configured),
-    ...checkScripts(looks, deployed.scripts),
+    ...checkPackageVersionsMatch(configured),
+    ...checkOutdatedServerScripts(looks, deployed.scripts),
     ...checkCertificates(machines, now),
     ...checkUrlResponses(seen.urlProbes, machines),
     ...(deployed.urls === undefined ? [createMissingUrlsFinding()] : []),
     ...checkOrReportError("cloud", "cloud", "resources", seen.drift, (steps) => checkCloudDrift(steps, reportedUrns)),
     ...reportFailedCloudQueries(seen),
-    ...checkUnmanagedRules(listUnlessError(seen.rules) ?? [], deployed.cloud),
-    ...checkLeftoverProbes(listUnlessError(seen.servers) ?? [], new Set(machines.map(({ name }) => name))),
-    ...(ports ? checkPorts(machines, ports) : []),
-    ...checkOutdatedState(listUnlessError(seen.unknown) ?? []),
+    ...checkUnmanagedSecurityGroupRules(getListUnlessError(seen.rules) ?? [], deployed.cloud),
+    ...checkLeftoverCapacityTestServers(
+      getListUnlessError(seen.servers) ?? [],
+      new Set(machines.map(({ name }) => name)),
+    ),
+    ...(ports ? checkNeutronPorts(machines, ports) : []),
+    ...checkOutdatedState(getListUnlessError(seen.unknown) ?? []),
     ...checkOrReportError("stack", "stack", "stack file and program", seen.pendingSteps, (steps) =>
-      checkPendingChanges(ports ? steps.filter((step) => !createsMissingPort(step, machines, ports)) : steps),
+      checkPendingChanges(ports ? steps.filter((step) => !isStepCreatingMissingPort(step, machines, ports)) : steps),
     ),
   ];
   const rank = (check: VerifyCheck): number => VERIFY_CHECKS.indexOf(check);
   // A mismatch between the cloud and the state comes first, because it causes all other findings.
   const isLoss = (each: Finding): number => Number(loss.includes(each));
-  return prependStateHint(withholdDatabaseRepairs(findings, deployed, describeDataRisk(copies))).sort(
+  return prependStateRecoveryHint(withholdDatabaseRepairs(findings, deployed, describeDataLossRisk(copies))).sort(
     (a, b) =>
       isLoss(b) - isLoss(a) ||
       rank(a.check) - rank(b.check) ||
@@ -227,16 +247,16 @@ function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function listUnlessError<T>(seen: T[] | Error | undefined): T[] | undefined {
+function getListUnlessError<T>(seen: T[] | Error | undefined): T[] | undefined {
   return seen instanceof Error ? undefined : seen;
 }
 
 function findBrokenMachines({ machines }: DeployedCluster, seen: ClusterObservations): Map<string, BrokenServer> {
   return new Map(
     machines.flatMap((machine) => {
-      const server = listUnlessError(seen.servers)?.find(({ id }) => id === machine.server?.id);
+      const server = getListUnlessError(seen.servers)?.find(({ id }) => id === machine.server?.id);
       const facts = seen.inspections.find((look) => look.machine.name === machine.name)?.facts;
-      const broken = checkMachine(
+      const broken = detectWholeServerFault(
         machine,
         server,
         facts,
@@ -249,7 +269,7 @@ function findBrokenMachines({ machines }: DeployedCluster, seen: ClusterObservat
 
 /** Counts the database nodes that are already reported as unsynced or down, which explains a smaller cluster size. */
 function countAbsentDatabases(deployed: DeployedCluster, { inspections, unreachable }: ClusterObservations): number {
-  const synced = listDatabaseCopies(deployed, inspections).filter((copy) => copy.synced);
+  const synced = listDatabaseReplicaStates(deployed, inspections).filter((copy) => copy.synced);
   const notInspected = unreachable.filter(({ jump }) => jump !== undefined).map(({ name }) => name);
   return deployed.machines.filter(
     ({ name, role }) =>
@@ -258,8 +278,8 @@ function countAbsentDatabases(deployed: DeployedCluster, { inspections, unreacha
 }
 
 /** If the Pulumi state is wrong, the other findings are unreliable, so every hint says to fix the state first. */
-function prependStateHint(findings: Finding[]): Finding[] {
-  const state = findings.find(({ what }) => what === STATE_SUBJECT);
+function prependStateRecoveryHint(findings: Finding[]): Finding[] {
+  const state = findings.find(({ what }) => what === PULUMI_STATE_FINDING_SUBJECT);
   if (!state) return findings;
   return findings.map((each) => (each === state ? each : { ...each, hint: `first ${state.hint}; then ${each.hint}` }));
 }

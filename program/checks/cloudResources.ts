@@ -6,17 +6,17 @@ import {
   type OperatorIntent,
   serversToRepair,
 } from "../../core/diff/change";
-import { flavorKeyOf, imageKeyOf, serverKeyOf } from "../../core/diff/checks/machines";
-import { zoneKeyOf } from "../../core/diff/checks/zones";
+import { configKeyForFlavor, configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines";
+import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
 import type { Deployed } from "../../core/diff/deployed";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { listNames } from "../../core/config/schema/messages";
+import { formatNameList } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 import { checkSubnetExists } from "../cloud/portAddresses";
 import { findImageId, checkImageReleases } from "./images";
-import { checkMemory } from "./memory";
+import { checkAppProcessesFitMemory } from "./memory";
 import { checkQuotas } from "./quota";
 import { checkTakenAddresses } from "./takenAddresses";
 import { providerErrorMessage } from "../cloud/providerError";
@@ -40,7 +40,7 @@ export async function queryImagesAndZones(
   const names = [...new Set(managedServers(plan).flatMap(({ image }) => image ?? []))];
   const [images, zones, availableZones] = await Promise.all([
     Promise.all(names.map(async (name) => [name, await findImageId(name)] as const)),
-    Promise.all(rezoned.map(async (pair) => [pair, await queryServer(pair.current.machine)] as const)),
+    Promise.all(rezoned.map(async (pair) => [pair, await queryNovaServer(pair.current.machine)] as const)),
     toCreate.length > 0 ? listAvailabilityZones() : undefined,
   ]);
   return {
@@ -57,17 +57,19 @@ export async function queryImagesAndZones(
         const reason = images.find(([name]) => name === node.image)?.[1].why;
         return reason === undefined
           ? []
-          : [imageNotFound(names.length === 1 ? "image" : imageKeyOf(node), node, reason)];
+          : [imageNotFoundProblem(names.length === 1 ? "image" : configKeyForImage(node), node, reason)];
       }),
       ...toCreate.flatMap((node) =>
-        availableZones && !availableZones.includes(node.availabilityZone) ? [zoneNotFound(node, availableZones)] : [],
+        availableZones && !availableZones.includes(node.availabilityZone)
+          ? [zoneNotFoundProblem(node, availableZones)]
+          : [],
       ),
-      ...zones.flatMap(([pair, server]) => (typeof server === "string" ? [zoneQueryFailed(pair, server)] : [])),
+      ...zones.flatMap(([pair, server]) => (typeof server === "string" ? [zoneQueryFailedProblem(pair, server)] : [])),
     ]),
   };
 }
 
-function imageNotFound(path: string, node: PlannedServer, reason: string): Problem {
+function imageNotFoundProblem(path: string, node: PlannedServer, reason: string): Problem {
   return {
     path,
     cause: `image ${node.image!} was not found in this cloud: ${reason}`,
@@ -75,10 +77,10 @@ function imageNotFound(path: string, node: PlannedServer, reason: string): Probl
   };
 }
 
-function zoneNotFound(node: PlannedServer, names: readonly string[]): Problem {
+function zoneNotFoundProblem(node: PlannedServer, names: readonly string[]): Problem {
   return {
-    path: zoneKeyOf(node),
-    cause: `zone ${node.availabilityZone} was not found; this cloud has ${listNames(names)}`,
+    path: configKeyForAvailabilityZone(node),
+    cause: `zone ${node.availabilityZone} was not found; this cloud has ${formatNameList(names)}`,
     hint: "use one of these zones",
   };
 }
@@ -123,7 +125,7 @@ export async function checkCloudResources(
   const [addressProblems, quotaProblems, memoryProblems, network, ...problems] = await Promise.all([
     checkTakenAddresses(plan, deployed, change),
     checkQuotas(plan, deployed, change, openSession),
-    checkMemory(plan),
+    checkAppProcessesFitMemory(plan),
     checkExternalNetwork(plan, deployed),
     ...failed.map(checkFailedResize),
     ...change.resized.map((pair) => checkFlavor(pair, { onDisk: true })),
@@ -168,9 +170,9 @@ async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }:
   return found.flatMap((each) => each ?? []);
 }
 
-function zoneQueryFailed({ planned, current }: ServerPair, reason: string): Problem {
+function zoneQueryFailedProblem({ planned, current }: ServerPair, reason: string): Problem {
   return {
-    path: zoneKeyOf(planned),
+    path: configKeyForAvailabilityZone(planned),
     cause: `is ${planned.availabilityZone}, but the state records ${current.zone}, and querying Nova for the zone of ${current.hostname} failed: ${reason}`,
     hint: "if the server was deleted, recreate it with `pulumi up --refresh` in the old zone, then change the zone",
   };
@@ -178,11 +180,11 @@ function zoneQueryFailed({ planned, current }: ServerPair, reason: string): Prob
 
 /** Detects a failed server resize. The Pulumi state records the new flavor even then, so Pulumi would not retry it. */
 async function checkFailedResize({ planned, current }: ServerPair): Promise<Problem | undefined> {
-  const server = await queryServer(current.machine);
+  const server = await queryNovaServer(current.machine);
   if (typeof server !== "string" && server.flavorName === current.flavor) return undefined;
   const detail = typeof server === "string" ? server : `it still has ${server.flavorName}`;
   return {
-    path: serverKeyOf(planned),
+    path: configKeyForServer(planned),
     cause: `resizing ${current.hostname} to ${current.flavor} failed (${current.failed!}); ${detail}`,
     hint: "fix that error, run `pulumi refresh`, then run `pulumi up` with either the new or the old flavor",
   };
@@ -200,8 +202,8 @@ async function checkFlavor(
   { onDisk, lost = false }: { onDisk: boolean; lost?: boolean },
 ): Promise<Problem | undefined> {
   const wanted = planned.flavor ?? "";
-  const path = flavorKeyOf(planned);
-  const [currentDisk, newDisk] = await Promise.all([queryDiskSize(current.flavor), queryDiskSize(wanted)]);
+  const path = configKeyForFlavor(planned);
+  const [currentDisk, newDisk] = await Promise.all([queryFlavorDiskGib(current.flavor), queryFlavorDiskGib(wanted)]);
   if (typeof newDisk === "string") {
     const hint = `use a name from \`openstack flavor list\`${
       lost
@@ -220,7 +222,7 @@ async function checkFlavor(
 }
 
 /** Returns the flavor's disk size in GiB, or the error message. */
-async function queryDiskSize(name: string): Promise<number | string> {
+async function queryFlavorDiskGib(name: string): Promise<number | string> {
   try {
     return (await openstack.compute.getFlavor({ name })).disk ?? 0;
   } catch (error) {
@@ -228,7 +230,7 @@ async function queryDiskSize(name: string): Promise<number | string> {
   }
 }
 
-async function queryServer(id: string): Promise<openstack.compute.GetInstanceV2Result | string> {
+async function queryNovaServer(id: string): Promise<openstack.compute.GetInstanceV2Result | string> {
   try {
     return await openstack.compute.getInstanceV2({ id });
   } catch (error) {

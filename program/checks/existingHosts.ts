@@ -1,12 +1,12 @@
 import { canRotateVrrpPassword } from "../../core/diff/checks/secrets";
 import type { Deployed } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
-import { listNames } from "../../core/config/schema/messages";
+import { formatNameList } from "../../core/config/schema/messages";
 import type { Secrets } from "../../core/config/spec";
 import { Fleet } from "../../clients/ssh/fleet";
 import { type Plan, listServers } from "../../core/plan/plan";
 import { getPlannedSshAccess } from "../hosts/existing";
-import { SFTP_UNAVAILABLE } from "../hosts/findings";
+import { SFTP_UNAVAILABLE_MESSAGE } from "../hosts/findings";
 import { checkTakeover, type TakeoverHost } from "../hosts/takeover/checkTakeover";
 import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig";
 import { VRRP_PASSWORD_FILE } from "../../core/render/keepalived";
@@ -15,7 +15,7 @@ import { DerivedSecrets } from "../../core/secrets/derive";
 /** Settings read over SSH from a pre-existing host. Empty if the host is unreachable, which the deployment reports. */
 export interface ExistingHostFacts {
   name: string;
-  refusesFiles: boolean;
+  refusesSftp: boolean;
   vrrpPassword?: string;
   /** A load balancer's hand-written HAProxy and keepalived configuration, or the error from reading it. */
   config?: HostConfig | { error: string };
@@ -27,20 +27,20 @@ export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promis
   try {
     return await Promise.all(
       listServers(plan).map(async ({ hostname: name, role }) => {
-        const [refusesFiles, { stdout }] = await Promise.all([
+        const [refusesSftp, { stdout }] = await Promise.all([
           fleet.refusesSftp(name),
           fleet.run(name, `cat ${VRRP_PASSWORD_FILE}`, { seconds: 30 }),
         ]);
         const [, vrrpPassword] = /auth_pass (\S+)/.exec(stdout) ?? [];
         const config = role === "load-balancer" ? await readHostConfig(fleet, name) : undefined;
-        return { name, refusesFiles, ...(vrrpPassword !== undefined && { vrrpPassword }), ...(config && { config }) };
+        return { name, refusesSftp, ...(vrrpPassword !== undefined && { vrrpPassword }), ...(config && { config }) };
       }),
     );
   } catch (error) {
     // The ssh command is required only to read a host's hand-written configuration. Pulumi has its own SSH client.
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     const config = { error: "the ssh command is not installed on this machine" };
-    return plan.loadBalancers.map(({ hostname: name }) => ({ name, refusesFiles: false, config }));
+    return plan.loadBalancers.map(({ hostname: name }) => ({ name, refusesSftp: false, config }));
   } finally {
     await fleet.close().catch(() => undefined);
   }
@@ -55,7 +55,7 @@ export function checkExistingHosts(
 ): Problem[] {
   const wanted = secrets.vrrpPassword ?? DerivedSecrets.of(secrets, plan).vrrpPassword();
   const mismatched = facts.filter(({ vrrpPassword: actual }) => actual !== undefined && actual !== wanted);
-  const withoutSftp = facts.filter(({ refusesFiles }) => refusesFiles).map(({ name }) => name);
+  const withoutSftp = facts.filter(({ refusesSftp }) => refusesSftp).map(({ name }) => name);
   const isApp = (name: string): boolean => plan.appServers.some(({ hostname }) => hostname === name);
   const withoutSftpByPath = {
     "machines.loadBalancers": withoutSftp.filter((name) => !isApp(name)),
@@ -66,14 +66,20 @@ export function checkExistingHosts(
     ...Object.entries(withoutSftpByPath).flatMap(([path, names]) =>
       names.length === 0
         ? []
-        : [{ path, cause: `${listNames(names)}: ${SFTP_UNAVAILABLE.cause}`, hint: SFTP_UNAVAILABLE.hint }],
+        : [
+            {
+              path,
+              cause: `${formatNameList(names)}: ${SFTP_UNAVAILABLE_MESSAGE.cause}`,
+              hint: SFTP_UNAVAILABLE_MESSAGE.hint,
+            },
+          ],
     ),
     ...(mismatched.length === 0 || canRotateVrrpPassword(plan, deployed)
       ? []
       : [
           {
             path: "vrrp.password",
-            cause: `differs from the password on ${listNames(mismatched.map(({ name }) => name))}. All VRRP instances use it, so during the rollout the load balancers would ignore each other and two would hold the VIPs`,
+            cause: `differs from the password on ${formatNameList(mismatched.map(({ name }) => name))}. All VRRP instances use it, so during the rollout the load balancers would ignore each other and two would hold the VIPs`,
             hint: "first change it on all hosts at the same time; see docs/turn-over-secrets.md",
           },
         ]),

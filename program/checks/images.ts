@@ -1,13 +1,13 @@
 import * as openstack from "@pulumi/openstack";
 import { type Change, serversToRepair } from "../../core/diff/change";
-import { imageKeyOf } from "../../core/diff/checks/machines";
+import { configKeyForImage } from "../../core/diff/checks/machines";
 import type { Deployed, DeployedServer } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
-import { listNames } from "../../core/config/schema/messages";
+import { formatNameList } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { ServerPair } from "../../core/diff/matched";
-import { engineOf } from "../../core/tiers/database/engines";
+import { getDatabaseEngine } from "../../core/tiers/database/engines";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
 export async function findImageId(name: string): Promise<{ id?: string; why?: string }> {
@@ -32,7 +32,7 @@ export async function checkImageReleases(plan: Plan, { bundles }: Deployed, chan
   const problems = await Promise.all([
     ...joining
       .filter(({ role }) => role === "database" || role === "store")
-      .map((node) => checkJoiningServer(node, plan, change)),
+      .map((node) => checkJoiningServerImage(node, plan, change)),
     ...replaced
       .filter(({ planned }) => planned.role === "load-balancer")
       .map((pair) => {
@@ -53,17 +53,18 @@ export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promi
   if (!upgrade || upgrade.older.length === 0) return [];
   return [
     {
-      path: imageKeyOf(node),
+      path: configKeyForImage(node),
       cause: `${node.image!} has a newer ${upgrade.title}. Once two databases are upgraded, the only way to roll back is to restore a backup`,
       hint: `take a backup first (${upgrade.guide})`,
     },
   ];
 }
 
-function peersOf(node: PlannedServer, { kept }: Change): DeployedServer[] {
+function listDeployedPeers(node: PlannedServer, { kept }: Change): DeployedServer[] {
   return kept
     .filter(
-      ({ planned }) => planned.id !== node.id && planned.role === node.role && imageKeyOf(planned) === imageKeyOf(node),
+      ({ planned }) =>
+        planned.id !== node.id && planned.role === node.role && configKeyForImage(planned) === configKeyForImage(node),
     )
     .map(({ current }) => current);
 }
@@ -74,12 +75,12 @@ function peersOf(node: PlannedServer, { kept }: Change): DeployedServer[] {
  */
 async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, change: Change) {
   if (node.role !== "database" || !database) return undefined;
-  const { upgrade, title } = engineOf(database);
-  const peers = peersOf(node, change);
+  const { upgrade, title } = getDatabaseEngine(database);
+  const peers = listDeployedPeers(node, change);
   if (!upgrade || peers.length === 0) return undefined;
   try {
     const { os_distro, os_version = "" } = await queryImageProperties(node.image!);
-    if (os_distro !== "debian" || !pointReleases(upgrade.to).includes(os_version)) return undefined;
+    if (os_distro !== "debian" || !listDebianPointReleases(upgrade.to).includes(os_version)) return undefined;
     const [from, to] = await Promise.all([listDebianImageIds(upgrade.from), listDebianImageIds(upgrade.to)]);
     const older = peers.filter((peer) => from.includes(peer.imageId));
     return { title, guide: upgrade.guide, older, begun: peers.some((peer) => to.includes(peer.imageId)) };
@@ -88,26 +89,26 @@ async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, chan
   }
 }
 
-async function checkJoiningServer(node: PlannedServer, plan: Plan, change: Change): Promise<Problem[]> {
+async function checkJoiningServerImage(node: PlannedServer, plan: Plan, change: Change): Promise<Problem[]> {
   const upgrade = await findDatabaseUpgrade(node, plan, change);
   const checkPeer = async (peer: DeployedServer): Promise<Problem | undefined> => {
-    if (!upgrade?.older.includes(peer)) return checkSameRelease(node, peer);
+    if (!upgrade?.older.includes(peer)) return checkSameOsRelease(node, peer);
     // Replacing a lost server must not start an upgrade by accident.
     if (upgrade.begun || change.mayReplace.includes(node.id)) return undefined;
     return {
-      path: imageKeyOf(node),
+      path: configKeyForImage(node),
       cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first to get it`,
       hint: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
     };
   };
-  return (await Promise.all(peersOf(node, change).map(checkPeer))).flatMap((each) => each ?? []);
+  return (await Promise.all(listDeployedPeers(node, change).map(checkPeer))).flatMap((each) => each ?? []);
 }
 
-async function checkSameRelease(node: PlannedServer, peer: DeployedServer): Promise<Problem | undefined> {
-  const wanted = await findDifferentRelease(node.image!, peer.imageId);
+async function checkSameOsRelease(node: PlannedServer, peer: DeployedServer): Promise<Problem | undefined> {
+  const wanted = await findDifferentOsRelease(node.image!, peer.imageId);
   if (wanted === undefined) return undefined;
   return {
-    path: imageKeyOf(node),
+    path: configKeyForImage(node),
     cause: `${node.image!} is ${wanted}, but ${peer.hostname} runs a different release, so ${node.id} could not exchange data with it`,
     hint: `use an image of the same release as ${peer.hostname}`,
   };
@@ -117,11 +118,11 @@ async function checkPinnedVersions(
   { planned, current }: ServerPair,
   versions: readonly string[],
 ): Promise<Problem | undefined> {
-  const wanted = await findDifferentRelease(planned.image!, current.imageId);
+  const wanted = await findDifferentOsRelease(planned.image!, current.imageId);
   if (wanted === undefined) return undefined;
   return {
     path: "loadBalancers.packages",
-    cause: `${planned.image!} is ${wanted}, but ${listNames(versions)} came from the release that ${current.hostname} runs`,
+    cause: `${planned.image!} is ${wanted}, but ${formatNameList(versions)} came from the release that ${current.hostname} runs`,
     hint: "remove this key, or, if no load balancer stays on the old release, pin versions that the new release has",
   };
 }
@@ -131,7 +132,7 @@ async function checkPinnedVersions(
  * Glance properties os_distro and os_version. The provider cannot look up an image by id, so this lists all images with
  * matching properties.
  */
-async function findDifferentRelease(name: string, id: string): Promise<string | undefined> {
+async function findDifferentOsRelease(name: string, id: string): Promise<string | undefined> {
   try {
     const { os_distro, os_version } = await queryImageProperties(name);
     if (os_distro === undefined || os_version === undefined) return undefined;
@@ -154,12 +155,14 @@ async function queryImageProperties(name: string): Promise<Record<string, string
 
 /** Returns the ids of all images of that Debian release. */
 async function listDebianImageIds(version: string): Promise<string[]> {
-  const queries = pointReleases(version).map((os_version) => listImageIds({ os_distro: "debian", os_version }));
+  const queries = listDebianPointReleases(version).map((os_version) =>
+    listImageIds({ os_distro: "debian", os_version }),
+  );
   return (await Promise.all(queries)).flat();
 }
 
 /** Lists the version strings of one Debian release: some providers use 12, others 12.7. */
-function pointReleases(version: string): string[] {
+function listDebianPointReleases(version: string): string[] {
   const [major] = version.split(".");
   return [major!, ...Array.from({ length: 20 }, (_, point) => `${major}.${point}`)];
 }

@@ -1,18 +1,18 @@
 import * as openstack from "@pulumi/openstack";
-import { flavorKeyOf } from "../../core/diff/checks/machines";
+import { configKeyForFlavor } from "../../core/diff/checks/machines";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { formatKeyPath } from "../../core/config/schema/messages";
 import type { Plan } from "../../core/plan/plan";
 import { isDefaultCapacity } from "../../core/tiers/app/capacity";
-import { runtimeOf } from "../../core/tiers/app/runtimes";
+import { getAppRuntime } from "../../core/tiers/app/runtimes";
 
 /**
  * Finds application server groups whose processes cannot fit into their servers' memory even with the smallest
  * application. Skips default process counts and unknown flavors.
  */
-export async function checkMemory({ source, appServers }: Plan): Promise<Problem[]> {
+export async function checkAppProcessesFitMemory({ source, appServers }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
-  const customized = appServers.filter((node) => !isDefaultCapacity(node.capacity, runtimeOf(node)));
+  const customized = appServers.filter((node) => !isDefaultCapacity(node.capacity, getAppRuntime(node)));
   const flavors = [...new Set(customized.map(({ flavor }) => flavor!))];
   const memoryByFlavor = new Map(
     await Promise.all(flavors.map(async (name) => [name, await queryFlavorMemory(name)] as const)),
@@ -20,14 +20,14 @@ export async function checkMemory({ source, appServers }: Plan): Promise<Problem
   return firstProblemPerPath(
     customized.flatMap((node): Problem[] => {
       const { processes } = node.capacity;
-      const { memory: perProcess = 0 } = runtimeOf(node);
+      const { memoryMibPerProcess: perProcess = 0 } = getAppRuntime(node);
       const available = memoryByFlavor.get(node.flavor!)!;
       if (processes * perProcess <= available) return [];
       return [
         {
           path: formatKeyPath(["appServers", node.group, "processes"]),
           cause: `${processes} processes need ${processes * perProcess} MiB of memory even with the smallest application, but ${node.flavor!} has ${available}`,
-          hint: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${flavorKeyOf(node)}\``,
+          hint: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${configKeyForFlavor(node)}\``,
         },
       ];
     }),

@@ -1,7 +1,7 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change";
-import { flavorKeyOf, serverKeyOf } from "../../core/diff/checks/machines";
+import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines";
 import { type Deployed, vipPortName } from "../../core/diff/deployed";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { internalSubnets } from "../../core/plan/addresses";
@@ -44,7 +44,7 @@ export async function checkQuotas(
     const reason = flavors.get(node.flavor!);
     if (typeof reason !== "string") return [];
     const cause = `flavor ${node.flavor!} was not found in this cloud: ${reason}`;
-    return [{ path: flavorKeyOf(node), cause, hint: "use a name from `openstack flavor list`" }];
+    return [{ path: configKeyForFlavor(node), cause, hint: "use a name from `openstack flavor list`" }];
   });
   if (unknown.length > 0) return firstProblemPerPath(unknown);
   const sum = (of: keyof FlavorSize): number =>
@@ -87,7 +87,7 @@ function checkServerGroupSizes(plan: Plan, created: readonly PlannedServer[], li
     if (newServer === undefined || nodes.length <= limit) return [];
     return [
       {
-        path: serverKeyOf(newServer),
+        path: configKeyForServer(newServer),
         cause: `${nodes.length} servers would be in one server group, but the project's limit is ${limit} per group`,
         hint: "ask the provider for a larger quota `server-group-members`, or use fewer servers",
       },
@@ -137,11 +137,11 @@ async function queryNovaQuotas(session: CloudSession): Promise<Record<string, Qu
   const { limits } = await session.read<{ limits: { absolute: Record<string, number> } }>("compute", "limits");
   const { absolute: all } = limits;
   return {
-    instances: toHeadroom(all["maxTotalInstances"], all["totalInstancesUsed"]),
-    cores: toHeadroom(all["maxTotalCores"], all["totalCoresUsed"]),
-    "MiB of memory": toHeadroom(all["maxTotalRAMSize"], all["totalRAMUsed"]),
-    "server groups": toHeadroom(all["maxServerGroups"], all["totalServerGroupsUsed"]),
-    "members of a server group": toHeadroom(all["maxServerGroupMembers"], 0),
+    instances: computeQuotaHeadroom(all["maxTotalInstances"], all["totalInstancesUsed"]),
+    cores: computeQuotaHeadroom(all["maxTotalCores"], all["totalCoresUsed"]),
+    "MiB of memory": computeQuotaHeadroom(all["maxTotalRAMSize"], all["totalRAMUsed"]),
+    "server groups": computeQuotaHeadroom(all["maxServerGroups"], all["totalServerGroupsUsed"]),
+    "members of a server group": computeQuotaHeadroom(all["maxServerGroupMembers"], 0),
   };
 }
 
@@ -152,7 +152,7 @@ async function queryNeutronQuotas(session: CloudSession): Promise<Record<string,
     path,
   );
   const of = (resource: string): QuotaHeadroom =>
-    toHeadroom(quota[resource]?.limit, (quota[resource]?.used ?? 0) + (quota[resource]?.reserved ?? 0));
+    computeQuotaHeadroom(quota[resource]?.limit, (quota[resource]?.used ?? 0) + (quota[resource]?.reserved ?? 0));
   return {
     ports: of("port"),
     networks: of("network"),
@@ -163,6 +163,6 @@ async function queryNeutronQuotas(session: CloudSession): Promise<Record<string,
 }
 
 /** Nova and Neutron both report an unlimited quota as -1. */
-function toHeadroom(limit = -1, used = 0): QuotaHeadroom {
+function computeQuotaHeadroom(limit = -1, used = 0): QuotaHeadroom {
   return limit < 0 ? { remaining: Infinity, limit: Infinity } : { remaining: Math.max(limit - used, 0), limit };
 }

@@ -2,7 +2,7 @@ import { formatRunNote } from "../../core/diff/author";
 import type { RunAuthor, Deployed } from "../../core/diff/deployed";
 import { checkOverwrite } from "../../core/diff/checkOverwrite";
 import type { Problem } from "../../core/config/problems";
-import { readAuthor, findMissingHistory } from "../../clients/git";
+import { readDeploymentAuthor, findMissingHistory } from "../../clients/git";
 import type { CloudSession } from "../../clients/openstack/session";
 import { RunNotes } from "../cloud/runNotes";
 import { isTiedToDatacenter } from "../../core/plan/servers";
@@ -16,7 +16,7 @@ export interface RunHistory {
    *
    * @returns the record that the cloud holds afterwards
    */
-  note: () => Promise<string | undefined>;
+  recordRunInCloud: () => Promise<string | undefined>;
 }
 
 /**
@@ -34,7 +34,7 @@ export async function checkRunHistory(
   const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
   const ids = servers.filter(isTiedToDatacenter).map(({ machine }) => machine);
   const [author, notes] = await Promise.all([
-    readAuthor(folder, file),
+    readDeploymentAuthor(folder, file),
     ids.length === 0 ? undefined : tryReadRunNotes(ids, openSession),
   ]);
   const missing =
@@ -44,7 +44,7 @@ export async function checkRunHistory(
   return {
     author,
     problems: checkOverwrite(rollout, author, missing, notes?.texts ?? [], overwriteRun),
-    note: async () => {
+    recordRunInCloud: async () => {
       const text = formatRunNote(rollout.number + 1, author);
       return (await notes?.write(text)) === true ? text : rollout.note;
     },

@@ -1,8 +1,8 @@
 import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../core/diff/change";
-import { keyOfAddressChange } from "../../core/diff/checks/addresses";
-import { changesAddresses } from "../../core/diff/transitions";
-import { contains, parseIp } from "../../core/config/ip";
+import { configKeyForAddressChange } from "../../core/diff/checks/addresses";
+import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
+import { networkContainsIp, parseIp } from "../../core/config/ip";
 import type { Problem } from "../../core/config/problems";
 import { parseNetworkOrThrow } from "../../core/plan/addresses";
 import { rangeContains } from "../../core/plan/addressPairs";
@@ -14,11 +14,11 @@ import { providerErrorMessage } from "./providerError";
 interface AddressChange {
   node: PlannedLoadBalancer;
   /** The id of the load balancer's Neutron port on the external network. */
-  port: string;
+  portId: string;
   /** The load balancer's IP addresses in the Pulumi state. It is reached at one of them until it is reconfigured. */
-  deployed: string[];
+  deployedAddresses: string[];
   /** Earlier addresses that the server may still have, in addition to the deployed and planned ones. */
-  former: string[];
+  formerAddresses: string[];
 }
 
 /** Returns a problem if the stack file names a subnet that does not exist in Neutron. */
@@ -55,9 +55,12 @@ export async function addPortAddresses(
 ): Promise<Problem[]> {
   const changes = kept.flatMap(({ planned: node, current }): AddressChange[] => {
     const move = transitions[node.id];
-    if (node.role !== "load-balancer" || current.externalPort === undefined || !changesAddresses(move)) return [];
-    const former = (move!.transition!.previousAddresses[node.id] ?? []).map(({ address }) => address);
-    return [{ node, port: current.externalPort, deployed: current.addresses.external ?? [], former }];
+    if (node.role !== "load-balancer" || current.externalPort === undefined || !changesLoadBalancerAddresses(move))
+      return [];
+    const formerAddresses = (move!.transition!.previousAddresses[node.id] ?? []).map(({ address }) => address);
+    return [
+      { node, portId: current.externalPort, deployedAddresses: current.addresses.external ?? [], formerAddresses },
+    ];
   });
   if (changes.length === 0) return [];
   let change = changes[0]!;
@@ -70,7 +73,7 @@ export async function addPortAddresses(
     for (const undo of rollbacks) await undo().catch(() => undefined);
     return [
       {
-        path: keyOfAddressChange(
+        path: configKeyForAddressChange(
           Object.values(transitions[change.node.id]!.transition!.previousAddresses).flat()[0]!,
           plan,
         ),
@@ -89,17 +92,17 @@ export async function addPortAddresses(
  */
 async function addAddressesToPort(
   neutron: Neutron,
-  { node, port: id, deployed, former }: AddressChange,
+  { node, portId: id, deployedAddresses, formerAddresses }: AddressChange,
 ): Promise<() => Promise<void>> {
   const port = await neutron.getPort(id);
   const subnets = await neutron.listSubnets(port.network_id);
   const { ipv4, ipv6 } = node.external;
   const planned = [ipv4, ...(ipv6 === undefined ? [] : [ipv6])];
-  const wanted = [...planned, ...deployed, ...former];
+  const wanted = [...planned, ...deployedAddresses, ...formerAddresses];
   const keptIps = port.fixed_ips.filter(({ ip_address }) => wanted.includes(ip_address));
   // An interrupted run may have released addresses that the state still lists.
   const addedIps = [
-    ...new Set([...planned, ...deployed.filter((each) => findSubnetId(each, subnets) !== undefined)]),
+    ...new Set([...planned, ...deployedAddresses.filter((each) => findSubnetId(each, subnets) !== undefined)]),
   ].filter((each) => !keptIps.some(({ ip_address }) => ip_address === each));
   // A range replaces the pairs that it covers, because Neutron limits the number of pairs.
   const pairs = port.allowed_address_pairs.filter(
@@ -125,5 +128,5 @@ function requireSubnetId(address: string, subnets: readonly Subnet[]): string {
 
 function findSubnetId(address: string, subnets: readonly Subnet[]): string | undefined {
   const ip = parseIp(address)!;
-  return subnets.find(({ cidr }) => contains(parseNetworkOrThrow(cidr), ip))?.id;
+  return subnets.find(({ cidr }) => networkContainsIp(parseNetworkOrThrow(cidr), ip))?.id;
 }

@@ -7,19 +7,19 @@ import type { NewAddress } from "../checks/takenAddresses";
 import { providerErrorMessage } from "./providerError";
 
 /** Matches Neutron's error for an address in use. The error does not name the project that holds it. */
-const ALREADY_ALLOCATED = /already allocated/i;
+const ADDRESS_IN_USE_PATTERN = /already allocated/i;
 const USE_ASSIGNED_ADDRESS_HINT = "use an address that the provider has assigned to this customer";
 const MEMBER_ROLE_HINT =
   "the cloud user (openstack:cloud) needs the role member, and the provider must allow fixed IP addresses and allowed address pairs; see docs/build-a-cluster.md";
 
 /** A security group id that does not exist. */
-const NONEXISTENT_GROUP_ID = "00000000-0000-4000-8000-000000000000";
+const NONEXISTENT_SECURITY_GROUP_ID = "00000000-0000-4000-8000-000000000000";
 
 /**
  * Refuses an OpenStack user that has only the reader role: on a shared network, Neutron lets it create ports but not
  * delete them. Read-only.
  */
-export async function checkCloudRole(
+export async function checkCloudUserRole(
   { source }: Pick<Plan, "source">,
   addresses: readonly NewAddress[],
   openSession: () => Promise<CloudSession>,
@@ -56,9 +56,9 @@ export async function probeAddresses(
       if (rejection === undefined) return [];
       const { why, status } = rejection;
       // An existing server needs no new port, so other reasons to refuse one, such as a full quota, do not apply.
-      if (machine !== undefined && !ALREADY_ALLOCATED.test(why)) return [];
-      if (!ALREADY_ALLOCATED.test(why))
-        return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, hint: fixForStatus(status) }];
+      if (machine !== undefined && !ADDRESS_IN_USE_PATTERN.test(why)) return [];
+      if (!ADDRESS_IN_USE_PATTERN.test(why))
+        return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, hint: hintForHttpStatus(status) }];
       if (await isPortVisible(session, network, address)) return [];
       return [
         { path, cause: `${address} is taken by a port that this project cannot see`, hint: USE_ASSIGNED_ADDRESS_HINT },
@@ -96,14 +96,14 @@ async function probePortCreation(
     name: `ha-cluster-asks-${clusterName}`,
     network_id: network,
     admin_state_up: false,
-    security_groups: [NONEXISTENT_GROUP_ID],
+    security_groups: [NONEXISTENT_SECURITY_GROUP_ID],
     fixed_ips: addresses.map(({ address }) => ({ ip_address: address })),
     ...(pairs && { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
   };
   const response = await session
     .call("network", "v2.0/ports", "POST", { body: { port } })
     .catch((error: unknown) => ({ why: providerErrorMessage(error), status: httpStatusOf(error) }));
-  if ("why" in response) return response.why.includes(NONEXISTENT_GROUP_ID) ? undefined : response;
+  if ("why" in response) return response.why.includes(NONEXISTENT_SECURITY_GROUP_ID) ? undefined : response;
   // This cloud accepts unknown security groups, so the port was created.
   const created = (await response.json()) as { port: { id: string } };
   await session.call("network", `v2.0/ports/${created.port.id}`, "DELETE").catch((error: unknown) => {
@@ -123,7 +123,7 @@ async function isPortVisible(session: CloudSession, network: string, address: st
   return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;
 }
 
-function fixForStatus(status = 0): string {
+function hintForHttpStatus(status = 0): string {
   return status >= 400 && status < 500
     ? MEMBER_ROLE_HINT
     : "check with `openstack port list` that Neutron works, then try again";

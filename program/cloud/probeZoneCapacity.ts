@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../core/diff/change";
-import { FREE_ZONE_HINT, zoneKeyOf } from "../../core/diff/checks/zones";
+import { MOVE_VIA_UNUSED_ZONE_HINT, configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
 import type { Deployed } from "../../core/diff/deployed";
 import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves";
 import type { Problem } from "../../core/config/problems";
-import { listNames } from "../../core/config/schema/messages";
+import { formatNameList } from "../../core/config/schema/messages";
 import type { CloudSession } from "../../clients/openstack/session";
 import { describeCapacityProbes, type NovaServer } from "../../clients/openstack/nova";
 
@@ -65,17 +65,17 @@ export async function probeZoneCapacity(
     return { zoneCapacity: capacity, problems: [] };
   } catch (error) {
     await prober?.deleteProbes().catch(() => undefined);
-    return { zoneCapacity: capacity, problems: step ? [probeFailed(step, error)] : [] };
+    return { zoneCapacity: capacity, problems: step ? [capacityProbeFailedProblem(step, error)] : [] };
   } finally {
     for (const signal of signals) process.off(signal, stop);
   }
 }
 
-function probeFailed({ planned, peersInZone: neighbors }: ZoneMove, error: unknown): Problem {
+function capacityProbeFailedProblem({ planned, peersInZone: neighbors }: ZoneMove, error: unknown): Problem {
   return {
-    path: zoneKeyOf(planned),
-    cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${listNames(neighbors)}, but the zone's capacity could not be probed: ${error instanceof Error ? error.message : String(error)}`,
-    hint: `fix that error, or ${FREE_ZONE_HINT}`,
+    path: configKeyForAvailabilityZone(planned),
+    cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${formatNameList(neighbors)}, but the zone's capacity could not be probed: ${error instanceof Error ? error.message : String(error)}`,
+    hint: `fix that error, or ${MOVE_VIA_UNUSED_ZONE_HINT}`,
   };
 }
 

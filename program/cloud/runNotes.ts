@@ -7,9 +7,9 @@ import type { NovaServer } from "../../clients/openstack/nova";
  */
 const DESCRIPTION_MICROVERSION = "2.19";
 
-const NOTE_PREFIX = "ha-cluster: ";
+const SERVER_DESCRIPTION_PREFIX = "ha-cluster: ";
 
-type DescribedServer = NovaServer & { description?: string | null };
+type NovaServerWithDescription = NovaServer & { description?: string | null };
 
 /**
  * Records each `pulumi up` in the Nova descriptions of some of the cluster's servers, which the Pulumi provider neither
@@ -19,7 +19,7 @@ type DescribedServer = NovaServer & { description?: string | null };
 export class RunNotes {
   private constructor(
     private readonly session: CloudSession,
-    private readonly servers: readonly DescribedServer[],
+    private readonly servers: readonly NovaServerWithDescription[],
   ) {}
 
   /**
@@ -28,12 +28,12 @@ export class RunNotes {
    * @param ids Nova server ids; deleted servers are skipped
    */
   static async read(session: CloudSession, ids: readonly string[]): Promise<RunNotes> {
-    const found = ids.map(async (id): Promise<DescribedServer[]> => {
+    const found = ids.map(async (id): Promise<NovaServerWithDescription[]> => {
       try {
         const response = await session.call("compute", `servers/${id}`, "GET", {
           microversion: DESCRIPTION_MICROVERSION,
         });
-        return [((await response.json()) as { server: DescribedServer }).server];
+        return [((await response.json()) as { server: NovaServerWithDescription }).server];
       } catch {
         return [];
       }
@@ -44,7 +44,9 @@ export class RunNotes {
   /** The distinct deployment records in the server descriptions: several if a run could not update every server. */
   get texts(): string[] {
     const texts = this.servers.flatMap(({ description }) =>
-      description?.startsWith(NOTE_PREFIX) === true ? [description.slice(NOTE_PREFIX.length)] : [],
+      description?.startsWith(SERVER_DESCRIPTION_PREFIX) === true
+        ? [description.slice(SERVER_DESCRIPTION_PREFIX.length)]
+        : [],
     );
     return [...new Set(texts)].sort();
   }
@@ -56,10 +58,11 @@ export class RunNotes {
    */
   async write(text: string): Promise<boolean> {
     const writable = this.servers.filter(
-      ({ name, description }) => !description || description === name || description.startsWith(NOTE_PREFIX),
+      ({ name, description }) =>
+        !description || description === name || description.startsWith(SERVER_DESCRIPTION_PREFIX),
     );
     const written = writable.map(async ({ id }) => {
-      const body = { server: { description: `${NOTE_PREFIX}${text}`.slice(0, 255) } };
+      const body = { server: { description: `${SERVER_DESCRIPTION_PREFIX}${text}`.slice(0, 255) } };
       await this.session.call("compute", `servers/${id}`, "PUT", { microversion: DESCRIPTION_MICROVERSION, body });
     });
     return (await Promise.allSettled(written)).some(({ status }) => status === "fulfilled");

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { type Change, serversToRepair } from "../../core/diff/change";
-import { flavorKeyOf, serverKeyOf } from "../../core/diff/checks/machines";
-import { zoneKeyOf } from "../../core/diff/checks/zones";
+import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines";
+import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
 import type { Problem } from "../../core/config/problems";
 import { Nova, type NovaServer } from "../../clients/openstack/nova";
 import { type CloudSession, isUnauthorized } from "../../clients/openstack/session";
@@ -17,11 +17,11 @@ function describeServerFault(node: PlannedServer, { fault }: NovaServer): Proble
   const nextStep = "then run `pulumi up`, which explains how to continue";
   return reason.includes("No valid host")
     ? {
-        path: flavorKeyOf(node),
+        path: configKeyForFlavor(node),
         cause,
-        hint: `the zone has no capacity for it: use a smaller flavor, change ${zoneKeyOf(node)}, or contact the provider; ${nextStep}`,
+        hint: `the zone has no capacity for it: use a smaller flavor, change ${configKeyForAvailabilityZone(node)}, or contact the provider; ${nextStep}`,
       }
-    : { path: serverKeyOf(node), cause, hint: `report this error to the provider; ${nextStep}` };
+    : { path: configKeyForServer(node), cause, hint: `report this error to the provider; ${nextStep}` };
 }
 
 function describeServerFaults(nodes: readonly PlannedServer[], failed: readonly NovaServer[]): Problem[] {

@@ -1,11 +1,11 @@
-import { type ExistingMachines, RELEASE_PORT, type Secrets, type Spec } from "../../core/config/spec";
+import { type ExistingMachines, RELEASE_TRANSFER_PORT, type Secrets, type Spec } from "../../core/config/spec";
 import type { ClusterOutputs } from "../../clients/ssh/fleet";
 import { describePlan } from "../../core/plan/describe";
 import { defaultTimeoutsInUse } from "../../core/plan/existing";
 import { requireExistingHost, type Plan, listServers } from "../../core/plan/plan";
 import type { HostRequirements } from "./expected";
-import { AGENT_PORT } from "../../core/tiers/app/agent";
-import { runtimeOf } from "../../core/tiers/app/runtimes";
+import { HAPROXY_AGENT_PORT } from "../../core/tiers/app/agent";
+import { getAppRuntime } from "../../core/tiers/app/runtimes";
 
 /**
  * Derives the requirements for pre-existing hosts (addresses, free ports, OS release) from the configuration and the
@@ -25,8 +25,8 @@ export function getHostRequirements(spec: Spec, machines: ExistingMachines, plan
       release: host.release,
     })),
     applications: plan.appServers.map(({ hostname, internal, port, host, runtime }) => ({
-      ...{ name: hostname, internal, ports: [port, RELEASE_PORT, AGENT_PORT], release: host!.release },
-      folder: runtimeOf({ runtime }).folder,
+      ...{ name: hostname, internal, ports: [port, RELEASE_TRANSFER_PORT, HAPROXY_AGENT_PORT], release: host!.release },
+      folder: getAppRuntime({ runtime }).cacheDirectory,
     })),
     vips,
     routerIds: [ipv4, ...(vips.ipv6.length > 0 ? [ipv6] : []), internal],

@@ -7,19 +7,19 @@ export interface HostFacts {
    * How far the host's clock is ahead of the local clock, in milliseconds. Accurate to within
    * {@link clockUncertaintyMs}.
    */
-  clockAhead: number;
-  clockError: number;
+  clockAheadMs: number;
+  clockUncertaintyMs: number;
   /** Tools that deployments need but that are not installed. */
-  missing: string[];
+  missingTools: string[];
   /** Free space in MiB, by folder. */
-  free: Record<string, number>;
-  readOnly: string[];
+  freeMibByFolder: Record<string, number>;
+  readOnlyFolders: string[];
   missingInterfaces: string[];
   /** Addresses with their prefix length, by interface. */
   addresses: Record<string, string[]>;
   mtu: Record<string, number>;
   listeners: (Endpoint & { process: string })[];
-  sourcesInterfaces: boolean;
+  includesInterfacesDirectory: boolean;
   nonlocalBind: boolean;
   ipv6Disabled: boolean;
   /**
@@ -29,13 +29,13 @@ export interface HostFacts {
   acceptRaInterfaces: string[];
   raRouteInterfaces: string[];
   /** Daemons that unattended-upgrades may restart. */
-  unattended: string[];
+  autoUpgradedDaemons: string[];
   /** Whether ha-cluster already manages this pre-existing host. */
-  adopted: boolean;
+  isAlreadyManaged: boolean;
   /** Names that an application deployment would use but that already exist on the host. */
   conflictingNames: string[];
   /** The paths of all entries in /var/cache. */
-  caches: string[];
+  varCachePaths: string[];
   /** The longest value of each timeout in the host's haproxy.cfg, in seconds. */
   timeouts: Record<string, number>;
 }
@@ -56,24 +56,24 @@ export function parseHostFacts(text: string, startedAt: number, finishedAt: numb
   const release = firstValue("release");
   return {
     ...(release === undefined ? {} : { release }),
-    clockAhead: Number(firstValue("clock")) * 1000 - (startedAt + finishedAt) / 2,
-    clockError: (finishedAt - startedAt) / 2,
-    missing: rowsOf("missing").map(([tool]) => tool!),
-    free: toRecord("free", Number),
-    readOnly: rowsOf("read-only").map(([place]) => place!),
+    clockAheadMs: Number(firstValue("clock")) * 1000 - (startedAt + finishedAt) / 2,
+    clockUncertaintyMs: (finishedAt - startedAt) / 2,
+    missingTools: rowsOf("missing").map(([tool]) => tool!),
+    freeMibByFolder: toRecord("free", Number),
+    readOnlyFolders: rowsOf("read-only").map(([place]) => place!),
     missingInterfaces: rowsOf("no-interface").map(([name]) => name!),
     addresses,
     mtu: toRecord("mtu", Number),
     listeners: rowsOf("listener").map(([place, process]) => ({ ...parseEndpoint(place!), process: process! })),
-    sourcesInterfaces: firstValue("sources-interfaces") === "yes",
+    includesInterfacesDirectory: firstValue("sources-interfaces") === "yes",
     nonlocalBind: firstValue("nonlocal-bind") === "1",
     ipv6Disabled: firstValue("ipv6-disabled") === "1",
     acceptRaInterfaces: rowsOf("obeys-routers").map(([name]) => name!),
     raRouteInterfaces: rowsOf("route-by-router").map(([name]) => name!),
-    unattended: rowsOf("unattended").map(([daemon]) => daemon!),
-    adopted: firstValue("adopted") === "yes",
+    autoUpgradedDaemons: rowsOf("unattended").map(([daemon]) => daemon!),
+    isAlreadyManaged: firstValue("adopted") === "yes",
     conflictingNames: rowsOf("taken").map(([place]) => place!),
-    caches: rowsOf("cache").map((words) => words.join(" ")),
+    varCachePaths: rowsOf("cache").map((words) => words.join(" ")),
     timeouts: toRecord("timeout", Number),
   };
 }
@@ -94,7 +94,7 @@ export interface VrrpCapture {
   /** The identifiers of the VRRP test packets that reached the host's network interface. */
   receivedTags: Set<string>;
   /** The identifiers of the VRRP test packets that passed the host's firewall. */
-  passed: Set<string>;
+  tagsPassedByFirewall: Set<string>;
 }
 
 export function parseVrrpCapture(text: string): VrrpCapture {
@@ -106,6 +106,6 @@ export function parseVrrpCapture(text: string): VrrpCapture {
       .filter(([kind]) => kind === "advert")
       .map(([, name, source, routerId]) => ({ interface: name!, source: source!, routerId: Number(routerId) })),
     receivedTags: tagsOf("seen"),
-    passed: tagsOf("passed"),
+    tagsPassedByFirewall: tagsOf("passed"),
   };
 }

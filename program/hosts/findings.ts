@@ -13,7 +13,7 @@ export interface HostFinding {
 }
 
 /** The message for a host without SFTP. It also applies to a deployed host whose sshd configuration has changed. */
-export const SFTP_UNAVAILABLE = {
+export const SFTP_UNAVAILABLE_MESSAGE = {
   cause: "sshd does not offer sftp, which is needed to copy the scripts",
   hint: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
 };
@@ -47,15 +47,15 @@ export function checkHostPrerequisites(
       `runs ${facts.release}, but the stack file specifies ${host.release}`,
       `set release: ${facts.release}`,
     );
-  for (const tool of facts.missing.filter((each) => needed.tools.includes(each)))
+  for (const tool of facts.missingTools.filter((each) => needed.tools.includes(each)))
     if (tool === "openssl")
       add("warning", "openssl is missing", "run apt-get install openssl; without it, deployments cannot check TLS");
-    else if (tool === "sftp") add("problem", SFTP_UNAVAILABLE.cause, SFTP_UNAVAILABLE.hint);
+    else if (tool === "sftp") add("problem", SFTP_UNAVAILABLE_MESSAGE.cause, SFTP_UNAVAILABLE_MESSAGE.hint);
     else add("problem", `${tool} is missing`, `install the package that provides ${tool}`);
-  for (const [folder, mib] of Object.entries(facts.free))
+  for (const [folder, mib] of Object.entries(facts.freeMibByFolder))
     if (mib < needed.mib)
       add("problem", `only ${mib} MiB are free on ${folder}`, `free some space: at least ${needed.mib} MiB`);
-  for (const folder of facts.readOnly)
+  for (const folder of facts.readOnlyFolders)
     add("problem", `${folder} is not writable`, "remount it read-write, and check the disk and its free inodes");
   return findings;
 }

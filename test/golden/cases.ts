@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { createPlan, type Plan } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
-import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../core/render/files";
+import { renderAppServerFiles, renderDatabaseFiles, renderLoadBalancerFiles } from "../../core/render/files";
 import {
   dualStack,
   fullFeaturedStack,
@@ -37,7 +37,7 @@ function planStack(raw: RawStack): Plan {
 function createBalancerCase(name: string, raw: RawStack, id: string): GoldenCase {
   const planned = planStack(raw);
   const node = findServerById(planned.loadBalancers, id);
-  return { name, role: "load-balancer", release: node.release, files: loadBalancerFiles(planned, node) };
+  return { name, role: "load-balancer", release: node.release, files: renderLoadBalancerFiles(planned, node) };
 }
 
 function findServerById<T extends { id: string }>(nodes: readonly T[], id: string): T {
@@ -63,32 +63,32 @@ export function goldenCases(): GoldenCase[] {
       name: "dual-db-dc1",
       role: "database",
       release: "debian-12",
-      files: databaseFiles(dual, findServerById(dual.databases, "db-dc1")),
+      files: renderDatabaseFiles(dual, findServerById(dual.databases, "db-dc1")),
     },
     createBalancerCase("postgresql-lb-dc1", POSTGRESQL, "lb-dc1"),
     {
       name: "postgresql-db-dc1",
       role: "database",
       release: "debian-12",
-      files: databaseFiles(planStack(POSTGRESQL), findServerById(planStack(POSTGRESQL).databases, "db-dc1")),
+      files: renderDatabaseFiles(planStack(POSTGRESQL), findServerById(planStack(POSTGRESQL).databases, "db-dc1")),
     },
     {
       name: "dual-db-dc3",
       role: "database",
       release: "debian-12",
-      files: databaseFiles(dual, findServerById(dual.databases, "db-dc3")),
+      files: renderDatabaseFiles(dual, findServerById(dual.databases, "db-dc3")),
     },
     {
       name: "dual-app-dc1-1",
       role: "app-server",
       release: "debian-12",
-      files: appServerFiles(dual, findServerById(dual.appServers, "app-dc1-1"), SAMPLES),
+      files: renderAppServerFiles(dual, findServerById(dual.appServers, "app-dc1-1"), SAMPLES),
     },
     {
       name: "existing-app-web1",
       role: "app-server",
       release: "debian-12",
-      files: appServerFiles(hosts, findServerById(hosts.appServers, "app-web1"), SAMPLES),
+      files: renderAppServerFiles(hosts, findServerById(hosts.appServers, "app-web1"), SAMPLES),
     },
   ];
 }

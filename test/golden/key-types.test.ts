@@ -5,7 +5,7 @@ import { before, test } from "node:test";
 import { until } from "../../clients/poll";
 import { checkKeyType } from "../../core/plan/lint/checkKeyType";
 import { createPlan } from "../../core/plan/plan";
-import { loadBalancerFiles } from "../../core/render/files";
+import { renderLoadBalancerFiles } from "../../core/render/files";
 import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes";
 import { stackOnExistingHosts, specOf } from "../support/specs";
 import { installFiles } from "./installFiles";
@@ -23,7 +23,7 @@ for (const type of Object.keys(KEY_TYPES).filter((each) => each !== "explicit") 
     const planned = createPlan(specOf(stackOnExistingHosts()));
     const node = planned.loadBalancers[0]!;
     const { certificate, key } = createCertificate(type);
-    const tree = installFiles(loadBalancerFiles(planned, node), root);
+    const tree = installFiles(renderLoadBalancerFiles(planned, node), root);
     tree.write("/etc/haproxy/certs/www.pem", certificate + key);
     mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
     const haproxy = tree.start(

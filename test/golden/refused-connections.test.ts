@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan } from "../../core/plan/plan";
-import { FEATURES_BY_RELEASE } from "../../core/plan/releases";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/releases";
 import { dualStack, specOf } from "../support/specs";
 import { HaproxySandbox, VIP } from "./releases/haproxySandbox";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./releases/roots";
@@ -13,7 +13,7 @@ const REQUESTS = 30;
 async function collectStatuses(release: TestableRelease, hasErrorLimit: boolean): Promise<string[]> {
   const planned = createPlan(specOf(dualStack()));
   for (const { haproxy } of planned.loadBalancers) {
-    haproxy.release = FEATURES_BY_RELEASE[release].haproxy;
+    haproxy.release = DAEMON_FEATURES_BY_OS_RELEASE[release].haproxy;
     // Prevent health checks from detecting the closed port.
     haproxy.timers = { ...haproxy.timers, inter: 3600 };
     // Databases only run behind Debian 12's haproxy or a later one.

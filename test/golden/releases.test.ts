@@ -1,55 +1,61 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type HaproxyFeatures, type KeepalivedFeatures, FEATURES_BY_RELEASE } from "../../core/plan/releases";
+import { type HaproxyFeatures, type KeepalivedFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/releases";
 import { type ChrootResult, OverlayRoot } from "./releases/overlayRoot";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./releases/roots";
 
 /** One probe per feature. Most check that the daemon accepts a configuration without warnings. */
 type Probes<Row> = { [Name in Exclude<keyof Row, "version">]: (tree: OverlayRoot) => boolean };
 
-/** reloads.test.ts covers `reloadReport`. The other two omitted features are present in every testable release. */
-const KEEPALIVED_PROBES: Probes<Omit<KeepalivedFeatures, "reloadReport" | "acceptsByDefault" | "preemptsImmediately">> =
-  {
-    configTest: (tree) => keepalivedAccepts(tree, ""),
-    scriptSecurity: (tree) => keepalivedAccepts(tree, renderGlobalDefs("script_user root", "enable_script_security")),
-    garpRefresh: (tree) => keepalivedAccepts(tree, renderGlobalDefs("vrrp_garp_master_refresh 1")),
-    groupTracking: (tree) => keepalivedAccepts(tree, trackingGroup()),
-    nativeIpv6: (tree) => !keepalivedAccepts(tree, renderVrrpInstance("2001:db8::3/128 dev eth0")),
-    linkLocalFirst: (tree) => !keepalivedAccepts(tree, renderVrrpInstance("2001:db8::3/128 dev eth0")),
-    hasDebianUnit: (tree) => !tree.read("/usr/lib/systemd/system/keepalived.service").includes("KillMode="),
-    unicastTtl: (tree) =>
-      keepalivedAccepts(
-        tree,
-        renderVrrpInstance("fe80::5:1/128 dev eth0")
-          .replace("unicast_src_ip", "unicast_ttl 255\n    unicast_src_ip")
-          .replace("2001:db8::2\n", "2001:db8::2 min_ttl 255\n"),
-      ),
-  };
+/** reloads.test.ts covers `logsReloadResult`. The other two omitted features are present in every testable release. */
+const KEEPALIVED_PROBES: Probes<
+  Omit<KeepalivedFeatures, "logsReloadResult" | "acceptsVipTrafficByDefault" | "preemptsImmediately">
+> = {
+  supportsConfigTest: (tree) => keepalivedAccepts(tree, ""),
+  supportsScriptSecurity: (tree) =>
+    keepalivedAccepts(tree, renderGlobalDefs("script_user root", "enable_script_security")),
+  supportsGarpRefresh: (tree) => keepalivedAccepts(tree, renderGlobalDefs("vrrp_garp_master_refresh 1")),
+  supportsSyncGroupTrackScript: (tree) => keepalivedAccepts(tree, trackingGroup()),
+  needsNativeIpv6Keyword: (tree) => !keepalivedAccepts(tree, renderVrrpInstance("2001:db8::3/128 dev eth0")),
+  advertisesLinkLocalAddress: (tree) => !keepalivedAccepts(tree, renderVrrpInstance("2001:db8::3/128 dev eth0")),
+  hasDebianUnit: (tree) => !tree.read("/usr/lib/systemd/system/keepalived.service").includes("KillMode="),
+  supportsUnicastTtl: (tree) =>
+    keepalivedAccepts(
+      tree,
+      renderVrrpInstance("fe80::5:1/128 dev eth0")
+        .replace("unicast_src_ip", "unicast_ttl 255\n    unicast_src_ip")
+        .replace("2001:db8::2\n", "2001:db8::2 min_ttl 255\n"),
+    ),
+};
 
 const HAPROXY_PROBES: Probes<HaproxyFeatures> = {
   // Every version warns about a frontend without timeouts.
-  strictCheck: (tree) =>
+  supportsStrictConfigCheck: (tree) =>
     checkHaproxyConfig(tree, renderFrontend(), "").status === 0 &&
     checkHaproxyConfig(tree, renderFrontend()).status !== 0,
-  masterSocket: (tree) => tree.read("/usr/lib/systemd/system/haproxy.service").includes("-S /run/haproxy-master.sock"),
+  hasMasterSocket: (tree) =>
+    tree.read("/usr/lib/systemd/system/haproxy.service").includes("-S /run/haproxy-master.sock"),
   chroot: (tree) =>
     tree.read("/usr/lib/systemd/system/haproxy.service").includes("=/dev/log:/var/lib/haproxy/dev/log\n"),
-  exposeListeners: (tree) =>
+  supportsExposeFdListeners: (tree) =>
     haproxyAccepts(tree, renderGlobalSection("stats socket /run/admin.sock expose-fd listeners")),
   hardStopAfter: (tree) => haproxyAccepts(tree, renderGlobalSection("hard-stop-after 10m")),
   fdHardLimit: (tree) => haproxyAccepts(tree, renderGlobalSection("fd-hard-limit 50000")),
   modernTls: (tree) => haproxyAccepts(tree, renderGlobalSection("ssl-default-bind-options ssl-min-ver TLSv1.2")),
-  defaultCurves: (tree) => haproxyAccepts(tree, renderGlobalSection("ssl-default-bind-curves X25519:P-256")),
+  supportsDefaultBindCurves: (tree) =>
+    haproxyAccepts(tree, renderGlobalSection("ssl-default-bind-curves X25519:P-256")),
   prometheus: (tree) => haproxyAccepts(tree, renderFrontend("http-request use-service prometheus-exporter")),
-  httpReturn: (tree) => haproxyAccepts(tree, renderFrontend("http-request return status 404")),
-  idleClose: (tree) => haproxyAccepts(tree, renderFrontend("option idle-close-on-response")),
-  checkSend: (tree) =>
+  supportsHttpRequestReturn: (tree) => haproxyAccepts(tree, renderFrontend("http-request return status 404")),
+  supportsIdleCloseOnResponse: (tree) => haproxyAccepts(tree, renderFrontend("option idle-close-on-response")),
+  supportsHttpCheckSend: (tree) =>
     haproxyAccepts(tree, `${renderFrontend()}backend app\n    option httpchk\n    http-check send hdr Host www\n`),
-  masksIpv6: (tree) => haproxyAccepts(tree, renderFrontend("http-request set-var(txn.client) src,ipmask(32,64)")),
-  waitsForBody: (tree) => haproxyAccepts(tree, renderFrontend("http-request wait-for-body time 10s")),
+  supportsIpv6Mask: (tree) =>
+    haproxyAccepts(tree, renderFrontend("http-request set-var(txn.client) src,ipmask(32,64)")),
+  supportsWaitForBody: (tree) => haproxyAccepts(tree, renderFrontend("http-request wait-for-body time 10s")),
   // Debian 11 gained this in a security update that a host may lack, so it counts as unsupported there.
-  deleteByExpression: (tree) =>
-    haproxyAccepts(tree, renderFrontend("http-request del-header ^x -m reg")) && HAPROXY_PROBES.idleClose(tree),
+  canDeleteHeadersByRegex: (tree) =>
+    haproxyAccepts(tree, renderFrontend("http-request del-header ^x -m reg")) &&
+    HAPROXY_PROBES.supportsIdleCloseOnResponse(tree),
 };
 
 /** Keywords that only some versions accept. They confirm that each root really contains that release's daemons. */
@@ -80,7 +86,7 @@ const VERSION_SPECIFIC_KEYWORDS: {
   },
 ];
 
-describe("FEATURES_BY_RELEASE matches the real daemons", () => {
+describe("DAEMON_FEATURES_BY_OS_RELEASE matches the real daemons", () => {
   let roots: Record<TestableRelease, string>;
   before(async () => {
     roots = await prepareReleaseRoots();
@@ -91,7 +97,7 @@ describe("FEATURES_BY_RELEASE matches the real daemons", () => {
       let tree: OverlayRoot;
       before(() => (tree = new OverlayRoot(roots[release])));
       after(() => tree.remove());
-      const row = FEATURES_BY_RELEASE[release];
+      const row = DAEMON_FEATURES_BY_OS_RELEASE[release];
 
       test("the daemon versions match", () => {
         assert.ok(tree.run("keepalived --version").output.startsWith(`Keepalived v${row.keepalived.version} `));

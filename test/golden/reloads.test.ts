@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { ROOT } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
-import { FEATURES_BY_RELEASE } from "../../core/plan/releases";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/releases";
 import type { Daemon } from "./releases/daemon";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./releases/roots";
 import { OverlayRoot } from "./releases/overlayRoot";
@@ -67,7 +67,11 @@ describe("the load balancer scripts detect a reload in each OS release's daemons
           "ip link set eth0 up",
         );
         try {
-          await assertKeepalivedReloadDetection(tree, daemon, FEATURES_BY_RELEASE[release].keepalived.reloadReport);
+          await assertKeepalivedReloadDetection(
+            tree,
+            daemon,
+            DAEMON_FEATURES_BY_OS_RELEASE[release].keepalived.logsReloadResult,
+          );
         } catch (error) {
           throw new Error(`keepalived output:\n${daemon.output}`, { cause: error });
         } finally {

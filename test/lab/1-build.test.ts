@@ -119,7 +119,10 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
       );
       assert.deepEqual([device, status], ["", "DOWN"]);
       const other = ["port", "create", "--network", "external", "--fixed-ip", `ip-address=${ipv4}`, "other"];
-      await assert.rejects(lab.openstackDo(...other), /409|IpAddressAlreadyAllocated|already allocated|in use/i);
+      await assert.rejects(
+        lab.runOpenStackCommand(...other),
+        /409|IpAddressAlreadyAllocated|already allocated|in use/i,
+      );
     }
   });
 

@@ -31,7 +31,7 @@ describe("Neutron port security", () => {
     const kept = PAIRS.filter((pair) => pair !== VIPS.www.ipv6);
     for (const name of cluster.loadBalancers) {
       const pairs = kept.flatMap((pair) => ["--allowed-address", `ip-address=${pair}`]);
-      await lab.openstackDo("port", "set", "--no-allowed-address", ...pairs, `${name}-external`);
+      await lab.runOpenStackCommand("port", "set", "--no-allowed-address", ...pairs, `${name}-external`);
     }
     await until(
       "the IPv6 VIP to become unreachable",

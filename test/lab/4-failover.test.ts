@@ -6,7 +6,7 @@ import { faultByName } from "../../operations/faults";
 import { conductDrill, type DrillResult } from "../../operations/measure/runTrial";
 import { computeDrillMetrics } from "../../operations/measure/figures";
 import { checkClusterHealth } from "../../operations/measure/health";
-import { NO_REQUEST_FAILS, type Guarantee, checkGuarantees } from "../../operations/measure/guarantees";
+import { NO_FAILED_REQUESTS_TEXT, type Guarantee, checkFailoverGuarantees } from "../../operations/measure/guarantees";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { RequestAttempt } from "../../operations/traffic/gap";
@@ -54,13 +54,18 @@ describe("failover", () => {
       const conducted = (): Promise<DrillResult> =>
         conductDrill({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
       const { result: trial, readings } = await withCpuReadings(conducted);
-      const guarantees = checkGuarantees(trial, computeDrillMetrics(trial.record), setting.advertInterval, 1000 / RATE);
+      const guarantees = checkFailoverGuarantees(
+        trial,
+        computeDrillMetrics(trial.record),
+        setting.advertInterval,
+        1000 / RATE,
+      );
       const broken = guarantees.filter(({ isMet, speed }) => !isMet && speed === undefined);
       const starved = ({ at, sendDelayMs, milliseconds, error = "" }: RequestAttempt): boolean =>
         error.startsWith("no answer") &&
         stolenCpuFraction(readings, at, at + sendDelayMs + milliseconds) >= CPU_STEAL_RETRY.share;
       const excused =
-        broken.map(({ text }) => text).join() === NO_REQUEST_FAILS &&
+        broken.map(({ text }) => text).join() === NO_FAILED_REQUESTS_TEXT &&
         trial.record.attempts.every((each) => each.ok || starved(each));
       if (!excused || number === CPU_STEAL_RETRY.trials) return { trial, broken };
       t.diagnostic(`repeating trial ${number}: requests timed out during high CPU steal`);
@@ -92,12 +97,12 @@ describe("failover", () => {
 
   test("Galera restarts automatically after a clean shutdown of all nodes", async () => {
     const all = cluster.databases;
-    for (const name of all) await lab.openstackDo("server", "stop", name);
+    for (const name of all) await lab.runOpenStackCommand("server", "stop", name);
     const states = async (): Promise<string[]> =>
       (await listNovaServers()).filter(({ name }) => all.includes(name)).map(({ status }) => status);
     const reached = (state: string) => (seen: string[]) => seen.every((each) => each === state);
     await until("all databases to be off", states, reached("SHUTOFF"), { seconds: 120, intervalMs: 1000 });
-    await lab.openstackDo("server", "start", ...all);
+    await lab.runOpenStackCommand("server", "start", ...all);
     await until(
       "a row to be written and read again",
       () => cluster.writeAndReadAcrossDatacenters("return").then(Boolean, () => false),

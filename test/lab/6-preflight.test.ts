@@ -83,7 +83,7 @@ describe("preflight", () => {
       chain input { type filter hook input priority -10; ip6 nexthdr 112 drop; }
     }`;
     try {
-      await lab.openstackDo("port", "set", "--no-allowed-address", ...pairs, `${victim}-external`);
+      await lab.runOpenStackCommand("port", "set", "--no-allowed-address", ...pairs, `${victim}-external`);
       await lab.sshWithInput(other, "nft -f -", filter);
       await lab.sshOrThrow(app, "systemctl stop app");
       const { code, findings } = await preflight();

@@ -81,14 +81,22 @@ describe("unsafe changes to a running cluster", () => {
 
   test("a VIP that another port uses: `up` names the port and changes nothing", async () => {
     const address = "203.0.113.246";
-    await lab.openstackDo("port", "create", "--network", "external", "--fixed-ip", `ip-address=${address}`, "somebody");
+    await lab.runOpenStackCommand(
+      "port",
+      "create",
+      "--network",
+      "external",
+      "--fixed-ip",
+      `ip-address=${address}`,
+      "somebody",
+    );
     try {
       const file = stackFile().set("vips.third", { ipv4: address });
       const expected =
         /ha-cluster:vips\.third\.ipv4\n\s+203\.0\.113\.246 is taken by port somebody \(\S+\), which is not attached to a server\n\s+→ .*`openstack port delete \S+`/;
       await assertRefused(() => stackOf(file), [expected]);
     } finally {
-      await lab.openstackDo("port", "delete", "somebody");
+      await lab.runOpenStackCommand("port", "delete", "somebody");
     }
   });
 

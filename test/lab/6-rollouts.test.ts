@@ -33,12 +33,12 @@ describe("rollouts without failed requests", () => {
   ] as const) {
     test(what, async (t) => {
       const stack = await openTestStack(change(stackFile()), folder.path);
-      const { mastership } = await withoutFailedRequests(t, async () => {
+      const { vrrpHistory } = await withoutFailedRequests(t, async () => {
         if (interruptions)
           assert.ok(await interruptions.interrupt(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 2 }));
         return stack.up();
       });
-      assert.ok(mastership.handovers > 0, "the active load balancer must hand over");
+      assert.ok(vrrpHistory.handovers > 0, "the active load balancer must hand over");
       assert.deepEqual(await fetchReleaseBodies(), new Set(["of the tests"]));
     });
   }

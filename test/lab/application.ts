@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
+import { parseServerStatuses, SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../clients/haproxyStats";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { databaseBackendOf } from "../../core/tiers/database/engines";
-import { storeBackendOf, STORES } from "../../core/tiers/store/stores";
+import { getStoreBackendName, STORES } from "../../core/tiers/store/stores";
 import { countLostWrites } from "../monitors/writes";
 import { snapshotServers } from "./deployedResources";
 import { cluster, lab, runCli } from "./support";
@@ -47,11 +47,11 @@ export async function testWriterDatacenterOutage(
   kind: string,
   maxLostWrites = 0,
 ): Promise<void> {
-  const writerBackend = kind in STORES ? storeBackendOf(kind) : databaseBackendOf({ engine: kind });
+  const writerBackend = kind in STORES ? getStoreBackendName(kind) : databaseBackendOf({ engine: kind });
   for (let round = 0; round < 3; round++) {
-    const statuses = parseServerStatuses(await lab.sshOrThrow("test-lb-dc1", SHOW_BACKENDS));
+    const statuses = parseServerStatuses(await lab.sshOrThrow("test-lb-dc1", SHOW_BACKENDS_COMMAND));
     const up = statuses.filter(({ backend, status }) => backend === writerBackend && status.startsWith("UP"));
-    const recorded = (await lab.sshOrThrow("test-lb-dc1", showStickyWriter(writerBackend))).trim();
+    const recorded = (await lab.sshOrThrow("test-lb-dc1", buildShowDatabaseWriterCommand(writerBackend))).trim();
     const lost = (up.find(({ server }) => server === recorded) ?? up[0]!).server.slice(-3);
     const survivors = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
     const master = () => cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));

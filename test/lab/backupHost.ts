@@ -10,7 +10,7 @@ const address = "203.0.113.220";
  * @returns the plain `backup` keys for the stack file, and the value of `backup.privateKey`
  */
 export async function createBackupHost(): Promise<{ keys: Record<string, string>; privateKey: string }> {
-  await lab.openstackAll([
+  await lab.runOpenStackBatch([
     `security group create ${name}`,
     `security group rule create --ingress --protocol tcp --dst-port 22 ${name}`,
     `port create --network external --fixed-ip subnet=external-ipv4,ip-address=${address} --security-group ${name} ${name}`,
@@ -29,5 +29,5 @@ export async function createBackupHost(): Promise<{ keys: Record<string, string>
 }
 
 export async function deleteBackupHost(): Promise<void> {
-  await lab.openstackAll([`server delete --wait ${name}`, `port delete ${name}`, `security group delete ${name}`]);
+  await lab.runOpenStackBatch([`server delete --wait ${name}`, `port delete ${name}`, `security group delete ${name}`]);
 }

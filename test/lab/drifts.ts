@@ -77,7 +77,7 @@ export function listDrifts(master: string, first: string, second: string, folder
       apply: () => {
         const kept = [VIPS.www.ipv4, VIPS.api.ipv4, VIPS.api.ipv6];
         const pairs = kept.flatMap((pair) => ["--allowed-address", `ip-address=${pair}`]);
-        return lab.openstackDo("port", "set", "--no-allowed-address", ...pairs, `${master}-external`);
+        return lab.runOpenStackCommand("port", "set", "--no-allowed-address", ...pairs, `${master}-external`);
       },
       check: "cloud",
       what: new RegExp(`Port ${master.replace("test-", "")}-external allowedAddressPairs`),
@@ -89,7 +89,7 @@ export function listDrifts(master: string, first: string, second: string, folder
         const rules = await lab.openstack<{ ID: string; "Port Range": string; Ethertype: string }[]>(
           ...["security", "group", "rule", "list", "test-lb-external", "--protocol", "tcp"],
         );
-        await lab.openstackDo(
+        await lab.runOpenStackCommand(
           "security",
           "group",
           "rule",
@@ -104,7 +104,7 @@ export function listDrifts(master: string, first: string, second: string, folder
       kind: "a rule added to a security group",
       where: "cloud",
       apply: () =>
-        lab.openstackDo(
+        lab.runOpenStackCommand(
           "security",
           "group",
           "rule",

@@ -68,7 +68,7 @@ export class ProviderRouter {
       await ip("route", "add", cidr, "dev", "halab-test");
       await lab.client("ip", "route", "add", cidr, "dev", "eth1");
       const subnet = ["--network", "external", "--ip-version", version, "--subnet-range", cidr, "--gateway", gateway];
-      await lab.openstackDo("subnet", "create", ...subnet, "--no-dhcp", name);
+      await lab.runOpenStackCommand("subnet", "create", ...subnet, "--no-dhcp", name);
     }
   }
 
@@ -80,7 +80,7 @@ export class ProviderRouter {
     for (const { name, cidr } of this.extraSubnets) {
       await exec("ip", ["route", "del", cidr, "dev", "halab-test"]);
       await lab.client("ip", "route", "del", cidr, "dev", "eth1");
-      if (subnets.some(({ Name }) => Name === name)) await lab.openstackDo("subnet", "delete", name);
+      if (subnets.some(({ Name }) => Name === name)) await lab.runOpenStackCommand("subnet", "delete", name);
     }
   }
 }

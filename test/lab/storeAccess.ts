@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stack } from "../../clients/pulumi/stack";
-import { storeOf } from "../../core/tiers/store/stores";
+import { getStoreDefinition } from "../../core/tiers/store/stores";
 import { appShellIn } from "./application";
 import { lab, STACK_NAME } from "./support";
 
@@ -36,7 +36,7 @@ export async function readStorePasswords(name: string): Promise<string[]> {
 /** Asserts that a store's peer ports are open to its other servers, but not to application servers. */
 export async function assertPeerPortsClosed(name: string): Promise<void> {
   const address = (await lab.sshOrThrow(`test-${name}-dc1`, ". /etc/ha-cluster/store; echo $NODE")).trim();
-  for (const { port } of storeOf(name).peerPorts) {
+  for (const { port } of getStoreDefinition(name).peerPorts) {
     const probe = `/opt/ha-cluster/ask.sh tcp ${address} ${port} 2`;
     assert.match(await lab.sshOrThrow(`test-${name}-dc2`, probe), /open/);
     assert.equal(await appShellIn("dc1")(probe), "silent");

@@ -75,8 +75,8 @@ export async function changeUnderLoad(
       rate: RATE,
       seconds: rollout.seconds,
       ...{ sent, failed, slowest, retransmitted },
-      late: Math.round(rollout.lag),
-      handovers: rollout.mastership.handovers,
+      late: Math.round(rollout.trafficGeneratorLagMs),
+      handovers: rollout.vrrpHistory.handovers,
       failures,
       seen,
     };

@@ -42,7 +42,7 @@ export async function withoutFailedRequests(
     const failures = groupFailures(rollout.attempts);
     const { sent, failed, slowest, retransmitted } = summarizeAttempts(rollout.attempts);
     t.diagnostic(
-      `${rollout.seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(rollout.lag)} ms late`,
+      `${rollout.seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(rollout.trafficGeneratorLagMs)} ms late`,
     );
     assert.deepEqual(failures, []);
     return rollout;

@@ -3,7 +3,7 @@ import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { waitForSteadyTraffic } from "../../harness/rollout";
-import { SHOW_BACKENDS } from "../../clients/haproxyStats";
+import { SHOW_BACKENDS_COMMAND } from "../../clients/haproxyStats";
 import { until } from "../../clients/poll";
 import { readReleases } from "../../clients/readReleases";
 import type { RequestAttempt } from "../../operations/traffic/gap";
@@ -12,7 +12,7 @@ import { Traffic } from "../../operations/traffic/traffic";
 import { createPlan } from "../../core/plan/plan";
 import { HAPROXY_TIMERS } from "../../core/plan/timers";
 import { bundleFiles } from "../../core/render/bundle";
-import { appServerFiles, loadBalancerFiles } from "../../core/render/files";
+import { renderAppServerFiles, renderLoadBalancerFiles } from "../../core/render/files";
 import type { Release } from "../../core/tiers/app/release";
 import { RATE } from "../lab/underLoad";
 import { bootApp, allowSampleApp, pushApp } from "../node/harness/apps";
@@ -57,7 +57,7 @@ for (const [runtime, { responding, broken }] of Object.entries(RELEASES))
     async function deploy(at: number, release: Release): Promise<ShellResult> {
       assertDone(await uploadRelease(apps[at]!, release));
       const node = { ...nodes[at]!, release: release.path };
-      return pushApp(apps[at]!, node, bundleFiles(appServerFiles(planned, node, SAMPLES)));
+      return pushApp(apps[at]!, node, bundleFiles(renderAppServerFiles(planned, node, SAMPLES)));
     }
 
     async function assertAllReturn(word: string): Promise<void> {
@@ -65,7 +65,7 @@ for (const [runtime, { responding, broken }] of Object.entries(RELEASES))
     }
 
     async function waitForServersUp(count: number): Promise<void> {
-      const look = `${SHOW_BACKENDS} | grep -c '^web .*-app-.* UP$'`;
+      const look = `${SHOW_BACKENDS_COMMAND} | grep -c '^web .*-app-.* UP$'`;
       await until(
         `${count} servers in rotation`,
         () => balancer.output(look),
@@ -122,7 +122,7 @@ for (const [runtime, { responding, broken }] of Object.entries(RELEASES))
         await balancer.push(
           "load-balancer",
           "files",
-          bundleFiles(loadBalancerFiles(planned, planned.loadBalancers[0]!)),
+          bundleFiles(renderLoadBalancerFiles(planned, planned.loadBalancers[0]!)),
         ),
       );
       await waitForServersUp(3);

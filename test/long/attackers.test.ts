@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { parseAdverts } from "../../core/diff/adverts";
+import { parseVrrpAdvertSettings } from "../../core/diff/adverts";
 import { exec, type ExecResult } from "../../clients/exec";
 import { Lab } from "../../clients/lab/lab";
 import { until } from "../../clients/poll";
@@ -77,7 +77,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
         const sources = [...text.matchAll(/vrrp_instance (EXTERN6?) [^]*?unicast_src_ip (\S+)/g)];
         return {
           mac: mac!,
-          adverts: parseAdverts(text),
+          adverts: parseVrrpAdvertSettings(text),
           sources: new Map(sources.map(([, each, ip]) => [each!, ip!])),
         };
       }),
@@ -102,12 +102,12 @@ describe("an attacker with a server on the provider's network, and one behind a 
   }
 
   async function assertUnaffected(t: TestContext, name: string, attack: () => Promise<ExecResult>): Promise<void> {
-    const { mastership } = await changeUnderLoad(t, { name }, async () => {
+    const { vrrpHistory } = await changeUnderLoad(t, { name }, async () => {
       const { code, stdout, stderr } = await attack();
       assert.equal(code, 0, stderr);
       return stdout;
     });
-    assert.equal(mastership.handovers, 0);
+    assert.equal(vrrpHistory.handovers, 0);
   }
 
   test("forged VRRP adverts, router advertisements and redirects change no VIP or route", async (t) => {

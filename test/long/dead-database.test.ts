@@ -62,7 +62,7 @@ describe("dead database servers", () => {
     assert.match((await recover()).stdout, /accepts writes, so no recovery is needed/);
     await Promise.all(lost.map((name) => lab.power(name, "off")));
     await until("the remaining node to lose quorum", row, (status) => status === 503);
-    await lab.openstackDo("server", "stop", ...lost).catch(String);
+    await lab.runOpenStackCommand("server", "stop", ...lost).catch(String);
     const statuses = () => Promise.all(lost.map((name) => lab.openstack<{ status: string }>("server", "show", name)));
     await until(
       "Nova to report both servers as SHUTOFF",
@@ -78,7 +78,7 @@ describe("dead database servers", () => {
     await until("the row to be readable", row, (status) => status === 200);
     const size = () => lab.sshOrThrow("test-db-dc3", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`);
     for (const [at, name] of lost.entries()) {
-      await lab.openstackDo("server", "start", name);
+      await lab.runOpenStackCommand("server", "start", name);
       await until(`${name} to join`, size, (said) => said.includes(`${at + 2}`), { seconds: 180 });
     }
     await until(

@@ -57,7 +57,7 @@ describe("Galera is not bootstrapped automatically when that could lose data", (
   }
 
   async function deleteServer(name: string): Promise<void> {
-    await lab.openstackDo("server", "delete", name);
+    await lab.runOpenStackCommand("server", "delete", name);
     await until(`${name} to be gone`, snapshotServers, (list) => !list.has(name), { seconds: 60 });
   }
 

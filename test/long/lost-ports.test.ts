@@ -37,7 +37,7 @@ describe("deleted Neutron ports", () => {
 
   /** Deletes a port as the cloud administrator, because only that role may delete an attached port. */
   async function deletePort(name: string): Promise<void> {
-    await lab.openstackDo("--os-cloud", "lab-admin", "port", "delete", await portId(name));
+    await lab.runOpenStackCommand("--os-cloud", "lab-admin", "port", "delete", await portId(name));
   }
 
   /** Runs `verify --repair` under write requests, none of which may fail, and returns its output. */
@@ -143,13 +143,13 @@ describe("deleted Neutron ports", () => {
     await deletePort(`${lost}-external`);
     await stack.up(["--refresh"]);
     // Simulate the first steps of reattach.ts.
-    await lab.openstackDo("server", "stop", lost);
+    await lab.runOpenStackCommand("server", "stop", lost);
     await until(
       "the server to stop",
       () => lab.openstack<{ status: string }>("server", "show", lost),
       ({ status }) => status === "SHUTOFF",
     );
-    await lab.openstackDo("server", "remove", "port", lost, await portId(`${lost}-internal`));
+    await lab.runOpenStackCommand("server", "remove", "port", lost, await portId(`${lost}-internal`));
     await repairUnderTraffic(t);
     await assertFullyRepaired(before);
   });
@@ -162,7 +162,7 @@ describe("deleted Neutron ports", () => {
     }>("port", "show", `${lost}-internal`);
     await deletePort(`${lost}-internal`);
     const address = `ip-address=${fixed[0]!.ip_address}`;
-    await lab.openstackDo(
+    await lab.runOpenStackCommand(
       "port",
       "create",
       "--network",
@@ -173,7 +173,7 @@ describe("deleted Neutron ports", () => {
       "by-hand",
     );
     const other = await portId("by-hand");
-    await lab.openstackDo("server", "add", "port", lost, other);
+    await lab.runOpenStackCommand("server", "add", "port", lost, other);
 
     const [found] = (await findings()).filter(({ what }) => what === `port ${lost}-internal`);
     assert.equal(found!.found, `replaced by another port (${other})`);
@@ -186,8 +186,8 @@ describe("deleted Neutron ports", () => {
     assert.match(up.stdout + up.stderr, /409|IpAddressAlreadyAllocated/);
     assert.deepEqual(await ids(), before);
 
-    await lab.openstackDo("server", "remove", "port", lost, other);
-    await lab.openstackDo("port", "delete", other);
+    await lab.runOpenStackCommand("server", "remove", "port", lost, other);
+    await lab.runOpenStackCommand("port", "delete", other);
     // The repair does not finish the failed run, because it cannot push to a disconnected server.
     assert.match(await repairUnderTraffic(t), /warning +stack +last pulumi up +interrupted/);
     await stack.up();

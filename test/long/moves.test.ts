@@ -84,8 +84,8 @@ describe("settings that must change on several servers together", () => {
       test(`${title}: takes one run, recreates no server and fails no request`, async (t) => {
         const stack = await openTestStack(file, folder.path);
         const originalServers = await snapshotServers();
-        const { mastership } = await withoutFailedRequests(t, () => stack.up(), { path: "/", of });
-        t.diagnostic(`${mastership.handovers} handovers, two masters for ${Math.round(mastership.splitBrainMs)} ms`);
+        const { vrrpHistory } = await withoutFailedRequests(t, () => stack.up(), { path: "/", of });
+        t.diagnostic(`${vrrpHistory.handovers} handovers, two masters for ${Math.round(vrrpHistory.splitBrainMs)} ms`);
         assert.deepEqual(await snapshotServers(), originalServers);
         await assertResult();
         await stack.up(["--expect-no-changes"]);

@@ -111,8 +111,8 @@ describe("two isolated projects on one external network", () => {
   test("building the second cluster fails no request to the first, and both serve IPv4 and IPv6", async (t) => {
     const stack = await open(tenantStackFile());
     const row = { name: "building a second cluster on the same network" };
-    const { mastership } = await changeUnderLoad(t, row, () => stack.up());
-    assert.equal(mastership.handovers, 0, "clusters with the same VRRP router IDs must not affect each other");
+    const { vrrpHistory } = await changeUnderLoad(t, row, () => stack.up());
+    assert.equal(vrrpHistory.handovers, 0, "clusters with the same VRRP router IDs must not affect each other");
     for (const each of [cluster, other])
       for (const { url, family } of each.urls(["ipv4", "ipv6"]))
         await each.assertAllServersRespond(url, family, caFile);
@@ -127,7 +127,7 @@ describe("two isolated projects on one external network", () => {
     assert.notEqual(next, theirs);
     assert.equal(await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"])), mine);
     await other.lab.power(theirs, "on");
-    await other.waitForBackup(theirs);
+    await other.waitForVrrpBackupState(theirs);
   });
 
   test("destroying the second cluster fails no request to the first", async (t) => {

@@ -21,7 +21,7 @@ describe("a state backup from before three servers were added and one was recrea
     backup = await stack.runOrThrow(["stack", "export", "--stack", STACK_NAME]);
     stack = await openTestStack(stackFile().set("appServers.app.perDatacenter", 2), folder.path);
     await stack.up();
-    await lab.openstackDo("server", "delete", "--wait", RECREATED_SERVER);
+    await lab.runOpenStackCommand("server", "delete", "--wait", RECREATED_SERVER);
     await stack.up(["--refresh"]);
   });
   after(() => folder.remove());

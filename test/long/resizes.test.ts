@@ -55,7 +55,7 @@ describe("a resize that fails", () => {
   }
 
   async function hardReboot(name: string): Promise<void> {
-    await lab.openstackDo("server", "reboot", "--hard", name);
+    await lab.runOpenStackCommand("server", "reboot", "--hard", name);
     await until(
       `${name} to be active`,
       () => lab.openstack<{ status: string }>("server", "show", name),

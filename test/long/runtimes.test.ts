@@ -5,7 +5,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import type { IpFamily } from "../../harness/cluster";
-import { SHOW_BACKENDS } from "../../clients/haproxyStats";
+import { SHOW_BACKENDS_COMMAND } from "../../clients/haproxyStats";
 import { requestFromClient } from "../../harness/http";
 import { type MeasuredRollout, runUnderTraffic } from "../../harness/rollout";
 import type { StackFile } from "../../harness/stackFile";
@@ -34,7 +34,7 @@ const RESET_LARGE_UPLOADS = `nft 'add table inet cut; add chain inet cut in { ty
 add rule inet cut in tcp dport 22 ct original bytes > 1000000 reject with tcp reset'`;
 
 async function waitForBackendStatus(server: string, status: string): Promise<void> {
-  const look = `${SHOW_BACKENDS} | sed -n 's/^[^ ]* ${server} //p'`;
+  const look = `${SHOW_BACKENDS_COMMAND} | sed -n 's/^[^ ]* ${server} //p'`;
   await until(
     `HAProxy to report ${server} as ${status}`,
     () => lab.sshOrThrow("test-lb-dc1", look),

@@ -135,7 +135,7 @@ describe("rotating derived secrets", () => {
     const stack = await version(2);
     const before = await login("test-app-dc1-1");
     // db-dc3 would be the first node to get the new password.
-    await lab.openstackDo("server", "stop", "test-db-dc3");
+    await lab.runOpenStackCommand("server", "stop", "test-db-dc3");
     await until(
       "Nova to stop db-dc3",
       () => lab.openstack<{ status: string }>("server", "show", "test-db-dc3"),
@@ -172,8 +172,8 @@ describe("rotating derived secrets", () => {
     assert.equal((await holders(before)).length, 9);
     const backup = await before.runOrThrow(["stack", "export", "--stack", STACK_NAME]);
     const stack = await openTestStack(withPasswordFile().set("secretVersions", { sshKey: 2 }), folder.path);
-    const { mastership } = await changeUnderLoad(t, { name: "rotating the deployment SSH key" }, () => stack.up());
-    assert.equal(mastership.handovers, 0, "the VIPs must not move");
+    const { vrrpHistory } = await changeUnderLoad(t, { name: "rotating the deployment SSH key" }, () => stack.up());
+    assert.equal(vrrpHistory.handovers, 0, "the VIPs must not move");
     assert.deepEqual(await holders(stack), []);
     await stack.up(["--expect-no-changes"]);
 
@@ -192,8 +192,8 @@ describe("rotating derived secrets", () => {
     const stack = await openTestStack(withPasswordFile().set("secretVersions", { hostKeys: 2 }), folder.path);
     await killUpAtSecondAppServer(stack);
     assert.equal((await listReachableServers(stack)).length, 9, "all servers must stay reachable");
-    const { mastership } = await changeUnderLoad(t, { name: "rotating the host keys" }, () => stack.up());
-    assert.equal(mastership.handovers, 0, "the VIPs must not move");
+    const { vrrpHistory } = await changeUnderLoad(t, { name: "rotating the host keys" }, () => stack.up());
+    assert.equal(vrrpHistory.handovers, 0, "the VIPs must not move");
     assert.equal((await listReachableServers(stack)).length, 9);
     assert.deepEqual(await listReachableServers(stack, { sshKnownHosts }, JUMP_HOST_ROLE), []);
     await stack.up(["--expect-no-changes"]);

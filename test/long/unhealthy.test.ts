@@ -34,12 +34,12 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
     const [failed, rebuilt, cut] = ["test-app-dc1-1", "test-app-dc2-1", "test-app-dc3-1"];
     const idOf = async (name: string): Promise<string> =>
       (await lab.openstack<{ id: string }>("server", "show", name)).id;
-    const asAdmin = (...args: string[]): Promise<void> => lab.openstackDo("--os-cloud", "lab-admin", ...args);
+    const asAdmin = (...args: string[]): Promise<void> => lab.runOpenStackCommand("--os-cloud", "lab-admin", ...args);
     const [failedId, rebuiltId, cutId] = await Promise.all([failed, rebuilt, cut].map(idOf));
     const port = await lab.openstack<{ id: string }>("port", "show", `${cut}-internal`);
     await Promise.all([
       asAdmin("server", "set", "--auto-approve", "--state", "error", failedId!),
-      lab.openstackDo("server", "rebuild", "--wait", rebuiltId!),
+      lab.runOpenStackCommand("server", "rebuild", "--wait", rebuiltId!),
       asAdmin("port", "delete", port.id),
     ]);
     try {

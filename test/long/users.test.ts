@@ -79,12 +79,12 @@ describe("changing `ssh.user`", () => {
     await onwards.up(["--expect-no-changes"]);
 
     const stack = await openTestStack(stackFile(), folder.path);
-    const { mastership } = await changeUnderLoad(
+    const { vrrpHistory } = await changeUnderLoad(
       t,
       { name: "restoring the original `ssh.user`", stops: { appServers: 1 } },
       () => stack.up(),
     );
-    assert.equal(mastership.handovers, 0, "the VIPs must not move");
+    assert.equal(vrrpHistory.handovers, 0, "the VIPs must not move");
     assert.deepEqual([...new Set((await logins(stack)).values())], ["debian"]);
     await stack.up(["--expect-no-changes"]);
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { createPointInTimeBackup } from "../../operations/backup/pointInTime";
-import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
 import { waitForNextSecond } from "../support/nextSecond";
 import { registerBasicBackupTests } from "./backups/basicSuite";
 import { BackupSite } from "./backups/backupSite";
@@ -33,7 +33,7 @@ test("point-in-time recovery restores an additional database to the second befor
   const second = await waitForNextSecond();
   await write("DELETE FROM posts");
   assert.match(await backupSite.queryAs("author", "app", "SELECT 1"), /denied/);
-  const nodes = scopeToDatabase("blog", await backupSite.nodes());
+  const nodes = scopeNodesToDatabase("blog", await backupSite.nodes());
   const id = await createPointInTimeBackup(nodes, second, undefined, () => undefined);
   assert.match(await runBackupCommand(requireNodeWithRole("taker", nodes), `try ${id}`), /^ +2 rows +\w+ +posts$/m);
 });

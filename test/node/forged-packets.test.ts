@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { parseAdverts } from "../../core/diff/adverts";
+import { parseVrrpAdvertSettings } from "../../core/diff/adverts";
 import { until } from "../../clients/poll";
 import { Traffic } from "../../operations/traffic/traffic";
 import { SlowAppServer } from "./harness/app";
@@ -86,7 +86,7 @@ async function forgeVrrpAdverts(hops: number): Promise<Buffer[]> {
   const source = (files: string, name: string): string =>
     new RegExp(`vrrp_instance ${name} [^]*?unicast_src_ip (\\S+)`).exec(files)![1]!;
   return ["EXTERN", "EXTERN6"].flatMap((name) => {
-    const said = parseAdverts(files1)[name]!;
+    const said = parseVrrpAdvertSettings(files1)[name]!;
     const [one, two] = [source(files1, name), source(files2, name)];
     return [
       forgeVrrpAdvert(said, { to: macs[0]!, hops, source: two, destination: one }),

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { bundleFiles } from "../../core/render/bundle";
-import { operatorKeyFiles, SSHD_LIMITS } from "../../core/render/logins";
-import { updateExclusionFiles } from "../../core/render/updates";
+import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "../../core/render/logins";
+import { renderAutoUpgradeExclusions } from "../../core/render/updates";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
@@ -33,7 +33,7 @@ describe("operators' SSH keys", () => {
     return machine.push(
       "app-server",
       "files",
-      bundleFiles([...operatorKeyFiles({ sshUser: USER, authorizedKeys }), ...updateExclusionFiles()]),
+      bundleFiles([...renderOperatorSshKeyFiles({ sshUser: USER, authorizedKeys }), ...renderAutoUpgradeExclusions()]),
     );
   };
 
@@ -76,7 +76,7 @@ describe("operators' SSH keys", () => {
   });
 
   test("the server logs who pushed which files", async () => {
-    const text = bundleFiles(updateExclusionFiles().slice(1));
+    const text = bundleFiles(renderAutoUpgradeExclusions().slice(1));
     const pushed = await machine.run("/opt/ha-cluster/push.sh app-server files ann@admin1:1a2b3c4d5e+", text);
     assert.equal(pushed.code, 0, pushed.text);
     const [last, before] = (await machine.output("cat /var/lib/ha-cluster/pushes")).split("\n").reverse();
@@ -127,7 +127,7 @@ describe("sshd's connection limits", () => {
     const { code, text } = await machine.push(
       "app-server",
       "files",
-      bundleFiles([SSHD_LIMITS, ...updateExclusionFiles()]),
+      bundleFiles([SSHD_LIMITS_FILE, ...renderAutoUpgradeExclusions()]),
     );
     assert.equal(code, 0, text);
     assert.equal(await countSshBanners(), "40");
@@ -137,8 +137,12 @@ describe("sshd's connection limits", () => {
   });
 
   test("an unknown sshd option is refused before the file is installed", async () => {
-    const unknown = { ...SSHD_LIMITS, text: SSHD_LIMITS.text.replace("MaxStartups", "MostStartups") };
-    const { code, text } = await machine.push("app-server", "files", bundleFiles([unknown, ...updateExclusionFiles()]));
+    const unknown = { ...SSHD_LIMITS_FILE, text: SSHD_LIMITS_FILE.text.replace("MaxStartups", "MostStartups") };
+    const { code, text } = await machine.push(
+      "app-server",
+      "files",
+      bundleFiles([unknown, ...renderAutoUpgradeExclusions()]),
+    );
     assert.equal(code, 1);
     assert.match(text, /refused, nothing was touched[^]*MostStartups/);
   });

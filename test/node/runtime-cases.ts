@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { totalmem } from "node:os";
 import { dirname } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AGENT_DAEMON } from "../../core/tiers/app/agent";
+import { HAPROXY_AGENT_DAEMON } from "../../core/tiers/app/agent";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { until } from "../../clients/poll";
 import { createPlan, type PlannedAppServer } from "../../core/plan/plan";
 import { bundleFiles } from "../../core/render/bundle";
-import { appServerFiles, appServerSecretFiles } from "../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../core/render/files";
 import { DATABASE_PASSWORD_FILE } from "../../core/render/app/environment";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { RELEASES } from "../support/releases";
@@ -76,7 +76,7 @@ function testRuntime(runtime: string, index: number, fullSuite: boolean): void {
       app.push(
         "app-server",
         "files",
-        bundleFiles(appServerFiles(planned, { ...node, capacity }, readNodeFiles().samples)),
+        bundleFiles(renderAppServerFiles(planned, { ...node, capacity }, readNodeFiles().samples)),
       );
     const request = (path: string, options = ""): Promise<string> =>
       database.output(
@@ -97,7 +97,11 @@ function testRuntime(runtime: string, index: number, fullSuite: boolean): void {
     before(async () => {
       app = await bootApp(site, `app-${runtime}`, node);
       assertDone(
-        await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password: PASSWORD }, { TOKEN }))),
+        await app.push(
+          "app-server",
+          "secrets",
+          bundleFiles(renderAppServerSecretFiles({ password: PASSWORD }, { TOKEN })),
+        ),
       );
       await allowSampleApp(app);
       assertDone(await push());
@@ -143,10 +147,14 @@ function testRuntime(runtime: string, index: number, fullSuite: boolean): void {
         const pushPassword = async (password: string, as: PlannedAppServer): Promise<string> => {
           await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
           return assertDone(
-            await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password }, { TOKEN }, as))),
+            await app.push(
+              "app-server",
+              "secrets",
+              bundleFiles(renderAppServerSecretFiles({ password }, { TOKEN }, as)),
+            ),
           ).stdout;
         };
-        const files = bundleFiles(appServerFiles(planned, reading, readNodeFiles().samples));
+        const files = bundleFiles(renderAppServerFiles(planned, reading, readNodeFiles().samples));
         const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
         await pushPassword(PASSWORD, reading);
         assertDone(await app.push("app-server", "files", files));
@@ -190,7 +198,7 @@ function testRuntime(runtime: string, index: number, fullSuite: boolean): void {
         )!;
         assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
         t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
-        if (unit === AGENT_DAEMON.unit) continue; // the agent runs no application code
+        if (unit === HAPROXY_AGENT_DAEMON.unit) continue; // the agent runs no application code
         const [memoryMax, pid] = await Promise.all(
           ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
         );
@@ -258,8 +266,9 @@ curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; don
 
     if (fullSuite)
       test("handles the configured number of concurrent requests", async () => {
-        const { fixed } = RUNTIMES[runtime]!;
-        const [processes, threads] = fixed === "threads" ? [30, 1] : fixed === "processes" ? [1, 30] : [5, 6];
+        const { fixedCapacitySetting } = RUNTIMES[runtime]!;
+        const [processes, threads] =
+          fixedCapacitySetting === "threads" ? [30, 1] : fixedCapacitySetting === "processes" ? [1, 30] : [5, 6];
         assertDone(await push({ processes, threads }));
         await installRelease("wide", responding({ word: "wide", slow: 60 }));
         assertDone(await switchRelease("wide"));

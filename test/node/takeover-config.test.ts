@@ -44,9 +44,9 @@ before(async () => {
 after(() => site.close());
 
 test("a host with Debian's stock files loses nothing", async () => {
-  const { haproxy, stockFiles } = await readConfig();
+  const { haproxy, unmodifiedPackageFiles } = await readConfig();
   assert.ok(haproxy.some(({ text }) => text === "defaults"));
-  assert.ok(stockFiles.includes("/etc/haproxy/errors/503.http"));
+  assert.ok(unmodifiedPackageFiles.includes("/etc/haproxy/errors/503.http"));
   assert.deepEqual(await listLostRules(), []);
 });
 
@@ -86,5 +86,5 @@ test("after an interrupted run, the operator's files are checked and the generat
 
 test("a host that was taken over is not read", async () => {
   await machine.output("touch /var/lib/ha-cluster/original/taken-over");
-  assert.deepEqual(await readConfig(), { haproxy: [], keepalived: [], stockFiles: [] });
+  assert.deepEqual(await readConfig(), { haproxy: [], keepalived: [], unmodifiedPackageFiles: [] });
 });

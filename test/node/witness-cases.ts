@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { until } from "../../clients/poll";
-import { engineOf } from "../../core/tiers/database/engines";
+import { getDatabaseEngine } from "../../core/tiers/database/engines";
 import { WITH_QUORUM_RISK, WITH_WITNESS } from "../support/specs";
 import { countLostWrites } from "../monitors/writes";
 import { ALL_NODES, type DatabaseFault, databaseFaults } from "./harness/database-faults";
@@ -21,7 +21,7 @@ export const WITNESS = 2;
 export function registerWitnessTests(engine: string, createCluster: (site: Site) => TestDatabaseCluster) {
   let site: Site;
   let cluster: TestDatabaseCluster;
-  const { services, witness, quorumRecovery: recovery } = engineOf({ engine });
+  const { services, witness, quorumRecovery: recovery } = getDatabaseEngine({ engine });
   const faults = databaseFaults(() => cluster, services.join(" "));
   const { on, powerOff, powerOn, cut, uncut, common, lostBy, losesNothing } = faults;
   const keepsWrites = async (t: TestContext, action: Parameters<typeof countLostWrites>[3]): Promise<void> => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { type Change, computeChange, NO_INTENT } from "../../core/diff/change";
+import { type Change, computeChange, DEFAULT_OPERATOR_INTENT } from "../../core/diff/change";
 import type { Deployed, StateResource } from "../../core/diff/deployed";
 import { parseRequestCapacities } from "../../core/diff/capacity";
 import { COMMAND_TYPE } from "../../core/diff/commands";
 import { renderBundles } from "../../core/diff/files";
-import { changesAddresses, renderTransitionFiles } from "../../core/diff/transitions";
+import { changesLoadBalancerAddresses, renderTransitionFiles } from "../../core/diff/transitions";
 import { createRolloutRecord, type RolloutRecord } from "../../core/diff/rollout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
@@ -103,12 +103,12 @@ export class SimulatedCluster {
     const { plan: now, texts } = renderForSettings(setting);
     const deployedState = this.deployedState();
     const change = computeChange(now, deployedState);
-    if (checkDiff(now, NO_INTENT, SECRETS, deployedState, change).length > 0) return undefined;
+    if (checkDiff(now, DEFAULT_OPERATOR_INTENT, SECRETS, deployedState, change).length > 0) return undefined;
     this.rolloutRecord = createRolloutRecord(now, change, deployedState, SAMPLES);
     const steps: Step[] = [];
     for (const { planned: node, current: server } of change.kept) {
       const move = change.transitions[node.id];
-      if (node.role === "load-balancer" && changesAddresses(move)) this.addAddresses(node);
+      if (node.role === "load-balancer" && changesLoadBalancerAddresses(move)) this.addAddresses(node);
       if (move?.isDue !== true) continue;
       const stdin = bundleFiles(renderTransitionFiles(now, node, move, SAMPLES));
       const command = { create: `push # ${move.label}`, stdin };

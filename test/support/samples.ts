@@ -1,7 +1,7 @@
-import { samplePaths, type Samples } from "../../core/tiers/app/samples";
+import { listSampleAppPaths, type SampleAppFiles } from "../../core/tiers/app/samples";
 
-export function samplesOf(text: string): Samples {
-  return Object.fromEntries(samplePaths().map((path) => [path, text]));
+export function samplesOf(text: string): SampleAppFiles {
+  return Object.fromEntries(listSampleAppPaths().map((path) => [path, text]));
 }
 
 /** Placeholder content for the sample applications, so that tests do not depend on their source code. */

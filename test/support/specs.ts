@@ -2,7 +2,7 @@ import "../../harness/isolateEnvironment";
 import { validate } from "../../core/config/validate";
 import { formatProblems } from "../../core/config/problems";
 import type { Spec } from "../../core/config/spec";
-import { Encrypted } from "../../core/base/encrypted";
+import { EncryptedSecret } from "../../core/base/encrypted";
 
 /** The unvalidated content of a stack file. */
 export type RawStack = Record<string, unknown>;
@@ -32,10 +32,10 @@ export function dualStack(changes: RawStack = {}): RawStack {
     internal: { cidr: "198.51.100.0/24", vip: "198.51.100.1" },
     vips: { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1" } },
     services: { web: { http: 80, https: 443, certificate: "www", servers: "app", healthCheck: "/healthz" } },
-    certificates: { www: { certificate: CERTIFICATE, privateKey: new Encrypted() } },
+    certificates: { www: { certificate: CERTIFICATE, privateKey: new EncryptedSecret() } },
     appServers: { app: { runtime: "python", perDatacenter: 1 } },
     database: { engine: "galera" },
-    rootSecret: new Encrypted(),
+    rootSecret: new EncryptedSecret(),
     ...changes,
   };
 }
@@ -57,8 +57,8 @@ export const BACKUP = {
   user: "acme",
   hostKey: HOST_KEY,
   path: "/srv/backups/acme",
-  privateKey: new Encrypted(),
-  password: new Encrypted(),
+  privateKey: new EncryptedSecret(),
+  password: new EncryptedSecret(),
 };
 
 /** The dual-stack cluster on existing hosts, with the VRRP settings of handwrittenConfigs.ts. */
@@ -77,7 +77,7 @@ export function stackOnExistingHosts(release = "debian-12", changes: RawStack = 
     ...made,
     machines: {
       source: "existing",
-      privateKey: new Encrypted(),
+      privateKey: new EncryptedSecret(),
       loadBalancers: { dc1: host(1), dc2: host(2), dc3: host(3) },
     },
     appServers: { app: { addresses: ["198.51.100.31", "198.51.100.32"] } },
@@ -160,8 +160,8 @@ export function stackWithRouting(release = "debian-12"): RawStack {
   const web = { https: 443, http: 80, certificate: "www", servers: "app" };
   return stackOnExistingHosts(release, {
     certificates: {
-      www: { certificate: CERTIFICATE, privateKey: new Encrypted() },
-      shop: { certificate: CERTIFICATE, privateKey: new Encrypted() },
+      www: { certificate: CERTIFICATE, privateKey: new EncryptedSecret() },
+      shop: { certificate: CERTIFICATE, privateKey: new EncryptedSecret() },
     },
     services: {
       shop: { ...web, hosts: ["Shop.example.com", "*.shop.example.com"], certificate: "shop", redirect: true },

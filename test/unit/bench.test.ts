@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { applyVariant, applyVariantToBundle } from "../../bench/push/variant";
-import { formatSpread, computeSpread, formatMarkdownTable } from "../../bench/report";
+import { applyConfigVariant, applyVariantToBundle } from "../../bench/push/variant";
+import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "../../bench/report";
 import { splitIntoServerGroups, scaleStackFile, MIN_CLUSTER_SIZE } from "../../bench/stack";
 import { readStackFile } from "../../core/config/readStackFile";
 import { ROOT } from "../../clients/lab/paths";
@@ -11,7 +11,7 @@ import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
 import { bundleFiles } from "../../core/render/bundle";
-import { loadBalancerFiles } from "../../core/render/files";
+import { renderLoadBalancerFiles } from "../../core/render/files";
 import { temporaryFolder } from "../support/folder";
 
 function planWithServerCount(servers: number): Plan {
@@ -46,25 +46,25 @@ describe("stack files of the benchmarks", () => {
 
 describe("benchmark variants of the configuration files", () => {
   const plan = planWithServerCount(MIN_CLUSTER_SIZE);
-  const files = loadBalancerFiles(plan, plan.loadBalancers[0]!);
+  const files = renderLoadBalancerFiles(plan, plan.loadBalancers[0]!);
   const text = (each: ConfigFile[], path: string): string => each.find((file) => file.path === path)!.text;
 
   test("applying a variant to a bundle equals applying it to each file", () => {
     for (const variant of ["base", "full", "line"] as const) {
       assert.equal(
         applyVariantToBundle(bundleFiles(files), variant),
-        bundleFiles(files.map((file) => applyVariant(file, variant))),
+        bundleFiles(files.map((file) => applyConfigVariant(file, variant))),
       );
     }
     assert.equal(applyVariantToBundle(bundleFiles(files), "base"), bundleFiles(files));
   });
 
   test("a full push changes every file", () => {
-    for (const file of files) assert.notEqual(applyVariant(file, "full").text, file.text, file.path);
+    for (const file of files) assert.notEqual(applyConfigVariant(file, "full").text, file.text, file.path);
   });
 
   test("the `line` variant changes exactly one line of haproxy.cfg", () => {
-    const varied = files.map((file) => applyVariant(file, "line"));
+    const varied = files.map((file) => applyConfigVariant(file, "line"));
     const changed = files.filter((file) => text(varied, file.path) !== file.text).map((file) => file.path);
     assert.deepEqual(changed, ["/etc/haproxy/haproxy.cfg"]);
     const [before, after] = [files, varied].map((each) => text(each, changed[0]!).split("\n"));
@@ -74,13 +74,13 @@ describe("benchmark variants of the configuration files", () => {
 
 describe("the benchmark report", () => {
   test("the median of an even number of values is the mean of the middle two", () => {
-    assert.deepEqual(computeSpread([4, 1, 3, 2]), { min: 1, median: 2.5, max: 4 });
-    assert.deepEqual(computeSpread([3, 1, 2]), { min: 1, median: 2, max: 3 });
-    assert.throws(() => computeSpread([]));
+    assert.deepEqual(computeMinMedianMax([4, 1, 3, 2]), { min: 1, median: 2.5, max: 4 });
+    assert.deepEqual(computeMinMedianMax([3, 1, 2]), { min: 1, median: 2, max: 3 });
+    assert.throws(() => computeMinMedianMax([]));
   });
 
   test("results are formatted as an aligned Markdown table", () => {
-    const rows = [["full push", formatSpread(computeSpread([1, 2, 3]), 1)]];
+    const rows = [["full push", formatMedianAndRange(computeMinMedianMax([1, 2, 3]), 1)]];
     assert.equal(
       formatMarkdownTable(["push", "time"], rows),
       ["| push      |          time |", "| --------- | ------------: |", "| full push | 2.0 (1.0–3.0) |"].join("\n"),

@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { expandBundle } from "../../../core/render/bundle";
-import { type PushVariant, applyVariantToBundle } from "../variant";
+import { type ConfigVariant, applyVariantToBundle } from "../variant";
 
 const { scripts } = readNodeFiles();
 
 /** The benchmark's test change, which is applied to the configuration files sent to each server. */
-const variant = (process.env.HA_CLUSTER_BENCH_VARIANT ?? "base") as PushVariant;
+const variant = (process.env.HA_CLUSTER_BENCH_VARIANT ?? "base") as ConfigVariant;
 
 pulumi.runtime.registerStackTransformation(({ type, name, props, opts }) => {
   if (type !== "command:remote:Command" || !/-(config|secrets)$/.test(name)) return undefined;

@@ -1,11 +1,11 @@
 import { readHostAddress } from "../addresses";
 import { formatIp } from "../ip";
 import type { Problem } from "../problems";
-import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
 import { checkAddressUnique, checkHostname, checkHostAccess, type UsedHostIdentifiers } from "./host";
 
-type DraftGroup = NonNullable<NonNullable<Draft["appServers"]>[string]>;
+type PartialAppServerGroup = NonNullable<NonNullable<PartialStackFile["appServers"]>[string]>;
 
 /** OS releases supported on application hosts. The runtimes use the packages of Debian 12 and 13. */
 const APP_HOST_OS_RELEASES = ["debian-12", "debian-13"];
@@ -18,7 +18,7 @@ const MISSING_SERVERS_HINT =
  * (`addresses`) or hosts that ha-cluster deploys the application to (`hosts`).
  */
 export function* checkApplicationHosts(
-  { appServers, datacenters, internal }: Draft,
+  { appServers, datacenters, internal }: PartialStackFile,
   taken: UsedHostIdentifiers,
 ): Generator<Problem> {
   for (const [name, group] of sortedEntries(appServers)) {
@@ -48,7 +48,7 @@ export function* checkApplicationHosts(
 
 function* checkManagedHosts(
   group: string,
-  { hosts }: DraftGroup,
+  { hosts }: PartialAppServerGroup,
   datacenters: readonly string[],
   vip: string | undefined,
   taken: UsedHostIdentifiers,
@@ -81,12 +81,12 @@ function* checkManagedHosts(
     yield {
       path: `${path}.datacenter`,
       cause: `${quote(datacenter)} is not listed in \`datacenters\``,
-      hint: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${formatNameList(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
   }
 }
 
-function* checkUnmanagedAddresses(path: string, { addresses }: DraftGroup): Generator<Problem> {
+function* checkUnmanagedAddresses(path: string, { addresses }: PartialAppServerGroup): Generator<Problem> {
   if (addresses?.length === 0) {
     yield { path, cause: "is empty, so the group has no servers", hint: "list the IPv4 addresses of the servers" };
   }

@@ -1,5 +1,5 @@
 import type { Problem } from "../problems";
-import { type Draft, sortedEntries } from "../schema/draft";
+import { type PartialStackFile, sortedEntries } from "../schema/draft";
 import { formatKeyPath, quote } from "../schema/messages";
 import { isPublicKeyOfType } from "./login";
 
@@ -15,7 +15,7 @@ const AUTHORIZED_KEY_TYPES = [
 ];
 
 /** Validates `ssh.authorizedKeys`. Messages never include the value, because it could be a private key. */
-export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
+export function* checkAuthorizedKeys({ ssh }: PartialStackFile): Generator<Problem> {
   const owners = new Map<string, string>();
   for (const [name, line] of sortedEntries(ssh?.authorizedKeys)) {
     const path = formatKeyPath(["ssh", "authorizedKeys", name]);

@@ -1,7 +1,7 @@
 import type { Problem } from "../problems";
-import { type Draft, hasKey, sortedEntries } from "../schema/draft";
+import { type PartialStackFile, hasKey, sortedEntries } from "../schema/draft";
 import { quote } from "../schema/messages";
-import { checkSshPrivateKey, checkLogin } from "./login";
+import { checkSshPrivateKey, checkSshLoginSettings } from "./login";
 
 const MIN_BACKUP_PASSWORD_LENGTH = 20;
 const BACKUP_INTERVAL_HOURS = [1, 2, 3, 4, 6, 8, 12, 24];
@@ -14,7 +14,7 @@ const SSH_SETTING_HINTS = {
     "the private SSH key for the backup host: `pulumi config set --secret --path ha-cluster:backup.privateKey <key`",
 };
 
-export function* checkBackup(draft: Draft): Generator<Problem> {
+export function* checkBackup(draft: PartialStackFile): Generator<Problem> {
   const { backup, stores } = draft;
   for (const [name, keys] of "backup" in draft ? [] : sortedEntries(stores))
     if (keys && "backup" in keys && keys.backup === true)
@@ -26,7 +26,7 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
   if (!backup) return;
   const { host, path, password, everyHours } = backup;
   yield* checkBackupDestination(backup);
-  yield* checkLogin(
+  yield* checkSshLoginSettings(
     "backup",
     backup,
     "use the account that the database servers log in to on the backup host; it does not need sudo",
@@ -71,7 +71,7 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
 /**
  * Checks that the backup destination is either an SSH host with all four SSH settings, or a mounted folder with none.
  */
-function* checkBackupDestination(backup: Draft["backup"] & {}): Generator<Problem> {
+function* checkBackupDestination(backup: PartialStackFile["backup"] & {}): Generator<Problem> {
   const keys = Object.keys(SSH_SETTING_HINTS) as (keyof typeof SSH_SETTING_HINTS)[];
   const missing = keys.filter((key) => !hasKey(backup, key));
   if (missing.length < keys.length) {

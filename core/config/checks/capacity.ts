@@ -1,35 +1,38 @@
-import { minimumRequestsFor, concurrentRequestsOf } from "../../tiers/app/capacity";
+import { minimumConcurrencyForServices, countConcurrentRequests } from "../../tiers/app/capacity";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import type { Problem } from "../problems";
-import { sortedKeys, type Draft } from "../schema/draft";
+import { sortedKeys, type PartialStackFile } from "../schema/draft";
 import { formatKeyPath } from "../schema/messages";
 
 /**
  * Validates `processes` and `threads` of an application group. Groups that set neither are not checked, so that
  * existing clusters with the defaults stay valid.
  */
-export function* checkCapacity(name: string, { appServers, services }: Draft): Generator<Problem> {
+export function* checkProcessAndThreadCounts(
+  name: string,
+  { appServers, services }: PartialStackFile,
+): Generator<Problem> {
   const group = appServers?.[name];
   const runtime = RUNTIMES[group?.runtime ?? ""];
   const explicitKeys = (["processes", "threads"] as const).filter((key) => group?.[key] !== undefined);
   if (!group || !runtime || explicitKeys.length === 0) return;
-  const { capacity, fixed } = runtime;
-  if (fixed && explicitKeys.includes(fixed)) {
-    const other = fixed === "threads" ? "processes" : "threads";
+  const { capacity, fixedCapacitySetting } = runtime;
+  if (fixedCapacitySetting && explicitKeys.includes(fixedCapacitySetting)) {
+    const other = fixedCapacitySetting === "threads" ? "processes" : "threads";
     yield {
-      path: formatKeyPath(["appServers", name, fixed]),
+      path: formatKeyPath(["appServers", name, fixedCapacitySetting]),
       cause: `has no effect with runtime ${group.runtime!}, which handles each request in ${other === "threads" ? "a thread of a single process" : "a separate process"}`,
       hint: `remove it, and set \`${other}\` to the number of concurrent requests per server`,
     };
     return;
   }
   const { processes = capacity.processes, threads = capacity.threads } = group;
-  const requests = concurrentRequestsOf({ processes, threads });
+  const requests = countConcurrentRequests({ processes, threads });
   const isOnlyGroup = sortedKeys(appServers).length === 1;
   const groupServices = Object.values(services ?? {}).filter(
     (each) => (each?.servers ?? (isOnlyGroup && name)) === name,
   );
-  const minimum = minimumRequestsFor(Math.max(1, groupServices.length));
+  const minimum = minimumConcurrencyForServices(Math.max(1, groupServices.length));
   if (requests >= minimum) return;
   yield {
     path: formatKeyPath(["appServers", name, explicitKeys[0]!]),

@@ -1,12 +1,12 @@
 import type { Problem } from "../problems";
-import { sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
 import { findClosestMatch, quote } from "../schema/messages";
 import { appServerIds, nonAppServerIds } from "./names";
 import { STORES } from "../../tiers/store/stores";
 import { servingDatacenterNames } from "./quorum";
 
 /** Validates `mayDelete`, `mayReplace` and `mayDestroy`, which confirm irreversible changes by naming their target. */
-export function* checkConfirmations(draft: Draft, stack: string): Generator<Problem> {
+export function* checkDestructiveChangeConfirmations(draft: PartialStackFile, stack: string): Generator<Problem> {
   yield* checkMayDelete(draft);
   yield* checkMayReplace(draft);
   const { mayDestroy } = draft;
@@ -21,7 +21,7 @@ export function* checkConfirmations(draft: Draft, stack: string): Generator<Prob
 }
 
 /** `mayDelete` may list only database servers and stores that have been removed from the stack file. */
-function* checkMayDelete({ mayDelete, datacenters, stores }: Draft): Generator<Problem> {
+function* checkMayDelete({ mayDelete, datacenters, stores }: PartialStackFile): Generator<Problem> {
   for (const [index, id] of (mayDelete ?? []).entries()) {
     const name = /^db-(.+)$/.exec(id ?? "")?.[1];
     if (id === undefined) continue;
@@ -50,7 +50,7 @@ function* checkMayDelete({ mayDelete, datacenters, stores }: Draft): Generator<P
 }
 
 /** `mayReplace` may list only servers that the stack file defines. */
-function* checkMayReplace({ mayReplace, datacenters, appServers, stores }: Draft): Generator<Problem> {
+function* checkMayReplace({ mayReplace, datacenters, appServers, stores }: PartialStackFile): Generator<Problem> {
   if (!datacenters) return;
   const nonAppIds = [...nonAppServerIds({ datacenters, stores }).keys()];
   const appIds = sortedEntries(appServers).flatMap(([group, servers]) =>

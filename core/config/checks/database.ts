@@ -1,15 +1,15 @@
-import { ENGINES } from "../../tiers/database/engines";
+import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { pickEngineSettings } from "../../tiers/database/schema";
 import type { Problem } from "../problems";
-import { type Draft, sortedEntries } from "../schema/draft";
-import { listNames, formatKeyPath } from "../schema/messages";
+import { type PartialStackFile, sortedEntries } from "../schema/draft";
+import { formatNameList, formatKeyPath } from "../schema/messages";
 import { checkDatabaseUsers } from "./databaseUsers";
 import { servingDatacenterNames } from "./quorum";
 
 /** Validates the settings that depend on the database engine. */
-export function* checkDatabase({ database, appServers, datacenters }: Draft): Generator<Problem> {
+export function* checkDatabase({ database, appServers, datacenters }: PartialStackFile): Generator<Problem> {
   yield* checkDatabaseUsers({ database });
-  const [name, engine] = Object.entries(ENGINES).find(([each]) => each === database?.engine) ?? [];
+  const [name, engine] = Object.entries(DATABASE_ENGINES).find(([each]) => each === database?.engine) ?? [];
   if (!database || !engine) return;
   const port = database.port ?? engine.ports.clients.port;
   if (database.readPort === port)
@@ -19,10 +19,10 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
       hint: `choose a different port, for example ${port === 65535 ? port - 1 : port + 1}`,
     };
   for (const key of Object.keys(pickEngineSettings(database)).filter((each) => !(each in engine.keys))) {
-    const supportingEngines = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
+    const supportingEngines = Object.keys(DATABASE_ENGINES).filter((each) => key in DATABASE_ENGINES[each]!.keys);
     yield {
       path: `database.${key}`,
-      cause: `applies only to ${listNames(supportingEngines)}, but the engine is ${name!}`,
+      cause: `applies only to ${formatNameList(supportingEngines)}, but the engine is ${name!}`,
       hint: `remove it, or set \`engine: ${supportingEngines[0]!}\` if the cluster has not been deployed yet`,
     };
   }
@@ -36,7 +36,7 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
       };
   }
   for (const [group, groupSettings] of sortedEntries(appServers)) {
-    if (groupSettings?.readsPasswordFile !== true || !engine.loginOf) continue;
+    if (groupSettings?.readsPasswordFile !== true || !engine.deriveLoginName) continue;
     yield {
       path: formatKeyPath(["appServers", group, "readsPasswordFile"]),
       cause: `${engine.title} gets a new user name with each password rotation, so rereading only the password is not enough`,

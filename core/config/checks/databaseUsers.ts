@@ -1,8 +1,8 @@
-import { ENGINES } from "../../tiers/database/engines";
+import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { APP_DATABASE_NAME } from "../../tiers/database/users/users";
 import type { Problem } from "../problems";
-import { type Draft, sortedEntries } from "../schema/draft";
-import { listNames, formatKeyPath, quote } from "../schema/messages";
+import { type PartialStackFile, sortedEntries } from "../schema/draft";
+import { formatNameList, formatKeyPath, quote } from "../schema/messages";
 
 /**
  * Names and passwords are inserted into shell commands and SQL without escaping, so their characters are restricted.
@@ -13,7 +13,7 @@ const PASSWORD_PATTERN = /^[\w+/=.,:@%^*~!?#-]{16,128}$/;
 /** Names that ha-cluster generates: privilege roles, the application's logins, and databases restored as a copy. */
 const GENERATED_NAME_PATTERN = /^ha_cluster|_(owner|reader|[0-9a-f]{8})$/;
 
-export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
+export function* checkDatabaseUsers({ database }: PartialStackFile): Generator<Problem> {
   const listed = database?.databases;
   for (const [index, name] of (listed ?? []).entries())
     if (name !== undefined) yield* checkDatabaseOrUserName(`database.databases[${index}]`, name, "blog");
@@ -39,7 +39,7 @@ export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
         if (listed && each !== undefined && !known.includes(each))
           yield {
             path: `${path}.${key}[${index}]`,
-            cause: `database ${quote(each)} is not defined; the stack has ${listNames(known)}`,
+            cause: `database ${quote(each)} is not defined; the stack has ${formatNameList(known)}`,
             hint: "use a defined database, or add this one to `database.databases`",
           };
   }
@@ -60,7 +60,10 @@ function* checkDatabaseOrUserName(path: string, name: string, example: string): 
       hint,
     };
   else if (
-    [GENERATED_NAME_PATTERN, ...Object.values(ENGINES).map(({ reserved }) => reserved)].some((each) => each.test(name))
+    [
+      GENERATED_NAME_PATTERN,
+      ...Object.values(DATABASE_ENGINES).map(({ reservedNamePattern }) => reservedNamePattern),
+    ].some((each) => each.test(name))
   )
     yield { path, cause: `${quote(name)} is reserved by the database server or by ha-cluster`, hint };
 }

@@ -1,19 +1,21 @@
 import { readHostAddress, checkReservedAddress } from "../addresses";
-import { contains, formatIp, formatNetwork, type Family, type Ip, type Network } from "../ip";
+import { networkContainsIp, formatIp, formatNetwork, type IpFamily, type Ip, type Network } from "../ip";
 import type { Problem } from "../problems";
-import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
 import { checkApplicationHosts } from "./applicationHosts";
 import type { ExternalNetworks } from "./external";
 import { checkAddressUnique, checkHostname, checkHostAccess, type UsedHostIdentifiers } from "./host";
 import { checkMachinesPrivateKey } from "./login";
 import { OS_RELEASES } from "../hosts";
 
-type DraftHost = NonNullable<NonNullable<NonNullable<Draft["machines"]>["loadBalancers"]>[string]>;
+type PartialLoadBalancerHost = NonNullable<
+  NonNullable<NonNullable<PartialStackFile["machines"]>["loadBalancers"]>[string]
+>;
 
 /** Validates the load balancers and application servers of a stack with `machines.source: existing`. */
 export function* checkExistingHosts(
-  draft: Draft,
+  draft: PartialStackFile,
   external: ExternalNetworks,
   internal: Network | undefined,
 ): Generator<Problem> {
@@ -40,7 +42,7 @@ export function* checkExistingHosts(
 }
 
 /** Checks that every datacenter has a load balancer, and that every load balancer is in a listed datacenter. */
-function* checkLoadBalancerPerDatacenter({ machines, datacenters }: Draft): Generator<Problem> {
+function* checkLoadBalancerPerDatacenter({ machines, datacenters }: PartialStackFile): Generator<Problem> {
   if (!datacenters || !machines?.loadBalancers) return;
   const known = sortedKeys(datacenters);
   for (const name of sortedKeys(machines.loadBalancers).filter((each) => !known.includes(each))) {
@@ -48,14 +50,14 @@ function* checkLoadBalancerPerDatacenter({ machines, datacenters }: Draft): Gene
     yield {
       path: formatKeyPath(["machines", "loadBalancers", name]),
       cause: `${quote(name)} is not listed in \`datacenters\``,
-      hint: suggestion === undefined ? `use one of ${listNames(known)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${formatNameList(known)}` : `did you mean \`${suggestion}\`?`,
     };
   }
   const missing = known.filter((name) => !Object.hasOwn(machines.loadBalancers!, name));
   if (missing.length > 0) {
     yield {
       path: "machines.loadBalancers",
-      cause: `has no entry for ${listNames(missing)}`,
+      cause: `has no entry for ${formatNameList(missing)}`,
       hint: "add a load balancer for every datacenter",
     };
   }
@@ -63,7 +65,7 @@ function* checkLoadBalancerPerDatacenter({ machines, datacenters }: Draft): Gene
 
 function* checkLoadBalancerAddresses(
   path: string,
-  host: DraftHost,
+  host: PartialLoadBalancerHost,
   external: ExternalNetworks,
   internal: Network | undefined,
   taken: UsedHostIdentifiers,
@@ -97,7 +99,7 @@ function* checkLoadBalancerAddresses(
 function* checkHostAddress(
   path: string,
   text: string | undefined,
-  family: Family,
+  family: IpFamily,
   network: Network | undefined,
   taken: UsedHostIdentifiers,
 ): Generator<Problem> {
@@ -109,7 +111,7 @@ function* checkHostAddress(
 
 function* checkAddressInNetwork(path: string, ip: Ip, network: Network | undefined): Generator<Problem> {
   if (!network) return;
-  if (contains(network, ip)) {
+  if (networkContainsIp(network, ip)) {
     yield* checkReservedAddress(path, ip, network);
     return;
   }

@@ -1,11 +1,17 @@
-import { readGateway, readNetwork, readRange, readSpan, checkReservedAddress } from "../addresses";
 import {
-  contains,
+  readGateway,
+  readNetwork,
+  readNetworkOrAddress,
+  readIpv4AddressRange,
+  checkReservedAddress,
+} from "../addresses";
+import {
+  networkContainsIp,
   containsNetwork,
   formatIp,
   formatNetwork,
-  overlaps,
-  type Family,
+  networksOverlap,
+  type IpFamily,
   type Ip,
   type Network,
   parseNetwork,
@@ -13,26 +19,26 @@ import {
   type AddressRange,
 } from "../ip";
 import type { Problem } from "../problems";
-import { hasKey, type Draft } from "../schema/draft";
-import { listNames } from "../schema/messages";
+import { hasKey, type PartialStackFile } from "../schema/draft";
+import { formatNameList } from "../schema/messages";
 
 /** The parts of `external` that parsed successfully, for the checks that depend on them. */
 export interface ExternalNetworks {
-  networks: Partial<Record<Family, Network>>;
+  networks: Partial<Record<IpFamily, Network>>;
   /**
    * The external networks used before a renumbering, which may still contain VIPs. An entry is `false` if its value is
    * invalid; VIPs are then not checked against the networks.
    */
-  former: Partial<Record<Family, Network | false>>;
-  gateways: Partial<Record<Family, Ip>>;
+  former: Partial<Record<IpFamily, Network | false>>;
+  gateways: Partial<Record<IpFamily, Ip>>;
   ranges: Network[];
   /** False if `vipRanges` is missing, empty or has an invalid entry. VIPs are then not checked against the ranges. */
-  rangesComplete: boolean;
+  areVipRangesValid: boolean;
   /** Whether `external.ipv6` is set, even to an invalid value. */
   hasIpv6: boolean;
 }
 
-export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetworks> {
+export function* checkExternalNetwork(draft: PartialStackFile): Generator<Problem, ExternalNetworks> {
   const { external } = draft;
   const ipv4 = yield* checkNetwork("external.ipv4.cidr", external?.ipv4?.cidr, "ipv4", PREFIX_LENGTH_LIMITS.ipv4);
   const ipv6 = yield* checkNetwork("external.ipv6.prefix", external?.ipv6?.prefix, "ipv6", PREFIX_LENGTH_LIMITS.ipv6);
@@ -58,14 +64,14 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
     ipv6: yield* checkGateway("external.ipv6.gateway", external?.ipv6?.gateway, "ipv6", ipv6),
   };
   yield* checkAssignedAddresses(external?.ipv4?.loadBalancers, ipv4, gateways.ipv4);
-  yield* checkFirstSubnet(external?.ipv6?.firstSubnet, ipv6);
+  yield* checkFirstIpv6Subnet(external?.ipv6?.firstSubnet, ipv6);
   const hasIpv6 = external === undefined || hasKey(external, "ipv6");
   const parsed: ExternalNetworks = {
     networks,
     former,
     gateways,
     ranges: [],
-    rangesComplete: external?.vipRanges !== undefined,
+    areVipRangesValid: external?.vipRanges !== undefined,
     hasIpv6,
   };
   if (external?.vipRanges?.length === 0) {
@@ -74,13 +80,13 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
       cause: "is empty, so there is no address range for VIPs",
       hint: "list the ranges that the hypervisor's ACL allows for VIPs, for example [203.0.113.96/28]",
     };
-    parsed.rangesComplete = false;
+    parsed.areVipRangesValid = false;
   }
   for (const [index, text] of (external?.vipRanges ?? []).entries()) {
     const path = `external.vipRanges[${index}]`;
-    const range = yield* readRange(path, text);
+    const range = yield* readNetworkOrAddress(path, text);
     if (!range) {
-      parsed.rangesComplete = false;
+      parsed.areVipRangesValid = false;
       continue;
     }
     parsed.ranges.push(range);
@@ -90,9 +96,9 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
 }
 
 /** The minimum and maximum prefix length of an external network. */
-const PREFIX_LENGTH_LIMITS: Record<Family, readonly [number, number]> = { ipv4: [16, 26], ipv6: [16, 56] };
+const PREFIX_LENGTH_LIMITS: Record<IpFamily, readonly [number, number]> = { ipv4: [16, 26], ipv6: [16, 56] };
 
-const PREFIX_LENGTH_REASONS: Record<Family, string> = {
+const PREFIX_LENGTH_REASONS: Record<IpFamily, string> = {
   ipv4: "a smaller network has too few addresses for the servers and VIPs, and a larger one is probably a typo",
   ipv6: "each server needs its own /64 from this prefix",
 };
@@ -100,7 +106,7 @@ const PREFIX_LENGTH_REASONS: Record<Family, string> = {
 function* checkNetwork(
   path: string,
   text: string | undefined,
-  family: Family,
+  family: IpFamily,
   [minLength, maxLength]: readonly [number, number],
 ): Generator<Problem, Network | undefined> {
   const network = yield* readNetwork(path, text, family);
@@ -124,12 +130,12 @@ function* checkFormerNetwork(
   path: string,
   configured: { former?: string | undefined } | undefined,
   network: Network | undefined,
-  family: Family,
+  family: IpFamily,
   lengths: readonly [number, number],
 ): Generator<Problem, Network | false | undefined> {
   if (configured === undefined || !hasKey(configured, "former")) return undefined;
   const former = yield* checkNetwork(path, configured.former, family, lengths);
-  if (former && network && overlaps(former, network)) {
+  if (former && network && networksOverlap(former, network)) {
     yield {
       path,
       cause: `${formatNetwork(former)} overlaps the current external network ${formatNetwork(network)}`,
@@ -145,16 +151,16 @@ const LINK_LOCAL_SUBNET = parseNetwork("fe80::/64")!;
 function* checkGateway(
   path: string,
   text: string | undefined,
-  family: Family,
+  family: IpFamily,
   network: Network | undefined,
 ): Generator<Problem, Ip | undefined> {
   const gateway = yield* readGateway(path, text, family);
   if (!gateway || !network) return gateway;
-  if (contains(LINK_LOCAL_SUBNET, gateway)) {
+  if (networkContainsIp(LINK_LOCAL_SUBNET, gateway)) {
     yield* checkReservedAddress(path, gateway, LINK_LOCAL_SUBNET);
     return gateway;
   }
-  if (!contains(network, gateway)) {
+  if (!networkContainsIp(network, gateway)) {
     yield {
       path,
       cause: `${formatIp(gateway)} is outside the external network ${formatNetwork(network)}`,
@@ -174,10 +180,10 @@ function* checkAssignedAddresses(
   const earlierSpans: (AddressRange & { text: string })[] = [];
   for (const [index, text] of (configured ?? []).entries()) {
     const path = `external.ipv4.loadBalancers[${index}]`;
-    const span = yield* readSpan(path, text);
+    const span = yield* readIpv4AddressRange(path, text);
     if (!span) continue;
     const ends = [span.first, span.last].map((value): Ip => ({ family: "ipv4", value }));
-    if (network && !ends.every((ip) => contains(network, ip))) {
+    if (network && !ends.every((ip) => networkContainsIp(network, ip))) {
       yield {
         path,
         cause: `${text!} is outside the external network ${formatNetwork(network)}`,
@@ -204,7 +210,7 @@ function* checkAssignedAddresses(
  * Checks that `external.ipv4.loadBalancers` has an address for each datacenter's slot. Runs only after the whole file
  * has passed schema validation.
  */
-export function* checkAddressPerSlot(
+export function* checkLoadBalancerAddressCount(
   { ipv4 }: { ipv4: { loadBalancers?: string[] | undefined } },
   slots: Record<string, number>,
 ): Generator<Problem> {
@@ -215,12 +221,12 @@ export function* checkAddressPerSlot(
   if (unassigned.length === 0) return;
   yield {
     path: "external.ipv4.loadBalancers",
-    cause: `has only ${count} ${count === 1n ? "address" : "addresses"}, which leaves none for ${listNames(unassigned.map(([name]) => name))} (slot ${unassigned.map(([, slot]) => slot).join(" and ")})`,
+    cause: `has only ${count} ${count === 1n ? "address" : "addresses"}, which leaves none for ${formatNameList(unassigned.map(([name]) => name))} (slot ${unassigned.map(([, slot]) => slot).join(" and ")})`,
     hint: `list ${Math.max(...Object.values(slots))} addresses assigned by the provider, in the order of the datacenters' slots`,
   };
 }
 
-function* checkFirstSubnet(text: string | undefined, prefix: Network | undefined): Generator<Problem> {
+function* checkFirstIpv6Subnet(text: string | undefined, prefix: Network | undefined): Generator<Problem> {
   const path = "external.ipv6.firstSubnet";
   const subnet = yield* readNetwork(path, text, "ipv6");
   if (!subnet) return;
@@ -272,7 +278,7 @@ function* checkVipRange(
     return;
   }
   const gateway = gateways[range.family];
-  if (range.family === "ipv6" && gateway && contains(range, gateway)) {
+  if (range.family === "ipv6" && gateway && networkContainsIp(range, gateway)) {
     yield {
       path,
       cause: `${rangeText} contains the provider's gateway ${formatIp(gateway)}`,

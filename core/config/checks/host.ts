@@ -1,8 +1,8 @@
 import { readHostAddress } from "../addresses";
 import { formatIp, type Ip } from "../ip";
 import type { Problem } from "../problems";
-import { listNames, findClosestMatch, quote } from "../schema/messages";
-import { checkLogin } from "./login";
+import { formatNameList, findClosestMatch, quote } from "../schema/messages";
+import { checkSshLoginSettings } from "./login";
 
 /** The addresses and host names seen so far, each with the path of its first use. Used to detect duplicates. */
 export interface UsedHostIdentifiers {
@@ -10,7 +10,7 @@ export interface UsedHostIdentifiers {
   hostnames: Map<string, string>;
 }
 
-interface DraftHostAccess {
+interface PartialHostSshSettings {
   release?: string;
   address?: string;
   user?: string;
@@ -23,17 +23,21 @@ interface DraftHostAccess {
  *
  * @param releases the OS releases supported for this host's role
  */
-export function* checkHostAccess(path: string, host: DraftHostAccess, releases: readonly string[]): Generator<Problem> {
-  yield* checkLogin(path, { ...host, host: undefined });
+export function* checkHostAccess(
+  path: string,
+  host: PartialHostSshSettings,
+  releases: readonly string[],
+): Generator<Problem> {
+  yield* checkSshLoginSettings(path, { ...host, host: undefined });
   const { address, jump, release } = host;
   if (address !== undefined)
     yield* readHostAddress(`${path}.address`, address, address.includes(":") ? "ipv6" : "ipv4");
-  if (jump) yield* checkLogin(`${path}.jump`, jump);
+  if (jump) yield* checkSshLoginSettings(`${path}.jump`, jump);
   if (release === undefined || releases.includes(release)) return;
   const suggestion = findClosestMatch(release, releases);
   yield {
     path: `${path}.release`,
-    cause: `${quote(release)} is not a supported OS release for this host; supported: ${listNames(releases)}`,
+    cause: `${quote(release)} is not a supported OS release for this host; supported: ${formatNameList(releases)}`,
     hint:
       suggestion === undefined
         ? `use ID-VERSION_ID from the host's /etc/os-release, for example ${releases[0]!}`

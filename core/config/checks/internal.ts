@@ -1,16 +1,16 @@
-import { readHostAddress, readNetwork, readRange, checkReservedAddress } from "../addresses";
+import { readHostAddress, readNetwork, readNetworkOrAddress, checkReservedAddress } from "../addresses";
 import {
-  contains,
+  networkContainsIp,
   containsNetwork,
   formatIp,
   formatNetwork,
-  expansionSubnets,
-  overlaps,
+  listNetworkExpansionSubnets,
+  networksOverlap,
   type Network,
   parseNetwork,
 } from "../ip";
 import type { Problem } from "../problems";
-import type { Draft } from "../schema/draft";
+import type { PartialStackFile } from "../schema/draft";
 
 /** The longest prefix that leaves enough addresses for the servers, which start at the network's 11th address. */
 const MAX_INTERNAL_PREFIX_LENGTH = 25;
@@ -20,8 +20,8 @@ const MAX_INTERNAL_PREFIX_LENGTH = 25;
  *
  * @param deployedCidr the network that the cluster was first deployed with; undefined for a new cluster
  */
-export function* checkInternal(
-  draft: Draft,
+export function* checkInternalNetwork(
+  draft: PartialStackFile,
   [external, former]: readonly (Network | false | undefined)[],
   deployedCidr: string | undefined,
 ): Generator<Problem, Network | undefined> {
@@ -31,7 +31,7 @@ export function* checkInternal(
     [external, "external.ipv4.cidr"],
     [former, "external.ipv4.former"],
   ] as const) {
-    if (!network || !externalNetwork || !overlaps(network, externalNetwork)) continue;
+    if (!network || !externalNetwork || !networksOverlap(network, externalNetwork)) continue;
     yield {
       path,
       cause: `${formatNetwork(network)} overlaps the external network ${formatNetwork(externalNetwork)}`,
@@ -39,7 +39,7 @@ export function* checkInternal(
     };
   }
   const builtAs =
-    (yield* checkBuiltAs(draft.internal?.builtAs, network)) ??
+    (yield* checkOriginalInternalSubnet(draft.internal?.builtAs, network)) ??
     (deployedCidr === undefined ? undefined : parseNetwork(deployedCidr));
   yield* checkInternalVip(draft.internal?.vip, network, builtAs);
   return network;
@@ -57,7 +57,7 @@ function* readInternalNetwork(path: string, text: string | undefined): Generator
   return network;
 }
 
-function* checkBuiltAs(
+function* checkOriginalInternalSubnet(
   text: string | undefined,
   network: Network | undefined,
 ): Generator<Problem, Network | undefined> {
@@ -80,7 +80,7 @@ function* checkInternalVip(
   const path = "internal.vip";
   const vip = yield* readHostAddress(path, text, "ipv4");
   if (!vip || !network) return;
-  if (!contains(network, vip)) {
+  if (!networkContainsIp(network, vip)) {
     yield {
       path,
       cause: `${formatIp(vip)} is outside the internal network ${formatNetwork(network)}`,
@@ -89,14 +89,14 @@ function* checkInternalVip(
   }
   yield* checkReservedAddress(path, vip, network);
   // Neutron has one subnet for the original network and one for each extension. Each has its own reserved addresses.
-  for (const subnet of expansionSubnets(builtAs ?? network)) {
+  for (const subnet of listNetworkExpansionSubnets(builtAs ?? network)) {
     if (!containsNetwork(network, subnet)) break;
     if (subnet.prefixLength !== network.prefixLength) yield* checkReservedAddress(path, vip, subnet);
   }
 }
 
 /** Validates the addresses in `ssh.allowedFrom`, `monitoring.from` and `nameservers`. */
-export function* checkAccessAndNameservers(draft: Draft): Generator<Problem> {
+export function* checkAccessAndNameservers(draft: PartialStackFile): Generator<Problem> {
   if (draft.ssh?.allowedFrom?.length === 0) {
     yield {
       path: "ssh.allowedFrom",
@@ -105,10 +105,10 @@ export function* checkAccessAndNameservers(draft: Draft): Generator<Problem> {
     };
   }
   for (const [index, text] of (draft.ssh?.allowedFrom ?? []).entries()) {
-    yield* readRange(`ssh.allowedFrom[${index}]`, text);
+    yield* readNetworkOrAddress(`ssh.allowedFrom[${index}]`, text);
   }
   for (const [index, text] of (draft.monitoring?.from ?? []).entries()) {
-    yield* readRange(`monitoring.from[${index}]`, text);
+    yield* readNetworkOrAddress(`monitoring.from[${index}]`, text);
   }
   for (const [index, text] of (draft.nameservers ?? []).entries()) {
     yield* readHostAddress(`nameservers[${index}]`, text, "ipv4");

@@ -1,7 +1,7 @@
 import { createPrivateKey } from "node:crypto";
-import { Encrypted } from "../../base/encrypted";
+import { EncryptedSecret } from "../../base/encrypted";
 import type { Problem } from "../problems";
-import type { Draft } from "../schema/draft";
+import type { PartialStackFile } from "../schema/draft";
 import { setSecretHint } from "../schema/issues";
 import { formatKeyPath, quote } from "../schema/messages";
 
@@ -10,7 +10,7 @@ import { formatKeyPath, quote } from "../schema/messages";
  */
 const HOST_KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"];
 
-interface DraftLogin {
+interface PartialSshLogin {
   host?: string;
   user?: string;
   hostKey?: string;
@@ -21,9 +21,9 @@ interface DraftLogin {
  *
  * @param userHint the fix to suggest for an invalid user name
  */
-export function* checkLogin(
+export function* checkSshLoginSettings(
   path: string,
-  { host, user, hostKey }: DraftLogin,
+  { host, user, hostKey }: PartialSshLogin,
   userHint = "use root, or a user with passwordless sudo",
 ): Generator<Problem> {
   if (host !== undefined && !/^[A-Za-z0-9:]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9:])?$/.test(host)) {
@@ -79,7 +79,10 @@ export function isPublicKeyOfType(type: string, base64: string | undefined): boo
   return at === blob.length && fields[0] === type && fields.slice(1).join("").length >= 32;
 }
 
-export function* checkMachinesPrivateKey(machines: NonNullable<Draft["machines"]>, isSet: boolean): Generator<Problem> {
+export function* checkMachinesPrivateKey(
+  machines: NonNullable<PartialStackFile["machines"]>,
+  isSet: boolean,
+): Generator<Problem> {
   const parts = ["machines", "privateKey"];
   const cause = "is missing; expected the private SSH key for logging in to the hosts";
   if (isSet) yield* checkSshPrivateKey(parts, machines.privateKey);
@@ -89,9 +92,12 @@ export function* checkMachinesPrivateKey(machines: NonNullable<Draft["machines"]
 /**
  * Validates a private SSH key. Messages must not include the key, or OpenSSL's error text, which can quote its input.
  */
-export function* checkSshPrivateKey(parts: string[], privateKey: string | Encrypted | undefined): Generator<Problem> {
+export function* checkSshPrivateKey(
+  parts: string[],
+  privateKey: string | EncryptedSecret | undefined,
+): Generator<Problem> {
   const [path, hint] = [formatKeyPath(parts), setSecretHint(parts)];
-  if (privateKey === undefined || privateKey instanceof Encrypted) return;
+  if (privateKey === undefined || privateKey instanceof EncryptedSecret) return;
   switch (classifyPrivateKey(privateKey)) {
     case "usable":
       return;

@@ -1,11 +1,11 @@
 import type { Problem } from "../problems";
-import { sortedKeys, type Draft } from "../schema/draft";
-import { listNames, findClosestMatch, formatKeyPath, quote, type PathPart } from "../schema/messages";
+import { sortedKeys, type PartialStackFile } from "../schema/draft";
+import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
 
 const MACHINE_SOURCES = ["existing", "openstack"];
 
 /** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. */
-const OPENSTACK_ONLY_KEYS: PathPart[][] = [
+const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
   ["clusterName"],
   ["database"],
   ["backup"],
@@ -27,7 +27,7 @@ const OPENSTACK_ONLY_KEYS: PathPart[][] = [
   ["secretVersions", "sshKey"],
   ["secretVersions", "hostKeys"],
 ];
-const OPENSTACK_ONLY_GROUP_KEYS = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
+const OPENSTACK_ONLY_APP_SETTINGS = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
 
 /** Stack file keys of an application server group that apply only when ha-cluster deploys the application. */
 const MANAGED_APPLICATION_KEYS = [
@@ -43,13 +43,13 @@ const MANAGED_APPLICATION_KEYS = [
 ];
 
 /** Stack file keys that apply only to pre-existing hosts (`machines.source: existing`). */
-const EXISTING_ONLY_KEYS: PathPart[][] = [
+const EXISTING_HOST_ONLY_SETTINGS: KeyPathSegment[][] = [
   ["machines", "privateKey"],
   ["machines", "configureIpv6"],
   ["machines", "acceptLostRules"],
   ["machines", "loadBalancers"],
 ];
-const EXISTING_ONLY_GROUP_KEYS = ["addresses", "hosts"];
+const EXISTING_HOST_ONLY_APP_SETTINGS = ["addresses", "hosts"];
 
 /**
  * Reports keys that have no effect with the configured `machines.source`, so that they are not silently ignored.
@@ -57,7 +57,7 @@ const EXISTING_ONLY_GROUP_KEYS = ["addresses", "hosts"];
  * @param raw the configuration as written; the draft also contains defaults for absent keys
  */
 export function* checkMachineSource(
-  { machines, appServers, datacenters }: Draft,
+  { machines, appServers, datacenters }: PartialStackFile,
   raw: Record<string, unknown>,
 ): Generator<Problem> {
   const source = machines?.source;
@@ -66,22 +66,23 @@ export function* checkMachineSource(
     const suggestion = findClosestMatch(source, MACHINE_SOURCES);
     yield {
       path: "machines.source",
-      cause: `${quote(source)} is not a supported machine source; supported: ${listNames(MACHINE_SOURCES)}`,
-      hint: suggestion === undefined ? `use one of ${listNames(MACHINE_SOURCES)}` : `did you mean \`${suggestion}\`?`,
+      cause: `${quote(source)} is not a supported machine source; supported: ${formatNameList(MACHINE_SOURCES)}`,
+      hint:
+        suggestion === undefined ? `use one of ${formatNameList(MACHINE_SOURCES)}` : `did you mean \`${suggestion}\`?`,
     };
     return;
   }
   const groups = sortedKeys(appServers);
-  const perGroup = (keys: string[], groupNames = groups): PathPart[][] =>
-    groupNames.flatMap((group) => keys.map((key): PathPart[] => ["appServers", group, key]));
+  const perGroup = (keys: string[], groupNames = groups): KeyPathSegment[][] =>
+    groupNames.flatMap((group) => keys.map((key): KeyPathSegment[] => ["appServers", group, key]));
   const usesExistingHosts = source === "existing";
   const inapplicable = usesExistingHosts
     ? [
         ...OPENSTACK_ONLY_KEYS,
-        ...perGroup(OPENSTACK_ONLY_GROUP_KEYS),
+        ...perGroup(OPENSTACK_ONLY_APP_SETTINGS),
         ...sortedKeys(datacenters).map((name) => ["datacenters", name, "witness"]),
       ]
-    : [...EXISTING_ONLY_KEYS, ...perGroup(EXISTING_ONLY_GROUP_KEYS)];
+    : [...EXISTING_HOST_ONLY_SETTINGS, ...perGroup(EXISTING_HOST_ONLY_APP_SETTINGS)];
   for (const path of inapplicable.filter((path) => hasKeyAtPath(raw, path))) {
     yield {
       path: formatKeyPath(path),
@@ -103,11 +104,11 @@ export function* checkMachineSource(
   }
 }
 
-function hasKeyAtPath(raw: unknown, path: readonly PathPart[]): boolean {
+function hasKeyAtPath(raw: unknown, path: readonly KeyPathSegment[]): boolean {
   let value = raw;
   for (const part of path) {
     if (typeof value !== "object" || value === null || !Object.hasOwn(value, part)) return false;
-    value = (value as Record<PathPart, unknown>)[part];
+    value = (value as Record<KeyPathSegment, unknown>)[part];
   }
   return true;
 }

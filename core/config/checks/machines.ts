@@ -1,32 +1,32 @@
 import { checkDatabase } from "./database";
 import type { Problem } from "../problems";
-import { RELEASE_PORT } from "../spec";
+import { RELEASE_TRANSFER_PORT } from "../spec";
 import { RUNTIMES } from "../../tiers/app/runtimes";
-import { ENGINES } from "../../tiers/database/engines";
-import { checkCapacity } from "./capacity";
-import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, findClosestMatch, formatKeyPath, quote, type PathPart } from "../schema/messages";
+import { DATABASE_ENGINES } from "../../tiers/database/engines";
+import { checkProcessAndThreadCounts } from "./capacity";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
 import { servingDatacenterNames } from "./quorum";
-import { AGENT_PORT } from "../../tiers/app/agent";
+import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent";
 
 /** Ports that are already in use on every application server, each with its error message. */
 const RESERVED_APP_SERVER_PORTS = new Map([
   [22, "is already used by SSH on every server"],
-  [AGENT_PORT, "is already used by the HAProxy agent check, which drains application servers"],
-  [RELEASE_PORT, "is already used to copy releases between application servers"],
+  [HAPROXY_AGENT_PORT, "is already used by the HAProxy agent check, which drains application servers"],
+  [RELEASE_TRANSFER_PORT, "is already used to copy releases between application servers"],
 ]);
 
-export function* checkServerSettings(draft: Draft): Generator<Problem> {
+export function* checkServerSettings(draft: PartialStackFile): Generator<Problem> {
   const datacenters = draft.datacenters && sortedKeys(draft.datacenters);
   const serving = servingDatacenterNames(draft.datacenters);
-  yield* checkPerDatacenter(["loadBalancers", "flavor"], draft.loadBalancers?.flavor, datacenters, serving);
-  yield* checkPerDatacenter(["database", "flavor"], draft.database?.flavor, datacenters);
+  yield* checkPerDatacenterMap(["loadBalancers", "flavor"], draft.loadBalancers?.flavor, datacenters, serving);
+  yield* checkPerDatacenterMap(["database", "flavor"], draft.database?.flavor, datacenters);
   for (const [name, store] of sortedEntries(draft.stores))
-    yield* checkPerDatacenter(["stores", name, "flavor"], store?.flavor, datacenters);
+    yield* checkPerDatacenterMap(["stores", name, "flavor"], store?.flavor, datacenters);
   for (const [name, version] of sortedEntries(draft.loadBalancers?.packages ?? {})) {
     yield* checkPackageVersion(`loadBalancers.packages.${name}`, version);
   }
-  yield* checkSupported("database.engine", draft.database?.engine, Object.keys(ENGINES));
+  yield* checkValueIsSupported("database.engine", draft.database?.engine, Object.keys(DATABASE_ENGINES));
   yield* checkDatabase(draft);
   if (!draft.appServers) return;
   if (sortedKeys(draft.appServers).length === 0) {
@@ -37,11 +37,11 @@ export function* checkServerSettings(draft: Draft): Generator<Problem> {
     };
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
-    yield* checkPerDatacenter(["appServers", name, "perDatacenter"], group?.perDatacenter, datacenters, serving);
-    yield* checkPerDatacenter(["appServers", name, "flavor"], group?.flavor, datacenters, serving);
-    yield* checkSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, Object.keys(RUNTIMES));
-    yield* checkCapacity(name, draft);
-    yield* checkEnvironment(name, group);
+    yield* checkPerDatacenterMap(["appServers", name, "perDatacenter"], group?.perDatacenter, datacenters, serving);
+    yield* checkPerDatacenterMap(["appServers", name, "flavor"], group?.flavor, datacenters, serving);
+    yield* checkValueIsSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, Object.keys(RUNTIMES));
+    yield* checkProcessAndThreadCounts(name, draft);
+    yield* checkEnvironmentVariables(name, group);
     for (const worker of sortedKeys(group?.workers).filter(
       (each) => !/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(each),
     )) {
@@ -76,7 +76,10 @@ const RESERVED_VARIABLES = /^(LISTEN_(ADDRESS|PORT)|SERVER_NAME|DATACENTER|RELEA
 /** Variables that ha-cluster sets only if it also manages the database. */
 const RESERVED_DATABASE_VARIABLES = /^DATABASE_/;
 
-function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>[string]): Generator<Problem> {
+function* checkEnvironmentVariables(
+  name: string,
+  group: NonNullable<PartialStackFile["appServers"]>[string],
+): Generator<Problem> {
   for (const key of ["environment", "secrets"] as const) {
     for (const [variable, value] of sortedEntries<unknown>(group?.[key] ?? {})) {
       const path = formatKeyPath(["appServers", name, key, variable]);
@@ -110,8 +113,8 @@ function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>
 }
 
 /** Checks that a per-datacenter map has an entry for each datacenter in `required`, and no other entries. */
-function* checkPerDatacenter(
-  path: PathPart[],
+function* checkPerDatacenterMap(
+  path: KeyPathSegment[],
   value: unknown,
   datacenters: string[] | undefined,
   required = datacenters ?? [],
@@ -131,14 +134,14 @@ function* checkPerDatacenter(
     yield {
       path: formatKeyPath([...path, name]),
       cause: `${quote(name)} is not listed in \`datacenters\``,
-      hint: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
+      hint: suggestion === undefined ? `use one of ${formatNameList(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
   }
   const missing = required.filter((name) => !Object.hasOwn(value, name));
   if (missing.length > 0) {
     yield {
       path: formatKeyPath(path),
-      cause: `has no entry for ${listNames(missing)}`,
+      cause: `has no entry for ${formatNameList(missing)}`,
       hint: "add an entry for every datacenter, or use a single value for all of them",
     };
   }
@@ -154,12 +157,16 @@ function* checkPackageVersion(path: string, version: string | undefined): Genera
   };
 }
 
-function* checkSupported(path: string, value: string | undefined, supported: readonly string[]): Generator<Problem> {
+function* checkValueIsSupported(
+  path: string,
+  value: string | undefined,
+  supported: readonly string[],
+): Generator<Problem> {
   if (value === undefined || supported.includes(value)) return;
   const suggestion = findClosestMatch(value, supported);
   yield {
     path,
-    cause: `${quote(value)} is not supported by this version of ha-cluster; supported: ${listNames(supported)}`,
+    cause: `${quote(value)} is not supported by this version of ha-cluster; supported: ${formatNameList(supported)}`,
     hint:
       suggestion === undefined
         ? `use ${supported.join(" or ")}, or remove the key to use the default`

@@ -1,10 +1,10 @@
 import type { Problem } from "../problems";
-import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, formatKeyPath, quote } from "../schema/messages";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { formatNameList, formatKeyPath, quote } from "../schema/messages";
 import { servingDatacenterNames } from "./quorum";
 
 /** Group names that would clash with the IDs of load balancers (lb-…) and database servers (db-…). */
-const RESERVED_GROUPS = ["db", "lb"];
+const RESERVED_APP_GROUP_NAMES = ["db", "lb"];
 
 /** Service names that would clash with generated HAProxy sections: the database backend, http-in and https-in. */
 const RESERVED_SERVICES = ["database"];
@@ -13,8 +13,8 @@ const RESERVED_TCP_SERVICES = ["http", "https"];
 /** The maximum length of a host name label (RFC 1035). */
 const MAX_HOSTNAME_LENGTH = 63;
 
-export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
-  yield* checkCustomer(draft, stack);
+export function* checkNames(draft: PartialStackFile, stack: string): Generator<Problem> {
+  yield* checkCustomerName(draft, stack);
   for (const [map, maxLength] of [
     ["datacenters", 15],
     ["appServers", 15],
@@ -40,7 +40,7 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
         cause: `${quote(serversNamed)} is not a valid name`,
         hint: describeNameRule(15),
       };
-    if (!RESERVED_GROUPS.includes(serversNamed ?? name)) continue;
+    if (!RESERVED_APP_GROUP_NAMES.includes(serversNamed ?? name)) continue;
     yield {
       path: formatKeyPath(path),
       cause: `\`${serversNamed ?? name}\` is reserved: ha-cluster names its own servers ${serversNamed ?? name}-…`,
@@ -81,7 +81,7 @@ function describeNameRule(maxLength: number): string {
   return `use at most ${maxLength} lowercase letters, digits and hyphens, starting with a letter`;
 }
 
-function* checkCustomer(draft: Draft, stack: string): Generator<Problem> {
+function* checkCustomerName(draft: PartialStackFile, stack: string): Generator<Problem> {
   const { customer } = draft;
   if (customer !== undefined) {
     if (!isValidName(customer, 31))
@@ -99,7 +99,7 @@ function* checkCustomer(draft: Draft, stack: string): Generator<Problem> {
  * Checks that server IDs are unique and fit in a host name. An ID consists of role or group, datacenter and number
  * (`app-dc1-2`), so different names can combine to the same ID.
  */
-function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
+function* checkServerNames(draft: PartialStackFile, customer: string): Generator<Problem> {
   const datacenters = servingDatacenterNames(draft.datacenters);
   const owners = nonAppServerIds(draft);
   for (const [group, servers] of sortedEntries(draft.appServers)) {
@@ -127,7 +127,10 @@ function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
 }
 
 /** Maps the ID of every server except application servers to the stack key that defines it. */
-export function nonAppServerIds({ datacenters, stores }: Pick<Draft, "datacenters" | "stores">): Map<string, string> {
+export function nonAppServerIds({
+  datacenters,
+  stores,
+}: Pick<PartialStackFile, "datacenters" | "stores">): Map<string, string> {
   const storeKeys = sortedKeys(stores).map((name) => [name, `stores.${name}`] as const);
   return new Map(
     sortedKeys(datacenters).flatMap((name) => {
@@ -142,7 +145,7 @@ export function nonAppServerIds({ datacenters, stores }: Pick<Draft, "datacenter
 /** Returns the server IDs of an application group. Datacenters without a valid server count are skipped. */
 export function appServerIds(
   group: string,
-  servers: NonNullable<Draft["appServers"]>[string],
+  servers: NonNullable<PartialStackFile["appServers"]>[string],
   datacenters: readonly string[],
 ): string[] {
   if (servers?.hosts)
@@ -157,7 +160,7 @@ export function appServerIds(
   });
 }
 
-function* checkInterfaces({ interfaces }: Draft): Generator<Problem> {
+function* checkInterfaces({ interfaces }: PartialStackFile): Generator<Problem> {
   for (const [role, name] of sortedEntries(interfaces)) {
     // Linux allows at most 15 bytes and no slash or space. A colon would denote an alias in ifupdown.
     if (name === undefined || (/^[A-Za-z0-9_.-]{1,15}$/.test(name) && !/^\.\.?$/.test(name))) continue;
@@ -171,7 +174,7 @@ function* checkInterfaces({ interfaces }: Draft): Generator<Problem> {
     yield {
       path: "interfaces.internal",
       cause: `${quote(interfaces.internal)} is already the external interface`,
-      hint: `load balancers have one interface per network; give ${listNames(["external", "internal"])} different names`,
+      hint: `load balancers have one interface per network; give ${formatNameList(["external", "internal"])} different names`,
     };
   }
 }

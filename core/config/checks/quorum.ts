@@ -1,8 +1,8 @@
 import type { Problem } from "../problems";
-import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
 import { quote } from "../schema/messages";
 
-export function* checkDatacenters(draft: Draft): Generator<Problem> {
+export function* checkDatacenters(draft: PartialStackFile): Generator<Problem> {
   yield* checkDatacenterCount(draft);
   yield* checkWitnesses(draft);
   yield* checkDistinctZones(draft);
@@ -12,11 +12,11 @@ export function* checkDatacenters(draft: Draft): Generator<Problem> {
 /**
  * Returns the names of the datacenters with a load balancer, a database and application servers: all except a witness.
  */
-export function servingDatacenterNames(datacenters: Draft["datacenters"]): string[] {
+export function servingDatacenterNames(datacenters: PartialStackFile["datacenters"]): string[] {
   return sortedKeys(datacenters).filter((name) => datacenters![name]?.witness !== true);
 }
 
-function* checkWitnesses({ datacenters }: Draft): Generator<Problem> {
+function* checkWitnesses({ datacenters }: PartialStackFile): Generator<Problem> {
   const serving = servingDatacenterNames(datacenters);
   const witness = sortedKeys(datacenters).findLast((name) => !serving.includes(name));
   if (witness === undefined || serving.length >= 2) return;
@@ -27,7 +27,7 @@ function* checkWitnesses({ datacenters }: Draft): Generator<Problem> {
   };
 }
 
-function* checkDatacenterCount(draft: Draft): Generator<Problem> {
+function* checkDatacenterCount(draft: PartialStackFile): Generator<Problem> {
   if (!draft.datacenters) return;
   const count = sortedKeys(draft.datacenters).length;
   const isRiskAccepted = hasKey(draft, "quorumRisk");
@@ -62,7 +62,7 @@ function* checkDatacenterCount(draft: Draft): Generator<Problem> {
 }
 
 /** Checks that each datacenter has its own availability zone, because two datacenters in one zone fail together. */
-function* checkDistinctZones(draft: Draft): Generator<Problem> {
+function* checkDistinctZones(draft: PartialStackFile): Generator<Problem> {
   const owners = new Map<string, string>();
   for (const [name, datacenter] of sortedEntries(draft.datacenters)) {
     if (!datacenter || (hasKey(datacenter, "availabilityZone") && datacenter.availabilityZone === undefined)) continue;
@@ -79,7 +79,7 @@ function* checkDistinctZones(draft: Draft): Generator<Problem> {
   }
 }
 
-function* checkQuorumRiskDate(risk: Draft["quorumRisk"]): Generator<Problem> {
+function* checkQuorumRiskDate(risk: PartialStackFile["quorumRisk"]): Generator<Problem> {
   if (risk?.on !== undefined && normalizeDate(risk.on) === undefined) {
     yield {
       path: "quorumRisk.on",

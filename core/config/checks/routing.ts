@@ -1,14 +1,14 @@
 import type { Problem } from "../problems";
-import type { Draft } from "../schema/draft";
+import type { PartialStackFile } from "../schema/draft";
 import { quote } from "../schema/messages";
 
-type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
+type PartialService = NonNullable<NonNullable<PartialStackFile["services"]>[string]>;
 
 export function stripTrailingSlashes(path: string): string {
   return path.replace(/\/+$/, "");
 }
 
-export function* checkRouting(path: (key: string) => string, service: DraftService): Generator<Problem> {
+export function* checkRouting(path: (key: string) => string, service: PartialService): Generator<Problem> {
   for (const [index, host] of (service.hosts ?? []).entries()) {
     if (host === undefined || /^(\*\.)?[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})+$/i.test(host)) continue;
     yield {
@@ -31,17 +31,21 @@ export function* checkRouting(path: (key: string) => string, service: DraftServi
  * Whether two services match the same requests with equal priority. An exact host name and a wildcard do not conflict,
  * and neither do a path and its parent, because the more specific one wins.
  */
-export function hasRouteConflict(one: DraftService, other: DraftService): boolean {
+export function hasRouteConflict(one: PartialService, other: PartialService): boolean {
   return (
-    shareEntry(one.hosts, other.hosts, (host) => host.toLowerCase()) &&
-    shareEntry(one.paths, other.paths, stripTrailingSlashes)
+    doListsOverlap(one.hosts, other.hosts, (host) => host.toLowerCase()) &&
+    doListsOverlap(one.paths, other.paths, stripTrailingSlashes)
   );
 }
 
-type Entries = readonly (string | undefined)[];
+type HostOrPathList = readonly (string | undefined)[];
 
 /** Whether both lists have a common entry, or both are empty. */
-function shareEntry(one: Entries = [], other: Entries = [], normalize: (entry: string) => string): boolean {
+function doListsOverlap(
+  one: HostOrPathList = [],
+  other: HostOrPathList = [],
+  normalize: (entry: string) => string,
+): boolean {
   if (one.length === 0 || other.length === 0) return one.length === other.length;
   const entries = new Set(one.map((entry) => entry && normalize(entry)));
   return other.some((entry) => entries.has(entry && normalize(entry)));

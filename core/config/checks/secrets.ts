@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { Encrypted } from "../../base/encrypted";
+import { EncryptedSecret } from "../../base/encrypted";
 import { type PemBlock, splitPemBlocks, normalizePem } from "../pem";
 import type { Problem } from "../problems";
-import { sortedEntries, type Draft } from "../schema/draft";
+import { sortedEntries, type PartialStackFile } from "../schema/draft";
 import { setSecretHint } from "../schema/issues";
 import { formatKeyPath } from "../schema/messages";
 
@@ -17,7 +17,7 @@ export const NEW_ROOT_SECRET_HINT =
  * Validates the root secret and the certificates. Messages must not include a value, or OpenSSL's error text, which can
  * quote its input.
  */
-export function* checkSecrets(draft: Draft): Generator<Problem> {
+export function* checkSecrets(draft: PartialStackFile): Generator<Problem> {
   yield* checkRootSecretStrength(draft.rootSecret);
   for (const [name, pair] of sortedEntries(draft.certificates)) {
     if (!pair) continue;
@@ -34,8 +34,8 @@ export function* checkSecrets(draft: Draft): Generator<Problem> {
   }
 }
 
-function* checkRootSecretStrength(root: string | Encrypted | undefined): Generator<Problem> {
-  if (root === undefined || root instanceof Encrypted) return;
+function* checkRootSecretStrength(root: string | EncryptedSecret | undefined): Generator<Problem> {
+  if (root === undefined || root instanceof EncryptedSecret) return;
   const path = "rootSecret";
   if (root.length < MIN_ROOT_SECRET_LENGTH) {
     yield {
@@ -43,7 +43,7 @@ function* checkRootSecretStrength(root: string | Encrypted | undefined): Generat
       cause: `has ${root.length} characters, but needs at least ${MIN_ROOT_SECRET_LENGTH}, because the stack's other secrets are derived from it`,
       hint: NEW_ROOT_SECRET_HINT,
     };
-  } else if (isRepetition(root) || isSequence(root) || new Set(root).size < MIN_DISTINCT_CHARACTERS) {
+  } else if (isRepeatedPattern(root) || isCharacterSequence(root) || new Set(root).size < MIN_DISTINCT_CHARACTERS) {
     yield {
       path,
       cause: "is easy to guess: it is a repeated pattern, is a sequence, or has too few distinct characters",
@@ -53,7 +53,7 @@ function* checkRootSecretStrength(root: string | Encrypted | undefined): Generat
 }
 
 /** Whether the text repeats a shorter pattern. The last repetition may be incomplete. */
-function isRepetition(text: string): boolean {
+function isRepeatedPattern(text: string): boolean {
   const maxPeriod = Math.floor(text.length / 2);
   return Array.from({ length: maxPeriod }, (_, index) => index + 1).some(
     (period) => text.slice(period) === text.slice(0, -period),
@@ -61,7 +61,7 @@ function isRepetition(text: string): boolean {
 }
 
 /** Whether the text mostly counts up or down, as the alphabet does. */
-function isSequence(text: string): boolean {
+function isCharacterSequence(text: string): boolean {
   const steps = Array.from(
     { length: text.length - 1 },
     (_, index) => text.charCodeAt(index + 1) - text.charCodeAt(index),
@@ -124,9 +124,9 @@ function parseCertificate(pem: string): X509Certificate | undefined {
 
 function* readCertificateKey(
   path: string[],
-  text: string | Encrypted | undefined,
+  text: string | EncryptedSecret | undefined,
 ): Generator<Problem, KeyObject | undefined> {
-  if (text === undefined || text instanceof Encrypted) return undefined;
+  if (text === undefined || text instanceof EncryptedSecret) return undefined;
   if (text.includes("ENCRYPTED PRIVATE KEY") || text.includes("Proc-Type: 4,ENCRYPTED")) {
     yield {
       path: formatKeyPath(path),

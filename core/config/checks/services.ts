@@ -1,10 +1,10 @@
-import { readRange } from "../addresses";
+import { readNetworkOrAddress } from "../addresses";
 import type { Problem } from "../problems";
 import { checkRouting, hasRouteConflict } from "./routing";
-import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
 
-type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
+type PartialService = NonNullable<NonNullable<PartialStackFile["services"]>[string]>;
 
 /** Maps each port that is already in use on every load balancer to the service that uses it. */
 const RESERVED_LOAD_BALANCER_PORTS = new Map([
@@ -15,9 +15,9 @@ const RESERVED_LOAD_BALANCER_PORTS = new Map([
 const PORT_KEYS = ["http", "https", "tcp"] as const;
 
 /** The service keys that are valid for a TCP service. All others apply only to HTTP. */
-const TCP_KEYS = ["maxConnectionsPerServer", "servers", "tcp", "timeouts", "vips"];
+const TCP_SERVICE_SETTINGS = ["maxConnectionsPerServer", "servers", "tcp", "timeouts", "vips"];
 
-export function* checkServices(draft: Draft): Generator<Problem> {
+export function* checkServices(draft: PartialStackFile): Generator<Problem> {
   if (!draft.services) return;
   const services = sortedEntries(draft.services);
   if (services.length === 0) {
@@ -39,14 +39,14 @@ export function* checkServices(draft: Draft): Generator<Problem> {
 }
 
 /** Checks that a service is either HTTP and/or HTTPS, or plain TCP, and has only the keys of its protocol. */
-function* checkProtocol(path: string, service: DraftService): Generator<Problem> {
+function* checkProtocol(path: string, service: PartialService): Generator<Problem> {
   const [http, https, tcp] = [hasKey(service, "http"), hasKey(service, "https"), hasKey(service, "tcp")];
   if (!http && !https && !tcp) {
     yield { path, cause: "has no port to listen on", hint: "set a port in `http`, `https` or both, or in `tcp`" };
     return;
   }
   if (tcp) {
-    for (const key of sortedKeys(service).filter((each) => !TCP_KEYS.includes(each))) {
+    for (const key of sortedKeys(service).filter((each) => !TCP_SERVICE_SETTINGS.includes(each))) {
       yield {
         path: `${path}.${key}`,
         cause: "applies only to HTTP, but this is a TCP service (`tcp`)",
@@ -78,7 +78,7 @@ function* checkProtocol(path: string, service: DraftService): Generator<Problem>
   }
 }
 
-function* checkHealthCheckSettings(keyPath: string, configured: DraftService["healthCheck"]): Generator<Problem> {
+function* checkHealthCheckSettings(keyPath: string, configured: PartialService["healthCheck"]): Generator<Problem> {
   const { path, host } = typeof configured === "string" ? { path: configured } : (configured ?? {});
   if (path !== undefined && !/^\/[A-Za-z0-9._~/?=&%+,:@-]{0,200}$/.test(path)) {
     yield {
@@ -96,9 +96,9 @@ function* checkHealthCheckSettings(keyPath: string, configured: DraftService["he
   }
 }
 
-function* checkTrustedProxies(path: string, { trustedProxies = [] }: DraftService): Generator<Problem> {
+function* checkTrustedProxies(path: string, { trustedProxies = [] }: PartialService): Generator<Problem> {
   for (const [index, text] of trustedProxies.entries()) {
-    const network = yield* readRange(`${path}[${index}]`, text);
+    const network = yield* readNetworkOrAddress(`${path}[${index}]`, text);
     if (network?.prefixLength !== 0) continue;
     yield {
       path: `${path}[${index}]`,
@@ -108,14 +108,18 @@ function* checkTrustedProxies(path: string, { trustedProxies = [] }: DraftServic
   }
 }
 
-export function* checkClients({ clients }: Draft): Generator<Problem> {
+export function* checkUnlimitedClientNetworks({ clients }: PartialStackFile): Generator<Problem> {
   for (const [index, text] of (clients?.unlimited ?? []).entries())
-    yield* readRange(`clients.unlimited[${index}]`, text);
+    yield* readNetworkOrAddress(`clients.unlimited[${index}]`, text);
 }
 
 type NamedEntries = Record<string, unknown> | undefined;
 
-function* checkReferences(path: (key: string) => string, service: DraftService, draft: Draft): Generator<Problem> {
+function* checkReferences(
+  path: (key: string) => string,
+  service: PartialService,
+  draft: PartialStackFile,
+): Generator<Problem> {
   const vips = typeof service.vips === "string" ? [service.vips] : service.vips;
   if (vips?.length === 0) {
     yield {
@@ -138,7 +142,7 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
     yield {
       path: path("servers"),
       cause: "is missing; it is required when `appServers` has more than one group",
-      hint: `use one of ${listNames(sortedKeys(draft.appServers))}`,
+      hint: `use one of ${formatNameList(sortedKeys(draft.appServers))}`,
     };
   }
 }
@@ -156,12 +160,12 @@ function* checkReference(path: string, name: string | undefined, map: string, kn
       suggestion !== undefined
         ? `did you mean \`${suggestion}\`?`
         : candidates.length > 0
-          ? `use one of ${listNames(candidates)}`
+          ? `use one of ${formatNameList(candidates)}`
           : `add it under \`${map}\``,
   };
 }
 
-export function* checkPorts(draft: Draft): Generator<Problem> {
+export function* checkPorts(draft: PartialStackFile): Generator<Problem> {
   const listeners: ListenersByEndpoint = new Map();
   for (const [name, service] of sortedEntries(draft.services)) {
     if (!service) continue;
@@ -196,7 +200,7 @@ function* checkReservedPort(path: string, port: number): Generator<Problem> {
 interface PortListener {
   path: string;
   key: (typeof PORT_KEYS)[number];
-  service: DraftService;
+  service: PartialService;
 }
 
 /** Listeners, keyed by `VIP:port`. */
@@ -232,7 +236,7 @@ function* checkPortConflict(
 }
 
 /** Returns the names of the VIPs that a service listens on, skipping invalid entries. The default is all VIPs. */
-function serviceVipNames(service: DraftService, draft: Draft): string[] {
+function serviceVipNames(service: PartialService, draft: PartialStackFile): string[] {
   if (!hasKey(service, "vips")) return sortedKeys(draft.vips);
   const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? []);
   return [...new Set(configured.filter((name): name is string => name !== undefined))].sort();

@@ -1,12 +1,12 @@
 import type { Problem } from "../problems";
-import { sortedEntries, type Draft } from "../schema/draft";
+import { sortedEntries, type PartialStackFile } from "../schema/draft";
 import { formatKeyPath } from "../schema/messages";
 
 /**
  * Checks that no two datacenters, and no two application groups, share a slot: the number that determines their
  * servers' IP addresses.
  */
-export function* checkSlots({ datacenters, appServers }: Draft): Generator<Problem> {
+export function* checkAddressSlotsUnique({ datacenters, appServers }: PartialStackFile): Generator<Problem> {
   yield* checkDuplicateSlots(
     sortedEntries(datacenters).map(([name, datacenter]) => ({
       path: formatKeyPath(["datacenters", name, "slot"]),

@@ -1,12 +1,12 @@
-import { STORES, storeOf, storeVariableName } from "../../tiers/store/stores";
+import { STORES, getStoreDefinition, storeVariableName } from "../../tiers/store/stores";
 import type { Problem } from "../problems";
-import { type Draft, sortedKeys, sortedEntries } from "../schema/draft";
-import { listNames, formatKeyPath, quote } from "../schema/messages";
+import { type PartialStackFile, sortedKeys, sortedEntries } from "../schema/draft";
+import { formatNameList, formatKeyPath, quote } from "../schema/messages";
 
 /** Checks the stores for port conflicts on the internal VIP, and validates the application groups that use them. */
-export function* checkStores({ stores, database, appServers }: Draft): Generator<Problem> {
+export function* checkStores({ stores, database, appServers }: PartialStackFile): Generator<Problem> {
   if (!stores) return;
-  for (const { port, title } of sortedKeys(stores).map(storeOf)) {
+  for (const { port, title } of sortedKeys(stores).map(getStoreDefinition)) {
     for (const key of (["port", "readPort"] as const).filter((each) => database?.[each] === port))
       yield {
         path: `database.${key}`,
@@ -23,11 +23,11 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
           cause: `${quote(name)} is not defined in \`stores\``,
           hint: Object.hasOwn(STORES, name)
             ? `add \`ha-cluster:stores: { ${name}: {} }\``
-            : `use a supported store: ${listNames(Object.keys(STORES))}`,
+            : `use a supported store: ${formatNameList(Object.keys(STORES))}`,
         };
         continue;
       }
-      const user = storeOf(name).userPerPassword ? (["USER"] as const) : [];
+      const user = getStoreDefinition(name).userPerPassword ? (["USER"] as const) : [];
       const reservedVariables = (["HOST", "PORT", "PASSWORD", ...user] as const).map((suffix) =>
         storeVariableName(name, suffix),
       );

@@ -1,13 +1,13 @@
 import { readHostAddress, checkReservedAddress } from "../addresses";
-import { contains, formatIp, formatNetwork, networkSize, nthIp, type Family, type Ip } from "../ip";
+import { networkContainsIp, formatIp, formatNetwork, networkSize, nthIp, type IpFamily, type Ip } from "../ip";
 import type { Problem } from "../problems";
-import { hasKey, sortedEntries, type Draft } from "../schema/draft";
-import { listNames } from "../schema/messages";
+import { hasKey, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { formatNameList } from "../schema/messages";
 import type { ExternalNetworks } from "./external";
 
-type DraftVip = NonNullable<NonNullable<Draft["vips"]>[string]>;
+type PartialVip = NonNullable<NonNullable<PartialStackFile["vips"]>[string]>;
 
-export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<Problem> {
+export function* checkVips(draft: PartialStackFile, external: ExternalNetworks): Generator<Problem> {
   if (!draft.vips) return;
   const vips = sortedEntries(draft.vips);
   if (vips.length === 0) {
@@ -19,7 +19,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
     return;
   }
   yield* checkPrimaryVip(vips);
-  yield* checkAdvertised(vips);
+  yield* checkVrrpAdvertisedVips(vips);
   const owners = new Map<string, string>();
   for (const [name, vip] of vips) {
     if (!vip) continue;
@@ -49,7 +49,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
 /**
  * Checks that exactly one VIP is primary and that it has an IPv4 address. The VRRP instance is based on that address.
  */
-function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Problem> {
+function* checkPrimaryVip(vips: [string, PartialVip | undefined][]): Generator<Problem> {
   const [firstVip, ...others] = vips;
   if (firstVip && others.length === 0) {
     const [name, vip] = firstVip;
@@ -68,7 +68,7 @@ function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Pro
   if (primaries.length === 0 && !hasInvalidEntry) {
     yield {
       path: "vips",
-      cause: `none of ${listNames(vips.map(([name]) => name))} is marked as primary`,
+      cause: `none of ${formatNameList(vips.map(([name]) => name))} is marked as primary`,
       hint: "set `primary: true` on one VIP; VRRP advertises its address, and the choice does not affect clients",
     };
   }
@@ -85,7 +85,7 @@ function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Pro
 /**
  * Validates `advertised`. The primary VIP is always in the VRRP advertisements; other VIPs need an IPv4 address for it.
  */
-function* checkAdvertised(vips: [string, DraftVip | undefined][]): Generator<Problem> {
+function* checkVrrpAdvertisedVips(vips: [string, PartialVip | undefined][]): Generator<Problem> {
   for (const [name, vip] of vips) {
     const primary = vip?.primary ?? vips.length === 1;
     if (vip?.advertised === false && primary) {
@@ -104,7 +104,7 @@ function* checkAdvertised(vips: [string, DraftVip | undefined][]): Generator<Pro
   }
 }
 
-function* checkPrimaryHasIpv4(name: string, vip: DraftVip | undefined): Generator<Problem> {
+function* checkPrimaryHasIpv4(name: string, vip: PartialVip | undefined): Generator<Problem> {
   if (!vip || hasKey(vip, "ipv4") || !hasKey(vip, "ipv6")) return;
   yield {
     path: `vips.${name}.ipv4`,
@@ -125,8 +125,8 @@ function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Gen
   }
   const current = external.networks[ip.family];
   const former = external.former[ip.family];
-  const network = former && contains(former, ip) ? former : current;
-  if (former !== false && network && !contains(network, ip)) {
+  const network = former && networkContainsIp(former, ip) ? former : current;
+  if (former !== false && network && !networkContainsIp(network, ip)) {
     yield {
       path,
       cause: `${address} is outside the external network ${formatNetwork(network)}`,
@@ -145,9 +145,9 @@ function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Gen
 }
 
 function* checkInVipRanges(path: string, ip: Ip, external: ExternalNetworks): Generator<Problem> {
-  if (!external.rangesComplete || external.ranges.some((range) => contains(range, ip))) return;
+  if (!external.areVipRangesValid || external.ranges.some((range) => networkContainsIp(range, ip))) return;
   const ranges = external.ranges.filter((range) => range.family === ip.family);
-  const familyName: Record<Family, string> = { ipv4: "IPv4", ipv6: "IPv6" };
+  const familyName: Record<IpFamily, string> = { ipv4: "IPv4", ipv6: "IPv6" };
   const example = ranges[0] && formatIp(nthIp(ranges[0], networkSize(ranges[0]) > 1n ? 1n : 0n));
   yield {
     path,

@@ -1,12 +1,12 @@
-import { Encrypted } from "../../base/encrypted";
+import { EncryptedSecret } from "../../base/encrypted";
 import type { Problem } from "../problems";
-import { hasKey, type Draft } from "../schema/draft";
+import { hasKey, type PartialStackFile } from "../schema/draft";
 import { setSecretHint } from "../schema/issues";
-import { listNames, findClosestMatch, quote } from "../schema/messages";
+import { formatNameList, findClosestMatch, quote } from "../schema/messages";
 
 const TRANSPORTS = ["multicast", "unicast"];
 
-export function* checkVrrp(draft: Draft): Generator<Problem> {
+export function* checkVrrp(draft: PartialStackFile): Generator<Problem> {
   const { vrrp } = draft;
   if (vrrp?.advertInterval !== undefined) yield* checkAdvertInterval(vrrp.advertInterval);
   yield* checkRouterIds(draft);
@@ -16,7 +16,7 @@ export function* checkVrrp(draft: Draft): Generator<Problem> {
     const suggestion = findClosestMatch(vrrp.transport, TRANSPORTS);
     yield {
       path: "vrrp.transport",
-      cause: `${quote(vrrp.transport)} is not a supported VRRP transport; supported: ${listNames(TRANSPORTS)}`,
+      cause: `${quote(vrrp.transport)} is not a supported VRRP transport; supported: ${formatNameList(TRANSPORTS)}`,
       hint: suggestion === undefined ? "use unicast, or remove the key" : `did you mean \`${suggestion}\`?`,
     };
   }
@@ -37,7 +37,7 @@ export function resolveRouterIds(
  * Checks that router IDs are unique. VRRP only requires this per network, so on existing hosts the internal instance
  * may reuse the ID of an external one.
  */
-function* checkRouterIds({ vrrp, machines }: Draft): Generator<Problem> {
+function* checkRouterIds({ vrrp, machines }: PartialStackFile): Generator<Problem> {
   const owners = new Map<number, string>();
   const external = ["ipv4", "ipv6"] as const;
   const instances = machines?.source === "existing" ? external : ([...external, "internal"] as const);
@@ -58,9 +58,9 @@ function* checkRouterIds({ vrrp, machines }: Draft): Generator<Problem> {
   }
 }
 
-type DraftVrrp = Draft["vrrp"];
+type PartialVrrpSettings = PartialStackFile["vrrp"];
 
-function* checkVrrpVersion(vrrp: DraftVrrp): Generator<Problem> {
+function* checkVrrpVersion(vrrp: PartialVrrpSettings): Generator<Problem> {
   const interval = vrrp?.advertInterval;
   if (vrrp?.version === 2 && interval !== undefined && !Number.isInteger(interval)) {
     yield {
@@ -77,7 +77,7 @@ function* checkVrrpVersion(vrrp: DraftVrrp): Generator<Problem> {
  */
 const MAX_VRRP_PASSWORD_LENGTH = 8;
 
-function* checkVrrpPassword(vrrp: DraftVrrp): Generator<Problem> {
+function* checkVrrpPassword(vrrp: PartialVrrpSettings): Generator<Problem> {
   if (!vrrp || !hasKey(vrrp, "password")) return;
   const path = "vrrp.password";
   const isFractional = vrrp.advertInterval !== undefined && !Number.isInteger(vrrp.advertInterval);
@@ -90,7 +90,7 @@ function* checkVrrpPassword(vrrp: DraftVrrp): Generator<Problem> {
     };
   }
   const { password } = vrrp;
-  if (password === undefined || password instanceof Encrypted) return;
+  if (password === undefined || password instanceof EncryptedSecret) return;
   const text = password.trim();
   if (text.length > MAX_VRRP_PASSWORD_LENGTH) {
     yield {

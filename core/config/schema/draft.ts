@@ -1,17 +1,17 @@
 import type { Problem } from "../problems";
-import { Encrypted } from "../../base/encrypted";
+import { EncryptedSecret } from "../../base/encrypted";
 import { fillDefaults } from "./introspect";
 import { explainZodIssue, reportUnknownKey, type SchemaViolation } from "./issues";
 import { stackFileSchema, type StackFile } from "./stackFile";
-import { formatKeyPath, type PathPart } from "./messages";
+import { formatKeyPath, type KeyPathSegment } from "./messages";
 
 /**
  * The usable part of a stack file: constant defaults are filled in, unknown keys are removed, and missing or mistyped
  * values are `undefined`. An invalid entry keeps its key, so that references to it cause no follow-up errors.
  */
-export type Draft = DeepPartial<StackFile>;
+export type PartialStackFile = DeepPartial<StackFile>;
 
-type DeepPartial<T> = T extends Encrypted
+type DeepPartial<T> = T extends EncryptedSecret
   ? T
   : T extends (infer Item)[]
     ? (DeepPartial<Item> | undefined)[]
@@ -21,7 +21,7 @@ type DeepPartial<T> = T extends Encrypted
 
 /** The result of schema validation. `stackFile` is set only if there are no problems. */
 export interface SchemaResult {
-  draft: Draft;
+  draft: PartialStackFile;
   stackFile?: StackFile;
   problems: Problem[];
 }
@@ -54,7 +54,7 @@ function dropFollowUpErrors(findings: SchemaViolation[]): SchemaViolation[] {
 }
 
 /** Makes a deep copy for pruning. Reports and omits any `__proto__` key, which zod would skip silently. */
-function copyForPruning(value: unknown, path: PathPart[], forbiddenKeys: SchemaViolation[]): unknown {
+function copyForPruning(value: unknown, path: KeyPathSegment[], forbiddenKeys: SchemaViolation[]): unknown {
   if (Array.isArray(value)) return value.map((item, index) => copyForPruning(item, [...path, index], forbiddenKeys));
   if (!isMap(value)) return value;
   const result: Record<string, unknown> = {};
@@ -70,17 +70,17 @@ function pruneInvalidValue(draft: unknown, finding: SchemaViolation): void {
   let parent: unknown = draft;
   for (const part of finding.path.slice(0, -1)) {
     if (typeof parent !== "object" || parent === null) return;
-    parent = (parent as Record<PathPart, unknown>)[part];
+    parent = (parent as Record<KeyPathSegment, unknown>)[part];
   }
   const last = finding.path.at(-1);
   if (typeof parent !== "object" || parent === null || last === undefined) return;
-  const values = parent as Record<PathPart, unknown>;
+  const values = parent as Record<KeyPathSegment, unknown>;
   if (finding.kind === "unknown") Reflect.deleteProperty(values, last);
   else values[last] = undefined;
 }
 
 function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Encrypted);
+  return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof EncryptedSecret);
 }
 
 /** Returns the entries of a map sorted by key, so that results do not depend on the order in the file. */

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { docs, fields, type Field, type KeyDocs } from "../../base/fields";
-import type { PathPart } from "./messages";
+import { docs, fields, type FieldDescription, type StackKeyDocs } from "../../base/fields";
+import type { KeyPathSegment } from "./messages";
 
 /*
  * Inspects the zod schema: the keys at a path, their descriptions and their defaults. zod documents `def` for this
@@ -26,7 +26,7 @@ function unwrap(schema: z.ZodType): z.ZodType {
   return "innerType" in inner ? unwrap(inner.innerType) : schema;
 }
 
-function getChildSchema(schema: z.ZodType, part: PathPart): z.ZodType | undefined {
+function getChildSchema(schema: z.ZodType, part: KeyPathSegment): z.ZodType | undefined {
   const inner = getDefinition(schema);
   switch (inner.type) {
     case "object":
@@ -42,7 +42,7 @@ function getChildSchema(schema: z.ZodType, part: PathPart): z.ZodType | undefine
   }
 }
 
-export function schemaAt(schema: z.ZodType, path: readonly PathPart[]): z.ZodType | undefined {
+export function schemaAt(schema: z.ZodType, path: readonly KeyPathSegment[]): z.ZodType | undefined {
   return path.reduce<z.ZodType | undefined>((current, part) => {
     const next = current && getChildSchema(current, part);
     return next && unwrap(next);
@@ -50,13 +50,13 @@ export function schemaAt(schema: z.ZodType, path: readonly PathPart[]): z.ZodTyp
 }
 
 /** Returns the description of the field at a path, or `undefined` if there is none. */
-export function fieldAt(schema: z.ZodType, path: readonly PathPart[]): Field | undefined {
+export function fieldAt(schema: z.ZodType, path: readonly KeyPathSegment[]): FieldDescription | undefined {
   const found = schemaAt(schema, path);
   return found && fields.get(found);
 }
 
 /** Whether the value at a path, or one of its parents, is secret or hidden and must not be printed. */
-export function isHidden(schema: z.ZodType, path: readonly PathPart[]): boolean {
+export function isHidden(schema: z.ZodType, path: readonly KeyPathSegment[]): boolean {
   return path.some((_, depth) => {
     const field = fieldAt(schema, path.slice(0, depth + 1));
     return field?.secret === true || field?.hidden === true;
@@ -71,7 +71,7 @@ function findObjectAlternative(schema: z.ZodType): z.ZodType {
 }
 
 /** Returns the allowed keys of the map at a path, or `undefined` if the user chooses the keys. */
-export function knownKeys(schema: z.ZodType, path: readonly PathPart[]): string[] | undefined {
+export function knownKeys(schema: z.ZodType, path: readonly KeyPathSegment[]): string[] | undefined {
   const found = schemaAt(schema, path);
   if (!found) return undefined;
   const inner = getDefinition(findObjectAlternative(found));
@@ -98,7 +98,7 @@ export function fillDefaults(schema: z.ZodType, value: unknown): void {
 }
 
 /** Returns the documentation of a key, completed with the default and the numeric range from its schema. */
-export function describeKey(schema: z.ZodType): Required<KeyDocs> | undefined {
+export function describeKey(schema: z.ZodType): Required<StackKeyDocs> | undefined {
   const found = docs.get(schema) ?? docs.get(unwrap(schema));
   if (!found) return undefined;
   const range = fieldAt(schema, [])?.range?.map((limit) => (limit < 100_000 ? limit : limit.toLocaleString("en-US")));

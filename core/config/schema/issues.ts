@@ -1,15 +1,15 @@
 import type { z } from "zod";
 import type { Problem } from "../problems";
-import { Encrypted } from "../../base/encrypted";
-import type { FieldFault } from "../../base/fields";
+import { EncryptedSecret } from "../../base/encrypted";
+import type { FieldValidationError } from "../../base/fields";
 import { fieldAt, isHidden, knownKeys } from "./introspect";
 import { stackFileSchema } from "./stackFile";
-import { describeValue, listNames, findClosestMatch, formatKeyPath, type PathPart } from "./messages";
+import { describeValue, formatNameList, findClosestMatch, formatKeyPath, type KeyPathSegment } from "./messages";
 
 /** A schema violation, with the path of the value that it makes unusable. */
 export interface SchemaViolation {
   kind: "unknown" | "missing" | "wrong";
-  path: PathPart[];
+  path: KeyPathSegment[];
   problem: Problem;
   /** For an unknown key, the key that the user probably intended. */
   suggestedKey?: string;
@@ -21,8 +21,8 @@ export function explainZodIssue(issue: ZodIssue, raw: unknown): SchemaViolation[
   return translateIssue(issue, [], raw);
 }
 
-function translateIssue(issue: ZodIssue, prefix: readonly PathPart[], raw: unknown): SchemaViolation[] {
-  const path = [...prefix, ...(issue.path as PathPart[])];
+function translateIssue(issue: ZodIssue, prefix: readonly KeyPathSegment[], raw: unknown): SchemaViolation[] {
+  const path = [...prefix, ...(issue.path as KeyPathSegment[])];
   switch (issue.code) {
     case "unrecognized_keys":
       return issue.keys.map((key) => reportUnknownKey(path, key));
@@ -37,7 +37,7 @@ function translateIssue(issue: ZodIssue, prefix: readonly PathPart[], raw: unkno
       return rule ? translateIssue(rule, path, raw) : [reportMissingOrWrongType(path, raw)];
     }
     case "custom": {
-      const fault = issue.params as FieldFault | undefined;
+      const fault = issue.params as FieldValidationError | undefined;
       return fault
         ? [{ kind: "wrong", path, problem: { path: formatKeyPath(path), cause: fault.cause, hint: fault.hint } }]
         : [reportMissingOrWrongType(path, raw)];
@@ -48,7 +48,7 @@ function translateIssue(issue: ZodIssue, prefix: readonly PathPart[], raw: unkno
 }
 
 /** Builds the error for an unknown key, with a suggestion if a similar key exists. */
-export function reportUnknownKey(parent: readonly PathPart[], key: string): SchemaViolation {
+export function reportUnknownKey(parent: readonly KeyPathSegment[], key: string): SchemaViolation {
   const path = [...parent, key];
   const known = knownKeys(stackFileSchema, parent) ?? [];
   const suggestedKey = findClosestMatch(key, known);
@@ -61,13 +61,13 @@ export function reportUnknownKey(parent: readonly PathPart[], key: string): Sche
       cause: "is not a known key",
       hint:
         suggestedKey === undefined
-          ? `remove it, or use one of the valid keys: ${listNames(known)}`
+          ? `remove it, or use one of the valid keys: ${formatNameList(known)}`
           : `did you mean \`${suggestedKey}\`?`,
     },
   };
 }
 
-function reportMissingOrWrongType(path: PathPart[], raw: unknown): SchemaViolation {
+function reportMissingOrWrongType(path: KeyPathSegment[], raw: unknown): SchemaViolation {
   const field = fieldAt(stackFileSchema, path) ?? { what: "a different value", example: "…" };
   const expected = field.what.replace(/,$/, "");
   const key = path.at(-1);
@@ -98,10 +98,10 @@ function reportMissingOrWrongType(path: PathPart[], raw: unknown): SchemaViolati
   };
 }
 
-function suggestTypeFix(value: unknown, line: string, key: PathPart | undefined, example: string): string {
+function suggestTypeFix(value: unknown, line: string, key: KeyPathSegment | undefined, example: string): string {
   const formatLine = (text: string) => (typeof key === "string" ? `\`${key}: ${text}\`` : `\`${text}\``);
   const genericHint = `use for example \`${line}\``;
-  if (value instanceof Encrypted)
+  if (value instanceof EncryptedSecret)
     return `this key is not a secret; set it again without --secret, for example \`${line}\``;
   if (/^\d+$/.test(example)) {
     return typeof value === "string" && /^\d+(\.\d+)?$/.test(value)
@@ -121,16 +121,16 @@ function suggestTypeFix(value: unknown, line: string, key: PathPart | undefined,
 }
 
 /** Returns a hint for setting a secret from a file, which keeps the value off the command line. */
-export function setSecretHint(path: readonly PathPart[]): string {
+export function setSecretHint(path: readonly KeyPathSegment[]): string {
   const nested = path.length > 1 ? "--path " : "";
   return `set it with \`pulumi config set --secret ${nested}ha-cluster:${formatKeyPath(path)} < FILE\``;
 }
 
-function lookUpPath(raw: unknown, path: readonly PathPart[]): { present: boolean; value?: unknown } {
+function lookUpPath(raw: unknown, path: readonly KeyPathSegment[]): { present: boolean; value?: unknown } {
   let value = raw;
   for (const part of path) {
     if (typeof value !== "object" || value === null || !Object.hasOwn(value, part)) return { present: false };
-    value = (value as Record<PathPart, unknown>)[part];
+    value = (value as Record<KeyPathSegment, unknown>)[part];
   }
   return { present: true, value };
 }

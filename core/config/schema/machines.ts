@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { docs, fields, textMatching, secret, text, yesNo } from "../../base/fields";
-import { existingHostKeys } from "../../base/host";
+import { docs, fields, patternStringSchema, secret, text, booleanSchema } from "../../base/fields";
+import { buildExistingHostSchemaFields } from "../../base/host";
 
 const existingLoadBalancerSchema = z
   .strictObject({
@@ -14,16 +14,14 @@ const existingLoadBalancerSchema = z
           description: "The host's IPv4 address on the external network",
           limits: "inside `external.ipv4.cidr`",
         }),
-        ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"')
-          .optional()
-          .register(docs, {
-            description: "The host's IPv6 address, in a /64 that no other host uses",
-            default: "**required** with `external.ipv6`",
-            limits: "inside `external.ipv6.prefix`",
-          }),
+        ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional().register(docs, {
+          description: "The host's IPv6 address, in a /64 that no other host uses",
+          default: "**required** with `external.ipv6`",
+          limits: "inside `external.ipv6.prefix`",
+        }),
       })
       .register(fields, { what: "a map with the host's own external addresses", example: "{ ipv4: 203.0.113.11 }" }),
-    ...existingHostKeys({
+    ...buildExistingHostSchemaFields({
       release: {
         description:
           "The host's operating system, as `ID` and `VERSION_ID` from `/etc/os-release`. It determines which keepalived and HAProxy features are used",
@@ -54,22 +52,20 @@ export const machinesSchema = z
         description: "Whether servers are created in OpenStack or already exist",
         limits: "`openstack` or `existing`",
       }),
-    privateKey: secret("the private SSH key (a secret)", "{ secure: … }")
-      .optional()
-      .register(docs, {
-        description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
-        default: "**required** with `existing`",
-        limits: "no passphrase",
-      }),
-    configureIpv6: yesNo()
-      .default(true)
-      .register(docs, {
-        description:
-          "Whether ha-cluster configures the hosts' own IPv6 addresses, with a file in `/etc/network/interfaces.d`. Set `false` if the hosts already have them",
-        limits: "`true` needs ifupdown, and `/etc/network/interfaces` must include that folder",
-      }),
+    privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional().register(docs, {
+      description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
+      default: "**required** with `existing`",
+      limits: "no passphrase",
+    }),
+    configureIpv6: booleanSchema().default(true).register(docs, {
+      description:
+        "Whether ha-cluster configures the hosts' own IPv6 addresses, with a file in `/etc/network/interfaces.d`. Set `false` if the hosts already have them",
+      limits: "`true` needs ifupdown, and `/etc/network/interfaces` must include that folder",
+    }),
     acceptLostRules: z
-      .array(textMatching(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"))
+      .array(
+        patternStringSchema(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"),
+      )
       .register(fields, {
         what: "a list of digests printed by `ha-cluster preflight`",
         example: "[rules-3fa9c1d2e4b5]",

@@ -1,10 +1,10 @@
 import { distance } from "fastest-levenshtein";
-import { Encrypted } from "../../base/encrypted";
+import { EncryptedSecret } from "../../base/encrypted";
 
-export type PathPart = string | number;
+export type KeyPathSegment = string | number;
 
 /** Formats a key path in the syntax of `pulumi config set --path`: `external.vipRanges[1]`, `vips["a.b"].ipv4`. */
-export function formatKeyPath(parts: readonly PathPart[]): string {
+export function formatKeyPath(parts: readonly KeyPathSegment[]): string {
   return parts.reduce<string>((text, part) => {
     if (typeof part === "number") return `${text}[${part}]`;
     if (!/^[A-Za-z0-9_-]+$/.test(part)) return `${text}[${quote(part)}]`;
@@ -22,7 +22,7 @@ export function quote(text: string): string {
 
 /** Describes the type of a value for a message, and includes a scalar value if `show` is true. */
 export function describeValue(value: unknown, show: boolean): string {
-  if (value instanceof Encrypted) return "an encrypted value";
+  if (value instanceof EncryptedSecret) return "an encrypted value";
   if (Array.isArray(value)) return "a list";
   switch (typeof value) {
     case "string":
@@ -55,7 +55,7 @@ export function findClosestMatch(written: string, candidates: Iterable<string>):
 }
 
 /** Formats names as a sorted list for a message: `a`, `b` and `c`. */
-export function listNames(names: Iterable<string>): string {
+export function formatNameList(names: Iterable<string>): string {
   const quoted = [...names].sort().map((name) => `\`${name}\``);
   const last = quoted.pop();
   if (last === undefined) return "none";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fields, port, text, wholeNumber, yesNo } from "../../base/fields";
+import { docs, fields, portSchema, text, wholeNumber, booleanSchema } from "../../base/fields";
 
 const seconds = (example: number) => wholeNumber("a number of seconds", 1, 86_400, example);
 
@@ -7,45 +7,42 @@ const healthCheck = z
   .union([
     text("the path of the health check", "/healthz"),
     z.strictObject({
-      path: text("the path of the health check", "/healthz")
-        .optional()
-        .register(docs, {
-          description: "The URL path of the health check. If a path is set, even `/healthz`, HTTP 401, 403 and 404 count as failures",
-          default: "`/healthz`",
-          limits: "starts with `/`",
-        }),
-      host: text("the Host header of the health check", "www.example.com")
-        .optional()
-        .register(docs, {
-          description:
-            "The `Host` header of the check. Some applications reject unknown host names, as Django does with `ALLOWED_HOSTS`",
-          default:
-            "the alphabetically first exact name in `hosts`; otherwise the first name in the certificate; otherwise the VIP's address",
-        }),
-      status: wholeNumber("an HTTP status code", 200, 599, 200)
-        .optional()
-        .register(docs, {
-          description: "The expected HTTP status",
-          default: "200 to 399; without `path`, also 401, 403 and 404",
-        }),
+      path: text("the path of the health check", "/healthz").optional().register(docs, {
+        description:
+          "The URL path of the health check. If a path is set, even `/healthz`, HTTP 401, 403 and 404 count as failures",
+        default: "`/healthz`",
+        limits: "starts with `/`",
+      }),
+      host: text("the Host header of the health check", "www.example.com").optional().register(docs, {
+        description:
+          "The `Host` header of the check. Some applications reject unknown host names, as Django does with `ALLOWED_HOSTS`",
+        default:
+          "the alphabetically first exact name in `hosts`; otherwise the first name in the certificate; otherwise the VIP's address",
+      }),
+      status: wholeNumber("an HTTP status code", 200, 599, 200).optional().register(docs, {
+        description: "The expected HTTP status",
+        default: "200 to 399; without `path`, also 401, 403 and 404",
+      }),
       interval: wholeNumber("a number of seconds", 1, 30, 5)
         .optional()
-        .register(docs, { description: "Seconds from the end of one health check to the start of the next", default: "`1`" }),
+        .register(docs, {
+          description: "Seconds from the end of one health check to the start of the next",
+          default: "`1`",
+        }),
       timeout: wholeNumber("a number of seconds", 1, 30, 10)
         .optional()
-        .register(docs, { description: "Seconds to wait for the health check response, once connected", default: "`4`" }),
-      rise: wholeNumber("a number of checks", 1, 5, 3)
-        .optional()
         .register(docs, {
-          description: "Consecutive successful checks that put a server back into rotation",
-          default: "`2`",
+          description: "Seconds to wait for the health check response, once connected",
+          default: "`4`",
         }),
-      fall: wholeNumber("a number of checks", 1, 5, 3)
-        .optional()
-        .register(docs, {
-          description: "Consecutive failed checks that take a server out of rotation",
-          default: "`2`",
-        }),
+      rise: wholeNumber("a number of checks", 1, 5, 3).optional().register(docs, {
+        description: "Consecutive successful checks that put a server back into rotation",
+        default: "`2`",
+      }),
+      fall: wholeNumber("a number of checks", 1, 5, 3).optional().register(docs, {
+        description: "Consecutive failed checks that take a server out of rotation",
+        default: "`2`",
+      }),
     }),
   ])
   .register(fields, {
@@ -67,38 +64,30 @@ export const servicesSchema = z
             default: "all VIPs",
             limits: "defined in `vips`",
           }),
-        http: port(80).optional().register(docs, { description: "The HTTP port" }),
-        https: port(443)
-          .optional()
-          .register(docs, {
-            description:
-              "The HTTPS port. The load balancer terminates TLS 1.2 or newer, with X25519 or P-256 key exchange",
-            limits: "needs `certificate`",
-          }),
-        tcp: port(5672)
-          .optional()
-          .register(docs, {
-            description: "The port of a plain TCP service",
-            limits:
-              "can only be combined with `vips`, `servers`, `timeouts.tunnel`, `timeouts.queue` and `maxConnectionsPerServer`",
-          }),
+        http: portSchema(80).optional().register(docs, { description: "The HTTP port" }),
+        https: portSchema(443).optional().register(docs, {
+          description:
+            "The HTTPS port. The load balancer terminates TLS 1.2 or newer, with X25519 or P-256 key exchange",
+          limits: "needs `certificate`",
+        }),
+        tcp: portSchema(5672).optional().register(docs, {
+          description: "The port of a plain TCP service",
+          limits:
+            "can only be combined with `vips`, `servers`, `timeouts.tunnel`, `timeouts.queue` and `maxConnectionsPerServer`",
+        }),
         certificate: text("the name of a certificate", "www")
           .optional()
           .register(docs, { description: "The name of the HTTPS certificate", limits: "defined in `certificates`" }),
-        servers: text("the name of a group under `appServers`", "app")
-          .optional()
-          .register(docs, {
-            description: "The name of the application server group that handles the service's requests",
-            default: "the only group; **required** if there are several",
-            limits: "defined in `appServers`",
-          }),
-        healthCheck: healthCheck
-          .optional()
-          .register(docs, {
-            description:
-              "The [health check](deploy.md#health-checks) request, sent to each application server. A server that fails it is taken out of rotation. The value is a path, or a map with the keys below",
-            default: "`/healthz`, where 401, 403 and 404 also count as healthy",
-          }),
+        servers: text("the name of a group under `appServers`", "app").optional().register(docs, {
+          description: "The name of the application server group that handles the service's requests",
+          default: "the only group; **required** if there are several",
+          limits: "defined in `appServers`",
+        }),
+        healthCheck: healthCheck.optional().register(docs, {
+          description:
+            "The [health check](deploy.md#health-checks) request, sent to each application server. A server that fails it is taken out of rotation. The value is a path, or a map with the keys below",
+          default: "`/healthz`, where 401, 403 and 404 also count as healthy",
+        }),
         hosts: z
           .array(text("the name of a host", "shop.example.com"))
           .register(fields, { what: "a list of host names", example: "[shop.example.com]" })
@@ -116,35 +105,27 @@ export const servicesSchema = z
             default: "all paths that no other service matches",
             limits: "each starts with `/`",
           }),
-        redirect: yesNo()
-          .optional()
-          .register(docs, {
-            description: "Whether HTTP requests are redirected to the HTTPS port",
-            default: "`false`",
-            limits: "needs `http` and `https`",
-          }),
+        redirect: booleanSchema().optional().register(docs, {
+          description: "Whether HTTP requests are redirected to the HTTPS port",
+          default: "`false`",
+          limits: "needs `http` and `https`",
+        }),
         timeouts: z
           .strictObject({
-            server: seconds(300)
-              .optional()
-              .register(docs, {
-                description:
-                  "Seconds that the application may take to start its response, or pause within it. A client that has received no response by then gets a 504",
-                default: "`60`",
-              }),
-            tunnel: seconds(7200)
-              .optional()
-              .register(docs, {
-                description:
-                  "Seconds that a WebSocket or plain TCP connection may be idle in both directions. A [handover](fail-over.md#hand-over-on-purpose) closes such connections after ten minutes",
-                default: "`3600`",
-              }),
-            queue: seconds(120)
-              .optional()
-              .register(docs, {
-                description: "Seconds that a request may wait for a free connection slot before the client gets a 503",
-                default: "`30`",
-              }),
+            server: seconds(300).optional().register(docs, {
+              description:
+                "Seconds that the application may take to start its response, or pause within it. A client that has received no response by then gets a 504",
+              default: "`60`",
+            }),
+            tunnel: seconds(7200).optional().register(docs, {
+              description:
+                "Seconds that a WebSocket or plain TCP connection may be idle in both directions. A [handover](fail-over.md#hand-over-on-purpose) closes such connections after ten minutes",
+              default: "`3600`",
+            }),
+            queue: seconds(120).optional().register(docs, {
+              description: "Seconds that a request may wait for a free connection slot before the client gets a 503",
+              default: "`30`",
+            }),
           })
           .register(fields, { what: "a map of timeouts in seconds", example: "{ server: 300 }" })
           .optional(),
@@ -158,21 +139,17 @@ export const servicesSchema = z
             default: "computed from the server's threads; no limit for a group with `addresses`",
             limits: "1 to 20000, or `unlimited`",
           }),
-        maxUploadsPerClient: wholeNumber("a number of uploads", 1, 20_000, 16)
-          .optional()
-          .register(docs, {
-            description:
-              "Concurrent requests with a body over 8 kB from one client. Further uploads get a 429. See [slow uploads](security.md#slow-uploads)",
-            default: "no limit",
-            limits: "no effect before HAProxy 2.4",
-          }),
-        underscoresInHeaders: yesNo()
-          .optional()
-          .register(docs, {
-            description:
-              "Whether to forward [headers whose names contain underscores](#forwarding-headers), or any other character except letters, digits and hyphens",
-            default: "`false`",
-          }),
+        maxUploadsPerClient: wholeNumber("a number of uploads", 1, 20_000, 16).optional().register(docs, {
+          description:
+            "Concurrent requests with a body over 8 kB from one client. Further uploads get a 429. See [slow uploads](security.md#slow-uploads)",
+          default: "no limit",
+          limits: "no effect before HAProxy 2.4",
+        }),
+        underscoresInHeaders: booleanSchema().optional().register(docs, {
+          description:
+            "Whether to forward [headers whose names contain underscores](#forwarding-headers), or any other character except letters, digits and hyphens",
+          default: "`false`",
+        }),
         trustedProxies: z
           .array(text("a network", "203.0.113.0/24"))
           .register(fields, { what: "a list of networks", example: "[203.0.113.0/24]" })

@@ -3,7 +3,17 @@ import { MAX_DATACENTERS } from "../spec";
 import { appServersSchema } from "../../tiers/app/schema";
 import { backupSchema } from "../../tiers/backup/schema";
 import { databaseSchema } from "../../tiers/database/schema";
-import { docs, multilineText, fields, flavor, image, secret, text, wholeNumber, yesNo } from "../../base/fields";
+import {
+  docs,
+  multilineStringSchema,
+  fields,
+  flavorSchema,
+  imageSchema,
+  secret,
+  text,
+  wholeNumber,
+  booleanSchema,
+} from "../../base/fields";
 import { machinesSchema } from "./machines";
 import { servicesSchema } from "./services";
 import { storesSchema } from "../../tiers/store/schema";
@@ -18,29 +28,23 @@ const datacenters = z
     z.string(),
     z
       .strictObject({
-        availabilityZone: text("the name of an availability zone", "ams-1")
-          .optional()
-          .register(docs, {
-            description: "The OpenStack availability zone",
-            default: "the datacenter's name",
-            limits: "different for each datacenter, so that they fail independently",
-          }),
-        slot: wholeNumber("a datacenter slot", 1, MAX_DATACENTERS, 1)
-          .optional()
-          .register(docs, {
-            description:
-              "A number that determines the addresses and /64s of the datacenter's servers, and the VRRP priority of its load balancer",
-            default: "the deployed slot; for a new datacenter, the lowest free slot, assigned in name order",
-            limits: "unique; cannot be changed after creation",
-          }),
-        witness: yesNo()
-          .optional()
-          .register(docs, {
-            description:
-              "Makes the datacenter a [witness](witness.md), which only votes for quorum. It has no load balancer, database or application servers",
-            default: "`false`",
-            limits: "at most one of three datacenters; not with existing hosts",
-          }),
+        availabilityZone: text("the name of an availability zone", "ams-1").optional().register(docs, {
+          description: "The OpenStack availability zone",
+          default: "the datacenter's name",
+          limits: "different for each datacenter, so that they fail independently",
+        }),
+        slot: wholeNumber("a datacenter slot", 1, MAX_DATACENTERS, 1).optional().register(docs, {
+          description:
+            "A number that determines the addresses and /64s of the datacenter's servers, and the VRRP priority of its load balancer",
+          default: "the deployed slot; for a new datacenter, the lowest free slot, assigned in name order",
+          limits: "unique; cannot be changed after creation",
+        }),
+        witness: booleanSchema().optional().register(docs, {
+          description:
+            "Makes the datacenter a [witness](witness.md), which only votes for quorum. It has no load balancer, database or application servers",
+          default: "`false`",
+          limits: "at most one of three datacenters; not with existing hosts",
+        }),
       })
       .register(fields, {
         what: "a map that describes the datacenter",
@@ -92,13 +96,11 @@ const external = z
             default: "the addresses at offsets 11, 12 and 13 of `cidr`",
             limits: "inside `cidr`; at least as many as the highest slot; unique; not the gateway or a VIP",
           }),
-        former: text("an IPv4 network", "192.0.2.0/24")
-          .optional()
-          .register(docs, {
-            description:
-              "The previous IPv4 subnet, in which VIPs may remain while you [move to another subnet](change-a-cluster.md#move-to-another-external-subnet)",
-            limits: "/16 to /26; must not overlap `cidr`",
-          }),
+        former: text("an IPv4 network", "192.0.2.0/24").optional().register(docs, {
+          description:
+            "The previous IPv4 subnet, in which VIPs may remain while you [move to another subnet](change-a-cluster.md#move-to-another-external-subnet)",
+          limits: "/16 to /26; must not overlap `cidr`",
+        }),
       })
       .register(fields, {
         what: "the external IPv4 network",
@@ -117,31 +119,26 @@ const external = z
           limits:
             "a link-local address such as `fe80::1`, or an address inside `prefix` that is neither its first address nor in a server's /64",
         }),
-        firstSubnet: text("a /64", '"2001:db8:45:b::/64"')
-          .optional()
-          .register(docs, {
-            description: "The IPv6 /64 subnet of the first load balancer (datacenter slot 1). The other servers' subnets follow it",
-            default: "the /64 at offset 11 of `prefix`",
-            limits: "a /64 inside `prefix`, followed by enough /64s for all servers",
-          }),
-        former: text("an IPv6 prefix", '"2001:db8:44::/48"')
-          .optional()
-          .register(docs, {
-            description: "The previous IPv6 prefix, in which VIPs may remain while the cluster moves to a new prefix",
-            limits: "/16 to /56; must not overlap `prefix`",
-          }),
+        firstSubnet: text("a /64", '"2001:db8:45:b::/64"').optional().register(docs, {
+          description:
+            "The IPv6 /64 subnet of the first load balancer (datacenter slot 1). The other servers' subnets follow it",
+          default: "the /64 at offset 11 of `prefix`",
+          limits: "a /64 inside `prefix`, followed by enough /64s for all servers",
+        }),
+        former: text("an IPv6 prefix", '"2001:db8:44::/48"').optional().register(docs, {
+          description: "The previous IPv6 prefix, in which VIPs may remain while the cluster moves to a new prefix",
+          limits: "/16 to /56; must not overlap `prefix`",
+        }),
       })
       .register(fields, {
         what: "the external IPv6 prefix",
         example: '{ prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" }',
       })
       .optional(),
-    reserveVips: yesNo()
-      .default(true)
-      .register(docs, {
-        description:
-          "Whether each VIP is reserved in Neutron with an unattached port. Set `false` if the provider already reserves the VIPs, in which case Neutron returns 409 (address in use)",
-      }),
+    reserveVips: booleanSchema().default(true).register(docs, {
+      description:
+        "Whether each VIP is reserved in Neutron with an unattached port. Set `false` if the provider already reserves the VIPs, in which case Neutron returns 409 (address in use)",
+    }),
     vipRanges: z
       .array(text("a range of addresses", "203.0.113.96/28"))
       .register(fields, { what: "a list of address ranges for VIPs", example: "[203.0.113.96/28]" })
@@ -182,34 +179,26 @@ const vips = z
     z.string(),
     z
       .strictObject({
-        ipv4: text("an IPv4 address", "203.0.113.100")
-          .optional()
-          .register(docs, {
-            description: "The VIP's IPv4 address",
-            limits: "inside `external.vipRanges`; not used for anything else",
-          }),
-        ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"')
-          .optional()
-          .register(docs, {
-            description: "The IPv6 address. Add it to [roll out IPv6](roll-out-ipv6.md)",
-            limits: "the same as for `ipv4`; needs `external.ipv6`",
-          }),
-        primary: yesNo()
-          .optional()
-          .register(docs, {
-            description:
-              "Marks the VIP that VRRP advertisements carry. The choice does not affect clients, and you can change it later",
-            default: "`true` if there is only one VIP, otherwise `false`",
-            limits: "`true` for exactly one VIP, which must have `ipv4`",
-          }),
-        advertised: yesNo()
-          .optional()
-          .register(docs, {
-            description:
-              "Whether VRRP advertisements also carry this VIP's IPv4 address. Only needed to match an existing keepalived.conf with several addresses in `virtual_ipaddress`",
-            default: "the value of `primary`",
-            limits: "cannot be `false` for the primary VIP; `true` needs `ipv4`",
-          }),
+        ipv4: text("an IPv4 address", "203.0.113.100").optional().register(docs, {
+          description: "The VIP's IPv4 address",
+          limits: "inside `external.vipRanges`; not used for anything else",
+        }),
+        ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"').optional().register(docs, {
+          description: "The IPv6 address. Add it to [roll out IPv6](roll-out-ipv6.md)",
+          limits: "the same as for `ipv4`; needs `external.ipv6`",
+        }),
+        primary: booleanSchema().optional().register(docs, {
+          description:
+            "Marks the VIP that VRRP advertisements carry. The choice does not affect clients, and you can change it later",
+          default: "`true` if there is only one VIP, otherwise `false`",
+          limits: "`true` for exactly one VIP, which must have `ipv4`",
+        }),
+        advertised: booleanSchema().optional().register(docs, {
+          description:
+            "Whether VRRP advertisements also carry this VIP's IPv4 address. Only needed to match an existing keepalived.conf with several addresses in `virtual_ipaddress`",
+          default: "the value of `primary`",
+          limits: "cannot be `false` for the primary VIP; `true` needs `ipv4`",
+        }),
       })
       .register(fields, { what: "a map with the VIP's addresses", example: "{ ipv4: 203.0.113.100 }" }),
   )
@@ -220,7 +209,7 @@ const certificates = z
     z.string(),
     z
       .strictObject({
-        certificate: multilineText(
+        certificate: multilineStringSchema(
           "a certificate in PEM form",
           "`|` and the PEM text, indented, on the lines below",
         ).register(docs, {
@@ -249,12 +238,10 @@ const certificates = z
 
 const clients = z
   .strictObject({
-    connections: wholeNumber("a number of connections", 10, 20_000, 1000)
-      .default(1000)
-      .register(docs, {
-        description:
-          "Concurrent connections per client, counted separately for HTTP, HTTPS and each TCP port. Further connections are closed immediately",
-      }),
+    connections: wholeNumber("a number of connections", 10, 20_000, 1000).default(1000).register(docs, {
+      description:
+        "Concurrent connections per client, counted separately for HTTP, HTTPS and each TCP port. Further connections are closed immediately",
+    }),
     unlimited: z
       .array(text("a network", "203.0.113.0/24"))
       .register(fields, { what: "a list of networks", example: "[203.0.113.0/24]" })
@@ -263,40 +250,36 @@ const clients = z
         description:
           "A list of networks that are exempt from `clients.connections` and `maxUploadsPerClient`, such as a large office behind one address. Networks in `trustedProxies` are always exempt",
       }),
-    abortOnClose: yesNo()
-      .default(true)
-      .register(docs, {
-        description:
-          "Whether an HTTP request is aborted when its client closes the connection (HAProxy's `abortonclose`). Set `false` for clients that close their sending side before they read the response",
-        limits: "no effect on plain TCP; HAProxy 2.2 on Debian 11 keeps the connection to the server open",
-      }),
+    abortOnClose: booleanSchema().default(true).register(docs, {
+      description:
+        "Whether an HTTP request is aborted when its client closes the connection (HAProxy's `abortonclose`). Set `false` for clients that close their sending side before they read the response",
+      limits: "no effect on plain TCP; HAProxy 2.2 on Debian 11 keeps the connection to the server open",
+    }),
   })
   .register(fields, { what: "a map of per-client limits", example: "{ connections: 1000 }" })
   .prefault({});
 
 const loadBalancers = z
   .strictObject({
-    flavor: flavor()
+    flavor: flavorSchema()
       .default("m1.small")
       .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
-    image: image().optional().register(docs, { description: "The image of the load balancers", default: "`image`" }),
+    image: imageSchema()
+      .optional()
+      .register(docs, { description: "The image of the load balancers", default: "`image`" }),
     packages: z
       .strictObject({
-        haproxy: text("the version of a Debian package", "2.6.12-1+deb12u3")
-          .optional()
-          .register(docs, {
-            description:
-              "[Pins the version](change-a-cluster.md#upgrade-haproxy-and-keepalived) of the `haproxy` package. [`ha-cluster patch`](patch-servers.md) does not update a pinned package. A certificate renewal does not revert a version that you installed manually",
-            default: "not pinned",
-            limits: "a version that `apt-cache policy haproxy` lists on the server",
-          }),
-        keepalived: text("the version of a Debian package", '"1:2.2.7-1+b2"')
-          .optional()
-          .register(docs, {
-            description: "Pins the version of the `keepalived` package, as `packages.haproxy` does for HAProxy",
-            default: "not pinned",
-            limits: "a version that `apt-cache policy keepalived` lists on the server",
-          }),
+        haproxy: text("the version of a Debian package", "2.6.12-1+deb12u3").optional().register(docs, {
+          description:
+            "[Pins the version](change-a-cluster.md#upgrade-haproxy-and-keepalived) of the `haproxy` package. [`ha-cluster patch`](patch-servers.md) does not update a pinned package. A certificate renewal does not revert a version that you installed manually",
+          default: "not pinned",
+          limits: "a version that `apt-cache policy haproxy` lists on the server",
+        }),
+        keepalived: text("the version of a Debian package", '"1:2.2.7-1+b2"').optional().register(docs, {
+          description: "Pins the version of the `keepalived` package, as `packages.haproxy` does for HAProxy",
+          default: "not pinned",
+          limits: "a version that `apt-cache policy keepalived` lists on the server",
+        }),
       })
       .register(fields, { what: "a map of package versions", example: "{ haproxy: 2.6.12-1+deb12u3 }" })
       .prefault({}),
@@ -340,45 +323,35 @@ const vrrp = z
       })
       .register(fields, { what: "a map of virtual router IDs", example: "{ ipv4: 51, ipv6: 52, internal: 53 }" })
       .prefault({}),
-    version: wholeNumber("a VRRP version", 2, 3, 2)
-      .optional()
-      .register(docs, {
-        description:
-          "The VRRP version of the external IPv4 instance, and on existing hosts also of the internal instance. The other instances use version 3",
-        default: "`2` if `advertInterval` is whole seconds, otherwise `3`",
-        limits: "version 2 needs whole seconds",
-      }),
-    authentication: yesNo()
-      .default(true)
-      .register(docs, {
-        description:
-          "Whether VRRP version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
-      }),
-    password: secret("the VRRP password (a secret)", "{ secure: … }")
-      .optional()
-      .register(docs, {
-        description: "The VRRP password; **secret**",
-        default: "derived from `rootSecret`",
-        limits: "at most 8 characters; version 2 only",
-      }),
-    transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast")
-      .default("unicast")
-      .register(docs, {
-        description: "How IPv4 VRRP advertisements are sent. IPv6 always uses unicast",
-        limits: "`unicast` or `multicast`",
-      }),
+    version: wholeNumber("a VRRP version", 2, 3, 2).optional().register(docs, {
+      description:
+        "The VRRP version of the external IPv4 instance, and on existing hosts also of the internal instance. The other instances use version 3",
+      default: "`2` if `advertInterval` is whole seconds, otherwise `3`",
+      limits: "version 2 needs whole seconds",
+    }),
+    authentication: booleanSchema().default(true).register(docs, {
+      description:
+        "Whether VRRP version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
+    }),
+    password: secret("the VRRP password (a secret)", "{ secure: … }").optional().register(docs, {
+      description: "The VRRP password; **secret**",
+      default: "derived from `rootSecret`",
+      limits: "at most 8 characters; version 2 only",
+    }),
+    transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast").default("unicast").register(docs, {
+      description: "How IPv4 VRRP advertisements are sent. IPv6 always uses unicast",
+      limits: "`unicast` or `multicast`",
+    }),
   })
   .register(fields, { what: "a map of VRRP settings", example: "{ advertInterval: 0.3 }", hidden: true })
   .prefault({});
 
 const ssh = z
   .strictObject({
-    user: text("the name of the image's default user", "debian")
-      .default("debian")
-      .register(docs, {
-        description:
-          "The SSH user, which has `sudo` rights. It is created on new servers if it is not the image's default user",
-      }),
+    user: text("the name of the image's default user", "debian").default("debian").register(docs, {
+      description:
+        "The SSH user, which has `sudo` rights. It is created on new servers if it is not the image's default user",
+    }),
     allowedFrom: z
       .array(text("a network", "203.0.113.0/24"))
       .register(fields, { what: "a list of networks", example: '[0.0.0.0/0, "::/0"]' })
@@ -389,7 +362,7 @@ const ssh = z
         limits: "not empty",
       }),
     authorizedKeys: z
-      .record(z.string(), multilineText("an operator's public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
+      .record(z.string(), multilineStringSchema("an operator's public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
       .register(fields, { what: "a map of operators' public keys by name", example: "{ ann: ssh-ed25519 AAAA… }" })
       .optional()
       .register(docs, {
@@ -427,7 +400,9 @@ const interfaces = z
       description: "The load balancers' interface on the internal network",
       limits: "differs from `interfaces.external`",
     }),
-    server: networkInterface("eth0").register(docs, { description: "The network interface of every server that is not a load balancer" }),
+    server: networkInterface("eth0").register(docs, {
+      description: "The network interface of every server that is not a load balancer",
+    }),
   })
   .register(fields, {
     what: "a map of network interfaces",
@@ -443,7 +418,8 @@ const secretVersions = z
       description: "Increase this number to rotate the applications' passwords for the database and the data stores",
     }),
     vrrpPassword: secretVersion().register(docs, {
-      description: "Increase this number to rotate the derived VRRP password. It has no effect if `vrrp.password` is set",
+      description:
+        "Increase this number to rotate the derived VRRP password. It has no effect if `vrrp.password` is set",
     }),
     sshKey: secretVersion().register(docs, {
       description: "Increase this number to rotate the deployment SSH key (output `sshPrivateKey`)",
@@ -459,21 +435,17 @@ const secretVersions = z
 
 export const stackFileSchema = z
   .strictObject({
-    customer: text("the customer's name", "acme")
-      .optional()
-      .register(docs, {
-        description: "The prefix of host names, and of server and network names in the cloud",
-        default: "the stack's name at the first deployment",
-        limits: "at most 31 characters; `<customer>-<group>-<datacenter>-<number>` has at most 63",
-      }),
-    clusterName: text("the name that the cluster was created with", "acme")
-      .optional()
-      .register(docs, {
-        description:
-          "The name of the resources that cannot be renamed: server groups, the key pair and the database cluster. When you change `customer`, set this key to its original value",
-        default: "`customer`",
-        limits: "at most 31 characters; cannot be changed after creation",
-      }),
+    customer: text("the customer's name", "acme").optional().register(docs, {
+      description: "The prefix of host names, and of server and network names in the cloud",
+      default: "the stack's name at the first deployment",
+      limits: "at most 31 characters; `<customer>-<group>-<datacenter>-<number>` has at most 63",
+    }),
+    clusterName: text("the name that the cluster was created with", "acme").optional().register(docs, {
+      description:
+        "The name of the resources that cannot be renamed: server groups, the key pair and the database cluster. When you change `customer`, set this key to its original value",
+      default: "`customer`",
+      limits: "at most 31 characters; cannot be changed after creation",
+    }),
     machines: machinesSchema,
     datacenters,
     quorumRisk: quorumRisk.optional(),
@@ -492,12 +464,10 @@ export const stackFileSchema = z
     ssh,
     monitoring,
     interfaces,
-    image: image()
-      .default("debian-12")
-      .register(docs, {
-        description:
-          "The OpenStack image for new servers. A running server keeps its image unless it is listed in `mayReplace`",
-      }),
+    image: imageSchema().default("debian-12").register(docs, {
+      description:
+        "The OpenStack image for new servers. A running server keeps its image unless it is listed in `mayReplace`",
+    }),
     nameservers: z
       .array(text("an IPv4 address", "203.0.113.53"))
       .register(fields, { what: "a list of IPv4 addresses", example: "[203.0.113.53]" })
@@ -525,24 +495,20 @@ export const stackFileSchema = z
           "A list of the servers (`lb-dc1`) that `pulumi up` may recreate, one at a time, to apply a new `image` or `availabilityZone`",
         limits: "IDs of servers that the stack file defines",
       }),
-    mayDestroy: text("the cluster's name", "acme")
-      .optional()
-      .register(docs, {
-        description: "Permits `pulumi destroy`. Set it to the cluster's name and run `pulumi up` first",
-        default: "none: `pulumi destroy` stops before it deletes anything",
-        limits: "the cluster's name",
-      }),
+    mayDestroy: text("the cluster's name", "acme").optional().register(docs, {
+      description: "Permits `pulumi destroy`. Set it to the cluster's name and run `pulumi up` first",
+      default: "none: `pulumi destroy` stops before it deletes anything",
+      limits: "the cluster's name",
+    }),
     secretVersions,
     rootSecret: secret("the stack's root secret", "{ secure: … }").register(docs, {
       description: "The secret from which the cluster's keys and passwords are derived; **secret**",
       limits: "at least 32 characters; no repeated pattern or sequence; for a new cluster, not a phrase of words",
     }),
-    formerRootSecret: secret("the previous root secret", "{ secure: … }")
-      .optional()
-      .register(docs, {
-        description:
-          "The previous root secret; **secret**. A [change of `rootSecret`](turn-over-secrets.md#rotate-the-root-secret) on a running cluster is refused without it",
-      }),
+    formerRootSecret: secret("the previous root secret", "{ secure: … }").optional().register(docs, {
+      description:
+        "The previous root secret; **secret**. A [change of `rootSecret`](turn-over-secrets.md#rotate-the-root-secret) on a running cluster is refused without it",
+    }),
   })
   .register(fields, { what: "a map of settings", example: "datacenters: …" });
 

@@ -1,24 +1,24 @@
-import { contains, parseIp } from "../../config/ip";
+import { networkContainsIp, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { parseBundleVips } from "../addressesInUse";
-import { possibleBundlesOf } from "../pushedBundles";
+import { listPossiblyDeployedConfigs } from "../pushedBundles";
 
 /**
  * Returns the stack file key to report when a load balancer's external IP address changes: the key of either the subnet
  * or the position in the subnet.
  */
-export function keyOfAddressChange(
+export function configKeyForAddressChange(
   { address, prefixLength }: PreviousAddress,
   { external: { ipv4, ipv6 } }: Pick<Plan, "external">,
 ): string {
   const isSameSubnet = (cidr: string): boolean => {
     const now = parseNetworkOrThrow(cidr);
-    return contains(now, parseIp(address)!) && (prefixLength ?? now.prefixLength) === now.prefixLength;
+    return networkContainsIp(now, parseIp(address)!) && (prefixLength ?? now.prefixLength) === now.prefixLength;
   };
   if (address.includes(":"))
     return ipv6 !== undefined && isSameSubnet(ipv6.prefix) ? "external.ipv6.firstSubnet" : "external.ipv6.prefix";
@@ -58,8 +58,8 @@ export function checkAddressConflicts(
   if (moved.length > 0 && lost.length > 0)
     return [
       {
-        path: keyOfAddressChange(moved[0]!, plan),
-        cause: `cannot be changed while ${listNames(lost.map(({ planned }) => planned.id))} ${lost.length === 1 ? "has" : "have"} no external port`,
+        path: configKeyForAddressChange(moved[0]!, plan),
+        cause: `cannot be changed while ${formatNameList(lost.map(({ planned }) => planned.id))} ${lost.length === 1 ? "has" : "have"} no external port`,
         hint: "restore the previous addresses, run `pulumi up` and `ha-cluster verify --repair`, then make this change",
       },
     ];
@@ -73,7 +73,7 @@ export function checkAddressConflicts(
       moved.some((each) => each.address === address) || kept.some(({ planned }) => planned.id === id),
   );
   const vips = balancers.flatMap(({ standing: current }) =>
-    possibleBundlesOf(current, deployed).flatMap(parseBundleVips),
+    listPossiblyDeployedConfigs(current, deployed).flatMap(parseBundleVips),
   );
   return [
     ...checkNewVips(plan, owners),
@@ -106,7 +106,7 @@ function checkRemovedVips(plan: Plan, owners: AddressOwners, vips: readonly stri
         (each) => each.owner === id && each.address.includes(":") === address.includes(":"),
       );
       return {
-        path: keyOfAddressChange(previous ?? { address }, plan),
+        path: configKeyForAddressChange(previous ?? { address }, plan),
         cause: `gives ${id} the address ${address}, which is still a VIP until the end of this run`,
         hint: "use two runs: remove that VIP and run `pulumi up`, then make this change",
       };
@@ -123,7 +123,7 @@ function checkAddressSwaps(
     if (found === undefined || found.owner === id) return [];
     return [
       {
-        path: keyOfAddressChange(found, plan),
+        path: configKeyForAddressChange(found, plan),
         cause: `gives ${id} the address ${address}, which belongs to ${found.owner} until the end of this run`,
         hint: "use two runs: move the load balancers to unused addresses and run `pulumi up`, then set these. Each address goes to the datacenter whose slot matches its position in the list",
       },

@@ -1,5 +1,5 @@
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import type { Change } from "../change";
 import type { Deployed, DeployedServer } from "../deployed";
 import { isTiedToDatacenter, type Server } from "../../plan/servers";
@@ -18,7 +18,7 @@ export function checkDatacenterRemoval(
       isTiedToDatacenter(node) &&
       leaving.some((each) => isTiedToDatacenter(each) && datacenterOf(each.id) === node.datacenter),
   );
-  if (switchedRole) return [witnessSwapProblem(switchedRole)];
+  if (switchedRole) return [refuseDatabaseWitnessSwap(switchedRole)];
   const removed = [
     ...new Set(leaving.filter((each) => isTiedToDatacenter(each) && each.pushed).map(({ id }) => datacenterOf(id))),
   ];
@@ -29,10 +29,10 @@ export function checkDatacenterRemoval(
     const hintFor = (name: string): string =>
       kept.some(({ planned }) => planned.role === "witness")
         ? "also keep the old name, and move the servers with `availabilityZone` and `mayReplace`"
-        : `use two runs: first remove ${listNames(removed)} (with \`quorumRisk\` and \`mayDelete\`), then add \`${name}\``;
+        : `use two runs: first remove ${formatNameList(removed)} (with \`quorumRisk\` and \`mayDelete\`), then add \`${name}\``;
     return added.map((name) => ({
       path: formatKeyPath(["datacenters", name]),
-      cause: `is new, while ${listNames(removed)} would be deleted in the same run, with all servers in it`,
+      cause: `is new, while ${formatNameList(removed)} would be deleted in the same run, with all servers in it`,
       hint: `if this is a rename, keep the old name: it is part of the server names and cannot be changed (\`availabilityZone\` can differ from it). Otherwise, ${hintFor(name)}`,
     }));
   }
@@ -41,15 +41,15 @@ export function checkDatacenterRemoval(
     return [
       {
         path: "datacenters",
-        cause: `all databases would be deleted, with their data: ${listNames(databases.map(({ id }) => id))}`,
+        cause: `all databases would be deleted, with their data: ${formatNameList(databases.map(({ id }) => id))}`,
         hint: "keep at least one deployed database. To remove the whole cluster, see docs/change-a-cluster.md",
       },
     ];
   }
-  return databases.filter(({ id }) => !mayDelete.includes(id)).map(databaseDeletionProblem);
+  return databases.filter(({ id }) => !mayDelete.includes(id)).map(refuseDatabaseDeletion);
 }
 
-function witnessSwapProblem({ datacenter, role }: Server): Problem {
+function refuseDatabaseWitnessSwap({ datacenter, role }: Server): Problem {
   return {
     path: formatKeyPath(["datacenters", datacenter, "witness"]),
     cause: `would swap db-${datacenter} and witness-${datacenter}, but they share an address, which is only released at the end of a run`,
@@ -62,7 +62,7 @@ export function datacenterOf(id: string): string {
   return id.replace(/^[a-z]+-/, "");
 }
 
-function databaseDeletionProblem({ id, hostname }: DeployedServer): Problem {
+function refuseDatabaseDeletion({ id, hostname }: DeployedServer): Problem {
   return {
     path: formatKeyPath(["datacenters", datacenterOf(id)]),
     cause: `was removed from the stack file, so ${hostname} would be deleted with its copy of the data`,

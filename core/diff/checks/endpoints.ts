@@ -1,10 +1,10 @@
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { isWebSocketBackend } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { isStoreSection } from "../../tiers/store/stores";
+import { isStoreHaproxySection } from "../../tiers/store/stores";
 
 /** The name of HAProxy's database backend. This file skips that backend, because departures.ts checks its servers. */
 const DATABASE_BACKEND = "database";
@@ -17,7 +17,9 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
   const keptHostnames = new Set(kept.map(({ planned }) => planned.hostname));
   const problems: Problem[] = [];
   const backends = (plan.loadBalancers[0]?.haproxy.backends ?? []).filter(({ name }) => !isWebSocketBackend(name));
-  const before = deployedBackendNames(deployed).filter((name) => !isStoreSection(name) && !isWebSocketBackend(name));
+  const before = deployedBackendNames(deployed).filter(
+    (name) => !isStoreHaproxySection(name) && !isWebSocketBackend(name),
+  );
   // A backend that this run removes. Its clients may be moving to a renamed backend.
   const removedBackend = before.find(
     (name) => hasDeployedServer(name, deployed) && !backends.some((each) => each.name === name),
@@ -25,7 +27,11 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
   for (const { name, servers } of backends) {
     // A new backend may be the removed one under a new name. A backend whose servers are all lost may be recreated.
     const renamed = removedBackend !== undefined && !before.includes(name);
-    if (name === DATABASE_BACKEND || isStoreSection(name) || servers.some((each) => keptHostnames.has(each.name)))
+    if (
+      name === DATABASE_BACKEND ||
+      isStoreHaproxySection(name) ||
+      servers.some((each) => keptHostnames.has(each.name))
+    )
       continue;
     if (!renamed && !hasDeployedServer(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
@@ -34,7 +40,7 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
     );
     problems.push({
       path: formatKeyPath(["services", name, "servers"]),
-      cause: `every server behind \`${name}\` would be new (${listNames(servers.map((each) => each.name))}): clients would get 503 for minutes, until the servers are created${renamed ? `. This includes clients of \`${removedBackend}\`, which is removed in the same run` : ""}`,
+      cause: `every server behind \`${name}\` would be new (${formatNameList(servers.map((each) => each.name))}): clients would get 503 for minutes, until the servers are created${renamed ? `. This includes clients of \`${removedBackend}\`, which is removed in the same run` : ""}`,
       hint: `${
         !group || removedGroups.length !== 1
           ? ""

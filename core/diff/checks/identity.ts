@@ -1,20 +1,20 @@
-import { contains, containsNetwork, parseIp } from "../../config/ip";
+import { networkContainsIp, containsNetwork, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
-import { rootFingerprintOf } from "../../plan/versions";
+import { rootSecretFingerprintOf } from "../../plan/versions";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { ENGINES } from "../../tiers/database/engines";
-import { possibleBundlesOf } from "../pushedBundles";
+import { DATABASE_ENGINES } from "../../tiers/database/engines";
+import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import { fileInBundle } from "../files";
-import { encodeLogin } from "../logins";
+import { formatSshUserAndKeyVersions } from "../logins";
 import type { ServerPair } from "../matched";
 
 /* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 
-export function sourceChangeProblem({ servers }: Deployed): Problem {
+export function refuseSwitchToExistingHosts({ servers }: Deployed): Problem {
   return {
     path: "machines.source",
     cause: `is \`existing\`, but the stack has ${servers.length} OpenStack servers, which would all be deleted`,
@@ -23,7 +23,7 @@ export function sourceChangeProblem({ servers }: Deployed): Problem {
 }
 
 /** Refuses a new cluster name. Server groups cannot be renamed, and replacing them would replace every server. */
-export function checkClusterName(plan: Plan, { clusterName }: Deployed): Problem[] {
+export function checkClusterNameUnchanged(plan: Plan, { clusterName }: Deployed): Problem[] {
   if (clusterName === undefined || clusterName === plan.clusterName) return [];
   return [
     {
@@ -61,13 +61,13 @@ export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers
   }
   const outside = servers.flatMap(({ id, addresses }) =>
     (addresses.internal ?? [])
-      .filter((each) => !contains(plannedNetwork, parseIp(each)!))
+      .filter((each) => !networkContainsIp(plannedNetwork, parseIp(each)!))
       .map((each) => ({ id, each })),
   );
   return outside.slice(0, 1).map(({ id, each }) => ({
     path: "internal.cidr",
     cause: `is ${internal.cidr}, but ${id} has ${each}, which is outside that network`,
-    hint: `use a network that contains this address. Or remove ${listNames(outside.map((server) => server.id))} and run \`pulumi up\` before making this change`,
+    hint: `use a network that contains this address. Or remove ${formatNameList(outside.map((server) => server.id))} and run \`pulumi up\` before making this change`,
   }));
 }
 
@@ -78,11 +78,11 @@ export function checkInternalAddresses({ kept }: Change): Problem[] {
   const readdressed = kept.filter(({ planned, current }) =>
     lacksPlannedAddress([planned.internal], current.addresses.internal),
   );
-  return slotProblems(readdressed);
+  return refuseAddressSlotChanges(readdressed);
 }
 
 /** Reports one problem for each `slot` or `slots` setting that would change a server's internal IP address. */
-function slotProblems(moved: ServerPair[]): Problem[] {
+function refuseAddressSlotChanges(moved: ServerPair[]): Problem[] {
   const found = new Map<string, Problem>();
   for (const { planned, current } of moved) {
     const path =
@@ -105,7 +105,7 @@ function lacksPlannedAddress(planned: string[], now: string[] | undefined): bool
 }
 
 /** Refuses a new runtime for a deployed group, because the group's release only works with the current runtime. */
-export function checkRuntimes({ kept }: Change, { bundles }: Deployed): Problem[] {
+export function checkAppRuntimesUnchanged({ kept }: Change, { bundles }: Deployed): Problem[] {
   return checkServerRuntimes(
     kept.flatMap(({ planned }) => (planned.role === "app-server" ? [planned] : [])),
     bundles,
@@ -129,9 +129,11 @@ export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundle
 }
 
 /** Refuses a new database engine. Departing databases count too, because new ones would start without their data. */
-export function checkEngine({ database }: Plan, deployed: Deployed): Problem[] {
-  const texts = deployed.servers.flatMap((each) => (each.role === "database" ? possibleBundlesOf(each, deployed) : []));
-  const inUse = Object.keys(ENGINES).find(
+export function checkDatabaseEngineUnchanged({ database }: Plan, deployed: Deployed): Problem[] {
+  const texts = deployed.servers.flatMap((each) =>
+    each.role === "database" ? listPossiblyDeployedConfigs(each, deployed) : [],
+  );
+  const inUse = Object.keys(DATABASE_ENGINES).find(
     (name) => name !== database?.engine && texts.some((text) => fileInBundle(text, `/etc/ha-cluster/${name}`) !== ""),
   );
   if (inUse === undefined || !database) return [];
@@ -150,14 +152,14 @@ export function checkEngine({ database }: Plan, deployed: Deployed): Problem[] {
  */
 export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change): Problem[] {
   const withoutLogin = kept.filter(({ current }) => current.user === undefined).map(({ planned }) => planned.id);
-  if (withoutLogin.length === 0 || sshUser === undefined || sshUser === encodeLogin(plan)) return [];
+  if (withoutLogin.length === 0 || sshUser === undefined || sshUser === formatSshUserAndKeyVersions(plan)) return [];
   if (sshUser === plan.sshUser) {
     const { sshKey } = plan.secretVersions;
-    const isRootRotation = rootFingerprintOf(sshKey) !== undefined;
+    const isRootRotation = rootSecretFingerprintOf(sshKey) !== undefined;
     return [
       {
         path: isRootRotation ? "rootSecret" : `secretVersions.${sshKey === 1 ? "hostKeys" : "sshKey"}`,
-        cause: `requires a key rotation, which the scripts on ${listNames(withoutLogin)} do not support yet: the last \`pulumi up\` used an older release of ha-cluster`,
+        cause: `requires a key rotation, which the scripts on ${formatNameList(withoutLogin)} do not support yet: the last \`pulumi up\` used an older release of ha-cluster`,
         hint: `first run \`pulumi up\` ${isRootRotation ? "with only the old root secret" : "without this setting"}, then change it`,
       },
     ];
@@ -165,7 +167,7 @@ export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change
   return [
     {
       path: "ssh.user",
-      cause: `is ${plan.sshUser}, but only ${sshUser} can log in to ${listNames(withoutLogin)}, and the scripts there cannot add a user yet: the last \`pulumi up\` used an older release of ha-cluster`,
+      cause: `is ${plan.sshUser}, but only ${sshUser} can log in to ${formatNameList(withoutLogin)}, and the scripts there cannot add a user yet: the last \`pulumi up\` used an older release of ha-cluster`,
       hint: `first run \`pulumi up\` with ${sshUser}, then change the user`,
     },
   ];

@@ -1,5 +1,5 @@
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import type { Change } from "../change";
 import type { PlannedServer } from "../../plan/plan";
 import { isTiedToDatacenter } from "../../plan/servers";
@@ -9,7 +9,7 @@ export function checkFailedServers({ unfinished: pairs }: Change): Problem[] {
   return pairs
     .filter(({ current }) => current.failed !== undefined)
     .map(({ planned, current }) => ({
-      path: serverKeyOf(planned),
+      path: configKeyForServer(planned),
       cause: `${current.hostname} could not be created: ${current.failed!}`,
       hint: `fix the cause (such as quota or zone capacity), then run \`pulumi refresh\` and \`pulumi up --replace '**:Instance::${planned.id}'\`. The server has not served traffic yet`,
     }));
@@ -27,8 +27,8 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
   if (names.length === 0) return [];
   return [
     {
-      path: keyThatStopsServers({ resized, replaced }) ?? "datacenters",
-      cause: `${listNames(names)} would be stopped, but the installed scripts cannot hand over first: the last \`pulumi up\` used an older release of ha-cluster`,
+      path: findConfigKeyThatStopsServers({ resized, replaced }) ?? "datacenters",
+      cause: `${formatNameList(names)} would be stopped, but the installed scripts cannot hand over first: the last \`pulumi up\` used an older release of ha-cluster`,
       hint: "first run `pulumi up` without this change, then make the change",
     },
   ];
@@ -39,7 +39,7 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
  * all others are synced, and a two-step rollout needs all servers running.
  */
 export function checkConcurrentStops({ resized, replaced, leaving, transitions }: Change): Problem[] {
-  const path = keyThatStopsServers({ resized, replaced });
+  const path = findConfigKeyThatStopsServers({ resized, replaced });
   const hint = "use two runs, one for each change";
   if (path === undefined) return [];
   if (leaving.some((each) => isTiedToDatacenter(each) && each.pushed))
@@ -57,20 +57,23 @@ export function checkConcurrentStops({ resized, replaced, leaving, transitions }
 }
 
 /** The configuration key that causes servers to be stopped, if any. */
-function keyThatStopsServers({ resized, replaced }: Pick<Change, "resized" | "replaced">): string | undefined {
-  return replaced.length > 0 ? "mayReplace" : resized[0] && flavorKeyOf(resized[0].planned);
+function findConfigKeyThatStopsServers({
+  resized,
+  replaced,
+}: Pick<Change, "resized" | "replaced">): string | undefined {
+  return replaced.length > 0 ? "mayReplace" : resized[0] && configKeyForFlavor(resized[0].planned);
 }
 
-export function flavorKeyOf(node: PlannedServer): string {
-  return roleSettingKey(node, "flavor");
+export function configKeyForFlavor(node: PlannedServer): string {
+  return configKeyForRoleSetting(node, "flavor");
 }
 
 /** The configuration key that sets the image for this server's role or group. */
-export function imageKeyOf(node: PlannedServer): string {
-  return roleSettingKey(node, "image");
+export function configKeyForImage(node: PlannedServer): string {
+  return configKeyForRoleSetting(node, "image");
 }
 
-function roleSettingKey(node: PlannedServer, key: "flavor" | "image"): string {
+function configKeyForRoleSetting(node: PlannedServer, key: "flavor" | "image"): string {
   switch (node.role) {
     case "load-balancer":
       return `loadBalancers.${key}`;
@@ -85,7 +88,7 @@ function roleSettingKey(node: PlannedServer, key: "flavor" | "image"): string {
 }
 
 /** The configuration key that defines a server. */
-export function serverKeyOf(planned: PlannedServer): string {
+export function configKeyForServer(planned: PlannedServer): string {
   if (planned.role === "store") return `stores.${planned.store}`;
   return planned.role === "app-server"
     ? formatKeyPath(["appServers", planned.group])

@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto";
 import { NEW_ROOT_SECRET_HINT } from "../../config/checks/secrets";
-import { UNREADABLE } from "../../base/encrypted";
+import { ENCRYPTED_PLACEHOLDER } from "../../base/encrypted";
 import { containsNetwork, parseNetwork } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Secrets } from "../../config/spec";
 import type { Plan } from "../../plan/plan";
-import { rootFingerprintOf, secretVersionNumber } from "../../plan/versions";
+import { rootSecretFingerprintOf, secretVersionNumber } from "../../plan/versions";
 import { hostKeyKindForVersion, ROOT_SECRET_V2_PREFIX } from "../../secrets/derive";
 import type { Change } from "../change";
 import { isNewCluster } from "./access";
-import { pickAdvertFields, parseAdverts, plannedAdverts, type AdvertSettings } from "../adverts";
+import { pickAdvertFields, parseVrrpAdvertSettings, getPlannedVrrpSettings, type VrrpAdvertSettings } from "../adverts";
 import type { Deployed } from "../deployed";
-import { possibleBundlesOf } from "../pushedBundles";
+import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import { findPasswordRotationTarget } from "../sshRoutes";
 
 /**
@@ -61,13 +61,13 @@ export function checkHostKeyRotation(
   const other = oldVersions.find((version) => version !== conflicting);
   const [number, conflictingNumber] = [wanted, conflicting].map(secretVersionNumber) as [number, number];
   const why =
-    rootFingerprintOf(wanted) === rootFingerprintOf(conflicting)
+    rootSecretFingerprintOf(wanted) === rootSecretFingerprintOf(conflicting)
       ? `servers may still have host key version ${conflictingNumber}`
       : `servers still have host key version ${conflictingNumber} from the former root secret`;
   const hint =
     other === undefined
       ? `set it to ${conflictingNumber + 1}`
-      : rootFingerprintOf(other) === rootFingerprintOf(wanted)
+      : rootSecretFingerprintOf(other) === rootSecretFingerprintOf(wanted)
         ? `first run \`pulumi up\` with version ${secretVersionNumber(other)}, then set it to ${number}`
         : "first run `pulumi up` with the current `formerRootSecret` as the root secret, then rotate to the new one";
   return [
@@ -87,8 +87,8 @@ export function canRotateVrrpPassword({ loadBalancers }: Pick<Plan, "loadBalance
   const adverts = loadBalancers
     .filter(({ id }) => deployed.bundles[id] !== undefined)
     .flatMap((node) => [
-      plannedAdverts(node.syncGroup),
-      ...possibleBundlesOf({ id: node.id }, deployed).map(parseAdverts),
+      getPlannedVrrpSettings(node.syncGroup),
+      ...listPossiblyDeployedConfigs({ id: node.id }, deployed).map(parseVrrpAdvertSettings),
     ]);
   const [first] = adverts;
   return (
@@ -113,7 +113,7 @@ export function checkVrrpPasswordRotation(
     canRotateVrrpPassword({ loadBalancers }, deployed)
   )
     return [];
-  const isRootRotation = new Set(versions.vrrpPassword.map(rootFingerprintOf)).size > 1;
+  const isRootRotation = new Set(versions.vrrpPassword.map(rootSecretFingerprintOf)).size > 1;
   return [
     {
       path: isRootRotation ? "rootSecret" : "secretVersions.vrrpPassword",
@@ -124,7 +124,7 @@ export function checkVrrpPasswordRotation(
   ];
 }
 
-function isSameAdvert(one: AdvertSettings, other: AdvertSettings): boolean {
+function isSameAdvert(one: VrrpAdvertSettings, other: VrrpAdvertSettings): boolean {
   return (
     one.protocol === other.protocol &&
     one.requiresHopLimit === other.requiresHopLimit &&
@@ -136,7 +136,9 @@ function isSameAdvert(one: AdvertSettings, other: AdvertSettings): boolean {
 const DEV_ROOT_SECRET_HASH = "f5149dccc4fce3c2932f7cb4342a015005af9cf6078b7890d1b871006109c95c";
 
 /** The documentation ranges of RFC 5737. The lab cloud uses them, and no production cluster does. */
-const DOCUMENTATION_RANGES = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map((each) => parseNetwork(each)!);
+const DOCUMENTATION_IP_RANGES = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map((each) =>
+  parseNetwork(each)!,
+);
 
 /** Refuses a weak `rootSecret` for a new cluster. A deployed cluster may keep its current `rootSecret`. */
 export function checkNewRootSecret(plan: Plan, secrets: Pick<Secrets, "root">, deployed: Deployed): Problem[] {
@@ -149,12 +151,12 @@ export function checkNewRootSecret(plan: Plan, secrets: Pick<Secrets, "root">, d
 export function checkRootSecretStrength({ external, source }: Plan, { root }: Pick<Secrets, "root">): Problem[] {
   // On existing hosts, at most the VRRP password is derived from it, and they may have used that password for a long
   // time.
-  if (source === "existing" || root === UNREADABLE) return [];
+  if (source === "existing" || root === ENCRYPTED_PLACEHOLDER) return [];
   const path = "rootSecret";
-  const isLab = DOCUMENTATION_RANGES.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
+  const isLab = DOCUMENTATION_IP_RANGES.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
   if (!isLab && createHash("sha256").update(root.trim()).digest("hex") === DEV_ROOT_SECRET_HASH)
     return [{ path, cause: "is the root secret of the dev stack, which is public", hint: NEW_ROOT_SECRET_HINT }];
-  if (isPhrase(root))
+  if (consistsOfWords(root))
     return [
       {
         path,
@@ -174,7 +176,7 @@ export function checkRootSecretStrength({ external, source }: Plan, { root }: Pi
 }
 
 /** Whether the text is three or more separated words or short numbers. Random strings do not have that structure. */
-function isPhrase(text: string): boolean {
+function consistsOfWords(text: string): boolean {
   const parts = text
     .replace(/^v\d\./, "")
     .split(/[^\p{L}\p{N}]+/u)

@@ -1,15 +1,15 @@
 import type { Problem } from "../../config/problems";
-import { listNames } from "../../config/schema/messages";
+import { formatNameList } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
-import { storeName, storeOf, storeVariableName } from "../../tiers/store/stores";
+import { getStoreNameOfServer, getStoreDefinition, storeVariableName } from "../../tiers/store/stores";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { possibleBundlesOf } from "../pushedBundles";
+import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import type { VendorSettings } from "../../tiers/store/vendor";
 import { changedFiles } from "../files";
-import { VERSIONS_FILE } from "../../base/file";
+import { PINNED_PACKAGES_PATH } from "../../base/file";
 import { bundleFiles } from "../../render/bundle";
-import { storeConfigFiles } from "../../render/stores";
+import { renderStoreConfigFiles } from "../../render/stores";
 
 /**
  * Checks the removal of a whole store. It requires `mayDelete`, and no application may still use the store, because the
@@ -21,18 +21,20 @@ export function checkStoreRemoval(
   { leaving }: Change,
   mayDelete: readonly string[],
 ): Problem[] {
-  const removed = leaving.filter(({ role, pushed, adopted }) => role === "store" && (pushed || adopted)).map(storeName);
+  const removed = leaving
+    .filter(({ role, pushed, adopted }) => role === "store" && (pushed || adopted))
+    .map(getStoreNameOfServer);
   return [...new Set(removed)]
     .filter((name) => !plan.stores.some(({ store }) => store === name))
     .flatMap((name) => {
       const path = `stores.${name}`;
       const users = deployed.servers.filter((each) =>
-        possibleBundlesOf(each, deployed).some((text) => bundleUsesStore(name, text)),
+        listPossiblyDeployedConfigs(each, deployed).some((text) => bundleUsesStore(name, text)),
       );
       if (users.length > 0)
         return {
           path,
-          cause: `was removed from the stack file, but applications still use it: ${listNames(users.map(({ id }) => id))}`,
+          cause: `was removed from the stack file, but applications still use it: ${formatNameList(users.map(({ id }) => id))}`,
           hint: `use two runs: first remove it from \`uses\`, then remove it from \`stores\` and add \`ha-cluster:mayDelete: [${name}]\``,
         };
       if (mayDelete.includes(name)) return [];
@@ -58,12 +60,14 @@ function bundleUsesStore(name: string, bundle: string): boolean {
  * the primary before the applications have it.
  */
 export function checkStoreRecreation({ password, replaced }: Change): Problem[] {
-  const recreated = replaced.filter(({ planned }) => planned.role === "store" && storeOf(planned.store).passwords);
+  const recreated = replaced.filter(
+    ({ planned }) => planned.role === "store" && getStoreDefinition(planned.store).usesPasswords,
+  );
   if (password?.isDue !== true || recreated.length === 0) return [];
   return [
     {
       path: "mayReplace",
-      cause: `would recreate ${listNames(recreated.map(({ planned }) => planned.id))} in the same run as a password rotation`,
+      cause: `would recreate ${formatNameList(recreated.map(({ planned }) => planned.id))} in the same run as a password rotation`,
       hint: "use two runs: first rotate the password, then recreate the servers",
     },
   ];
@@ -73,7 +77,7 @@ export function checkStoreRecreation({ password, replaced }: Change): Problem[] 
  * Refuses a password rotation while a store that needs all its servers is missing one. A rotation in progress is
  * allowed, because rolling it back would be refused as well.
  */
-export function checkIncompleteStores(
+export function checkStoresCanRotatePasswords(
   { stores }: Plan,
   { password, kept, leaving, unreachable, replaced }: Change,
   { rollout }: Deployed,
@@ -83,12 +87,12 @@ export function checkIncompleteStores(
   const available = [...kept, ...replaced].map(({ planned }) => planned.id).filter((id) => !unreachable.includes(id));
   return [...deployedStores].flatMap((name) => {
     const missing = [...stores, ...leaving.filter(({ role }) => role === "store")].filter(
-      (each) => storeName(each) === name && !available.includes(each.id),
+      (each) => getStoreNameOfServer(each) === name && !available.includes(each.id),
     );
-    if (!storeOf(name).passwordsNeedAll || missing.length === 0) return [];
+    if (!getStoreDefinition(name).passwordRotationNeedsAllServers || missing.length === 0) return [];
     return {
       path: `stores.${name}`,
-      cause: `can only rotate its passwords while all its servers are running and stay in the cluster, which is not true of ${listNames(missing.map(({ id }) => id))}`,
+      cause: `can only rotate its passwords while all its servers are running and stay in the cluster, which is not true of ${formatNameList(missing.map(({ id }) => id))}`,
       hint: "use two runs: first add, repair or remove those servers with `secretVersions` and the root secret unchanged, then rotate the passwords",
     };
   });
@@ -99,9 +103,9 @@ export function checkIncompleteStores(
  */
 export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
-    const { vendor, title } = storeOf(store);
+    const { vendor, title } = getStoreDefinition(store);
     if (vendor?.forbidsDowngrade !== true) return [];
-    const pushed = new RegExp(`^==> ${VERSIONS_FILE} .*\\n${vendor.package} (.+)$`, "m");
+    const pushed = new RegExp(`^==> ${PINNED_PACKAGES_PATH} .*\\n${vendor.package} (.+)$`, "m");
     const { version } = settings as VendorSettings;
     const newest = [version, ...servers.flatMap(({ id }) => pushed.exec(bundles[id] ?? "")?.[1] ?? [])]
       .sort(new Intl.Collator("en", { numeric: true }).compare)
@@ -124,8 +128,8 @@ export function checkStoreRestarts({ kept }: Change, { bundles }: Deployed): Pro
     if (planned.role !== "store") return [];
     const pushed = bundles[planned.id] ?? "";
     if (pushed.includes(`\nPEERS="${planned.peers.join(" ")}"\n`)) return [];
-    const changed = changedFiles(pushed, bundleFiles(storeConfigFiles(planned)));
-    if (!storeConfigFiles(planned).some(({ path }) => changed.includes(path))) return [];
+    const changed = changedFiles(pushed, bundleFiles(renderStoreConfigFiles(planned)));
+    if (!renderStoreConfigFiles(planned).some(({ path }) => changed.includes(path))) return [];
     return {
       path: `stores.${planned.store}`,
       cause: "would restart in the same run that adds or removes a datacenter",

@@ -1,12 +1,18 @@
-import { SWITCHES } from "../../base/switches";
+import { RUN_ENV_VARIABLES } from "../../base/switches";
 import type { Problem } from "../../config/problems";
-import { listNames } from "../../config/schema/messages";
+import { formatNameList } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
-import { hasTls, TLS_STEPS, parseTlsStep, tlsStepOf, type TlsStep } from "../../tiers/database/tls";
+import {
+  isTlsLevelAtLeast,
+  DATABASE_TLS_LEVELS,
+  parseDatabaseTlsLevel,
+  getDatabaseTlsLevel,
+  type DatabaseTlsLevel,
+} from "../../tiers/database/tls";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileInBundle } from "../files";
-import { possibleBundlesOf } from "../pushedBundles";
+import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import type { ServerPair } from "../matched";
 import { WITNESS_SETTINGS_FILE } from "../../tiers/database/cluster";
 
@@ -14,22 +20,23 @@ import { WITNESS_SETTINGS_FILE } from "../../tiers/database/cluster";
  * Refuses TLS changes that would leave databases or applications unable to communicate at any point of a run, including
  * after an interrupted run.
  *
- * @param deployedMode see {@link SWITCHES.deployedDatabaseTls}
+ * @param deployedMode see {@link RUN_ENV_VARIABLES.deployedDatabaseTls}
  */
 export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, deployedMode?: string): Problem[] {
   const { database } = plan;
   if (!database) return [];
-  const wanted = tlsStepOf(database);
+  const wanted = getDatabaseTlsLevel(database);
   const otherModes = deployedMode === wanted ? [] : findOtherTlsModes(plan, deployed);
-  const overrideHint = `If the state was restored from a backup and the servers already use ${wanted}, run: ${SWITCHES.deployedDatabaseTls}=${wanted} pulumi up`;
-  const distance = (step: TlsStep): number => TLS_STEPS.indexOf(wanted) - TLS_STEPS.indexOf(step);
+  const overrideHint = `If the state was restored from a backup and the servers already use ${wanted}, run: ${RUN_ENV_VARIABLES.deployedDatabaseTls}=${wanted} pulumi up`;
+  const distance = (step: DatabaseTlsLevel): number =>
+    DATABASE_TLS_LEVELS.indexOf(wanted) - DATABASE_TLS_LEVELS.indexOf(step);
   const [furthest] = otherModes.toSorted((a, b) => Math.abs(distance(b)) - Math.abs(distance(a)));
   if (furthest !== undefined && Math.abs(distance(furthest)) > 1)
     return [
       {
         path: "database.tls",
         cause: `is ${wanted}, but servers may still use ${furthest}, so they could not communicate during the rollout`,
-        hint: `change it by one step per run (${TLS_STEPS.join(", ")}): first run \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${overrideHint}`,
+        hint: `change it by one step per run (${DATABASE_TLS_LEVELS.join(", ")}): first run \`pulumi up\` with \`tls: ${DATABASE_TLS_LEVELS[DATABASE_TLS_LEVELS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${overrideHint}`,
       },
     ];
   const moves = Object.values(change.transitions).filter(({ isDue }) => isDue);
@@ -42,7 +49,7 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
         hint: `use two runs, one for each change. ${overrideHint}`,
       },
     ];
-  if (!hasTls(database, "used")) return [];
+  if (!isTlsLevelAtLeast(database, "used")) return [];
   if (moves.some(({ transition }) => (transition?.gateways.length ?? 0) > 0))
     return [
       {
@@ -64,13 +71,13 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
   return [
     {
       path: "secretVersions.databasePassword",
-      cause: `also rotates the certificates, and ${listNames(unavailable)} would start with the new ones before the applications trust them`,
+      cause: `also rotates the certificates, and ${formatNameList(unavailable)} would start with the new ones before the applications trust them`,
       hint: "use two runs: first create or repair all databases, then rotate the password",
     },
   ];
 }
 
-const TLS_MODE_SUMMARIES: Record<TlsStep, string> = {
+const TLS_MODE_SUMMARIES: Record<DatabaseTlsLevel, string> = {
   none: "all traffic is unencrypted, and clients that require TLS are REFUSED",
   offered: "the databases offer TLS but do not require it; applications do not get DATABASE_CA_FILE",
   used: "traffic between the databases requires TLS; applications get DATABASE_CA_FILE, but may still connect without TLS",
@@ -81,26 +88,28 @@ const TLS_MODE_SUMMARIES: Record<TlsStep, string> = {
 /** Summary line for a change of `database.tls`. */
 export function describeTlsChange(plan: Plan, deployed: Deployed): string[] {
   if (!plan.database || findOtherTlsModes(plan, deployed).length === 0) return [];
-  return [`database.tls: ${tlsStepOf(plan.database)}: ${TLS_MODE_SUMMARIES[tlsStepOf(plan.database)]}`];
+  return [
+    `database.tls: ${getDatabaseTlsLevel(plan.database)}: ${TLS_MODE_SUMMARIES[getDatabaseTlsLevel(plan.database)]}`,
+  ];
 }
 
 /** The TLS modes that servers may currently use, except for the planned one. */
-function findOtherTlsModes({ database }: Plan, deployed: Deployed): TlsStep[] {
+function findOtherTlsModes({ database }: Plan, deployed: Deployed): DatabaseTlsLevel[] {
   const cluster = database!;
   const filesOf = (role: string, path: string): string[] =>
     deployed.servers
       .filter((server) => server.role === role)
-      .flatMap((server) => possibleBundlesOf(server, deployed).map((text) => fileInBundle(text, path)))
+      .flatMap((server) => listPossiblyDeployedConfigs(server, deployed).map((text) => fileInBundle(text, path)))
       .filter((text) => text !== "");
   const nodeModes = [
     ...filesOf("database", `/etc/ha-cluster/${cluster.engine}`),
     ...filesOf("witness", WITNESS_SETTINGS_FILE),
-  ].map(parseTlsStep);
+  ].map(parseDatabaseTlsLevel);
   // An application's files only show whether the mode is at least `used`.
-  const expectsCaFile = hasTls(cluster, "used");
+  const expectsCaFile = isTlsLevelAtLeast(cluster, "used");
   const hasOutdatedApp = filesOf("app-server", "/etc/ha-cluster/app.env").some(
     (text) => /^DATABASE_CA_FILE=/m.test(text) !== expectsCaFile,
   );
-  const appModes: TlsStep[] = hasOutdatedApp ? [expectsCaFile ? "offered" : "used"] : [];
-  return [...nodeModes, ...appModes].filter((step) => step !== tlsStepOf(cluster));
+  const appModes: DatabaseTlsLevel[] = hasOutdatedApp ? [expectsCaFile ? "offered" : "used"] : [];
+  return [...nodeModes, ...appModes].filter((step) => step !== getDatabaseTlsLevel(cluster));
 }

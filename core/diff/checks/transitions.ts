@@ -1,20 +1,25 @@
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { certificatePath } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
-import type { Transition } from "../../plan/transition";
+import type { RolloutOverrides } from "../../plan/transition";
 import { renderVips } from "../../render/network";
 import { bundleFiles } from "../../render/bundle";
-import { environmentFiles } from "../../render/app/environment";
-import { workerFiles } from "../../render/app/workers";
-import { type AdvertsByInstance, parseAdverts, plannedAdverts, findTransitionAdverts } from "../adverts";
+import { renderEnvironmentFiles } from "../../render/app/environment";
+import { renderWorkerUnits } from "../../render/app/workers";
+import {
+  type VrrpSettingsByInstance,
+  parseVrrpAdvertSettings,
+  getPlannedVrrpSettings,
+  findCompatibleVrrpSettings,
+} from "../adverts";
 import type { Change } from "../change";
 import { formatEndpoint, plannedReadEndpoint } from "../database";
 import type { Deployed } from "../deployed";
 import { changedFiles, fileInBundle } from "../files";
-import { changesAddresses } from "../transitions";
-import { possibleBundlesOf } from "../pushedBundles";
-import { keyOfAddressChange } from "./addresses";
+import { changesLoadBalancerAddresses } from "../transitions";
+import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import { configKeyForAddressChange } from "./addresses";
 
 /**
  * Refuses a VRRP change if an interrupted run left the load balancers so different that no transitional settings suit
@@ -23,8 +28,9 @@ import { keyOfAddressChange } from "./addresses";
 export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const found = kept
     .filter(({ planned }) => planned.role === "load-balancer")
-    .flatMap(({ current }) => possibleBundlesOf(current, deployed).map(parseAdverts));
-  if (plan.loadBalancers.every(({ syncGroup }) => findTransitionAdverts(found, plannedAdverts(syncGroup)))) return [];
+    .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed).map(parseVrrpAdvertSettings));
+  if (plan.loadBalancers.every(({ syncGroup }) => findCompatibleVrrpSettings(found, getPlannedVrrpSettings(syncGroup))))
+    return [];
   return [
     {
       path: "vrrp.routerIds",
@@ -37,14 +43,14 @@ export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Ch
 
 /** Refuses to change all VRRP instances at once on pre-existing hosts, which do not support a two-step VRRP rollout. */
 export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[] {
-  const fingerprints = (adverts: AdvertsByInstance): string[] =>
+  const fingerprints = (adverts: VrrpSettingsByInstance): string[] =>
     Object.entries(adverts).map(([name, { routerId, addresses, transport, requiresHopLimit }]) =>
       [name, routerId, transport, requiresHopLimit, ...addresses].join(" "),
     );
   const wouldLoseContact = plan.loadBalancers.some(({ id, syncGroup }) => {
-    const wanted = fingerprints(plannedAdverts(syncGroup));
-    return possibleBundlesOf({ id }, deployed)
-      .map((text) => fingerprints(parseAdverts(text)))
+    const wanted = fingerprints(getPlannedVrrpSettings(syncGroup));
+    return listPossiblyDeployedConfigs({ id }, deployed)
+      .map((text) => fingerprints(parseVrrpAdvertSettings(text)))
       .some((now) => now.length > 0 && !now.some((each) => wanted.includes(each)));
   });
   if (!wouldLoseContact) return [];
@@ -75,23 +81,23 @@ export function checkTransitionPrerequisites(
   if (due.length > 0 && interrupted.length > 0)
     return [
       {
-        path: keyOfTransition(plan, transitions[due[0]!.planned.id]!.transition!),
-        cause: `cannot be changed while the setup of ${listNames(interrupted)} is unfinished: ${interrupted.length === 1 ? "it" : "they"} may already be running and would not be updated in time`,
+        path: configKeyForTwoStepChange(plan, transitions[due[0]!.planned.id]!.transition!),
+        cause: `cannot be changed while the setup of ${formatNameList(interrupted)} is unfinished: ${interrupted.length === 1 ? "it" : "they"} may already be running and would not be updated in time`,
         hint: "first run `pulumi up` with the previous stack file to finish the setup, then make this change",
       },
     ];
   const additions = [
     ...new Set(
       due.flatMap(({ planned: { id } }) =>
-        findMissingPrerequisites(plan, id, bundles[id] ?? "", changesAddresses(transitions[id])),
+        findMissingPrerequisites(plan, id, bundles[id] ?? "", changesLoadBalancerAddresses(transitions[id])),
       ),
     ),
   ].sort();
   if (additions.length === 0) return [];
   return [
     {
-      path: keyOfTransition(plan, transitions[due[0]!.planned.id]!.transition!),
-      cause: `cannot be changed in the same run that adds ${listNames(additions)}: the load balancers would need ${additions.length === 1 ? "it" : "them"} too early`,
+      path: configKeyForTwoStepChange(plan, transitions[due[0]!.planned.id]!.transition!),
+      cause: `cannot be changed in the same run that adds ${formatNameList(additions)}: the load balancers would need ${additions.length === 1 ? "it" : "them"} too early`,
       hint: "use two runs, one for each change",
     },
   ];
@@ -121,7 +127,7 @@ export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem
 export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, transitions }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "app-server" || transitions[planned.id]?.isDue !== true) return [];
-    const now = bundleFiles([...environmentFiles(planned), ...workerFiles(planned)]);
+    const now = bundleFiles([...renderEnvironmentFiles(planned), ...renderWorkerUnits(planned)]);
     const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) => USER_SETTINGS_FILES.test(path));
     if (changed.length === 0) return [];
     return [
@@ -168,12 +174,15 @@ function findMissingPrerequisites(plan: Plan, id: string, bundle: string, allowe
   ];
 }
 
-function keyOfTransition(plan: Plan, { endpoints, readers, gateways, previousAddresses, adverts }: Transition): string {
+function configKeyForTwoStepChange(
+  plan: Plan,
+  { endpoints, readers, gateways, previousAddresses, adverts }: RolloutOverrides,
+): string {
   if (gateways.length > 0) return "internal.vip";
   if (endpoints.length > 0) return "database.port";
   if (readers) return "database.readPort";
   const [former] = Object.values(previousAddresses).flat();
-  if (former) return keyOfAddressChange(former, plan);
+  if (former) return configKeyForAddressChange(former, plan);
   const changesTransport = plan.loadBalancers[0]!.syncGroup.instances.some(
     ({ name, transport }) => (adverts[name]?.transport ?? transport) !== transport,
   );

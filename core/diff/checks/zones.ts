@@ -1,11 +1,11 @@
 import type { Problem } from "../../config/problems";
-import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import type { Change, CloudFacts } from "../change";
 import { zoneCapacityKey } from "../zoneMoves";
 import type { PlannedServer } from "../../plan/plan";
 
 /** The advice for a move into a full availability zone. Moving through an unused zone needs no spare hypervisor. */
-export const FREE_ZONE_HINT =
+export const MOVE_VIA_UNUSED_ZONE_HINT =
   "move through an unused zone: move one server there and run `pulumi up`, then move the other";
 
 /**
@@ -22,7 +22,7 @@ export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: Cloud
     .map(({ planned, current }) => {
       const ids = moved.map((each) => each.planned).filter(({ datacenter }) => datacenter === planned.datacenter);
       return {
-        path: zoneKeyOf(planned),
+        path: configKeyForAvailabilityZone(planned),
         cause: `is ${planned.availabilityZone}, but ${current.hostname} runs in ${zones[planned.id]!}: it would have to be deleted and recreated in the new zone`,
         hint: `set it to ${zones[planned.id]!}. To move the servers one at a time, add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
       };
@@ -35,17 +35,17 @@ export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: Cloud
  */
 export function checkZoneCapacity({ zoneMoves: { blocked } }: Change, { zoneCapacity = {} }: CloudFacts): Problem[] {
   return blocked.map(({ planned, peersInZone }) => ({
-    path: zoneKeyOf(planned),
-    cause: `would move ${planned.id} to ${planned.availabilityZone} alongside ${listNames(peersInZone)}: servers of the same role cannot share a hypervisor, and ${
+    path: configKeyForAvailabilityZone(planned),
+    cause: `would move ${planned.id} to ${planned.availabilityZone} alongside ${formatNameList(peersInZone)}: servers of the same role cannot share a hypervisor, and ${
       zoneCapacity[zoneCapacityKey(planned)] === false
         ? "Nova has no capacity for another one in that zone"
         : "the zone may have no capacity for another one"
     }`,
-    hint: FREE_ZONE_HINT,
+    hint: MOVE_VIA_UNUSED_ZONE_HINT,
   }));
 }
 
 /** The configuration key of a server's zone. */
-export function zoneKeyOf({ datacenter }: PlannedServer): string {
+export function configKeyForAvailabilityZone({ datacenter }: PlannedServer): string {
   return `${formatKeyPath(["datacenters", datacenter])}.availabilityZone`;
 }

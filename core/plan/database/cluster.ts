@@ -1,7 +1,7 @@
 import { MAX_DATACENTERS, type Spec } from "../../config/spec";
 import { internalAddress } from "../addresses";
 import type { Server } from "../servers";
-import { engineOf } from "../../tiers/database/engines";
+import { getDatabaseEngine } from "../../tiers/database/engines";
 import type { DatabaseCluster, DatabaseNode } from "../../tiers/database/cluster";
 import { APP_DATABASE_NAME } from "../../tiers/database/users/users";
 import { allDatacenters } from "../../config/slots";
@@ -20,7 +20,7 @@ export function planDatabase(spec: Spec, servers: Server[], witness?: Server): D
     address: spec.internal.vip,
     port: spec.database.port,
     ...(spec.database.readPort !== undefined && { readPort: spec.database.readPort }),
-    statusPort: engineOf(spec.database).ports.status.port,
+    statusPort: getDatabaseEngine(spec.database).ports.status.port,
     settings: spec.database.settings,
     database: APP_DATABASE_NAME,
     user: APP_DATABASE_NAME,

@@ -1,4 +1,11 @@
-import { type Backend, DATABASE_FRONTEND, type Frontend, type Peers, PEERS_PORT, type StatusCheck } from "../haproxy";
+import {
+  type Backend,
+  DATABASE_FRONTEND,
+  type Frontend,
+  type HaproxyPeers,
+  HAPROXY_PEERS_PORT,
+  type StatusCheck,
+} from "../haproxy";
 import type { LoadBalancer } from "../servers";
 import {
   DATABASE_CHECK_TIMERS,
@@ -8,7 +15,7 @@ import {
   STORE_TIMERS,
 } from "../timers";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
+import { databaseBackendOf, getDatabaseEngine, READERS_BACKEND } from "../../tiers/database/engines";
 
 /**
  * The name of the haproxy frontend for database reads. The colon avoids a clash with a service's frontend, because
@@ -16,7 +23,7 @@ import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/databa
  */
 const READERS_FRONTEND = "database:readers-in";
 
-export function databaseFrontends(database: DatabaseCluster): Frontend[] {
+export function planDatabaseFrontends(database: DatabaseCluster): Frontend[] {
   const { address, port, readPort } = database;
   const frontend = (name: string, port: number, backend: string): Frontend => ({
     name,
@@ -30,7 +37,7 @@ export function databaseFrontends(database: DatabaseCluster): Frontend[] {
   return [
     {
       ...frontend(DATABASE_FRONTEND, port, backend),
-      ...(engineOf(database).writer === "elected" && { waitsFor: { backend, seconds: STORE_TIMERS.wait } }),
+      ...(getDatabaseEngine(database).writer === "elected" && { waitsFor: { backend, seconds: STORE_TIMERS.wait } }),
     },
     ...(readPort === undefined ? [] : [frontend(READERS_FRONTEND, readPort, READERS_BACKEND)]),
   ];
@@ -40,8 +47,8 @@ export function databaseFrontends(database: DatabaseCluster): Frontend[] {
  * Plans the haproxy backends of the database. One node is the writer and the others are backups. With several writers,
  * one of two transactions that change the same row would fail at commit.
  */
-export function databaseBackends(database: DatabaseCluster): Backend[] {
-  const { writer, ports } = engineOf(database);
+export function planDatabaseBackends(database: DatabaseCluster): Backend[] {
+  const { writer, ports } = getDatabaseEngine(database);
   const backend = (name: string, check: Omit<StatusCheck, "kind" | "port">, hasSingleWriter: boolean): Backend => ({
     name,
     mode: "tcp",
@@ -75,12 +82,12 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
  * Plans the haproxy `peers` section, through which the load balancers agree on the database node that receives writes.
  * Returns undefined if the database nodes elect that node themselves.
  */
-export function planPeers(
+export function planHaproxyPeers(
   database: DatabaseCluster,
   local: LoadBalancer,
   balancers: readonly LoadBalancer[],
-): Peers | undefined {
-  if (engineOf(database).writer !== "sticky") return undefined;
-  const members = balancers.map(({ id, internal }) => ({ name: id, address: internal, port: PEERS_PORT }));
+): HaproxyPeers | undefined {
+  if (getDatabaseEngine(database).writer !== "sticky") return undefined;
+  const members = balancers.map(({ id, internal }) => ({ name: id, address: internal, port: HAPROXY_PEERS_PORT }));
   return { local: local.id, members: members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
 }

@@ -1,4 +1,4 @@
-import { contains, containsNetwork, formatIp, parseIp } from "../../config/ip";
+import { networkContainsIp, containsNetwork, formatIp, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import { parseNetworkOrThrow } from "../addresses";
@@ -56,7 +56,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
         address &&
         node.ipv6Subnet &&
         vip.ipv6 !== node.external.ipv6 &&
-        contains(parseNetworkOrThrow(node.ipv6Subnet), address),
+        networkContainsIp(parseNetworkOrThrow(node.ipv6Subnet), address),
     );
     if (owner) {
       problems.push({
@@ -94,7 +94,7 @@ function checkInternalNetworkSize(spec: Spec, planned: Plan): Problem[] {
   const addresses = servers.map((node) => parseIp(node.internal)!);
   const last = addresses.reduce((a, b) => (a.value > b.value ? a : b));
   // The last address of an IPv4 network is its broadcast address.
-  if (contains(internal, { ...last, value: last.value + 1n })) return [];
+  if (networkContainsIp(internal, { ...last, value: last.value + 1n })) return [];
   return [
     {
       path: "internal.cidr",

@@ -5,13 +5,13 @@ import type { Plan } from "../plan";
 import {
   NEW_CERTIFICATE_HINT,
   parseCertificates,
-  formatDay,
+  formatIsoDate,
   digestPem,
   earliestExpiry,
   findChainDefects,
   checkMissingIssuer,
 } from "./chain";
-import { checkKeyType, KEY_TYPE_FIX } from "./checkKeyType";
+import { checkKeyType, UNSUPPORTED_KEY_TYPE_HINT } from "./checkKeyType";
 import { internalPlanError } from "./report";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -44,8 +44,8 @@ export function* checkCertificates(
     const keyProblem = checkKeyType(parseCertificates(certificate)[0]!);
     // An unusable key is refused even if the Pulumi state is unknown, because no working service can depend on it.
     if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestPem(certificate)))
-      yield { path, cause: keyProblem.cause, hint: KEY_TYPE_FIX };
-    if (mayBeDeployed(certificate, deployed)) continue;
+      yield { path, cause: keyProblem.cause, hint: UNSUPPORTED_KEY_TYPE_HINT };
+    if (mayCertificateBeDeployed(certificate, deployed)) continue;
     for (const { cause, hint } of findChainDefects(parseCertificates(certificate), now)) yield { path, cause, hint };
   }
 }
@@ -54,7 +54,7 @@ export function* checkCertificates(
  * Warns about certificates that expire soon or lack an issuer, and about defects of deployed certificates. Those
  * defects are not errors, because they would block every other fix.
  */
-export function* warnCertificates(
+export function* listCertificateWarnings(
   spec: Spec,
   planned: Plan,
   now: Date,
@@ -62,16 +62,16 @@ export function* warnCertificates(
 ): Iterable<Problem> {
   for (const { path, certificate } of listCertificatesInUse(spec, planned)) {
     const chain = parseCertificates(certificate);
-    const faults = mayBeDeployed(certificate, deployed) ? [...findChainDefects(chain, now)] : [];
+    const faults = mayCertificateBeDeployed(certificate, deployed) ? [...findChainDefects(chain, now)] : [];
     for (const { cause, hint } of faults) yield { path, cause, hint };
     const keyProblem = checkKeyType(chain[0]!);
-    if (keyProblem) yield { path, cause: keyProblem.cause, hint: KEY_TYPE_FIX };
+    if (keyProblem) yield { path, cause: keyProblem.cause, hint: UNSUPPORTED_KEY_TYPE_HINT };
     const expiry = earliestExpiry(chain);
     const days = Math.floor((expiry - now.getTime()) / DAY_MS);
     if (days >= 0 && days < EXPIRY_WARNING_DAYS)
       yield {
         path,
-        cause: `expires on ${formatDay(expiry)}, in ${days} days`,
+        cause: `expires on ${formatIsoDate(expiry)}, in ${days} days`,
         hint: `renew it now: ${NEW_CERTIFICATE_HINT}`,
       };
     const missing = faults.length === 0 && checkMissingIssuer(chain);
@@ -93,7 +93,7 @@ export function* warnCertificates(
   }
 }
 
-function mayBeDeployed(certificate: string, { certificates }: DeployedCertificates): boolean {
+function mayCertificateBeDeployed(certificate: string, { certificates }: DeployedCertificates): boolean {
   return certificates === undefined || certificates.includes(digestPem(certificate));
 }
 

@@ -9,8 +9,8 @@ export interface CertificateDefect extends Omit<Problem, "path"> {
 }
 
 /** Extended key usage OIDs (RFC 5280 section 4.2.1.12), as Node's `X509Certificate.keyUsage` lists them. */
-const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
-const ANY_PURPOSE = "2.5.29.37.0";
+const SERVER_AUTH_OID = "1.3.6.1.5.5.7.3.1";
+const ANY_KEY_USAGE_OID = "2.5.29.37.0";
 
 /**
  * OpenSSL security level 2, which Debian and browsers require: 112 bits of security (SSL_CTX_set_security_level(3)).
@@ -49,7 +49,7 @@ export function* findChainDefects(chain: readonly X509Certificate[], now: Date):
   for (const [index, each] of chain.entries()) {
     const blockLabel = index === 0 ? "" : `block ${index + 1} (${shortSubject(each)}) `;
     yield* checkValidityPeriod(each, blockLabel, now);
-    const weakness = findWeakness(each);
+    const weakness = findCertificateWeakness(each);
     if (weakness === undefined) continue;
     yield {
       cause: `${blockLabel}${weakness}, so browsers and Debian's OpenSSL reject it`,
@@ -95,7 +95,7 @@ function* checkNamesAndKeyUsage(certificate: X509Certificate): Generator<Certifi
   }
   // A certificate without the extension is valid for any purpose. Node's types omit that it can be undefined.
   const purposes = certificate.keyUsage as string[] | undefined;
-  if (purposes && !purposes.includes(SERVER_AUTH) && !purposes.includes(ANY_PURPOSE)) {
+  if (purposes && !purposes.includes(SERVER_AUTH_OID) && !purposes.includes(ANY_KEY_USAGE_OID)) {
     yield {
       cause: "is not a server certificate: its extended key usage lacks serverAuth, so clients reject it",
       hint: `get a server certificate: ${NEW_CERTIFICATE_HINT}`,
@@ -111,7 +111,7 @@ function* checkValidityPeriod(
   const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (to < now.getTime()) {
     yield {
-      cause: `${blockLabel}expired on ${formatDay(to)}`,
+      cause: `${blockLabel}expired on ${formatIsoDate(to)}`,
       hint: `renew it: ${NEW_CERTIFICATE_HINT}`,
       isFatal: true,
     };
@@ -127,7 +127,7 @@ function* checkValidityPeriod(
 /**
  * Loads the certificate with OpenSSL, as haproxy does, and explains a failure. OpenSSL ignores a root's own signature.
  */
-function findWeakness(certificate: X509Certificate): string | undefined {
+function findCertificateWeakness(certificate: X509Certificate): string | undefined {
   try {
     createSecureContext({ cert: certificate.toString(), ciphers: OPENSSL_SECURITY_LEVEL });
     return undefined;
@@ -147,6 +147,6 @@ function lastLine(name: string): string {
   return name.split("\n").at(-1)!;
 }
 
-export function formatDay(moment: number): string {
+export function formatIsoDate(moment: number): string {
   return new Date(moment).toISOString().slice(0, 10);
 }

@@ -4,8 +4,8 @@ import type { Spec } from "../../config/spec";
 import type { Plan } from "../plan";
 import { checkAddresses } from "./addresses";
 import { checkNewCluster } from "./newCluster";
-import { checkCertificates, warnCertificates } from "./certificates";
-import { warnDatabaseConnections } from "./connections";
+import { checkCertificates, listCertificateWarnings } from "./certificates";
+import { warnTooManyDatabaseConnections } from "./connections";
 import { checkFirewall } from "./firewall";
 import { checkListeners } from "./listeners";
 import { checkTimers, warnSlowFailover } from "./timers";
@@ -36,9 +36,9 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHI
 /** Finds problems that do not block a run, but should be fixed. */
 export function listPlanWarnings(spec: Spec, planned: Plan, now: Date, deployed: DeployedLayout): Problem[] {
   return [
-    ...warnCertificates(spec, planned, now, deployed),
+    ...listCertificateWarnings(spec, planned, now, deployed),
     ...warnSlowFailover(planned),
-    ...warnDatabaseConnections(planned),
+    ...warnTooManyDatabaseConnections(planned),
     ...(deployed.isDeployed === false ? [] : checkNewCluster(spec, planned, now)),
   ];
 }

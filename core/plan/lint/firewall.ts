@@ -1,4 +1,4 @@
-import { parseNetwork, type Family } from "../../config/ip";
+import { parseNetwork, type IpFamily } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
 import { SSH_PORT, type FirewallRule, type FirewallZone, firewallZoneOf } from "../firewall";
@@ -6,12 +6,12 @@ import { METRICS_PORT } from "../haproxy";
 import type { Plan } from "../plan";
 import { internalPlanError, groupBy } from "./report";
 
-const SOURCE_FILE = "core/plan/firewall.ts";
+const CHECKED_SOURCE_FILE = "core/plan/firewall.ts";
 const ANY_SOURCE = "anybody";
 
 /** Incoming traffic that the firewall must allow. All other traffic must be blocked. */
 export interface RequiredTraffic {
-  family: Family;
+  family: IpFamily;
   protocol: FirewallRule["protocol"];
   port?: number;
   from: string[];
@@ -23,15 +23,17 @@ export interface RequiredTraffic {
 export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   // ha-cluster does not manage the firewall of existing hosts.
   if (planned.source === "existing") return;
-  yield* checkAllowedTraffic(planned, "lb-external", requiredExternalTraffic(spec), { among: isRequiredByStackKey });
+  yield* checkAllowedTraffic(planned, "lb-external", requiredExternalTraffic(spec), {
+    among: isRuleRequiredByStackFile,
+  });
   if (planned.firewall.masquerade !== spec.internal.cidr) {
     const cause = `load balancers masquerade ${planned.firewall.masquerade}, but the internal network is ${spec.internal.cidr}`;
-    yield internalPlanError("internal.cidr", cause, SOURCE_FILE);
+    yield internalPlanError("internal.cidr", cause, CHECKED_SOURCE_FILE);
   }
 }
 
 /** Whether a firewall rule results from a stack file setting. The ICMP and VRRP rules are always added. */
-export function isRequiredByStackKey({ protocol }: FirewallRule): boolean {
+export function isRuleRequiredByStackFile({ protocol }: FirewallRule): boolean {
   return protocol !== "icmp" && protocol !== "vrrp";
 }
 
@@ -43,9 +45,14 @@ export function* checkAllowedTraffic(
   { inCloud = required, among = () => true }: { inCloud?: RequiredTraffic[]; among?: (flow: FirewallRule) => boolean },
 ): Iterable<Problem> {
   const { flows, cloudFlows } = planned.firewall;
-  const members = zoneMembers(planned);
-  yield* checkZone(`the servers' firewall (${zone})`, flows[zone]?.filter(among) ?? [], required, (flow) => flow.from);
-  yield* checkZone(
+  const members = addressesByFirewallZone(planned);
+  yield* checkFirewallZoneRules(
+    `the servers' firewall (${zone})`,
+    flows[zone]?.filter(among) ?? [],
+    required,
+    (flow) => flow.from,
+  );
+  yield* checkFirewallZoneRules(
     `the cloud's security group (${zone})`,
     cloudFlows[zone]?.filter(among) ?? [],
     inCloud,
@@ -54,10 +61,16 @@ export function* checkAllowedTraffic(
   );
 }
 
-export type ZoneMembers = Record<FirewallZone, Record<Family, string[]>>;
+export type AddressesByFirewallZone = Record<FirewallZone, Record<IpFamily, string[]>>;
 
-export function zoneMembers({ loadBalancers, databases, witness, stores, appServers }: Plan): ZoneMembers {
-  const internalAddresses = (nodes: { internal: string }[]): Record<Family, string[]> => ({
+export function addressesByFirewallZone({
+  loadBalancers,
+  databases,
+  witness,
+  stores,
+  appServers,
+}: Plan): AddressesByFirewallZone {
+  const internalAddresses = (nodes: { internal: string }[]): Record<IpFamily, string[]> => ({
     ipv4: nodes.map((node) => node.internal),
     ipv6: [],
   });
@@ -86,7 +99,7 @@ function allowedPairRanges({ loadBalancers }: Plan, zone: FirewallZone): string[
 }
 
 function requiredExternalTraffic(spec: Spec): RequiredTraffic[] {
-  const families: Family[] = spec.external.ipv6 ? ["ipv4", "ipv6"] : ["ipv4"];
+  const families: IpFamily[] = spec.external.ipv6 ? ["ipv4", "ipv6"] : ["ipv4"];
   return families.flatMap((family): RequiredTraffic[] => {
     const served = new Set(spec.vips.filter((vip) => vip[family] !== undefined).map((vip) => vip.name));
     const allowNetworks = (path: string, port: number, networks: string[]): RequiredTraffic[] => {
@@ -113,7 +126,7 @@ function listServicePorts(service: Service): { path: string; port: number }[] {
   ];
 }
 
-function* checkZone(
+function* checkFirewallZoneRules(
   firewallName: string,
   flows: FirewallRule[],
   required: RequiredTraffic[],
@@ -134,7 +147,7 @@ function* checkZone(
       yield internalPlanError(
         path,
         `${firewallName} does not allow ${traffic} from ${[...from].join(", ")}`,
-        SOURCE_FILE,
+        CHECKED_SOURCE_FILE,
       );
       continue;
     }
@@ -142,18 +155,22 @@ function* checkZone(
     const unexpected = [...allowed].filter((sender) => !from.has(sender));
     if (unexpected.length > 0) {
       const cause = `${firewallName} allows ${traffic} from ${unexpected.join(", ")}, but should allow it from ${[...from].join(", ")} only`;
-      yield internalPlanError(path, cause, SOURCE_FILE);
+      yield internalPlanError(path, cause, CHECKED_SOURCE_FILE);
     } else if (blocked.length > 0) {
       yield internalPlanError(
         path,
         `${firewallName} does not allow ${traffic} from ${blocked.join(", ")}`,
-        SOURCE_FILE,
+        CHECKED_SOURCE_FILE,
       );
     }
   }
   for (const traffic of open.keys()) {
     if (!needed.has(traffic))
-      yield internalPlanError("(firewall)", `${firewallName} allows ${traffic}, which no service needs`, SOURCE_FILE);
+      yield internalPlanError(
+        "(firewall)",
+        `${firewallName} allows ${traffic}, which no service needs`,
+        CHECKED_SOURCE_FILE,
+      );
   }
 }
 

@@ -1,4 +1,4 @@
-import { endpoint } from "../../config/ip";
+import { formatEndpoint } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
 import {
@@ -11,10 +11,10 @@ import {
   type RoutingRule,
 } from "../haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan";
-import { sampleRequest, type RequestMatch, listRequestMatches } from "../routing";
+import { buildMatchingRequest, type RequestMatch, listRequestMatches } from "../routing";
 import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
 import { databaseBackendOf, READERS_BACKEND } from "../../tiers/database/engines";
-import { storeBackendOf, storeOf } from "../../tiers/store/stores";
+import { getStoreBackendName, getStoreDefinition } from "../../tiers/store/stores";
 
 /** A port that haproxy must listen on, and where its requests must go. */
 interface ExpectedListener {
@@ -30,7 +30,7 @@ interface ExpectedListener {
   matches: RequestMatch[];
 }
 
-const SOURCE_FILE = "core/plan/planHaproxy.ts";
+const CHECKED_SOURCE_FILE = "core/plan/planHaproxy.ts";
 
 /**
  * Checks that each service is bound on every address of its VIPs and routed to its backend, and that nothing else is
@@ -52,12 +52,12 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
       ? []
       : [internalListener(spec, "database.readPort", spec.database.readPort, READERS_BACKEND)]),
     ...spec.stores.map(({ name }) =>
-      internalListener(spec, `stores.${name}`, storeOf(name).port, storeBackendOf(name)),
+      internalListener(spec, `stores.${name}`, getStoreDefinition(name).port, getStoreBackendName(name)),
     ),
   ];
   yield* checkEachLoadBalancer(planned, function* (node) {
     yield* checkBinds(node.haproxy, required);
-    yield* checkMetrics(spec, node);
+    yield* checkMetricsListener(spec, node);
   });
 }
 
@@ -88,11 +88,11 @@ function expectedListeners(service: Service, addresses: string[]): ExpectedListe
 
 function* checkBinds({ frontends }: HaproxyPlan, required: ExpectedListener[]): Iterable<Problem> {
   const bound = frontends.flatMap((frontend) => frontend.binds.map((bind) => ({ frontend, bind })));
-  const binds = new Map(bound.map((each) => [endpoint(each.bind), each]));
+  const binds = new Map(bound.map((each) => [formatEndpoint(each.bind), each]));
   const unclaimed = new Map(binds);
   for (const listener of required) {
     for (const address of listener.addresses) {
-      const key = endpoint({ address, port: listener.port });
+      const key = formatEndpoint({ address, port: listener.port });
       const found = binds.get(key);
       unclaimed.delete(key);
       if (found) yield* checkBind(found.frontend, found.bind, listener);
@@ -100,16 +100,16 @@ function* checkBinds({ frontends }: HaproxyPlan, required: ExpectedListener[]): 
         yield internalPlanError(
           listener.path,
           `haproxy has no bind for ${key}, so it refuses connections there`,
-          SOURCE_FILE,
+          CHECKED_SOURCE_FILE,
         );
     }
   }
   for (const [key, { frontend }] of unclaimed) {
-    yield internalPlanError("(haproxy)", `${frontend.name} binds ${key}, which no service uses`, SOURCE_FILE);
+    yield internalPlanError("(haproxy)", `${frontend.name} binds ${key}, which no service uses`, CHECKED_SOURCE_FILE);
   }
   // haproxy accepts a duplicate bind, and the kernel then distributes connections between the two sockets.
-  for (const key of findDuplicates(bound.map(({ bind }) => endpoint(bind)))) {
-    yield internalPlanError("(haproxy)", `${key} is bound twice`, SOURCE_FILE);
+  for (const key of findDuplicates(bound.map(({ bind }) => formatEndpoint(bind)))) {
+    yield internalPlanError("(haproxy)", `${key} is bound twice`, CHECKED_SOURCE_FILE);
   }
 }
 
@@ -124,22 +124,26 @@ function* checkBind(frontend: Frontend, bind: Bind, listener: ExpectedListener):
     yield internalPlanError(
       path,
       `is bound in the frontend ${frontend.name}, which uses ${actual} rather than ${expected}`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   }
   if (bind.certificate !== certificate && !bind.otherCertificates?.includes(certificate!)) {
     const cause = `is bound with the certificate ${bind.certificate ?? "(none)"} rather than ${certificate ?? "none"}`;
-    yield internalPlanError(path, cause, SOURCE_FILE);
+    yield internalPlanError(path, cause, CHECKED_SOURCE_FILE);
   }
-  for (const { host, path: requestPath } of listener.matches.map(sampleRequest)) {
+  for (const { host, path: requestPath } of listener.matches.map(buildMatchingRequest)) {
     const rule = findRoutingRule(frontend, bind, host, requestPath);
-    const [actualTarget, expectedTarget] = [rule?.action, listener.action].map(describeAction);
+    const [actualTarget, expectedTarget] = [rule?.action, listener.action].map(describeRoutingAction);
     if (actualTarget !== expectedTarget)
-      yield internalPlanError(path, `is routed to ${actualTarget} rather than to ${expectedTarget}`, SOURCE_FILE);
+      yield internalPlanError(
+        path,
+        `is routed to ${actualTarget} rather than to ${expectedTarget}`,
+        CHECKED_SOURCE_FILE,
+      );
   }
 }
 
-function describeAction(action: RoutingRule["action"] | undefined): string {
+function describeRoutingAction(action: RoutingRule["action"] | undefined): string {
   if (!action) return "nothing";
   return "backend" in action ? `the backend ${action.backend}` : `a redirect to port ${action.redirectToHttps}`;
 }
@@ -148,28 +152,31 @@ function describeAction(action: RoutingRule["action"] | undefined): string {
  * Checks where haproxy's Prometheus exporter listens. The exporter has no authentication, so only the networks in
  * `monitoring.from` may reach it on external addresses.
  */
-function* checkMetrics({ monitoring }: Spec, { haproxy, internal, external }: PlannedLoadBalancer): Iterable<Problem> {
+function* checkMetricsListener(
+  { monitoring }: Spec,
+  { haproxy, internal, external }: PlannedLoadBalancer,
+): Iterable<Problem> {
   const { address, port, external: externalBinds, from } = haproxy.metrics;
   if (port !== METRICS_PORT) {
     yield internalPlanError(
       "(haproxy)",
       `the metrics are bound on port ${port}, but the firewall opens port ${METRICS_PORT}`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   }
   if (address !== internal) {
     const cause = `the metrics are bound on ${address}, not on the internal address ${internal}`;
-    yield internalPlanError("(haproxy)", cause, SOURCE_FILE);
+    yield internalPlanError("(haproxy)", cause, CHECKED_SOURCE_FILE);
   }
   const required = Object.values(external).filter((own) =>
     monitoring.from.some((network) => network.includes(":") === own.includes(":")),
   );
   if (externalBinds.join(" ") !== required.join(" ")) {
     const cause = `the metrics are bound externally on ${externalBinds.join(", ") || "nothing"} rather than on ${required.join(", ") || "nothing"}`;
-    yield internalPlanError("monitoring.from", cause, SOURCE_FILE);
+    yield internalPlanError("monitoring.from", cause, CHECKED_SOURCE_FILE);
   }
   if (from.join(" ") !== monitoring.from.join(" ")) {
     const cause = `haproxy serves its metrics to ${from.join(", ") || "nobody"} rather than to ${monitoring.from.join(", ") || "nobody"}`;
-    yield internalPlanError("monitoring.from", cause, SOURCE_FILE);
+    yield internalPlanError("monitoring.from", cause, CHECKED_SOURCE_FILE);
   }
 }

@@ -1,4 +1,4 @@
-import { contains, parseIp } from "../../config/ip";
+import { networkContainsIp, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import { parseNetworkOrThrow } from "../addresses";
@@ -11,12 +11,12 @@ const DAY_MS = 24 * 60 * 60 * 1000;
  * the fix may depend on other people.
  */
 export function* checkNewCluster(spec: Spec, planned: Plan, now: Date): Iterable<Problem> {
-  yield* checkAcceptanceDate(spec, now);
+  yield* rejectFutureQuorumRiskDate(spec, now);
   yield* checkIpv6Gateway(spec, planned);
 }
 
 /** Rejects a future date in `quorumRisk.on`, the day the risk was accepted. One day is tolerated for time zones. */
-function* checkAcceptanceDate({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
+function* rejectFutureQuorumRiskDate({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
   if (quorumRisk === undefined || Date.parse(quorumRisk.on) <= now.getTime() + DAY_MS) return;
   yield {
     path: "quorumRisk.on",
@@ -33,7 +33,7 @@ function* checkIpv6Gateway({ external: { ipv6 } }: Spec, planned: Plan): Iterabl
   const owner = servers.find(
     ({ ipv6Subnet, ...node }) =>
       ipv6Subnet !== undefined &&
-      contains(parseNetworkOrThrow(ipv6Subnet), gateway) &&
+      networkContainsIp(parseNetworkOrThrow(ipv6Subnet), gateway) &&
       !("external" in node && node.external.ipv6 === ipv6.gateway),
   );
   if (!owner) return;

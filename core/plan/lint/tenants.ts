@@ -1,4 +1,4 @@
-import { contains, formatNetwork, type Network, overlaps, parseIp } from "../../config/ip";
+import { networkContainsIp, formatNetwork, type Network, networksOverlap, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import { parseNetworkOrThrow } from "../addresses";
 import { listServers } from "../plan";
@@ -49,7 +49,7 @@ interface TenantConflict extends Problem {
  * would only reject them in the middle of a run. If this stack already uses them, the conflict is a warning: the other
  * file may be a draft, and must not block a running cluster.
  */
-export function checkTenants(
+export function checkTenantConflicts(
   own: Tenant,
   others: readonly Tenant[],
   inUse: NetworkUsage,
@@ -121,7 +121,7 @@ function findAddressConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): 
     return [
       {
         path,
-        cause: `${formatOwnerPrefix(of)}${address} is also ${describeClaim(owner, other)}`,
+        cause: `${formatOwnerPrefix(of)}${address} is also ${describeAddressOwner(owner, other)}`,
         hint: `change the address in one of the two files; ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: inUse.addresses.has(address),
       },
@@ -136,7 +136,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
     ({ external: { ipv6 } }) => ipv6 !== undefined && inUse.addresses.has(ipv6),
   );
   const overlapping = ours.flatMap((one) =>
-    theirs.filter((each) => overlaps(one.subnet, each.subnet)).map((each) => ({ one, each })),
+    theirs.filter((each) => networksOverlap(one.subnet, each.subnet)).map((each) => ({ one, each })),
   );
   const [first] = overlapping;
   if (first) {
@@ -144,7 +144,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
     return [
       {
         path: one.path,
-        cause: `${formatOwnerPrefix(one.serverId)}${formatNetwork(one.subnet)} is also ${describeClaim(each, other)}${overlapping.length > 1 ? `, and ${overlapping.length - 1} more /64s overlap` : ""}`,
+        cause: `${formatOwnerPrefix(one.serverId)}${formatNetwork(one.subnet)} is also ${describeAddressOwner(each, other)}${overlapping.length > 1 ? `, and ${overlapping.length - 1} more /64s overlap` : ""}`,
         hint: `assign different /64s to one of the customers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: subnetsInUse,
       },
@@ -152,19 +152,19 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
   }
   const findContained = (tenant: Tenant, of: readonly SubnetClaim[]) =>
     listAddressClaims(tenant).flatMap((each) => {
-      const found = of.find(({ subnet }) => contains(subnet, parseIp(each.address)!));
+      const found = of.find(({ subnet }) => networkContainsIp(subnet, parseIp(each.address)!));
       return found ? [{ each, found }] : [];
     });
   return [
     ...findContained(own, theirs).map(({ each: { address, path, serverId: of }, found }) => ({
       path,
-      cause: `${formatOwnerPrefix(of)}${address} is in ${formatNetwork(found.subnet)}, which is ${describeClaim(found, other)}`,
+      cause: `${formatOwnerPrefix(of)}${address} is in ${formatNetwork(found.subnet)}, which is ${describeAddressOwner(found, other)}`,
       hint: `choose addresses from an unused /64; ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: inUse.addresses.has(address),
     })),
     ...findContained(other, ours).map(({ each, found }) => ({
       path: found.path,
-      cause: `${formatOwnerPrefix(found.serverId)}${formatNetwork(found.subnet)} contains ${each.address}, which is ${describeClaim(each, other)}`,
+      cause: `${formatOwnerPrefix(found.serverId)}${formatNetwork(found.subnet)} contains ${each.address}, which is ${describeAddressOwner(each, other)}`,
       hint: `assign different /64s to the servers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: subnetsInUse,
     })),
@@ -175,7 +175,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
 function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
   return own.spec.external.vipRanges.flatMap((range, index) => {
     const theirs = other.spec.external.vipRanges.findIndex((each) =>
-      overlaps(parseNetworkOrThrow(range), parseNetworkOrThrow(each)),
+      networksOverlap(parseNetworkOrThrow(range), parseNetworkOrThrow(each)),
     );
     if (theirs < 0) return [];
     return [
@@ -197,7 +197,8 @@ function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: Netwo
   const external = ({ spec }: Tenant): Network => parseNetworkOrThrow(spec.external.ipv4.cidr);
   const usesMulticast = [own, other].some(({ spec }) => spec.vrrp.transport === "multicast");
   const { ipv4 } = own.spec.vrrp.routerIds;
-  if (!usesMulticast || ipv4 !== other.spec.vrrp.routerIds.ipv4 || !overlaps(external(own), external(other))) return [];
+  if (!usesMulticast || ipv4 !== other.spec.vrrp.routerIds.ipv4 || !networksOverlap(external(own), external(other)))
+    return [];
   return [
     {
       path: "vrrp.routerIds.ipv4",
@@ -212,7 +213,7 @@ function formatOwnerPrefix(of: string | undefined): string {
   return of === undefined ? "" : `${of}'s `;
 }
 
-function describeClaim({ path, serverId: of }: NetworkClaim, { file }: Tenant): string {
+function describeAddressOwner({ path, serverId: of }: NetworkClaim, { file }: Tenant): string {
   return of === undefined ? `\`${path}\` of ${file}` : `assigned to ${of} in ${file} (\`${path}\`)`;
 }
 

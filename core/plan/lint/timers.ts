@@ -6,13 +6,13 @@ import type { HaproxyTimers } from "../timers";
 import type { TrackScript } from "../vrrp";
 import { internalPlanError, checkEachLoadBalancer } from "./report";
 
-const SOURCE_FILE = "core/plan/timers.ts";
+const CHECKED_SOURCE_FILE = "core/plan/timers.ts";
 
 /** Any single failure must be detected within this many seconds, which is about as long as a user waits for a page. */
-export const MAX_DETECTION_SECONDS = 10;
+export const MAX_FAILURE_DETECTION_SECONDS = 10;
 
 /** Seconds for which haproxy's socket may not respond while a reload hands it to the new worker. */
-export const RELOAD_SECONDS = 1;
+export const HAPROXY_RELOAD_SECONDS = 1;
 
 /** A constraint between timers, with the reason for it. */
 interface TimerRule<T> {
@@ -26,7 +26,7 @@ interface TimerRule<T> {
  * Constraints on the timers of keepalived's track scripts. See `vrrp_script` in keepalived.conf(5): `interval` counts
  * from start to start, and a script that is still running is not started again.
  */
-const SCRIPT_RULES: TimerRule<TrackScript>[] = [
+const TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript>[] = [
   {
     name: "a script run skips at most one interval",
     why: "keepalived does not start a script that is still running, so a long run delays the detection of a failure",
@@ -38,19 +38,19 @@ const SCRIPT_RULES: TimerRule<TrackScript>[] = [
     measure: ({ timeout, interval, fall }) => [
       interval + fall * Math.max(timeout, interval),
       "interval + fall × timeout",
-      MAX_DETECTION_SECONDS,
+      MAX_FAILURE_DETECTION_SECONDS,
       "the detection limit",
     ],
   },
 ];
 
 /** Additional timer constraints for the keepalived track script that checks haproxy. */
-const HAPROXY_SCRIPT_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[] = [
+const HAPROXY_TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[] = [
   {
     name: "a reload does not count as a failure",
     why: "otherwise every change to haproxy.cfg moves the VIPs",
     measure: ({ fall, interval }) => [
-      RELOAD_SECONDS,
+      HAPROXY_RELOAD_SECONDS,
       "a reload",
       (fall - 1) * interval,
       "(fall - 1) × interval of the script",
@@ -73,7 +73,7 @@ const HAPROXY_SCRIPT_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[
  * the shorter of `timeout connect` and `inter` to connect, and `timeout check` to respond. The next check starts
  * `inter` later. So `timeout connect` may exceed `inter`.
  */
-const HAPROXY_RULES: TimerRule<HaproxyTimers>[] = [
+const HAPROXY_TIMER_RULES: TimerRule<HaproxyTimers>[] = [
   {
     name: "a check times out within the time needed to mark a refusing server down",
     why: "haproxy does not start a second check of a server while one is running",
@@ -85,7 +85,7 @@ const HAPROXY_RULES: TimerRule<HaproxyTimers>[] = [
     measure: ({ check, inter, fall }) => [
       fall * (inter + check),
       "fall × (inter + timeout check)",
-      MAX_DETECTION_SECONDS,
+      MAX_FAILURE_DETECTION_SECONDS,
       "the detection limit",
     ],
   },
@@ -120,7 +120,7 @@ interface RouteTimeouts {
   hardStopAfter: number;
 }
 
-const ROUTE_RULES: TimerRule<RouteTimeouts>[] = [
+const ROUTE_TIMEOUT_RULES: TimerRule<RouteTimeouts>[] = [
   {
     name: "a reload closes no connection before its timeout",
     why: "the old process exits after hard-stop-after and closes its remaining connections",
@@ -143,7 +143,7 @@ const ROUTE_RULES: TimerRule<RouteTimeouts>[] = [
   },
 ];
 
-const DATABASE_RULES: TimerRule<StatusCheck & { timers: HaproxyTimers }>[] = [
+const DATABASE_CHECK_TIMER_RULES: TimerRule<StatusCheck & { timers: HaproxyTimers }>[] = [
   {
     name: "a failing database is checked more often",
     why: "fastinter replaces inter after the first unexpected response",
@@ -155,7 +155,7 @@ const DATABASE_RULES: TimerRule<StatusCheck & { timers: HaproxyTimers }>[] = [
     measure: ({ inter, fastInter, timers, fall = timers.fall }) => [
       inter + timers.check + (fall - 1) * (fastInter + timers.check),
       "inter + timeout check + (fall - 1) × (fastinter + timeout check)",
-      MAX_DETECTION_SECONDS,
+      MAX_FAILURE_DETECTION_SECONDS,
       "the detection limit",
     ],
   },
@@ -165,22 +165,23 @@ const DATABASE_RULES: TimerRule<StatusCheck & { timers: HaproxyTimers }>[] = [
 export function* checkTimers(planned: Plan): Iterable<Problem> {
   yield* checkEachLoadBalancer(planned, function* ({ syncGroup, haproxy }) {
     for (const script of syncGroup.scripts) {
-      yield* checkTimerRules(SCRIPT_RULES, `keepalived's script ${script.name}`, script);
+      yield* checkTimerRules(TRACK_SCRIPT_TIMER_RULES, `keepalived's script ${script.name}`, script);
       if (script.name !== "haproxy") continue;
-      yield* checkTimerRules(HAPROXY_SCRIPT_RULES, "keepalived's script haproxy", {
+      yield* checkTimerRules(HAPROXY_TRACK_SCRIPT_TIMER_RULES, "keepalived's script haproxy", {
         ...script,
         backend: haproxy.timers,
       });
     }
-    yield* checkTimerRules(HAPROXY_RULES, "haproxy", haproxy.timers);
+    yield* checkTimerRules(HAPROXY_TIMER_RULES, "haproxy", haproxy.timers);
     for (const backend of haproxy.backends) {
       if (backend.check.kind !== "status") continue;
-      yield* checkTimerRules(DATABASE_RULES, `haproxy's backend ${backend.name}`, {
+      yield* checkTimerRules(DATABASE_CHECK_TIMER_RULES, `haproxy's backend ${backend.name}`, {
         ...backend.check,
         timers: haproxy.timers,
       });
     }
-    for (const [where, passage] of listRouteTimeouts(haproxy)) yield* checkTimerRules(ROUTE_RULES, where, passage);
+    for (const [where, passage] of listRouteTimeouts(haproxy))
+      yield* checkTimerRules(ROUTE_TIMEOUT_RULES, where, passage);
   });
 }
 
@@ -189,7 +190,7 @@ function* checkTimerRules<T>(rules: TimerRule<T>[], where: string, timers: T): I
     const [seconds, label, limit, limitLabel] = most(timers);
     if (seconds <= limit) continue;
     const cause = `${where} violates the rule “${name}”: ${label} (${seconds} s) exceeds ${limitLabel} (${limit} s); ${why}`;
-    yield internalPlanError("(timers)", cause, SOURCE_FILE);
+    yield internalPlanError("(timers)", cause, CHECKED_SOURCE_FILE);
   }
 }
 
@@ -222,10 +223,10 @@ export function* warnSlowFailover({ loadBalancers }: Plan): Iterable<Problem> {
     };
   }
   const slowest = Math.max(...loadBalancers.map(masterDownInterval));
-  if (slowest <= MAX_DETECTION_SECONDS) return;
+  if (slowest <= MAX_FAILURE_DETECTION_SECONDS) return;
   yield {
     path: "vrrp.advertInterval",
-    cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${MAX_DETECTION_SECONDS} s`,
+    cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${MAX_FAILURE_DETECTION_SECONDS} s`,
     hint: "set it to 1 or 2, or to a fraction such as 0.2 for a faster failover",
   };
 }

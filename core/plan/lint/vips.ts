@@ -1,4 +1,4 @@
-import type { Family } from "../../config/ip";
+import type { IpFamily } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec";
 import { rangeContains } from "../addressPairs";
@@ -14,8 +14,8 @@ interface ExpectedVip {
   prefixLength: number;
 }
 
-const INSTANCE_BY_FAMILY: Record<Family, VrrpInstance["name"]> = { ipv4: "EXTERN", ipv6: "EXTERN6" };
-const HOST_PREFIX_LENGTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
+const VRRP_INSTANCE_BY_FAMILY: Record<IpFamily, VrrpInstance["name"]> = { ipv4: "EXTERN", ipv6: "EXTERN6" };
+const HOST_PREFIX_LENGTH: Record<IpFamily, number> = { ipv4: 32, ipv6: 128 };
 
 /** Checks that the load balancers' ports stay within Neutron's limit on allowed address pairs. */
 function* checkAddressPairQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
@@ -46,7 +46,7 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
             {
               path: `vips.${vip.name}.${family}`,
               address: vip[family],
-              instance: INSTANCE_BY_FAMILY[family],
+              instance: VRRP_INSTANCE_BY_FAMILY[family],
               prefixLength: HOST_PREFIX_LENGTH[family],
             },
           ],
@@ -62,7 +62,7 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
   yield* checkEachLoadBalancer(planned, function* (node) {
     yield* checkAddressPairs("external", node.externalPairs, externalVips, spec.external.vipRanges);
     yield* checkAddressPairs("internal", node.internalPairs, [internalVip, ...forwardedRanges]);
-    yield* checkInstanceAddresses(node, [...externalVips, internalVip]);
+    yield* checkVrrpInstanceAddresses(node, [...externalVips, internalVip]);
   });
 }
 
@@ -90,7 +90,7 @@ function* checkAddressPairs(
   }
 }
 
-function* checkInstanceAddresses(node: PlannedLoadBalancer, required: ExpectedVip[]): Iterable<Problem> {
+function* checkVrrpInstanceAddresses(node: PlannedLoadBalancer, required: ExpectedVip[]): Iterable<Problem> {
   const file = "core/plan/vrrp.ts";
   const missing = new Map(required.map((vip) => [vip.address, vip]));
   const seen = new Set<string>();

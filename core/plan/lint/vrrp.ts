@@ -4,8 +4,8 @@ import type { Plan } from "../plan";
 import type { SyncGroup, VrrpInstance } from "../vrrp";
 import { internalPlanError, groupBy, checkEachLoadBalancer } from "./report";
 
-const SOURCE_FILE = "core/plan/vrrp.ts";
-const PROBLEM_PATH = "(keepalived)";
+const CHECKED_SOURCE_FILE = "core/plan/vrrp.ts";
+const KEEPALIVED_PROBLEM_LABEL = "(keepalived)";
 
 /** Checks that the load balancers' VRRP instances are compatible, and that they all elect the same master. */
 export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
@@ -26,25 +26,33 @@ function* checkVrrpVersion(
   { name, version, advertInterval, authentication }: VrrpInstance,
 ): Iterable<Problem> {
   if (version === 2 && name === "EXTERN6") {
-    yield internalPlanError(PROBLEM_PATH, `${name} uses VRRPv2, which does not support IPv6 (RFC 3768)`, SOURCE_FILE);
+    yield internalPlanError(
+      KEEPALIVED_PROBLEM_LABEL,
+      `${name} uses VRRPv2, which does not support IPv6 (RFC 3768)`,
+      CHECKED_SOURCE_FILE,
+    );
   } else if (version === 2 && !(Number.isInteger(advertInterval) && advertInterval >= 1 && advertInterval <= 255)) {
     yield internalPlanError(
-      PROBLEM_PATH,
+      KEEPALIVED_PROBLEM_LABEL,
       `${name} uses VRRPv2, which cannot advertise every ${advertInterval} s`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   } else if (version === 3 && !(advertInterval >= 0.01 && advertInterval <= 40.95)) {
     yield internalPlanError(
-      PROBLEM_PATH,
+      KEEPALIVED_PROBLEM_LABEL,
       `${name} uses VRRPv3, which cannot advertise every ${advertInterval} s`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   }
   if (authentication !== (version === 2 && spec.vrrp.authentication)) {
     const cause = authentication
       ? "VRRPv3 with a password, which that version does not support"
       : "VRRPv2 without a password";
-    yield internalPlanError(PROBLEM_PATH, `${name} uses ${cause} (RFC 5798 section 9)`, SOURCE_FILE);
+    yield internalPlanError(
+      KEEPALIVED_PROBLEM_LABEL,
+      `${name} uses ${cause} (RFC 5798 section 9)`,
+      CHECKED_SOURCE_FILE,
+    );
   }
 }
 
@@ -73,9 +81,9 @@ function* checkAdvertsMatch({ loadBalancers, source }: Plan): Iterable<Problem> 
       if (values.size < 2) continue;
       const descriptions = [...values].map(([text, on]) => `${text} on ${on.map(({ id }) => id).join(", ")}`);
       yield internalPlanError(
-        PROBLEM_PATH,
+        KEEPALIVED_PROBLEM_LABEL,
         `${name} has a different ${field} on some load balancers: ${descriptions.join("; ")}`,
-        SOURCE_FILE,
+        CHECKED_SOURCE_FILE,
       );
     }
   }
@@ -94,7 +102,11 @@ function* checkAdvertsMatch({ loadBalancers, source }: Plan): Iterable<Problem> 
     // Existing hosts may share an id between instances on different networks. The stack file validation checks that
     // case.
     if (names.length < 2 || differing || source === "existing") continue;
-    yield internalPlanError("vrrp.routerIds", `${names.join(" and ")} share the virtual_router_id ${id}`, SOURCE_FILE);
+    yield internalPlanError(
+      "vrrp.routerIds",
+      `${names.join(" and ")} share the virtual_router_id ${id}`,
+      CHECKED_SOURCE_FILE,
+    );
   }
 }
 
@@ -110,14 +122,14 @@ function* checkPrimaryVip(spec: Spec, { loadBalancers }: Plan): Iterable<Problem
   const [only, ...others] = new Set(advertised);
   if (!primary || only === undefined || others.length > 0 || only === primary.ipv4) return;
   const cause = `EXTERN advertises ${only}, but the primary VIP is ${primary.ipv4 ?? "IPv6-only"}`;
-  yield internalPlanError(`vips.${primary.name}.primary`, cause, SOURCE_FILE);
+  yield internalPlanError(`vips.${primary.name}.primary`, cause, CHECKED_SOURCE_FILE);
 }
 
 /**
  * The range of `priority` plus `weight` in keepalived.conf(5). 255 is reserved for the address owner, which never
  * yields.
  */
-const [LOWEST, HIGHEST] = [1, 254];
+const [MIN_VRRP_PRIORITY, MAX_VRRP_PRIORITY] = [1, 254];
 
 function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
   for (const { id, basePriority, syncGroup } of loadBalancers) {
@@ -125,23 +137,25 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
     if (differing.length === 0) continue;
     const names = differing.map((each) => `${each.name} ${each.priority}`).join(", ");
     yield internalPlanError(
-      PROBLEM_PATH,
+      KEEPALIVED_PROBLEM_LABEL,
       `${id}: the base priority is ${basePriority}, but these instances differ: ${names}`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   }
   for (const [priority, equal] of groupBy(loadBalancers, (node) => node.basePriority)) {
     if (equal.length < 2) continue;
     const ids = equal.map(({ id }) => id).join(", ");
     yield internalPlanError(
-      PROBLEM_PATH,
+      KEEPALIVED_PROBLEM_LABEL,
       `${ids} have the same priority ${priority}, so the election is ambiguous`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   }
   const bases = loadBalancers.map((node) => node.basePriority);
   const [lowest, highest] = [Math.min(...bases), Math.max(...bases)];
-  yield* checkEachLoadBalancer({ loadBalancers }, ({ syncGroup }) => checkWeights(syncGroup, lowest, highest));
+  yield* checkEachLoadBalancer({ loadBalancers }, ({ syncGroup }) =>
+    checkTrackScriptWeights(syncGroup, lowest, highest),
+  );
 }
 
 /**
@@ -149,23 +163,23 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
  * check or is handing over must lose them even to the lowest priority. In keepalived.conf(5), a positive weight applies
  * while the script succeeds, and a negative weight while it fails.
  */
-function* checkWeights({ scripts }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
+function* checkTrackScriptWeights({ scripts }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
   const sticky = scripts.reduce((sum, { weight }) => sum + Math.max(0, weight), 0);
   if (lowest + sticky <= highest) {
     yield internalPlanError(
-      PROBLEM_PATH,
+      KEEPALIVED_PROBLEM_LABEL,
       `a master with priority ${lowest} + ${sticky} loses the VIPs to a healthy backup with priority ${highest}`,
-      SOURCE_FILE,
+      CHECKED_SOURCE_FILE,
     );
   }
   // The `draining` track script lowers the priority only of VRRP backups.
   for (const { name, weight } of scripts.filter((each) => each.weight < 0 && each.name !== "draining")) {
     if (highest + sticky + weight < lowest) continue;
     const cause = `a master with priority ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (weight ${weight})`;
-    yield internalPlanError(PROBLEM_PATH, `${cause}: a backup has priority ${lowest}`, SOURCE_FILE);
+    yield internalPlanError(KEEPALIVED_PROBLEM_LABEL, `${cause}: a backup has priority ${lowest}`, CHECKED_SOURCE_FILE);
   }
   // A failed check may clamp a priority to the lower limit. That is harmless while every healthy priority is above it.
-  if (lowest > LOWEST && highest + sticky <= HIGHEST) return;
-  const cause = `priorities range from ${lowest} to ${highest + sticky}, but keepalived limits them to the range ${LOWEST} to ${HIGHEST}`;
-  yield internalPlanError(PROBLEM_PATH, cause, SOURCE_FILE);
+  if (lowest > MIN_VRRP_PRIORITY && highest + sticky <= MAX_VRRP_PRIORITY) return;
+  const cause = `priorities range from ${lowest} to ${highest + sticky}, but keepalived limits them to the range ${MIN_VRRP_PRIORITY} to ${MAX_VRRP_PRIORITY}`;
+  yield internalPlanError(KEEPALIVED_PROBLEM_LABEL, cause, CHECKED_SOURCE_FILE);
 }

@@ -1,7 +1,7 @@
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file } from "../../base/file";
-import { runtimeFiles } from "../../tiers/app/runtimes";
-import { workerFiles } from "./workers";
+import { renderRuntimeFiles } from "../../tiers/app/runtimes";
+import { renderWorkerUnits } from "./workers";
 
 const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
 /** The secrets that ha-cluster itself passes to the application, such as the database password. */
@@ -15,7 +15,7 @@ export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
  * The customer's environment variables, and the drop-ins that load them into every unit of the application. Empty if
  * none are needed.
  */
-export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
+export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
   const { environment, hasSecrets } = node;
   const files = [
     ...(environment.length > 0 ? [ENVIRONMENT_FILE] : []),
@@ -29,7 +29,7 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
   const dropIn = `[Service]\n${lines.join("")}`;
   return [
     ...listAppUnitPaths(node).map((unit) => file(`${unit}.d/environment.conf`, dropIn)),
-    ...(environment.length > 0 ? [file(ENVIRONMENT_FILE, renderVariables(environment))] : []),
+    ...(environment.length > 0 ? [file(ENVIRONMENT_FILE, renderEnvironmentVariables(environment))] : []),
   ];
 }
 
@@ -38,18 +38,18 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
  * the server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before
  * sshd or the journal run out of memory. The file name sorts first, so that an operator's own drop-ins override it.
  */
-export function resourceLimitFiles(node: PlannedAppServer): ConfigFile[] {
+export function renderResourceLimitFiles(node: PlannedAppServer): ConfigFile[] {
   return listAppUnitPaths(node).map((unit) =>
     file(`${unit}.d/00-ha-cluster.conf`, "[Service]\nMemoryMax=90%\nLimitNOFILE=65536:524288\n"),
   );
 }
 
 function listAppUnitPaths(node: PlannedAppServer): string[] {
-  const paths = [...runtimeFiles(node), ...workerFiles(node)].map(({ path }) => path);
+  const paths = [...renderRuntimeFiles(node), ...renderWorkerUnits(node)].map(({ path }) => path);
   return ["/etc/systemd/system/app.service", ...paths.filter((path) => path.endsWith(".service"))];
 }
 
 /** Quotes the variables for `EnvironmentFile=`, see systemd.exec(5). */
-export function renderVariables(variables: readonly (readonly [name: string, value: string])[]): string {
+export function renderEnvironmentVariables(variables: readonly (readonly [name: string, value: string])[]): string {
   return variables.map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, "\\$&")}"\n`).join("");
 }

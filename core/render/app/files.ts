@@ -1,18 +1,18 @@
-import { RELEASE_PORT } from "../../config/spec";
+import { RELEASE_TRANSFER_PORT } from "../../config/spec";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { engineOf } from "../../tiers/database/engines";
+import { getDatabaseEngine } from "../../tiers/database/engines";
 import type { PlannedAppServer } from "../../plan/plan";
-import { type ConfigFile, file, SCRIPTS } from "../../base/file";
-import { renderSandbox } from "../../base/confinement";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
+import { renderSystemdSandbox } from "../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
-import { KEEP_FILE, MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
-import { runtimeOf } from "../../tiers/app/runtimes";
-import { hasTls } from "../../tiers/database/tls";
-import { AGENT_UNIT } from "../../tiers/app/agent";
+import { RELEASE_RETENTION_PATH, MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../../tiers/app/release";
+import { getAppRuntime } from "../../tiers/app/runtimes";
+import { isTlsLevelAtLeast } from "../../tiers/database/tls";
+import { HAPROXY_AGENT_UNIT_FILE } from "../../tiers/app/agent";
 
 /** Renders the application's systemd unit. role-app-server.sh reads the runtime from its description. */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
-  const { unit = "", type, start } = runtimeOf(app).service;
+  const { unit = "", type, start } = getAppRuntime(app).service;
   return `[Unit]
 Description=Application (${app.runtime})
 After=network-online.target
@@ -28,7 +28,7 @@ EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
 ${start(database?.engine)}Restart=on-failure
 RestartSec=2
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;
@@ -59,16 +59,16 @@ ${database ? renderDatabaseVariables(database) : ""}${app.readsPasswordFile ? `D
 }
 
 function renderDatabaseVariables(cluster: DatabaseCluster): string {
-  const { variables, loginOf } = engineOf(cluster);
+  const { appEnvironment, deriveLoginName } = getDatabaseEngine(cluster);
   const all = {
     DATABASE_HOST: cluster.address,
     DATABASE_PORT: cluster.port,
     ...(cluster.readPort !== undefined && { DATABASE_READ_PORT: cluster.readPort }),
     DATABASE_NAME: cluster.database,
     // If the engine derives the login name, that name is stored with the password instead.
-    ...(!loginOf && { DATABASE_USER: cluster.user }),
-    ...(hasTls(cluster, "used") && { DATABASE_CA_FILE }),
-    ...variables,
+    ...(!deriveLoginName && { DATABASE_USER: cluster.user }),
+    ...(isTlsLevelAtLeast(cluster, "used") && { DATABASE_CA_FILE }),
+    ...appEnvironment,
   };
   return Object.entries(all)
     .map(([name, value]) => `${name}=${value}\n`)
@@ -76,7 +76,7 @@ function renderDatabaseVariables(cluster: DatabaseCluster): string {
 }
 
 /** Lists the internal addresses of the group's other application servers, which copy releases from each other. */
-export function renderGroupPeers(app: PlannedAppServer): string {
+export function renderAppPeerAddresses(app: PlannedAppServer): string {
   return app.neighbours.map((address) => `${address}\n`).join("");
 }
 
@@ -84,19 +84,27 @@ export function renderGroupPeers(app: PlannedAppServer): string {
  * The files that set which release to run, how many to keep, and, on one server per group, the migration command. See
  * follow-release.sh.
  */
-export function releaseFiles({ release, migrates, migrate, keepReleases }: PlannedAppServer): ConfigFile[] {
-  const keepFiles = keepReleases === undefined ? [] : [file(KEEP_FILE, `${keepReleases}\n`)];
+export function renderReleaseSettingsFiles({
+  release,
+  migrates,
+  migrate,
+  keepReleases,
+}: PlannedAppServer): ConfigFile[] {
+  const keepFiles = keepReleases === undefined ? [] : [file(RELEASE_RETENTION_PATH, `${keepReleases}\n`)];
   if (release === undefined) return keepFiles;
-  const migrationFiles = migrates ? [file(MIGRATE_FILE, `${migrate}\n`)] : [];
-  return [file(RELEASE_FILE, `${release}\n`), ...migrationFiles, ...keepFiles];
+  const migrationFiles = migrates ? [file(MIGRATION_COMMAND_PATH, `${migrate}\n`)] : [];
+  return [file(TARGET_RELEASE_FILE, `${release}\n`), ...migrationFiles, ...keepFiles];
 }
 
 /** Renders the systemd units that send the application release to peer servers and answer haproxy's agent check. */
-export function appHelperUnits(app: PlannedAppServer): ConfigFile[] {
+export function renderAppHelperUnits(app: PlannedAppServer): ConfigFile[] {
   return [
-    file("/etc/systemd/system/app-release.socket", renderReleaseSocket(app)),
-    file("/etc/systemd/system/app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
-    AGENT_UNIT,
+    file("/etc/systemd/system/app-release.socket", renderReleaseTransferSocket(app)),
+    file(
+      "/etc/systemd/system/app-release@.service",
+      renderReleaseTransferService(`${SERVER_SCRIPTS_DIR}/give-release.sh`),
+    ),
+    HAPROXY_AGENT_UNIT_FILE,
   ];
 }
 
@@ -104,12 +112,12 @@ export function appHelperUnits(app: PlannedAppServer): ConfigFile[] {
  * Renders the systemd socket from which peer servers download the application release. The connection limits keep
  * stalled clients from blocking the others.
  */
-function renderReleaseSocket(app: PlannedAppServer): string {
+function renderReleaseTransferSocket(app: PlannedAppServer): string {
   return `[Unit]
 Description=Running release, for the other servers of the group
 
 [Socket]
-ListenStream=${app.internal}:${RELEASE_PORT}
+ListenStream=${app.internal}:${RELEASE_TRANSFER_PORT}
 FreeBind=true
 Accept=yes
 MaxConnections=32
@@ -134,7 +142,7 @@ function renderIpAllowList({ internal, neighbours }: PlannedAppServer): string {
  * Renders the systemd service that sends the application release to a peer server. The service runs as root, so that it
  * can read a release whoever owns the files. It has no other capability and cannot read the secrets.
  */
-export function renderReleaseService(script: string): string {
+export function renderReleaseTransferService(script: string): string {
   return `[Unit]
 Description=Running release, for another server of the group
 CollectMode=inactive-or-failed
@@ -145,6 +153,6 @@ StandardInput=socket
 StandardError=journal
 RuntimeMaxSec=600
 CapabilityBoundingSet=CAP_DAC_READ_SEARCH
-${renderSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
+${renderSystemdSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
 `;
 }

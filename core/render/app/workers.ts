@@ -1,13 +1,13 @@
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file } from "../../base/file";
-import { renderSandbox } from "../../base/confinement";
-import { CURRENT_RELEASE } from "../../tiers/app/runtime";
+import { renderSystemdSandbox } from "../../base/confinement";
+import { CURRENT_RELEASE_SYMLINK } from "../../tiers/app/runtime";
 
 /**
  * Renders the systemd units of the application's background workers, such as queue consumers. They run in the release's
  * folder, and workers.sh starts them.
  */
-export function workerFiles({ workers }: PlannedAppServer): ConfigFile[] {
+export function renderWorkerUnits({ workers }: PlannedAppServer): ConfigFile[] {
   return workers.map(([name, command]) =>
     file(
       `/etc/systemd/system/app-worker-${name}.service`,
@@ -20,13 +20,13 @@ StartLimitIntervalSec=0
 [Service]
 User=www-data
 Group=www-data
-WorkingDirectory=${CURRENT_RELEASE}
+WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
 ExecStart=/bin/sh -c ${quoteSystemdArgument(command)}
 Restart=always
 RestartSec=2
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,

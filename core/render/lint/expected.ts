@@ -7,7 +7,7 @@ import type { VirtualAddress } from "../../plan/vrrp";
  * Lists a server's planned settings as sentences, which are compared with the sentences parsed from its rendered files.
  */
 
-export function expectedHaproxyFacts(node: PlannedServer): string[] {
+export function listExpectedHaproxySettings(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
   const { frontends, backends, metrics } = node.haproxy;
   const describeBind = ({ address, port, certificate, otherCertificates = [], certificateList }: Bind): string =>
@@ -22,11 +22,15 @@ export function expectedHaproxyFacts(node: PlannedServer): string[] {
       const routes = rules
         .flatMap(({ action }) => ("backend" in action ? [action.backend, action.webSocketBackend ?? []].flat() : []))
         .map((backend) => `routes to ${backend}`);
-      return prefixFacts(`frontend ${name}`, [`has mode ${mode}`, ...binds.map(describeBind), ...new Set(routes)]);
+      return prefixEachSetting(`frontend ${name}`, [
+        `has mode ${mode}`,
+        ...binds.map(describeBind),
+        ...new Set(routes),
+      ]);
     }),
-    ...prefixFacts("frontend metrics", ["has mode http", ...metricsBinds(metrics).map(describeBind)]),
+    ...prefixEachSetting("frontend metrics", ["has mode http", ...metricsBinds(metrics).map(describeBind)]),
     ...backends.flatMap(({ name, mode, servers }) =>
-      prefixFacts(`backend ${name}`, [
+      prefixEachSetting(`backend ${name}`, [
         `has mode ${mode}`,
         ...servers.map(
           (each) => `checks ${each.name} at ${each.address}:${each.port}${each.backup ? ", a backup" : ""}`,
@@ -36,28 +40,28 @@ export function expectedHaproxyFacts(node: PlannedServer): string[] {
   ];
 }
 
-export function expectedKeepalivedFacts(node: PlannedServer): string[] {
+export function listExpectedKeepalivedSettings(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
   const formatVip = (vip: VirtualAddress): string => `${vip.address}/${vip.prefixLength} dev ${vip.interface}`;
   return node.syncGroup.instances.flatMap((each) => [
     `${node.syncGroup.name} has group ${each.name}`,
-    ...prefixFacts(`${each.name} has`, [
+    ...prefixEachSetting(`${each.name} has`, [
       `interface ${each.interface}`,
       `virtual_router_id ${each.routerId}`,
       `priority ${each.priority}`,
       `advert_int ${each.advertInterval}`,
       `version ${each.version}`,
       ...(each.transport === "unicast"
-        ? [`unicast_src_ip ${each.sourceIp}`, ...prefixFacts("unicast_peer", each.peers)]
+        ? [`unicast_src_ip ${each.sourceIp}`, ...prefixEachSetting("unicast_peer", each.peers)]
         : [`mcast_src_ip ${each.sourceIp}`]),
-      ...prefixFacts("virtual_ipaddress", [each.virtualAddress, ...each.additionalAddresses].map(formatVip)),
-      ...prefixFacts("virtual_ipaddress_excluded", each.excludedAddresses.map(formatVip)),
+      ...prefixEachSetting("virtual_ipaddress", [each.virtualAddress, ...each.additionalAddresses].map(formatVip)),
+      ...prefixEachSetting("virtual_ipaddress_excluded", each.excludedAddresses.map(formatVip)),
     ]),
   ]);
 }
 
 /** Lists a server's planned nftables rules. Empty for pre-existing hosts, whose firewall ha-cluster does not manage. */
-export function expectedNftablesFacts(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
+export function listExpectedNftablesSettings(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
   if (source === "existing") return [];
   const describeRule = ({ family, protocol, port, from }: FirewallRule): string =>
     `allows ${family} ${protocol}${port === undefined ? "" : ` ${port}`} from ${from.join(", ") || "anybody"}`;
@@ -65,13 +69,13 @@ export function expectedNftablesFacts(node: PlannedServer, { source, firewall: {
     "the policy is drop",
     ...(node.role === "load-balancer"
       ? [
-          ...prefixFacts(node.externalInterface, flows["lb-external"].map(describeRule)),
-          ...prefixFacts(node.internalInterface, flows["lb-internal"].map(describeRule)),
+          ...prefixEachSetting(node.externalInterface, flows["lb-external"].map(describeRule)),
+          ...prefixEachSetting(node.internalInterface, flows["lb-internal"].map(describeRule)),
         ]
-      : prefixFacts("every interface", flows[firewallZoneOf(node)]!.map(describeRule))),
+      : prefixEachSetting("every interface", flows[firewallZoneOf(node)]!.map(describeRule))),
   ];
 }
 
-function prefixFacts(subject: string, facts: readonly string[]): string[] {
+function prefixEachSetting(subject: string, facts: readonly string[]): string[] {
   return facts.map((fact) => `${subject} ${fact}`);
 }

@@ -2,18 +2,23 @@ import type { ConfigFile } from "../../base/file";
 import type { Problem } from "../../config/problems";
 import { internalPlanError, groupBy } from "../../plan/lint/report";
 import { type Plan, type PlannedServer, listServers } from "../../plan/plan";
-import { expectedNftablesFacts, expectedHaproxyFacts, expectedKeepalivedFacts } from "./expected";
-import { parseHaproxyFacts, parseKeepalivedFacts, parseNftablesFacts } from "./parse";
+import { listExpectedNftablesSettings, listExpectedHaproxySettings, listExpectedKeepalivedSettings } from "./expected";
+import { parseHaproxySettings, parseKeepalivedSettings, parseNftablesSettings } from "./parse";
 
 const CHECKED_FILES = [
-  { daemon: "haproxy", path: "/etc/haproxy/haproxy.cfg", meant: expectedHaproxyFacts, read: parseHaproxyFacts },
+  {
+    daemon: "haproxy",
+    path: "/etc/haproxy/haproxy.cfg",
+    meant: listExpectedHaproxySettings,
+    read: parseHaproxySettings,
+  },
   {
     daemon: "keepalived",
     path: "/etc/keepalived/keepalived.conf",
-    meant: expectedKeepalivedFacts,
-    read: parseKeepalivedFacts,
+    meant: listExpectedKeepalivedSettings,
+    read: parseKeepalivedSettings,
   },
-  { daemon: "nftables", path: "/etc/nftables.conf", meant: expectedNftablesFacts, read: parseNftablesFacts },
+  { daemon: "nftables", path: "/etc/nftables.conf", meant: listExpectedNftablesSettings, read: parseNftablesSettings },
 ];
 
 /**
@@ -26,8 +31,8 @@ export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => Conf
     return CHECKED_FILES.flatMap(({ daemon, path, meant, read }) => {
       const [expected, actual] = [meant(node, plan), read(files.find((each) => each.path === path)?.text ?? "")];
       return [
-        ...subtractFacts(expected, actual).map((fact) => `${path} lacks a planned setting: ${fact}`),
-        ...subtractFacts(actual, expected).map((fact) => `${path} has an unplanned setting: ${fact}`),
+        ...subtractMultiset(expected, actual).map((fact) => `${path} lacks a planned setting: ${fact}`),
+        ...subtractMultiset(actual, expected).map((fact) => `${path} has an unplanned setting: ${fact}`),
       ].map((cause) => ({ id: node.id, daemon, cause }));
     });
   });
@@ -38,7 +43,7 @@ export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => Conf
 }
 
 /** Returns the strings in `facts` that are not in `removed`. A string that occurs twice must be removed twice. */
-function subtractFacts(facts: string[], removed: string[]): string[] {
+function subtractMultiset(facts: string[], removed: string[]): string[] {
   const counts = groupBy(removed, (fact) => fact);
   return facts.filter((fact) => counts.get(fact)?.pop() === undefined);
 }

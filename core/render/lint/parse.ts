@@ -4,7 +4,7 @@
  */
 
 /** Lists the frontends with their binds, certificates and backends, and the backends with their servers. */
-export function parseHaproxyFacts(text: string): string[] {
+export function parseHaproxySettings(text: string): string[] {
   return captureGroups(text, /^((?:front|back)end \S+)\n((?: .*\n)*)/gm).flatMap(([section, body]) =>
     [
       ...captureGroups(body, /^ +mode (\S+)/gm).map(([mode]) => `has mode ${mode}`),
@@ -21,7 +21,7 @@ export function parseHaproxyFacts(text: string): string[] {
 }
 
 /** Lists the sync group's members, and the addresses and peers of each VRRP instance. */
-export function parseKeepalivedFacts(text: string): string[] {
+export function parseKeepalivedSettings(text: string): string[] {
   return captureGroups(text, /^vrrp_(?:instance|sync_group) (\S+) \{\n([^]*?)^\}/gm).flatMap(([name, body]) =>
     [
       ...captureGroups(body, /^ +((?:interface|virtual_router_id|priority|advert_int|version|\w+_src_ip) .*)/gm).flat(),
@@ -36,7 +36,7 @@ export function parseKeepalivedFacts(text: string): string[] {
 const STANDARD_RULE_PATTERN = /^(ct state (established|untracked)|iifname "lo"$|icmpv6 type )/;
 
 /** Lists the traffic that the nftables input chain allows. */
-export function parseNftablesFacts(text: string): string[] {
+export function parseNftablesSettings(text: string): string[] {
   return captureGroups(text, /hook input priority filter; policy (\w+);\n([^]*?)^ +\}/gm).flatMap(([policy, body]) => [
     `the policy is ${policy}`,
     ...captureGroups(body, /^ +([^#\n]*?) ?\baccept(?: comment .*)?$/gm)

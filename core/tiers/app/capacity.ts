@@ -1,7 +1,7 @@
-import { SCRIPTS } from "../../base/file";
+import { SERVER_SCRIPTS_DIR } from "../../base/file";
 
 /** How many requests an application server handles concurrently: `processes` times `threads`. */
-export interface Capacity {
+export interface RequestCapacity {
   processes: number;
   threads: number;
   /**
@@ -17,7 +17,7 @@ export const CONCURRENT_BALANCERS = 2;
 /** The request slots reserved for health checks, so that a server that is busy with slow requests is not marked down. */
 export const HEALTH_CHECK_SLOTS = 2;
 
-export function concurrentRequestsOf({ processes, threads }: Capacity): number {
+export function countConcurrentRequests({ processes, threads }: RequestCapacity): number {
   return processes * threads;
 }
 
@@ -26,22 +26,28 @@ export interface ProcessLimits {
   min: number;
   perCore: number;
   /** The memory that each process requires, in MiB. */
-  memory: number;
+  memoryMibPerProcess: number;
 }
 
 /**
  * The process limits for interpreters that run one thread at a time. The minimum of two lets a server survive the crash
  * of one process.
  */
-export const ONE_PER_CORE: ProcessLimits = { min: 2, perCore: 1, memory: 1536 };
+export const ONE_PROCESS_PER_CORE: ProcessLimits = { min: 2, perCore: 1, memoryMibPerProcess: 1536 };
 
 /** Returns a shell command that prints the process count. It falls back to the minimum after a rollback to a version without the script. */
-export function processCountCommand(capacity: Capacity, { min, perCore, memory }: ProcessLimits): string {
-  return `${SCRIPTS}/app-processes.sh ${min} ${perCore} ${memory} ${concurrentRequestsOf(capacity)} || echo ${min}`;
+export function processCountCommand(
+  capacity: RequestCapacity,
+  { min, perCore, memoryMibPerProcess }: ProcessLimits,
+): string {
+  return `${SERVER_SCRIPTS_DIR}/app-processes.sh ${min} ${perCore} ${memoryMibPerProcess} ${countConcurrentRequests(capacity)} || echo ${min}`;
 }
 
 /** Whether the process and thread counts equal the defaults of the application runtime. */
-export function isDefaultCapacity({ processes, threads }: Capacity, { capacity }: { capacity: Capacity }): boolean {
+export function isDefaultCapacity(
+  { processes, threads }: RequestCapacity,
+  { capacity }: { capacity: RequestCapacity },
+): boolean {
   return processes === capacity.processes && threads === capacity.threads;
 }
 
@@ -54,6 +60,6 @@ export function requestsPerService(requests: number, services: number): number {
  * Returns how many concurrent requests an application server must handle to serve health checks and at least one
  * request per service from each load balancer that sends traffic.
  */
-export function minimumRequestsFor(services: number): number {
+export function minimumConcurrencyForServices(services: number): number {
   return HEALTH_CHECK_SLOTS + CONCURRENT_BALANCERS * services;
 }

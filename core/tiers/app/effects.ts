@@ -1,10 +1,16 @@
-import { keyEffect, IMAGE_EFFECT, type KeyEffect, sshKeyEffects } from "../../base/effect";
+import {
+  defineStackKeyEffect,
+  IMAGE_CHANGE_EFFECT,
+  type StackKeyEffect,
+  defineSshSettingEffects,
+} from "../../base/effect";
 
 /** What changing each key of an application group does to a running cluster. */
-export const APP_EFFECTS: Record<string, KeyEffect> = {
+export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.runtime": {
     effect: "refused",
-    details: "An application release is built for one runtime. Add a server group with the new runtime, then point the services to that group",
+    details:
+      "An application release is built for one runtime. Add a server group with the new runtime, then point the services to that group",
   },
   "appServers.<name>.release": {
     effect: "restart",
@@ -18,9 +24,13 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   },
   "appServers.<name>.workers.<name>": {
     effect: "reload",
-    details: "Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release",
+    details:
+      "Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release",
   },
-  "appServers.<name>.migrate": { effect: "nothing", details: "The new migration command first runs when the next application release is deployed" },
+  "appServers.<name>.migrate": {
+    effect: "nothing",
+    details: "The new migration command first runs when the next application release is deployed",
+  },
   "appServers.<name>.environment.<name>": {
     effect: "restart",
     details: "Applications drain and restart one at a time",
@@ -28,7 +38,8 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.secrets.<name>": { effect: "restart", details: "Applications drain and restart one at a time" },
   "appServers.<name>.uses": {
     effect: "restart",
-    details: "Once the data stores are healthy, applications restart one at a time with the stores' connection settings in their environment",
+    details:
+      "Once the data stores are healthy, applications restart one at a time with the stores' connection settings in their environment",
   },
   "appServers.<name>.readsPasswordFile": {
     effect: "restart",
@@ -40,7 +51,11 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     details:
       "Applications restart one at a time. [In the same `pulumi up`](change-a-cluster.md#change-a-port-or-another-shared-setting), HAProxy's per-server connection limit is raised after processes are added, or lowered before they are removed",
   },
-  "appServers.<name>.threads": { effect: "restart", details: "Applications restart one at a time, and HAProxy's per-server connection limit is adjusted as for `processes`" },
+  "appServers.<name>.threads": {
+    effect: "restart",
+    details:
+      "Applications restart one at a time, and HAProxy's per-server connection limit is adjusted as for `processes`",
+  },
   "appServers.<name>.port": {
     effect: "restart",
     details:
@@ -54,28 +69,31 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     effect: "stop",
     details: "Servers are drained and resized one at a time",
   },
-  "appServers.<name>.image": IMAGE_EFFECT,
-  "appServers.<name>.slots": { effect: "refused", details: "A group's slot numbers determine its servers' IP addresses, and cannot be changed after creation" },
+  "appServers.<name>.image": IMAGE_CHANGE_EFFECT,
+  "appServers.<name>.slots": {
+    effect: "refused",
+    details: "A group's slot numbers determine its servers' IP addresses, and cannot be changed after creation",
+  },
   "appServers.<name>.serversNamed": {
     effect: "refused",
     details:
       "Server names cannot be changed after creation. When you rename an application group, set `serversNamed` to the old name to keep its servers",
   },
-  "appServers.<name>.addresses": keyEffect(
+  "appServers.<name>.addresses": defineStackKeyEffect(
     "handover",
     "Only the load balancers are reconfigured. [Switching a group between `addresses` and `hosts`](change-a-cluster.md#change-existing-application-hosts) takes one `pulumi up`",
   ),
-  "appServers.<name>.hosts.<name>.datacenter": keyEffect(
+  "appServers.<name>.hosts.<name>.datacenter": defineStackKeyEffect(
     "restart",
     "The application restarts with the new datacenter name",
   ),
-  "appServers.<name>.hosts.<name>.release": keyEffect(
+  "appServers.<name>.hosts.<name>.release": defineStackKeyEffect(
     "nothing",
     "`pulumi up` fails if the host's operating system release differs from the stack file",
   ),
-  "appServers.<name>.hosts.<name>.internal": keyEffect(
+  "appServers.<name>.hosts.<name>.internal": defineStackKeyEffect(
     "refused",
     "An application host's internal address cannot change while load balancers send requests to it. Remove the host, run `pulumi up`, then add the host with the new address",
   ),
-  ...sshKeyEffects("appServers.<name>.hosts.<name>", "restart"),
+  ...defineSshSettingEffects("appServers.<name>.hosts.<name>", "restart"),
 };

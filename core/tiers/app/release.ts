@@ -31,13 +31,13 @@ export interface PackedArchive {
 }
 
 /** The file that names the release that a server is to run; see follow-release.sh. */
-export const RELEASE_FILE = "/etc/ha-cluster/release";
+export const TARGET_RELEASE_FILE = "/etc/ha-cluster/release";
 
 /** The file with the number of releases to keep, if the stack file sets it. */
-export const KEEP_FILE = "/etc/ha-cluster/keep-releases";
+export const RELEASE_RETENTION_PATH = "/etc/ha-cluster/keep-releases";
 
 /** The file with the migration command. Only the one server of a group that runs migrations has it. */
-export const MIGRATE_FILE = "/etc/ha-cluster/migrate";
+export const MIGRATION_COMMAND_PATH = "/etc/ha-cluster/migrate";
 
 /** The part of each release that is saved in the state. */
 export type RecordedReleases = Readonly<Record<string, Pick<Release, "from" | "path" | "files">>>;
@@ -86,7 +86,7 @@ function abbreviateList(files: readonly string[]): string {
 }
 
 /** Returns the plan with each application server's release path filled in. */
-export function withReleases<P extends { appServers: { group: string; release?: string }[] }>(
+export function addReleasePathsToPlan<P extends { appServers: { group: string; release?: string }[] }>(
   plan: P,
   releases: Releases,
 ): P {

@@ -46,9 +46,9 @@ export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]
 }
 
 /** Returns the group prefix of a server id: the part before the datacenter and number. Both names may contain hyphens. */
-export function groupOf({ id, files }: { id: string; files: readonly { text: string }[] }): string {
+export function getAppGroupName({ id, files }: { id: string; files: readonly { text: string }[] }): string {
   const pushedText = files.map(({ text }) => text).join("\n");
-  const host = groupOfHost(id, pushedText);
+  const host = getExistingHostAppGroup(id, pushedText);
   if (host !== undefined) return host;
   const [, datacenter = ""] = /^DATACENTER=(.+)$/m.exec(pushedText) ?? [];
   return id.replace(/-\d+$/, "").replace(new RegExp(`-${datacenter}$`), "");
@@ -59,7 +59,7 @@ export function groupOf({ id, files }: { id: string; files: readonly { text: str
  *
  * @param pushedText the text of the files that were pushed to the server
  */
-export function groupOfHost(id: string, pushedText: string): string | undefined {
+export function getExistingHostAppGroup(id: string, pushedText: string): string | undefined {
   const [, name] = /^SERVER_NAME=(.+)$/m.exec(pushedText) ?? [];
   return name !== undefined && id.endsWith(`-${name}`) ? id.slice(0, -name.length - 1) : undefined;
 }

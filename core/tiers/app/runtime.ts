@@ -1,8 +1,8 @@
 import type { ConfigFile } from "../../base/file";
-import type { Capacity } from "./capacity";
+import type { RequestCapacity } from "./capacity";
 
 /** Where the running release is linked; a deployment switches the link and reloads app.service. */
-export const CURRENT_RELEASE = "/srv/app/current";
+export const CURRENT_RELEASE_SYMLINK = "/srv/app/current";
 
 /**
  * An application runtime. Each has a subfolder with this definition, its server script (`runtime-NAME.sh`), and the
@@ -10,16 +10,16 @@ export const CURRENT_RELEASE = "/srv/app/current";
  */
 export interface Runtime {
   /** The default process and thread counts, which the stack file can override. */
-  capacity: Capacity;
+  capacity: RequestCapacity;
   /** The setting, `processes` or `threads`, that cannot be configured for this runtime. */
-  fixed?: "processes" | "threads";
+  fixedCapacitySetting?: "processes" | "threads";
   /** Set if an open WebSocket occupies no worker thread, so that load balancers need not count it. */
   hasAsyncWebSockets?: true;
   /**
    * The private memory of each process in MiB, measured with the sample application. Absent for a single-process
    * runtime.
    */
-  memory?: number;
+  memoryMibPerProcess?: number;
   /** The runtime-specific part of app.service (systemd.service(5)). A reload activates a new release; without ExecReload, a restart does. */
   service: {
     /** Additional lines for the `[Unit]` section of app.service. */
@@ -34,12 +34,12 @@ export interface Runtime {
    * Renders the runtime's configuration files and additional systemd units, which are identical on all servers of a
    * group. Changing one restarts the application.
    */
-  files: (capacity: Capacity) => ConfigFile[];
+  files: (capacity: RequestCapacity) => ConfigFile[];
   /**
    * The runtime's own folder in /var/cache. A pre-existing host that already has this folder is refused. The folder is
    * deleted when ha-cluster stops managing the host.
    */
-  folder?: string;
+  cacheDirectory?: string;
   /** Patterns that extract the process and thread counts from the runtime's rendered configuration files. */
   capacityPatterns: RegExp[];
   /**
@@ -48,5 +48,5 @@ export interface Runtime {
    */
   heldPackages: string[];
   /** The files of the sample application, relative to `sample/`. */
-  sample: string[];
+  sampleAppFiles: string[];
 }

@@ -1,9 +1,20 @@
 import { z } from "zod";
-import { docs, fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
-import { existingHostKeys } from "../../base/host";
+import {
+  docs,
+  fields,
+  flavorSchema,
+  imageSchema,
+  perDatacenterSchema,
+  portSchema,
+  secret,
+  text,
+  wholeNumber,
+  booleanSchema,
+} from "../../base/fields";
+import { buildExistingHostSchemaFields } from "../../base/host";
 
 /** The highest number of an IP address block (slot). Even the largest internal network has fewer blocks. */
-const MAX_SLOTS = 2200;
+const MAX_ADDRESS_SLOTS = 2200;
 
 /** The maximum for `processes`, equal to the number of concurrent requests that Apache accepts in front of PHP. */
 const MAX_PROCESSES = 400;
@@ -22,70 +33,58 @@ export const appServersSchema = z
         runtime: text("the name of a runtime", "python")
           .default("python")
           .register(docs, { description: "The application's runtime", limits: "`java`, `php`, `python` or `rails`" }),
-        processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4)
-          .optional()
-          .register(docs, {
-            description:
-              "The number of application processes on each server. `processes` × `threads` determines how many [concurrent requests](deploy.md#concurrent-requests) the load balancers send",
-            default: "`2`, or more on a large server if `threads` is not set; `24` for PHP",
-            limits: "not for Java; `processes` × `threads` is at least 2, plus 2 for each service that uses the group",
-          }),
-        threads: wholeNumber("a number of threads", 1, MAX_THREADS, 12)
-          .optional()
-          .register(docs, {
-            description: "The number of threads per process. Each thread handles one request at a time",
-            default: "`12`; `24` for Java",
-            limits: "not for PHP",
-          }),
-        port: port(8080)
-          .default(8080)
-          .register(docs, {
-            description: "The port that the application listens on, on the internal network",
-            limits: "not 22, 920 or 9201",
-          }),
-        perDatacenter: perDatacenter(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1")
+        processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4).optional().register(docs, {
+          description:
+            "The number of application processes on each server. `processes` × `threads` determines how many [concurrent requests](deploy.md#concurrent-requests) the load balancers send",
+          default: "`2`, or more on a large server if `threads` is not set; `24` for PHP",
+          limits: "not for Java; `processes` × `threads` is at least 2, plus 2 for each service that uses the group",
+        }),
+        threads: wholeNumber("a number of threads", 1, MAX_THREADS, 12).optional().register(docs, {
+          description: "The number of threads per process. Each thread handles one request at a time",
+          default: "`12`; `24` for Java",
+          limits: "not for PHP",
+        }),
+        port: portSchema(8080).default(8080).register(docs, {
+          description: "The port that the application listens on, on the internal network",
+          limits: "not 22, 920 or 9201",
+        }),
+        perDatacenter: perDatacenterSchema(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1")
           .default(1)
           .register(docs, {
             description: "The number of servers in each datacenter, as one number or a map by datacenter",
             limits: "1 to 20",
           }),
-        flavor: flavor()
+        flavor: flavorSchema()
           .default("m1.small")
           .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
-        image: image()
+        image: imageSchema()
           .optional()
           .register(docs, { description: "The image of the group's servers", default: "`image`" }),
         slots: z
-          .array(wholeNumber("a slot", 1, MAX_SLOTS, 1))
+          .array(wholeNumber("a slot", 1, MAX_ADDRESS_SLOTS, 1))
           .register(fields, { what: "a list of slots", example: "[1]" })
           .optional()
           .register(docs, {
             description:
               "A list of the group's address slots. Each slot has addresses for ten servers per datacenter, and the slots are filled in order",
             default: "the deployed slots; for a new group, the lowest free slots",
-            limits: `1 to ${MAX_SLOTS}, unique; cannot be changed after creation`,
+            limits: `1 to ${MAX_ADDRESS_SLOTS}, unique; cannot be changed after creation`,
           }),
-        serversNamed: text("the name prefix of the group's servers", "app")
-          .optional()
-          .register(docs, {
-            description:
-              "The prefix of the group's server names. When you rename a group, set this key to its original name to keep its servers",
-            default: "the group's name",
-            limits: "a valid group name that no other group uses",
-          }),
-        release: text("the path of a folder or an archive with the application", "./shop")
-          .optional()
-          .register(docs, {
-            description: "The folder or archive that `pulumi up` deploys, relative to the stack file",
-            default: "none: the servers run a sample application until you deploy manually",
-            limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip` or `.war`",
-          }),
-        keepReleases: wholeNumber("a number of releases", 2, 100, 10)
-          .optional()
-          .register(docs, {
-            description: "The number of deployed releases that each server keeps for [rollbacks](deploy.md#roll-back)",
-            default: "`5`",
-          }),
+        serversNamed: text("the name prefix of the group's servers", "app").optional().register(docs, {
+          description:
+            "The prefix of the group's server names. When you rename a group, set this key to its original name to keep its servers",
+          default: "the group's name",
+          limits: "a valid group name that no other group uses",
+        }),
+        release: text("the path of a folder or an archive with the application", "./shop").optional().register(docs, {
+          description: "The folder or archive that `pulumi up` deploys, relative to the stack file",
+          default: "none: the servers run a sample application until you deploy manually",
+          limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip` or `.war`",
+        }),
+        keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional().register(docs, {
+          description: "The number of deployed releases that each server keeps for [rollbacks](deploy.md#roll-back)",
+          default: "`5`",
+        }),
         workers: z
           .record(z.string(), text("a command", "php artisan queue:work"))
           .register(fields, {
@@ -98,13 +97,11 @@ export const appServersSchema = z
               "A background command for each server, such as `php artisan queue:work`. It runs in the release folder with the application's user and environment, and is restarted when it exits",
             limits: "one line; needs `release`; the name consists of lowercase letters, digits and hyphens",
           }),
-        migrate: text("a command", "php artisan migrate --force")
-          .optional()
-          .register(docs, {
-            description:
-              "A database migration command. One server runs it in the folder of each new release, before any server switches to that release",
-            limits: "one line; must finish within 10 minutes; needs `release`",
-          }),
+        migrate: text("a command", "php artisan migrate --force").optional().register(docs, {
+          description:
+            "A database migration command. One server runs it in the folder of each new release, before any server switches to that release",
+          limits: "one line; must finish within 10 minutes; needs `release`",
+        }),
         environment: z
           .record(z.string(), text("a setting of the application", "production"))
           .register(fields, { what: "a map of environment variables", example: "{ RAILS_ENV: production }" })
@@ -136,13 +133,11 @@ export const appServersSchema = z
               "A list of the [stores](#stores) that the application uses. For each store, it gets the variables `NAME_HOST`, `NAME_PORT`, `NAME_PASSWORD` and, except for Redis, `NAME_USER`",
             limits: "defined in `stores`; not with `hosts`",
           }),
-        readsPasswordFile: yesNo()
-          .default(false)
-          .register(docs, {
-            description:
-              "Set `true` if the application reads the database password from the file in `DATABASE_PASSWORD_FILE` each time it connects. `DATABASE_PASSWORD` is then not set, and a password rotation does not restart the application",
-            limits: "not with `hosts` or PostgreSQL",
-          }),
+        readsPasswordFile: booleanSchema().default(false).register(docs, {
+          description:
+            "Set `true` if the application reads the database password from the file in `DATABASE_PASSWORD_FILE` each time it connects. `DATABASE_PASSWORD` is then not set, and a password rotation does not restart the application",
+          limits: "not with `hosts` or PostgreSQL",
+        }),
         addresses: z
           .array(text("an IPv4 address", "198.51.100.31"))
           .register(fields, { what: "a list of IPv4 addresses", example: "[198.51.100.31, 198.51.100.32]" })
@@ -161,7 +156,7 @@ export const appServersSchema = z
                     "The datacenter of a host that ha-cluster deploys the application to. The second `<name>` is the host name",
                   limits: "defined in `datacenters`",
                 }),
-                ...existingHostKeys({
+                ...buildExistingHostSchemaFields({
                   release: {
                     description: "The host's operating system",
                     limits: "`debian-12` or `debian-13`; must match the host",

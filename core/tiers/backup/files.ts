@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { SCRIPTS, type ConfigFile, file, secretFile } from "../../base/file";
-import { renderSandbox } from "../../base/confinement";
+import { SERVER_SCRIPTS_DIR, type ConfigFile, file, secretFile } from "../../base/file";
+import { renderSystemdSandbox } from "../../base/confinement";
 import type { Backup, BackupSecrets } from "./backup";
 
 /** The backup settings. A server takes part in backups if it has this file. */
@@ -36,9 +36,9 @@ Description=Backup of the database, when one is due
 
 [Service]
 Type=oneshot
-ExecStart=${SCRIPTS}/backup.sh due
+ExecStart=${SERVER_SCRIPTS_DIR}/backup.sh due
 TimeoutStartSec=20h
-${renderSandbox()}`,
+${renderSystemdSandbox()}`,
   ),
 ];
 
@@ -49,7 +49,7 @@ ${renderSandbox()}`,
  * @param options.name the cluster's name
  * @param createsRepository whether this server creates the repository if it is missing
  */
-export function backupFiles(
+export function renderBackupConfigFiles(
   { backup, engine, name }: { backup?: Backup; engine: string; name: string },
   createsRepository = true,
 ): ConfigFile[] {
@@ -71,7 +71,7 @@ ${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${createsRepository ?
   ];
 }
 
-export function backupSecretFiles(backup: Backup, { password, privateKey }: BackupSecrets): ConfigFile[] {
+export function renderBackupSecretFiles(backup: Backup, { password, privateKey }: BackupSecrets): ConfigFile[] {
   return [
     ...(backup.ssh ? [secretFile(BACKUP_KEY_FILE, `${privateKey.trimEnd()}\n`)] : []),
     secretFile("/etc/ha-cluster/secrets/backup-password", `PASSWORD=${password}\n`),

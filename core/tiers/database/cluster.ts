@@ -43,19 +43,19 @@ export interface DatabaseNode {
 }
 
 /** Returns the plan's database cluster. A stack with cloud servers always has one. */
-export function databaseOf({ database }: { database?: DatabaseCluster }): DatabaseCluster {
+export function requireDatabaseCluster({ database }: { database?: DatabaseCluster }): DatabaseCluster {
   if (!database)
     throw new Error("this stack has no database: it uses existing hosts, whose databases ha-cluster does not manage");
   return database;
 }
 
 /** Returns the database node that has the given server ID. */
-export function databaseNodeOf({ nodes }: DatabaseCluster, id: string): DatabaseNode {
+export function getDatabaseNode({ nodes }: DatabaseCluster, id: string): DatabaseNode {
   return nodes.find((node) => node.id === id)!;
 }
 
 /** Renders the `NODE=`, `NODES=` and `WITNESS=` address lines for the settings file of a database node or witness. */
-export function renderMembers({ nodes, witness }: DatabaseCluster, { address }: DatabaseNode): string {
+export function renderClusterMemberSettings({ nodes, witness }: DatabaseCluster, { address }: DatabaseNode): string {
   return `NODE=${address}\nNODES="${nodes.map((node) => node.address).join(" ")}"${witness ? `\nWITNESS=${witness.address}` : ""}`;
 }
 

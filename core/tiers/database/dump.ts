@@ -12,7 +12,7 @@ export interface DumpFormat {
   createAdapter: (database: string) => DumpAdapter;
 }
 
-export interface Token {
+export interface SqlToken {
   /** `quoted` is a string or a quoted identifier. `space` includes the markers of conditional comments. */
   kind: "space" | "comment" | "word" | "quoted" | "symbol" | "end";
   text: string;
@@ -30,27 +30,27 @@ export abstract class DumpAdapter {
   /** The line on which the current statement starts. */
   protected line = 1;
   /** The kind of the token that {@link scanToken} found last. */
-  protected kind: Token["kind"] = "space";
+  protected kind: SqlToken["kind"] = "space";
   private pending = "";
-  private retryAt = 0;
+  private rescanAtLength = 0;
   private sourceDatabase?: string;
 
   /** @returns the adapted text of the statements that this chunk completes */
   push(chunk: string): string {
     this.pending += chunk;
     // Rescan an incomplete statement only after the buffered text has doubled, so that the total time stays linear.
-    return this.pending.length < this.retryAt ? "" : this.drain();
+    return this.pending.length < this.rescanAtLength ? "" : this.adaptPendingStatements();
   }
 
   /** @returns the rest of the output @throws if the dump ends inside a statement */
   finish(): string {
     this.pending += "\n";
-    const output = this.drain();
+    const output = this.adaptPendingStatements();
     if (this.pending.trim() !== "" || this.isInsideData())
       throw new Error(
         `The dump is truncated: it ends inside a statement at line ${this.line}. Create or copy it again.`,
       );
-    return output + lineBreaksOf(this.pending).slice(1);
+    return output + keepOnlyLineBreaks(this.pending).slice(1);
   }
 
   /**
@@ -64,38 +64,38 @@ export abstract class DumpAdapter {
   protected abstract readComment(comment: string): void;
 
   /** Returns the SQL that replaces a statement of the dump. `words` is the output of {@link normalizeStatementText}. */
-  protected abstract adapt(tokens: Token[], words: string): string;
+  protected abstract adapt(tokens: SqlToken[], words: string): string;
 
   protected isInsideData(): boolean {
     return false;
   }
 
-  protected note(change: string): void {
+  protected recordDumpChange(change: string): void {
     this.changes.set(change, (this.changes.get(change) ?? 0) + 1);
   }
 
   /** Removes a statement from the dump, returning only its line breaks so that line numbers stay the same. */
-  protected remove(tokens: Token[], change?: string): string {
-    if (change !== undefined) this.note(change);
-    return lineBreaksOf(join(tokens));
+  protected removeStatement(tokens: SqlToken[], change?: string): string {
+    if (change !== undefined) this.recordDumpChange(change);
+    return keepOnlyLineBreaks(join(tokens));
   }
 
-  protected refuse(problem: string): never {
+  protected throwImportError(problem: string): never {
     throw new Error(`Cannot import line ${this.line} of the dump: ${problem}`);
   }
 
   protected refuseClientCommand(command: string): never {
-    this.refuse(`${JSON.stringify(command)} is a client command, not SQL. Remove it from the dump.`);
+    this.throwImportError(`${JSON.stringify(command)} is a client command, not SQL. Remove it from the dump.`);
   }
 
   protected selectDatabase(name: string): void {
     if (name !== (this.sourceDatabase ??= name))
-      this.refuse(
+      this.throwImportError(
         `it contains more than one database (${this.sourceDatabase} and ${name}). Dump and import each database separately.`,
       );
   }
 
-  private drain(): string {
+  private adaptPendingStatements(): string {
     const text = this.pending;
     const output: string[] = [];
     let start = 0;
@@ -108,13 +108,13 @@ export abstract class DumpAdapter {
       start = end;
     }
     this.pending = text.slice(start);
-    this.retryAt = this.pending.length * 2;
+    this.rescanAtLength = this.pending.length * 2;
     return output.join("");
   }
 
   /** Reads one statement, or the white space or comment before it. */
   private readStatement(text: string, start: number): [end: number, output: string] {
-    const tokens: Token[] = [];
+    const tokens: SqlToken[] = [];
     let isRows = false;
     // A token is only complete if a character follows it.
     for (let at = start, end; (end = this.scanToken(text, at)) >= 0 && end < text.length; at = end) {
@@ -126,42 +126,43 @@ export abstract class DumpAdapter {
       const token = { kind, text: text.slice(at, end) };
       if (at === start) {
         if (kind === "comment") this.readComment(token.text);
-        if (kind === "comment" || kind === "end" || token.text.trim() === "") return [end, lineBreaksOf(token.text)];
+        if (kind === "comment" || kind === "end" || token.text.trim() === "")
+          return [end, keepOnlyLineBreaks(token.text)];
         isRows = /^(INSERT|REPLACE)$/i.test(token.text);
         if (isRows) this.hasEndMarker = false;
       }
       tokens.push(token);
       if (kind !== "end") continue;
       this.hasEndMarker = false;
-      return [end, this.adapt(tokens, summarize(tokens))];
+      return [end, this.adapt(tokens, normalizeStatementText(tokens))];
     }
     return [-1, ""];
   }
 }
 
-export const join = (tokens: Token[]): string => tokens.map(({ text }) => text).join("");
+export const join = (tokens: SqlToken[]): string => tokens.map(({ text }) => text).join("");
 
-export const lineBreaksOf = (text: string): string => text.replace(/[^\n]+/g, "");
+export const keepOnlyLineBreaks = (text: string): string => text.replace(/[^\n]+/g, "");
 
 /**
  * Returns the SQL tokens without white space, comments and the terminator. The tokens are not copied, so changing their
  * text changes the statement.
  */
-export const codeOf = (tokens: Token[]): Token[] =>
+export const filterCodeTokens = (tokens: SqlToken[]): SqlToken[] =>
   tokens.filter(({ kind }) => kind === "word" || kind === "quoted" || kind === "symbol");
 
 /**
  * Formats a statement as uppercase words separated by spaces, with `?` for quoted text, so that patterns never match
  * inside a string literal.
  */
-function summarize(tokens: Token[]): string {
-  return codeOf(tokens)
+function normalizeStatementText(tokens: SqlToken[]): string {
+  return filterCodeTokens(tokens)
     .map(({ kind, text }) => (kind === "quoted" ? "?" : text.toUpperCase()))
     .join(" ");
 }
 
 /** @returns the end of the quoted text that opens at `start`, or -1 */
-export function endOfQuoted(text: string, start: number, hasEscapes: boolean): number {
+export function findEndOfQuotedText(text: string, start: number, hasEscapes: boolean): number {
   const quote = text.charCodeAt(start);
   for (let at = start + 1; at < text.length; at++) {
     const code = text.charCodeAt(at);
@@ -172,7 +173,7 @@ export function endOfQuoted(text: string, start: number, hasEscapes: boolean): n
 }
 
 /** @returns the position after the next `closer`, or -1 */
-export function endOf(closer: string, text: string, start: number): number {
+export function findPositionAfter(closer: string, text: string, start: number): number {
   const at = text.indexOf(closer, start);
   return at < 0 ? -1 : at + closer.length;
 }
@@ -180,7 +181,7 @@ export function endOf(closer: string, text: string, start: number): number {
 /**
  * Returns the end offset of a sticky regular expression's match at `start`, or undefined if it does not match there.
  */
-export function matchAt(pattern: RegExp, text: string, start: number): number | undefined {
+export function findEndOfMatch(pattern: RegExp, text: string, start: number): number | undefined {
   pattern.lastIndex = start;
   return pattern.test(text) ? pattern.lastIndex : undefined;
 }

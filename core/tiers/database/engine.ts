@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { KeyEffect } from "../../base/effect";
+import type { StackKeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
 import type { FailoverGuarantee } from "../failover";
@@ -10,27 +10,27 @@ import type { DumpFormat } from "./dump";
  * A database engine. Each has a subfolder with this definition, the scripts installed on its servers (`node/`,
  * including `engine-NAME.sh`, whose functions role-database.sh calls), and its on-demand scripts (`on-demand/`).
  */
-export interface Engine {
+export interface DatabaseEngine {
   /** The database engine's display name in messages. */
   title: string;
   /** The default limit of concurrent connections. */
-  connections: number;
+  defaultMaxConnections: number;
   /**
    * The stack file keys under `database` that only this engine supports, with the effect of changing each. Their values
    * are in {@link DatabaseCluster.settings}.
    */
-  keys: Record<string, EngineKey>;
+  keys: Record<string, EngineSettingDefinition>;
   /**
    * How the writer is chosen. `sticky`: the load balancers pick the first healthy node, and keep it until it fails. `elected`: the nodes
    * elect it, and only its status check succeeds.
    */
   writer: "sticky" | "elected";
   /** Matches the names of the database engine's system databases and users. */
-  reserved: RegExp;
+  reservedNamePattern: RegExp;
   /** Environment variables for applications, in addition to the address and the credentials. */
-  variables: Record<string, string>;
+  appEnvironment: Record<string, string>;
   /** For engines with one password per account: derives a login name from the password, so that two passwords can be valid during a rotation. */
-  loginOf?: (user: string, password: string) => string;
+  deriveLoginName?: (user: string, password: string) => string;
   /** The only Unix users that may connect to other database nodes. Set for engines that trust peers by IP address. */
   trustedUsers?: string[];
   /** The ports that each node listens on. */
@@ -47,7 +47,7 @@ export interface Engine {
   /** The subset of {@link files} that is identical in every cluster. */
   commonFiles: ConfigFile[];
   /** Whether changing the configuration file at `path` restarts the database node. */
-  restartsFor: (path: string) => boolean;
+  needsRestartForFile: (path: string) => boolean;
   /**
    * The database engine's systemd services, without `.service`. Only a configuration push starts them, never a package
    * update.
@@ -65,7 +65,7 @@ export interface Engine {
    * The SQL statement that turns on replication for a table. Absent if {@link DatabaseNodeStatus.unreplicated} reports
    * unreplicated tables instead.
    */
-  replicates?: string;
+  replicateTableSql?: string;
   /** How the surviving nodes resume after losing quorum, without the lost nodes. */
   quorumRecovery: {
     /**
@@ -91,14 +91,14 @@ export interface WitnessDefinition {
   /** The name of the witness's systemd service, without `.service`. */
   service: string;
   /** Renders the witness's systemd unit. Changing the unit restarts the service. */
-  unit: (cluster: DatabaseCluster, node: DatabaseNode) => string;
+  renderSystemdUnit: (cluster: DatabaseCluster, node: DatabaseNode) => string;
   /** Renders additional KEY=VALUE lines for the settings file that the witness's scripts read. */
-  facts: (cluster: DatabaseCluster, node: DatabaseNode) => string;
+  renderScriptSettings: (cluster: DatabaseCluster, node: DatabaseNode) => string;
   /** The users of {@link DatabaseEngine.trustedUsers} that exist on a witness. */
   trustedUsers?: string[];
 }
 
-export interface EngineKey extends KeyEffect {
+export interface EngineSettingDefinition extends StackKeyEffect {
   schema: z.ZodType;
   /** The reason why this setting cannot be `true` in a cluster with only two datacenters. */
   needsThreeDatacenters?: string;
@@ -110,7 +110,7 @@ interface FirewallPort {
   why: string;
 }
 
-interface Difference {
+interface StatusMismatch {
   what: string;
   expected: string;
   found: string;
@@ -129,14 +129,14 @@ export interface UnreplicatedTable {
 /** The status that a database node reports. */
 export interface DatabaseNodeStatus {
   /** The reasons why the node is not healthy. Empty if it is synced. */
-  problems: Difference[];
+  problems: StatusMismatch[];
   /** Configuration drift that pushing the configuration again repairs. */
-  drift: Difference[];
+  drift: StatusMismatch[];
   /** A problem on the database node that pushing the configuration again does not repair. */
-  warning?: Difference & { hint: string };
+  warning?: StatusMismatch & { hint: string };
   unreplicated?: UnreplicatedTable[];
   /** The ID of the database cluster whose data the node holds. Absent if the node has no data. */
   cluster?: string;
   /** The number of data nodes in the database cluster, including the reporting node. */
-  size: number;
+  dataNodeCount: number;
 }

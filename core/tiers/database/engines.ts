@@ -1,23 +1,23 @@
 import type { DatabaseCluster } from "./cluster";
-import type { Engine } from "./engine";
+import type { DatabaseEngine } from "./engine";
 import { galera } from "./galera/galera";
 import { postgresql } from "./postgresql/postgresql";
 
 /** The supported database engines, keyed by their name in the stack file. */
-export const ENGINES: Readonly<Record<string, Engine>> = { galera, postgresql };
+export const DATABASE_ENGINES: Readonly<Record<string, DatabaseEngine>> = { galera, postgresql };
 
-export function engineOf({ engine }: { engine: string }): Engine {
-  const found = ENGINES[engine];
+export function getDatabaseEngine({ engine }: { engine: string }): DatabaseEngine {
+  const found = DATABASE_ENGINES[engine];
   if (!found) throw new Error(`unknown database engine ${engine}`);
   return found;
 }
 
 /** The HAProxy backend of engines that elect their writer. */
-export const ELECTED_BACKEND = "database.writer";
+export const ELECTED_WRITER_BACKEND = "database.writer";
 
 /** Returns the name of the database's HAProxy backend. The suffix `.writer` means that only one server should be up. */
 export function databaseBackendOf(cluster: { engine: string }): string {
-  return engineOf(cluster).writer === "elected" ? ELECTED_BACKEND : "database";
+  return getDatabaseEngine(cluster).writer === "elected" ? ELECTED_WRITER_BACKEND : "database";
 }
 
 /** The HAProxy backend with all nodes, for read-only clients. */
@@ -38,15 +38,15 @@ export function databaseCredentialsOf(
   cluster: Pick<DatabaseCluster, "engine" | "user">,
   password: string,
 ): DatabaseCredentials {
-  const user = engineOf(cluster).loginOf?.(cluster.user, password);
+  const user = getDatabaseEngine(cluster).deriveLoginName?.(cluster.user, password);
   return { password, ...(user !== undefined && { user }) };
 }
 
 /** Detects a deployed server's engine from its settings file, `/etc/ha-cluster/NAME`. */
-export function deployedEngine<File extends { path: string }>(
+export function detectDeployedDatabaseEngine<File extends { path: string }>(
   files: readonly File[],
-): { name: string; engine: Engine; facts: File } | undefined {
-  return Object.entries(ENGINES).flatMap(([name, engine]) => {
+): { name: string; engine: DatabaseEngine; facts: File } | undefined {
+  return Object.entries(DATABASE_ENGINES).flatMap(([name, engine]) => {
     const facts = files.find(({ path }) => path === `/etc/ha-cluster/${name}`);
     return facts ? { name, engine, facts } : [];
   })[0];

@@ -1,57 +1,51 @@
 import { z } from "zod";
-import type { KeyEffect } from "../../base/effect";
-import { docs, fields, flavor, image, port, text } from "../../base/fields";
-import { ENGINES } from "./engines";
-import { ACCESS_KEYS } from "./users/schema";
+import type { StackKeyEffect } from "../../base/effect";
+import { docs, fields, flavorSchema, imageSchema, portSchema, text } from "../../base/fields";
+import { DATABASE_ENGINES } from "./engines";
+import { DATABASE_ACCESS_SCHEMA_FIELDS } from "./users/schema";
 
-const ENGINE_KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(keys));
+const ENGINE_SPECIFIC_SETTINGS = Object.values(DATABASE_ENGINES).flatMap(({ keys }) => Object.entries(keys));
 
 export const databaseSchema = z
   .strictObject({
-    engine: text("the name of a database engine", "galera")
-      .default("galera")
-      .register(docs, {
-        description: "The database engine",
-        limits: "[`galera`](galera.md) or [`postgresql`](postgresql.md); cannot be changed after creation",
-      }),
-    port: port(3306)
-      .optional()
-      .register(docs, {
-        description: "The database port on the internal VIP",
-        default: "`3306`; `5432` for PostgreSQL",
-        limits: "not 22 or 8404",
-      }),
-    readPort: port(3307)
-      .optional()
-      .register(docs, {
-        description: "An additional port on the internal VIP [for read-only clients](deploy.md#database-read-port)",
-        limits: "not `database.port`, 22 or 8404",
-      }),
-    ...ACCESS_KEYS,
-    flavor: flavor()
+    engine: text("the name of a database engine", "galera").default("galera").register(docs, {
+      description: "The database engine",
+      limits: "[`galera`](galera.md) or [`postgresql`](postgresql.md); cannot be changed after creation",
+    }),
+    port: portSchema(3306).optional().register(docs, {
+      description: "The database port on the internal VIP",
+      default: "`3306`; `5432` for PostgreSQL",
+      limits: "not 22 or 8404",
+    }),
+    readPort: portSchema(3307).optional().register(docs, {
+      description: "An additional port on the internal VIP [for read-only clients](deploy.md#database-read-port)",
+      limits: "not `database.port`, 22 or 8404",
+    }),
+    ...DATABASE_ACCESS_SCHEMA_FIELDS,
+    flavor: flavorSchema()
       .default("m1.small")
       .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
-    image: image()
-      .optional()
-      .register(docs, {
-        description: "The image of the database servers",
-        default: "`image`",
-        limits:
-          "the same Debian release as the deployed servers; Galera can also [move from 12 to 13](change-a-cluster.md#debian-13-under-galera)",
-      }),
-    ...(Object.fromEntries(ENGINE_KEYS.map(([key, { schema }]) => [key, schema.optional()])) as object),
+    image: imageSchema().optional().register(docs, {
+      description: "The image of the database servers",
+      default: "`image`",
+      limits:
+        "the same Debian release as the deployed servers; Galera can also [move from 12 to 13](change-a-cluster.md#debian-13-under-galera)",
+    }),
+    ...(Object.fromEntries(ENGINE_SPECIFIC_SETTINGS.map(([key, { schema }]) => [key, schema.optional()])) as object),
   })
   .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })
   .prefault({});
 
 /** What changing each engine-specific key does to a running cluster. */
-export const ENGINE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
-  ENGINE_KEYS.map(([key, { effect, details }]) => [`database.${key}`, { effect, details }]),
+export const ENGINE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = Object.fromEntries(
+  ENGINE_SPECIFIC_SETTINGS.map(([key, { effect, details }]) => [`database.${key}`, { effect, details }]),
 );
 
 /** Picks the engine-specific keys from the `database` section of a stack file. */
 export function pickEngineSettings(section: object): Record<string, unknown> {
   return Object.fromEntries(
-    Object.entries(section).filter(([name, value]) => value !== undefined && ENGINE_KEYS.some(([key]) => key === name)),
+    Object.entries(section).filter(
+      ([name, value]) => value !== undefined && ENGINE_SPECIFIC_SETTINGS.some(([key]) => key === name),
+    ),
   );
 }

@@ -1,6 +1,6 @@
-import { docs, textMatching } from "../../base/fields";
+import { docs, patternStringSchema } from "../../base/fields";
 import type { DatabaseCluster } from "./cluster";
-import type { EngineKey } from "./engine";
+import type { EngineSettingDefinition } from "./engine";
 
 /**
  * The values of `database.tls`. Servers at adjacent steps are compatible, so a running cluster moves one step per run.
@@ -9,23 +9,24 @@ import type { EngineKey } from "./engine";
  * - `used`: nodes use only TLS among themselves, and applications receive the CA certificate
  * - `required`: clients must use TLS
  */
-export const TLS_STEPS = ["none", "offered", "used", "required"] as const;
-export type TlsStep = (typeof TLS_STEPS)[number];
+export const DATABASE_TLS_LEVELS = ["none", "offered", "used", "required"] as const;
+export type DatabaseTlsLevel = (typeof DATABASE_TLS_LEVELS)[number];
 
 /**
  * Defines the stack file key `database.tls`. A database engine that supports it records the value in a `TLS=` line of
  * its settings file. The engine also has a script `NAME-certificates.sh`, which receives the certificates that override
  * {@link CERTIFICATES_FILE} during a password rotation.
  */
-export const TLS_KEY: EngineKey = {
-  schema: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered").register(
-    docs,
-    {
-      description: "[TLS](database-tls.md) for replication and client connections",
-      default: "`none`",
-      limits: "`none`, `offered`, `used` or `required`; Galera only",
-    },
-  ),
+export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
+  schema: patternStringSchema(
+    new RegExp(`^(${DATABASE_TLS_LEVELS.join("|")})$`),
+    `one of ${DATABASE_TLS_LEVELS.join(", ")}`,
+    "offered",
+  ).register(docs, {
+    description: "[TLS](database-tls.md) for replication and client connections",
+    default: "`none`",
+    limits: "`none`, `offered`, `used` or `required`; Galera only",
+  }),
   effect: "restart",
   details:
     "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Servers restart one at a time, except between `used` and `required`",
@@ -34,16 +35,16 @@ export const TLS_KEY: EngineKey = {
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
 export const CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls";
 
-export function tlsStepOf({ settings }: Pick<DatabaseCluster, "settings">): TlsStep {
-  return (settings.tls as TlsStep | undefined) ?? "none";
+export function getDatabaseTlsLevel({ settings }: Pick<DatabaseCluster, "settings">): DatabaseTlsLevel {
+  return (settings.tls as DatabaseTlsLevel | undefined) ?? "none";
 }
 
 /** Whether the cluster's `database.tls` value is `step` or a stricter one. */
-export function hasTls(cluster: Pick<DatabaseCluster, "settings">, step: TlsStep): boolean {
-  return TLS_STEPS.indexOf(tlsStepOf(cluster)) >= TLS_STEPS.indexOf(step);
+export function isTlsLevelAtLeast(cluster: Pick<DatabaseCluster, "settings">, step: DatabaseTlsLevel): boolean {
+  return DATABASE_TLS_LEVELS.indexOf(getDatabaseTlsLevel(cluster)) >= DATABASE_TLS_LEVELS.indexOf(step);
 }
 
 /** Reads a node's `database.tls` value from the `TLS=` line in its configuration files. */
-export function parseTlsStep(text: string): TlsStep {
-  return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as TlsStep;
+export function parseDatabaseTlsLevel(text: string): DatabaseTlsLevel {
+  return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as DatabaseTlsLevel;
 }

@@ -1,6 +1,6 @@
-import { renderSandbox } from "../../base/confinement";
-import { type ConfigFile, file, SCRIPTS } from "../../base/file";
-import { type Daemon, READS_NO_FILES } from "../daemon";
+import { renderSystemdSandbox } from "../../base/confinement";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon";
 
 /*
  * An elected writer keeps its role for as long as its peers can reach it, even if no client can. Each server therefore
@@ -11,19 +11,19 @@ import { type Daemon, READS_NO_FILES } from "../daemon";
  * a garbage collection pause, but a kernel that answers no ping is known to be unreachable.
  */
 
-const MONITOR_UNIT = "ha-cluster-elected.service";
-const MONITOR_UNIT_PATH = `/etc/systemd/system/${MONITOR_UNIT}`;
+const CONNECTIVITY_MONITOR_UNIT_NAME = "ha-cluster-elected.service";
+const MONITOR_UNIT_PATH = `/etc/systemd/system/${CONNECTIVITY_MONITOR_UNIT_NAME}`;
 
 export const CONNECTIVITY_MONITOR: Daemon = {
-  unit: MONITOR_UNIT,
-  runs: "always",
-  configPaths: READS_NO_FILES,
-  since: "main",
+  unit: CONNECTIVITY_MONITOR_UNIT_NAME,
+  runMode: "always",
+  configPaths: NO_CONFIG_FILES_PATTERN,
+  configLoadedAtStartOf: "main",
   requiresFile: MONITOR_UNIT_PATH,
 };
 
 /** The settings of the connectivity monitor. All addresses are on the internal network. */
-export type MonitorSettings = {
+export type ConnectivityMonitorSettings = {
   /** The addresses of the other servers that can be elected as the writer. */
   peers: readonly string[];
   /** How long pings must go unanswered before the monitor acts. */
@@ -33,18 +33,18 @@ export type MonitorSettings = {
 );
 
 /** Renders the connectivity monitor's systemd unit. Changing the unit restarts only the monitor. */
-export function connectivityMonitorFile(monitor: MonitorSettings): ConfigFile {
+export function renderConnectivityMonitorUnit(monitor: ConnectivityMonitorSettings): ConfigFile {
   const { description, command, variables, capability } =
     monitor.action === "yield"
       ? {
           description: "Has a writer hand over that clients can't reach",
-          command: [`${SCRIPTS}/elected-watch.pl`, `${SCRIPTS}/elected-yield.sh`, monitor.role],
+          command: [`${SERVER_SCRIPTS_DIR}/elected-watch.pl`, `${SERVER_SCRIPTS_DIR}/elected-yield.sh`, monitor.role],
           variables: `VIP=${monitor.vip} BALANCERS=${monitor.balancers.toSorted().join()}`,
           capability: "CAP_DAC_READ_SEARCH",
         }
       : {
           description: "Ends the connections with a peer whose machine is silent",
-          command: [`${SCRIPTS}/elected-hang-up.pl`],
+          command: [`${SERVER_SCRIPTS_DIR}/elected-hang-up.pl`],
           variables: `PORT=${monitor.port}`,
           capability: "CAP_NET_ADMIN",
         };
@@ -63,7 +63,7 @@ ExecStart=${command.join(" ")}
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=CAP_NET_RAW ${capability}
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,

@@ -1,18 +1,18 @@
 import { z } from "zod";
-import { IMAGE_EFFECT, type KeyEffect } from "../../base/effect";
-import { docs, fields, flavor, image } from "../../base/fields";
+import { IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect";
+import { docs, fields, flavorSchema, imageSchema } from "../../base/fields";
 import type { Store } from "./store";
 import { STORES } from "./stores";
 
-const storeSchemaOf = ({ title, keys, flavorNote }: Store) =>
+const buildStoreSchema = ({ title, keys, flavorNote }: Store) =>
   z
     .strictObject({
-      flavor: flavor()
+      flavor: flavorSchema()
         .default("m1.small")
         .register(docs, {
           description: `The OpenStack flavor, optionally per datacenter${flavorNote ? `. ${flavorNote}` : ""}`,
         }),
-      image: image()
+      image: imageSchema()
         .optional()
         .register(docs, {
           description: `The image of the ${title} servers`,
@@ -25,19 +25,19 @@ const storeSchemaOf = ({ title, keys, flavorNote }: Store) =>
     .optional();
 
 export const storesSchema = z
-  .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, storeSchemaOf(store)])))
+  .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, buildStoreSchema(store)])))
   .register(fields, { what: "a map of stores by name", example: "{ redis: {} }" })
   .prefault({});
 
-const FLAVOR_EFFECT: KeyEffect = {
+const FLAVOR_CHANGE_EFFECT: StackKeyEffect = {
   effect: "stop",
   details: "Servers are resized one at a time, and only while the others are healthy",
 };
 
 /** What changing each stack file key under `stores` does to a running cluster. */
-export const STORE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
+export const STORE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = Object.fromEntries(
   Object.entries(STORES).flatMap(([name, { effects }]) =>
-    Object.entries({ flavor: FLAVOR_EFFECT, image: IMAGE_EFFECT, ...effects }).map(([key, each]) => [
+    Object.entries({ flavor: FLAVOR_CHANGE_EFFECT, image: IMAGE_CHANGE_EFFECT, ...effects }).map(([key, each]) => [
       `stores.${name}.${key}`,
       each,
     ]),

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import type { KeyEffect } from "../../base/effect";
+import type { StackKeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
 import type { FailoverGuarantee } from "../failover";
@@ -19,12 +19,12 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** Sizing advice or hardware requirements, appended to the description of `flavor`. */
   flavorNote?: string;
   /** What changing each of the data store's settings does to a running cluster. */
-  effects: Record<keyof Keys, KeyEffect>;
+  effects: Record<keyof Keys, StackKeyEffect>;
   /**
    * The index of the block of internal IP addresses for this data store's servers. The index must be unique among
    * stores and never change. See core/plan/addresses.ts.
    */
-  addressRow: 0 | 1 | 2 | 3;
+  addressBlockIndex: 0 | 1 | 2 | 3;
   /** The TCP port on each server and on the internal VIP. */
   port: number;
   /** The TCP ports on which the data store's servers connect to each other. */
@@ -41,14 +41,14 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** Whether the data store needs a majority of its servers, and therefore stops when one of two servers is down. */
   needsMajority: boolean;
   /** Whether applications and peers log in with passwords. These are rotated together with the database password. */
-  passwords: boolean;
+  usesPasswords: boolean;
   /**
    * Set if a password rotation needs all servers to be up, because a server that misses a step cannot rejoin or blocks
    * the rotation.
    */
-  passwordsNeedAll?: true;
+  passwordRotationNeedsAllServers?: true;
   /** Set if the data store's servers read their passwords only at startup. */
-  restartsForPasswords?: true;
+  restartsOnPasswordChange?: true;
   /** Set if the data store needs a separate user for each password; see {@link deriveUserNameFromPassword}. */
   userPerPassword?: true;
   /** The vendor's package repository. If set, `keys` must include `buildAptRepositorySchemaFields`. */
@@ -57,7 +57,7 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
    * Renders additional lines for {@link STORE_SETTINGS_FILE}: settings that the store's scripts apply without a
    * restart.
    */
-  facts?(settings: z.output<z.ZodObject<Keys>>): string;
+  renderScriptSettings?(settings: z.output<z.ZodObject<Keys>>): string;
   /**
    * The store-specific files of a server. Changing one restarts it. Only root can read /etc/ha-cluster.
    *
@@ -82,7 +82,7 @@ export interface TcpCheckStep {
 }
 
 /** Derives the user name from a password. The scripts of stores with `userPerPassword` must derive the same name. */
-export function userForPassword(password: string): string {
+export function deriveUserNameFromPassword(password: string): string {
   return `app-${createHash("sha256").update(password).digest("hex").slice(0, 8)}`;
 }
 

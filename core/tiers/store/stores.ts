@@ -6,28 +6,28 @@ import type { Store } from "./store";
 /** The stores by their name in the stack file and in server ids. A name must consist of lowercase letters. */
 export const STORES: Readonly<Record<string, Store>> = { elasticsearch, mongodb, redis };
 
-export function storeOf(name: string): Store {
+export function getStoreDefinition(name: string): Store {
   const found = STORES[name];
   if (!found) throw new Error(`unknown store ${name}`);
   return found;
 }
 
 /** Returns the store's name from a server id of the form NAME-DATACENTER. */
-export function storeName({ id }: { id: string }): string {
+export function getStoreNameOfServer({ id }: { id: string }): string {
   return id.split("-")[0]!;
 }
 
 /** Returns the store that a deployed server runs, if any. */
-export function deployedStore(machine: { id: string; role: string }): Store | undefined {
-  return machine.role === "store" ? STORES[storeName(machine)] : undefined;
+export function findStoreOfServer(machine: { id: string; role: string }): Store | undefined {
+  return machine.role === "store" ? STORES[getStoreNameOfServer(machine)] : undefined;
 }
 
 /** The name of a store's HAProxy backend. The dot distinguishes it from services, and the suffix shows how many servers should be up. */
-export function storeBackendOf(name: string): string {
-  return `${name}.${storeOf(name).serversPassingCheck}`;
+export function getStoreBackendName(name: string): string {
+  return `${name}.${getStoreDefinition(name).serversPassingCheck}`;
 }
 
-export function isStoreSection(section: string): boolean {
+export function isStoreHaproxySection(section: string): boolean {
   return section.includes(".");
 }
 
@@ -40,7 +40,7 @@ export function isWriterBackend(backend: string): boolean {
 export function describeMajorityLoss(
   stopped: readonly { id: string; role: string; peers?: readonly string[] }[],
 ): string[] {
-  const stores = stopped.flatMap((each) => (each.peers?.length === 1 ? (deployedStore(each) ?? []) : []));
+  const stores = stopped.flatMap((each) => (each.peers?.length === 1 ? (findStoreOfServer(each) ?? []) : []));
   return [...new Set(stores)]
     .filter(({ needsMajority }) => needsMajority)
     .map(

@@ -1,7 +1,7 @@
 import type { z } from "zod";
-import type { KeyEffect } from "../../base/effect";
-import { docs, textMatching } from "../../base/fields";
-import { type ConfigFile, file, VERSIONS_FILE } from "../../base/file";
+import type { StackKeyEffect } from "../../base/effect";
+import { docs, patternStringSchema } from "../../base/fields";
+import { type ConfigFile, file, PINNED_PACKAGES_PATH } from "../../base/file";
 
 /** The vendor's apt repository, for a store that Debian does not package. */
 export interface VendorRepository {
@@ -18,20 +18,27 @@ export interface VendorRepository {
   forbidsDowngrade: boolean;
 }
 
-const PUBLIC_KEY =
+const PGP_PUBLIC_KEY_PATTERN =
   /^\s*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n(?:[ -,.-~][ -~]*\r?\n|\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$/;
 
 /**
  * Builds the schemas of a data store's `version`, `repository` and `repositoryKey` settings, for {@link Store.keys}.
  */
-export function vendorKeys({ package: packageName, url, suite, versions, keyUrl, forbidsDowngrade }: VendorRepository) {
+export function buildAptRepositorySchemaFields({
+  package: packageName,
+  url,
+  suite,
+  versions,
+  keyUrl,
+  forbidsDowngrade,
+}: VendorRepository) {
   return {
-    version: textMatching(versions.pattern, versions.description, versions.example).register(docs, {
+    version: patternStringSchema(versions.pattern, versions.description, versions.example).register(docs, {
       description: `The version of the \`${packageName}\` package. \`ha-cluster patch\` does not change it`,
       limits: `\`${versions.example.replace(/\d+$/, "N")}\`${forbidsDowngrade ? "; no downgrades" : ""}`,
     }),
     // No credentials, because the URL is shown in every preview.
-    repository: textMatching(
+    repository: patternStringSchema(
       /^https?:\/\/[\w.~:/[\]%+-]+$/,
       "the URL of an apt repository, without a user or a password",
       url,
@@ -41,8 +48,8 @@ export function vendorKeys({ package: packageName, url, suite, versions, keyUrl,
         description: `The URL of the vendor's apt repository or a mirror (suite \`${suite}\`, component \`main\`)`,
         limits: "no credentials in the URL",
       }),
-    repositoryKey: textMatching(
-      PUBLIC_KEY,
+    repositoryKey: patternStringSchema(
+      PGP_PUBLIC_KEY_PATTERN,
       `the text of the public OpenPGP key that signs the repository (${keyUrl})`,
       "-----BEGIN PGP PUBLIC KEY BLOCK----- …",
     ).register(docs, {
@@ -52,26 +59,34 @@ export function vendorKeys({ package: packageName, url, suite, versions, keyUrl,
   };
 }
 
-type VendorKeys = ReturnType<typeof vendorKeys>;
-export type VendorSettings = z.output<z.ZodObject<VendorKeys>>;
+type AptRepositorySchemaFields = ReturnType<typeof buildAptRepositorySchemaFields>;
+export type VendorSettings = z.output<z.ZodObject<AptRepositorySchemaFields>>;
 
-export function vendorEffects({ forbidsDowngrade: oneWay }: VendorRepository): Record<keyof VendorKeys, KeyEffect> {
+export function defineAptRepositoryChangeEffects({
+  forbidsDowngrade: oneWay,
+}: VendorRepository): Record<keyof AptRepositorySchemaFields, StackKeyEffect> {
   return {
     version: {
       effect: "restart",
       details: `Servers restart one at a time, each after downloading the package and while the others are healthy${oneWay ? ". A downgrade is refused" : ""}`,
     },
     repository: { effect: "reload", details: "`pulumi up` fails if a server cannot read the new apt repository" },
-    repositoryKey: { effect: "reload", details: "`pulumi up` fails if the new OpenPGP key does not verify the apt repository's signature" },
+    repositoryKey: {
+      effect: "reload",
+      details: "`pulumi up` fails if the new OpenPGP key does not verify the apt repository's signature",
+    },
   };
 }
 
-export function versionFile(vendor: VendorRepository, { version }: VendorSettings): ConfigFile {
-  return file(VERSIONS_FILE, `${vendor.package} ${version}\n`);
+export function renderPinnedVersionFile(vendor: VendorRepository, { version }: VendorSettings): ConfigFile {
+  return file(PINNED_PACKAGES_PATH, `${vendor.package} ${version}\n`);
 }
 
 /** Renders the sources.list(5) entry. The key is trusted only for this repository; inline keys require Debian 12. */
-export function sourcesFile({ suite }: VendorRepository, { repository, repositoryKey }: VendorSettings): ConfigFile {
+export function renderAptSourcesFile(
+  { suite }: VendorRepository,
+  { repository, repositoryKey }: VendorSettings,
+): ConfigFile {
   const key = repositoryKey
     .trim()
     .split("\n")

@@ -1,10 +1,10 @@
-import { deployedEngine } from "../../../core/tiers/database/engines";
+import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { InspectedServer } from "./vrrp";
-import { deployedStore } from "../../../core/tiers/store/stores";
+import { findStoreOfServer } from "../../../core/tiers/store/stores";
 
 /** How many hours a backup may be overdue before it is reported, which leaves time to finish or retry it. */
-const GRACE_HOURS = 2;
+const BACKUP_GRACE_HOURS = 2;
 
 /** The transaction log is uploaded every ten minutes, except while a backup is running. */
 const MAX_LOG_AGE_MINUTES = 60;
@@ -17,20 +17,20 @@ const BACKUP_NOW_COMMAND = "ha-cluster backup now";
  */
 export function checkBackups(looks: readonly InspectedServer[]): Finding[] {
   const withBackups = looks.filter(({ facts }) => facts.backup.size > 0);
-  const stores = new Set(withBackups.map(({ machine }) => deployedStore(machine)));
+  const stores = new Set(withBackups.map(({ machine }) => findStoreOfServer(machine)));
   return [...stores].flatMap((store) =>
-    checkTierBackups(withBackups.filter(({ machine }) => deployedStore(machine) === store)),
+    checkDatabaseOrStoreBackups(withBackups.filter(({ machine }) => findStoreOfServer(machine) === store)),
   );
 }
 
-function checkTierBackups(withBackups: readonly InspectedServer[]): Finding[] {
+function checkDatabaseOrStoreBackups(withBackups: readonly InspectedServer[]): Finding[] {
   // Problems that affect a whole database cluster or data store are reported for only one of its servers.
   const first = (key: string): InspectedServer[] =>
     withBackups.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
   return [
     ...withBackups.flatMap(checkNodeBackups),
-    ...first("shut").map(createLockoutFinding),
-    ...first("omits").flatMap(checkOmittedData),
+    ...first("shut").map(createRestoreLockoutFinding),
+    ...first("omits").flatMap(checkDataOmittedFromBackups),
     ...first("newest").flatMap((look) =>
       [...look.facts.backup.keys()]
         .filter((key) => key.startsWith("newest"))
@@ -65,28 +65,28 @@ function checkNodeBackups({ machine: { name: where }, facts: { backup } }: Inspe
   return findings;
 }
 
-function checkOmittedData({ machine, facts: { backup } }: InspectedServer): Finding[] {
+function checkDataOmittedFromBackups({ machine, facts: { backup } }: InspectedServer): Finding[] {
   const tables = backup.get("omits");
   if (!tables) return [];
   const base = { check: "backups", where: machine.name, severity: "warning" } as const;
-  if (deployedStore(machine)) {
+  if (findStoreOfServer(machine)) {
     const hint = "keep the source data needed to rebuild what the backups omit; see docs/backups.md";
     return [{ ...base, what: "contents", expected: "everything is backed up", found: `backups omit ${tables}`, hint }];
   }
-  const { replicates } = deployedEngine(machine.files)!.engine;
-  if (replicates === undefined) return [];
+  const { replicateTableSql } = detectDeployedDatabaseEngine(machine.files)!.engine;
+  if (replicateTableSql === undefined) return [];
   return [
     {
       ...base,
       what: "tables",
       expected: "all are replicated",
       found: `the rows of ${tables} exist only on the writer`,
-      hint: `${replicates}; otherwise these tables are empty in backups and after a failover`,
+      hint: `${replicateTableSql}; otherwise these tables are empty in backups and after a failover`,
     },
   ];
 }
 
-function createLockoutFinding({ machine, facts }: InspectedServer): Finding {
+function createRestoreLockoutFinding({ machine, facts }: InspectedServer): Finding {
   return {
     check: "backups",
     where: machine.name,
@@ -114,7 +114,7 @@ function checkBackupAge({ machine, facts: { backup, clock } }: InspectedServer, 
   const expected = `at most ${intervalHours} h old`;
   if (newest === 0) return [{ ...base, severity: "warning", expected, found: "this cluster has no backup yet" }];
   const hours = (clock.now - newest) / 3600;
-  if (hours <= intervalHours + GRACE_HOURS) return [];
+  if (hours <= intervalHours + BACKUP_GRACE_HOURS) return [];
   return [{ ...base, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
 }
 
@@ -123,7 +123,7 @@ function checkLogUploadAge({ machine, facts: { backup, clock } }: InspectedServe
   const minutes = (clock.now - uploadedAt) / 60;
   if (minutes <= MAX_LOG_AGE_MINUTES) return [];
   const found = uploadedAt === 0 ? "this cluster has not uploaded a log yet" : `${Math.floor(minutes)} minutes ago`;
-  const severity = uploadedAt > 0 && minutes > MAX_LOG_AGE_MINUTES + GRACE_HOURS * 60 ? "drift" : "warning";
+  const severity = uploadedAt > 0 && minutes > MAX_LOG_AGE_MINUTES + BACKUP_GRACE_HOURS * 60 ? "drift" : "warning";
   return [
     {
       check: "backups",

@@ -2,7 +2,7 @@ import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { EXPIRY_WARNING_DAYS } from "../../../core/plan/lint/certificates";
 import {
   parseCertificates,
-  formatDay,
+  formatIsoDate,
   earliestExpiry,
   findChainDefects,
   checkMissingIssuer,
@@ -15,7 +15,7 @@ import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
  * A certificate that expires in fewer days than this fails `ha-cluster verify`. The warning starts earlier, at {@link
  * EXPIRY_WARNING_DAYS} days.
  */
-const EXPIRY_DRIFT_DAYS = 7;
+const EXPIRY_FAILURE_DAYS = 7;
 
 const DAY_MS = 86_400_000;
 
@@ -30,7 +30,7 @@ export function getCertificateExpiries(machines: readonly DeployedMachine[]): Re
   return Object.fromEntries(
     listCertificateFiles(machines).flatMap((file): [string, string][] => {
       const chain = tryParseChain(file);
-      return chain ? [[getCertificateName(file), formatDay(earliestExpiry(chain))]] : [];
+      return chain ? [[getCertificateName(file), formatIsoDate(earliestExpiry(chain))]] : [];
     }),
   );
 }
@@ -60,9 +60,9 @@ function checkCertificate(file: PushedFile, now: Date): Finding[] {
     findings.push(finding(grave ? "drift" : "warning", "a certificate that clients accept", cause));
   const days = Math.floor((earliestExpiry(chain) - now.getTime()) / DAY_MS);
   if (days >= 0 && days < EXPIRY_WARNING_DAYS) {
-    const found = `expires on ${formatDay(earliestExpiry(chain))}, in ${days} days`;
+    const found = `expires on ${formatIsoDate(earliestExpiry(chain))}, in ${days} days`;
     findings.push(
-      finding(days < EXPIRY_DRIFT_DAYS ? "drift" : "warning", `at least ${EXPIRY_WARNING_DAYS} days left`, found),
+      finding(days < EXPIRY_FAILURE_DAYS ? "drift" : "warning", `at least ${EXPIRY_WARNING_DAYS} days left`, found),
     );
   }
   const missing = faults.length === 0 && checkMissingIssuer(chain);

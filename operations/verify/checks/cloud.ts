@@ -1,9 +1,9 @@
-import { type Finding, LAST_RUN_SUBJECT, REPAIR_COMMAND, STATE_SUBJECT } from "../finding";
+import { type Finding, LAST_RUN_FINDING_SUBJECT, REPAIR_COMMAND, PULUMI_STATE_FINDING_SUBJECT } from "../finding";
 import type { DeployedCluster } from "../../../clients/pulumi/deployed";
 import type { PreviewStep } from "../../../clients/pulumi/previewSteps";
-import type { NeutronRule } from "../../../clients/openstack/neutron";
-import { PROBE_METADATA_KEY, type NovaServer } from "../../../clients/openstack/nova";
-import { REMOTE_COMMAND_TYPE, COPY_TYPE, getUrnName, getUrnType } from "../../../clients/pulumi/resources";
+import type { NeutronSecurityGroupRule } from "../../../clients/openstack/neutron";
+import { CAPACITY_PROBE_METADATA_KEY, type NovaServer } from "../../../clients/openstack/nova";
+import { REMOTE_COMMAND_TYPE, COPY_TO_REMOTE_TYPE, getUrnName, getUrnType } from "../../../clients/pulumi/resources";
 
 /**
  * The Pulumi type of the Nova key pair that earlier releases created. The drift check skips the key pair, because only
@@ -44,8 +44,8 @@ export function checkCloudDrift(steps: readonly PreviewStep[], reportedUrns: Rea
 }
 
 /** Reports rules that were added to the cluster's security groups outside Pulumi. They allow unplanned traffic. */
-export function checkUnmanagedRules(
-  rules: readonly NeutronRule[],
+export function checkUnmanagedSecurityGroupRules(
+  rules: readonly NeutronSecurityGroupRule[],
   { groups, rules: managedRuleIds }: DeployedCluster["cloud"],
 ): Finding[] {
   return rules
@@ -56,17 +56,21 @@ export function checkUnmanagedRules(
       what: `rule of security group ${groups.get(rule.security_group_id) ?? rule.security_group_id}`,
       severity: "drift",
       expected: "only rules that were deployed",
-      found: describeRule(rule, groups),
+      found: describeSecurityGroupRule(rule, groups),
       hint: `${REPAIR_COMMAND} deletes the rule; to keep this access, configure it in the stack file`,
       repair: { kind: "delete-rule", id: rule.id },
     }));
 }
 
 /** Reports temporary servers that a killed `pulumi up` created to test zone capacity. They still use that capacity. */
-export function checkLeftoverProbes(servers: readonly NovaServer[], hostnames: ReadonlySet<string>): Finding[] {
+export function checkLeftoverCapacityTestServers(
+  servers: readonly NovaServer[],
+  hostnames: ReadonlySet<string>,
+): Finding[] {
   return servers
     .filter(
-      ({ name = "", metadata = {} }) => PROBE_METADATA_KEY in metadata && hostnames.has(name.replace(/-room$/, "")),
+      ({ name = "", metadata = {} }) =>
+        CAPACITY_PROBE_METADATA_KEY in metadata && hostnames.has(name.replace(/-room$/, "")),
     )
     .map(({ id, name = "" }) => ({
       check: "cloud",
@@ -80,7 +84,7 @@ export function checkLeftoverProbes(servers: readonly NovaServer[], hostnames: R
 }
 
 /** Neutron adds one allow-all egress rule per address family to every new security group. */
-function isDefaultEgress(rule: NeutronRule): boolean {
+function isDefaultEgress(rule: NeutronSecurityGroupRule): boolean {
   return (
     rule.direction === "egress" &&
     rule.protocol === null &&
@@ -89,7 +93,7 @@ function isDefaultEgress(rule: NeutronRule): boolean {
   );
 }
 
-function describeRule(rule: NeutronRule, groups: DeployedCluster["cloud"]["groups"]): string {
+function describeSecurityGroupRule(rule: NeutronSecurityGroupRule, groups: DeployedCluster["cloud"]["groups"]): string {
   const { port_range_min: first, port_range_max: last } = rule;
   const ports = first === null ? "" : first === last || last === null ? ` ${first}` : ` ${first}-${last}`;
   const group = rule.remote_group_id;
@@ -105,7 +109,13 @@ function describeRule(rule: NeutronRule, groups: DeployedCluster["cloud"]["group
  */
 export function createCloudMismatchFinding(reason: string): Finding {
   return {
-    ...{ check: "stack", where: "stack", what: STATE_SUBJECT, severity: "drift", expected: "matches the cloud" },
+    ...{
+      check: "stack",
+      where: "stack",
+      what: PULUMI_STATE_FINDING_SUBJECT,
+      severity: "drift",
+      expected: "matches the cloud",
+    },
     found: reason,
     hint: "pulumi up --refresh (after checking that this is the right cloud)",
   };
@@ -115,7 +125,7 @@ export function createCloudMismatchFinding(reason: string): Finding {
 export function checkOutdatedState(lines: readonly string[]): Finding[] {
   if (lines.length === 0) return [];
   const found = `a run was interrupted or is still in progress, or the state is outdated: ${lines.slice(0, 3).join("; ")}${lines.length > 3 ? ` and ${lines.length - 3} more` : ""}`;
-  const base = { check: "stack", where: "stack", what: STATE_SUBJECT, severity: "drift" } as const;
+  const base = { check: "stack", where: "stack", what: PULUMI_STATE_FINDING_SUBJECT, severity: "drift" } as const;
   return [{ ...base, expected: "matches the cloud", found, hint: "ha-cluster recover run" }];
 }
 
@@ -124,10 +134,10 @@ export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
   if (steps.length === 0) return [];
   const base = { check: "stack", where: "stack", severity: "warning" } as const;
   // Ignore the script uploads. A new script version also shows in the Command that installs the scripts.
-  const pushes = steps.filter(({ urn }) => getUrnType(urn) !== COPY_TYPE);
+  const pushes = steps.filter(({ urn }) => getUrnType(urn) !== COPY_TO_REMOTE_TYPE);
   if (pushes.length > 0 && pushes.every(isUnchangedRedeploy)) {
     const found = `interrupted, and it is unknown which servers it reached; the next run redeploys the same files (${pushes.length} steps)`;
-    return [{ ...base, what: LAST_RUN_SUBJECT, expected: "finished", found, hint: "pulumi up" }];
+    return [{ ...base, what: LAST_RUN_FINDING_SUBJECT, expected: "finished", found, hint: "pulumi up" }];
   }
   const names = steps.map(({ urn }) => getUrnName(urn)).sort();
   const more = names.length > 5 ? ` and ${names.length - 5} more` : "";

@@ -1,21 +1,21 @@
 import type { Role } from "../../../core/plan/servers";
 import { DATABASE_PASSWORD_FILE } from "../../../core/render/app/environment";
-import { type Daemon, READS_NO_FILES } from "../../../core/tiers/daemon";
-import { deployedEngine } from "../../../core/tiers/database/engines";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon";
+import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import type { MachineFacts, UnitFacts } from "../gather/facts";
-import { FIREWALL_FILE, managesFile } from "./network";
-import { deployedStore } from "../../../core/tiers/store/stores";
-import { deployedWitness } from "../../../core/tiers/database/witness";
-import { AGENT_DAEMON } from "../../../core/tiers/app/agent";
+import type { MachineFacts, SystemdUnitStatus } from "../gather/facts";
+import { FIREWALL_FILE, isManagedFile } from "./network";
+import { findStoreOfServer } from "../../../core/tiers/store/stores";
+import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
+import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
-  runs: "boot",
-  configPaths: READS_NO_FILES,
-  since: "unit",
+  runMode: "boot",
+  configPaths: NO_CONFIG_FILES_PATTERN,
+  configLoadedAtStartOf: "unit",
   requiresFile: FIREWALL_FILE,
 };
 
@@ -27,22 +27,27 @@ function getApplicationDaemon(files: DeployedMachine["files"]): Daemon {
   const configPaths = files.some(({ path }) => path === DATABASE_PASSWORD_FILE)
     ? /\/(app\.service|ha-cluster\/app\.env|environment)$/
     : /\/(app\.service|app\.env|environment)$/;
-  return { unit: "app.service", runs: "always", configPaths, since: "main" };
+  return { unit: "app.service", runMode: "always", configPaths, configLoadedAtStartOf: "main" };
 }
 
 const SYSTEMD_UNIT_FOLDER = "/etc/systemd/system";
 const RELAY_UNIT = "ha-cluster-relay.service";
-const RELEASE_SOCKET = "app-release.socket";
+const APP_RELEASE_SOCKET_UNIT = "app-release.socket";
 
 const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
   "load-balancer": [
-    { unit: "haproxy.service", runs: "always", configPaths: /^\/etc\/haproxy\//, since: "worker" },
-    { unit: "keepalived.service", runs: "always", configPaths: /^\/etc\/keepalived\//, since: "unit" },
+    { unit: "haproxy.service", runMode: "always", configPaths: /^\/etc\/haproxy\//, configLoadedAtStartOf: "worker" },
+    {
+      unit: "keepalived.service",
+      runMode: "always",
+      configPaths: /^\/etc\/keepalived\//,
+      configLoadedAtStartOf: "unit",
+    },
     {
       unit: RELAY_UNIT,
-      runs: "boot",
-      configPaths: READS_NO_FILES,
-      since: "unit",
+      runMode: "boot",
+      configPaths: NO_CONFIG_FILES_PATTERN,
+      configLoadedAtStartOf: "unit",
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${RELAY_UNIT}`,
     },
     FIREWALL_DAEMON,
@@ -52,19 +57,19 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
   store: [CONNECTIVITY_MONITOR, FIREWALL_DAEMON],
   "app-server": [
     {
-      unit: RELEASE_SOCKET,
-      runs: "always",
+      unit: APP_RELEASE_SOCKET_UNIT,
+      runMode: "always",
       configPaths: /\/app-release\.socket$/,
-      since: "unit",
-      requiresFile: `${SYSTEMD_UNIT_FOLDER}/${RELEASE_SOCKET}`,
+      configLoadedAtStartOf: "unit",
+      requiresFile: `${SYSTEMD_UNIT_FOLDER}/${APP_RELEASE_SOCKET_UNIT}`,
     },
-    AGENT_DAEMON,
+    HAPROXY_AGENT_DAEMON,
     FIREWALL_DAEMON,
   ],
 };
 
 /** The systemd state expected of a long-running daemon. */
-export const UNIT_ACTIVE = "active";
+export const SYSTEMD_ACTIVE_STATE = "active";
 
 /** Tolerance for comparing times: file times have the resolution of a kernel tick, and process start times of 10 ms. */
 const TIME_TOLERANCE_SECONDS = 0.1;
@@ -73,18 +78,22 @@ const TIME_TOLERANCE_SECONDS = 0.1;
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const workers = files.flatMap(({ path }): Daemon[] => {
     const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];
-    return unit === undefined ? [] : [{ unit, runs: "always", configPaths: READS_NO_FILES, since: "main" }];
+    return unit === undefined
+      ? []
+      : [{ unit, runMode: "always", configPaths: NO_CONFIG_FILES_PATTERN, configLoadedAtStartOf: "main" }];
   });
-  const tier = deployedStore({ id, role }) ?? deployedEngine(files)?.engine;
+  const tier = findStoreOfServer({ id, role }) ?? detectDeployedDatabaseEngine(files)?.engine;
   const roleDaemons =
-    role === "app-server" ? [getApplicationDaemon(files)] : (tier?.daemons ?? [deployedWitness(files) ?? []].flat());
+    role === "app-server"
+      ? [getApplicationDaemon(files)]
+      : (tier?.daemons ?? [detectWitnessDaemon(files) ?? []].flat());
   return [...roleDaemons, ...DAEMONS_BY_ROLE[role], ...workers];
 }
 
 /** Checks that each daemon is running, is enabled at boot, and has loaded the current version of its files. */
 export function checkDaemons(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return listDaemons(machine)
-    .filter((daemon) => daemon.requiresFile === undefined || managesFile(machine, daemon.requiresFile))
+    .filter((daemon) => daemon.requiresFile === undefined || isManagedFile(machine, daemon.requiresFile))
     .flatMap((daemon) => checkDaemon(machine, facts, daemon));
 }
 
@@ -105,8 +114,9 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
       }),
     );
   }
-  if (daemon.runs === "boot") return findings;
-  if (unit.active !== UNIT_ACTIVE) return [...findings, createFinding({ expected: UNIT_ACTIVE, found: unit.active })];
+  if (daemon.runMode === "boot") return findings;
+  if (unit.active !== SYSTEMD_ACTIVE_STATE)
+    return [...findings, createFinding({ expected: SYSTEMD_ACTIVE_STATE, found: unit.active })];
 
   const loadedAt = getConfigLoadTime(daemon, unit, facts);
   if (loadedAt === undefined)
@@ -124,16 +134,16 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
   return findings;
 }
 
-function getConfigLoadTime(daemon: Daemon, unit: UnitFacts, facts: MachineFacts): number | undefined {
-  switch (daemon.since) {
+function getConfigLoadTime(daemon: Daemon, unit: SystemdUnitStatus, facts: MachineFacts): number | undefined {
+  switch (daemon.configLoadedAtStartOf) {
     case "main":
-      return facts.started.get(unit.mainPid);
+      return facts.processStartTimes.get(unit.mainPid);
     case "worker":
-      return facts.worker === undefined ? undefined : facts.started.get(facts.worker);
+      return facts.haproxyWorkerPid === undefined ? undefined : facts.processStartTimes.get(facts.haproxyWorkerPid);
     case "unit":
       return unit.changed;
     default:
-      return daemon.since satisfies never;
+      return daemon.configLoadedAtStartOf satisfies never;
   }
 }
 

@@ -8,7 +8,10 @@ import type { InspectedServer } from "./vrrp";
  * Reports each drained backend server as a warning. The severity is `drift` instead if only some load balancers have
  * drained the server, or if the server was recreated after the drain.
  */
-export function checkDrained(balancers: readonly InspectedServer[], machines: readonly DeployedMachine[]): Finding[] {
+export function checkDrainedServers(
+  balancers: readonly InspectedServer[],
+  machines: readonly DeployedMachine[],
+): Finding[] {
   return listDrainedServers(balancers).map((drained) => {
     const { server, machine } = drained;
     const currentId = machines.find(({ name }) => name === server)?.server?.id ?? machine;

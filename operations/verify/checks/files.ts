@@ -1,22 +1,22 @@
 import { dirname } from "node:path";
-import { SCRIPTS } from "../../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { FileFacts, MachineFacts } from "../gather/facts";
 import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
 
 /** Checks that every deployed file is unchanged, and that the scripts folder contains no other files. */
-export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Finding[] {
+export function checkDeployedFiles(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   const deployedPaths = new Set(machine.files.map(({ path }) => path));
   // The Pulumi state holds only the latest version of the server scripts. Older scripts are compared by version hash.
   const hasScriptContents = machine.files.some(({ part }) => part === "scripts");
   return [
     ...machine.files.flatMap((file) =>
-      checkFile(machine.name, file, facts.files.get(file.path) ?? { state: "absent" }),
+      checkDeployedFile(machine.name, file, facts.files.get(file.path) ?? { state: "absent" }),
     ),
     ...(hasScriptContents ? [] : checkScriptVersion(machine, facts)),
     ...(hasScriptContents ? facts.scripts : [])
-      .map((name) => `${SCRIPTS}/${name}`)
+      .map((name) => `${SERVER_SCRIPTS_DIR}/${name}`)
       .filter((path) => !deployedPaths.has(path))
       .map((path) =>
         createRedeployFinding("scripts", {
@@ -28,26 +28,28 @@ export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Findi
         }),
       ),
     ...facts.missingManagedFiles
-      .filter((path) => !deployedPaths.has(path) && dirname(path) !== SCRIPTS)
+      .filter((path) => !deployedPaths.has(path) && dirname(path) !== SERVER_SCRIPTS_DIR)
       .map((path) => createMissingFileFinding(machine.name, path, "config")),
-    ...(facts.interrupted === undefined ? [] : [createInterruptedPushFinding(machine.name, facts.interrupted)]),
+    ...(facts.interruptedFileBundle === undefined
+      ? []
+      : [createInterruptedPushFinding(machine.name, facts.interruptedFileBundle)]),
   ];
 }
 
-function checkScriptVersion({ name, scripts }: DeployedMachine, { version }: MachineFacts): Finding[] {
-  if (scripts === undefined || version === scripts) return [];
-  const base = { check: "files", where: name, what: SCRIPTS } as const;
+function checkScriptVersion({ name, scripts }: DeployedMachine, { scriptsVersion }: MachineFacts): Finding[] {
+  if (scripts === undefined || scriptsVersion === scripts) return [];
+  const base = { check: "files", where: name, what: SERVER_SCRIPTS_DIR } as const;
   return [
     createRedeployFinding("scripts", {
       ...base,
       expected: `scripts ${scripts}`,
-      found: `different scripts (${version})`,
+      found: `different scripts (${scriptsVersion})`,
     }),
   ];
 }
 
 /** Reports a server whose scripts, secrets or configuration were never installed, according to the Pulumi state. */
-export function checkUnfinishedParts(machine: DeployedMachine): Finding[] {
+export function checkUnfinishedDeploymentSteps(machine: DeployedMachine): Finding[] {
   const parts = (["scripts", "secrets", "config"] as const).filter((part) => machine.commands[part] === undefined);
   if (parts.length === 0) return [];
   return [
@@ -63,7 +65,7 @@ export function checkUnfinishedParts(machine: DeployedMachine): Finding[] {
   ];
 }
 
-function checkFile(where: string, file: PushedFile, facts: FileFacts): Finding[] {
+function checkDeployedFile(where: string, file: PushedFile, facts: FileFacts): Finding[] {
   const base = { check: "files", where, what: file.path } as const;
   if (facts.state === "absent") return [createMissingFileFinding(where, file.path, file.part)];
   if (facts.state === "other") {

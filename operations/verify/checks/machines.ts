@@ -1,5 +1,11 @@
 import { HOST_KEY_METADATA_KEY } from "../../../core/plan/serverMetadata";
-import { DISK_SUBJECT, type Finding, LOST_DATABASE_HINT, REPAIR_COMMAND, SERVER_SUBJECT } from "../finding";
+import {
+  EMPTY_DISK_FINDING_SUBJECT,
+  type Finding,
+  LOST_DATABASE_HINT,
+  REPAIR_COMMAND,
+  SERVER_FINDING_SUBJECT,
+} from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
 import type { UnreachableServer } from "../gather/machine";
@@ -20,7 +26,7 @@ export interface BrokenServer {
  * @param facts undefined if the server could not be inspected
  * @param sshError the reason why it could not be inspected
  */
-export function checkMachine(
+export function detectWholeServerFault(
   machine: DeployedMachine,
   server?: NovaServer,
   facts?: MachineFacts,
@@ -30,7 +36,7 @@ export function checkMachine(
   const wasProvisioned = Object.keys(commands).length > 0;
   const drift = (what: string, expected: string, found: string, hint: string): Finding => ({
     ...{
-      check: what === DISK_SUBJECT ? "files" : "cloud",
+      check: what === EMPTY_DISK_FINDING_SUBJECT ? "files" : "cloud",
       where: name,
       what,
       severity: "drift",
@@ -42,19 +48,19 @@ export function checkMachine(
   if (isCloudServer && machine.server === undefined) {
     if (wasProvisioned)
       return {
-        finding: drift(SERVER_SUBJECT, "in Pulumi's state", "missing", getUntrackedServerHint(machine)),
+        finding: drift(SERVER_FINDING_SUBJECT, "in Pulumi's state", "missing", getUntrackedServerHint(machine)),
         explainsAllFindings: !facts,
       };
     const found = ports.length === 0 ? "not created" : "not created; only its ports exist";
     return {
-      finding: drift(SERVER_SUBJECT, "created by the last deployment", found, "pulumi up"),
+      finding: drift(SERVER_FINDING_SUBJECT, "created by the last deployment", found, "pulumi up"),
       explainsAllFindings: true,
     };
   }
   if (server?.status === "ERROR") {
     const found = `in ERROR: ${server.fault?.message ?? "the cloud reports no cause"}`;
     return {
-      finding: drift(SERVER_SUBJECT, "ACTIVE", found, getServerErrorHint(machine, wasProvisioned)),
+      finding: drift(SERVER_FINDING_SUBJECT, "ACTIVE", found, getServerErrorHint(machine, wasProvisioned)),
       explainsAllFindings: !facts,
     };
   }
@@ -66,14 +72,14 @@ export function checkMachine(
     };
     return { finding, explainsAllFindings: true };
   }
-  if (!(facts ? hasEmptyDisk(machine, facts) : wasRebuilt(machine, server, sshError))) return undefined;
+  if (!(facts ? hasLostAllDeployedFiles(machine, facts) : wasRebuilt(machine, server, sshError))) return undefined;
   const evidence = facts
     ? "all deployed files are missing"
     : "its host key has changed, and Nova has relaunched it since the last deployment";
   const found = `the disk is empty, probably after a rebuild or an evacuation: ${evidence}`;
   const hint =
     role === "database" ? `${REPAIR_COMMAND}: the node rejoins and copies the data from another node` : REPAIR_COMMAND;
-  const finding = drift(DISK_SUBJECT, "the deployed files", found, hint);
+  const finding = drift(EMPTY_DISK_FINDING_SUBJECT, "the deployed files", found, hint);
   return { finding: { ...finding, repair: { kind: "push-all" } }, explainsAllFindings: true };
 }
 
@@ -95,7 +101,7 @@ function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: NovaServer | und
  */
 const MANAGED_FOLDERS = /^\/(opt|etc)\/ha-cluster\//;
 
-function hasEmptyDisk({ files }: DeployedMachine, facts: MachineFacts): boolean {
+function hasLostAllDeployedFiles({ files }: DeployedMachine, facts: MachineFacts): boolean {
   const seen = files.map(({ path }) => ({ path, file: facts.files.get(path) ?? { state: "absent" as const } }));
   const own = seen.filter(({ path }) => MANAGED_FOLDERS.test(path));
   if (own.length === 0 || own.some(({ file }) => file.state !== "absent")) return false;

@@ -1,4 +1,4 @@
-import { endpoint } from "../../../core/config/ip";
+import { formatEndpoint } from "../../../core/config/ip";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
@@ -12,7 +12,7 @@ export const FIREWALL_FILE = "/etc/nftables.conf";
  * Whether ha-cluster deploys this file to the server. On pre-existing hosts, the operator manages the firewall and
  * sysctl files.
  */
-export function managesFile(machine: DeployedMachine, path: string): boolean {
+export function isManagedFile(machine: DeployedMachine, path: string): boolean {
   return machine.files.some((file) => file.path === path);
 }
 
@@ -49,8 +49,8 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
   }
   if (machine.role !== "load-balancer") return findings;
 
-  if (managesFile(machine, SYSCTL_FILE)) findings.push(...checkNonlocalBind(facts, createFinding));
-  for (const line of facts.strayVips) {
+  if (isManagedFile(machine, SYSCTL_FILE)) findings.push(...checkNonlocalBind(facts, createFinding));
+  for (const line of facts.staticVipConfigLines) {
     const [file = "", number = "", text = ""] = line.split(/:(\d+):/);
     const finding = createFinding(
       file,
@@ -88,9 +88,9 @@ function withManualFix({ check, where, what, severity, expected, found }: Findin
 
 /** Checks that the loaded nftables rules match /etc/nftables.conf. */
 export function checkFirewall(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  if (facts.firewall.length === 0 || !managesFile(machine, FIREWALL_FILE)) return [];
+  if (facts.firewallDiff.length === 0 || !isManagedFile(machine, FIREWALL_FILE)) return [];
   const linesWithPrefix = (sign: string): string[] =>
-    facts.firewall.filter((line) => line.startsWith(sign)).map((line) => line.slice(1).trim());
+    facts.firewallDiff.filter((line) => line.startsWith(sign)).map((line) => line.slice(1).trim());
   const [missing, added] = [linesWithPrefix("<"), linesWithPrefix(">")];
   return [
     createRedeployFinding("config", {
@@ -109,9 +109,9 @@ function summarizeLines(lines: readonly string[]): string {
 }
 
 /** Checks that HAProxy listens on exactly the planned endpoints, even on a load balancer that holds no VIP. */
-export function checkListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
+export function checkHaproxyListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   const expected = parseDeployedFile(machine, LISTENERS_FILE).map(([address, port]) =>
-    endpoint({ address: address!, port: Number(port) }),
+    formatEndpoint({ address: address!, port: Number(port) }),
   );
   const findings: Finding[] = [];
   const finding = (what: string, wanted: string, found: string): Finding =>

@@ -5,7 +5,7 @@ import type { NeutronPort } from "../../../clients/openstack/neutron";
 import { getResourceMachineId, PORT_TYPE, getUrnType } from "../../../clients/pulumi/resources";
 
 /** Reports Neutron ports that are missing, replaced, detached or absent from the Pulumi state. */
-export function checkPorts(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): Finding[] {
+export function checkNeutronPorts(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): Finding[] {
   return machines.flatMap((machine) =>
     machine.ports.flatMap((port) => {
       const actual = ports.find(({ id }) => id === port.id);
@@ -26,7 +26,10 @@ export function listUrnsWithPortFindings(
 ): Set<string> {
   return new Set(
     machines
-      .filter((machine) => isDisconnected(machine, ports) || machine.ports.some((port) => isPortMissing(port, ports)))
+      .filter(
+        (machine) =>
+          hasMissingOrDetachedPort(machine, ports) || machine.ports.some((port) => isPortMissing(port, ports)),
+      )
       .flatMap(({ server, ports: deployedPorts }) => [
         ...deployedPorts.filter((port) => isPortMissing(port, ports)).flatMap(({ urn }) => urn ?? []),
         ...(server ? [server.urn] : []),
@@ -38,7 +41,7 @@ export function listUrnsWithPortFindings(
  * Whether a Pulumi preview step recreates a deleted Neutron port that a refresh has removed from the state. Such a port
  * is already reported as missing.
  */
-export function createsMissingPort(
+export function isStepCreatingMissingPort(
   { op, urn }: PreviewStep,
   machines: readonly DeployedMachine[],
   ports: readonly NeutronPort[],
@@ -51,10 +54,10 @@ export function createsMissingPort(
 
 /** Lists the servers with a missing or detached Neutron port, which may be the cause of their other problems. */
 export function listDisconnectedServers(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): string[] {
-  return machines.filter((machine) => isDisconnected(machine, ports)).map(({ name }) => name);
+  return machines.filter((machine) => hasMissingOrDetachedPort(machine, ports)).map(({ name }) => name);
 }
 
-function isDisconnected(machine: DeployedMachine, ports: readonly NeutronPort[]): boolean {
+function hasMissingOrDetachedPort(machine: DeployedMachine, ports: readonly NeutronPort[]): boolean {
   const { server } = machine;
   return machine.ports.some((port) => {
     const actual = ports.find(({ id }) => id === port.id) ?? findSubstitutePort(machine, port, ports);

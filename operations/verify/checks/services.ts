@@ -1,6 +1,6 @@
 import { formatServerCommand } from "../../rotation/messages";
-import type { Engine } from "../../../core/tiers/database/engine";
-import { deployedEngine } from "../../../core/tiers/database/engines";
+import type { DatabaseEngine } from "../../../core/tiers/database/engine";
+import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
@@ -35,9 +35,9 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
  * Checks the health of a data store server or quorum witness. On a load balancer, checks that exactly one server is UP
  * in each HAProxy backend that routes to an elected primary.
  */
-export function checkStores(
+export function checkStoreAndWitnessHealth(
   { name: where, role }: DeployedMachine,
-  { store, storeWarnings, backends }: MachineFacts,
+  { storeProblems, storeWarnings, backends }: MachineFacts,
 ): Finding[] {
   const base = { check: role === "witness" ? "databases" : "stores", where } as const;
   const writers = listElectedWriters(backends).flatMap(({ what, up }): Finding[] => {
@@ -47,7 +47,9 @@ export function checkStores(
     return [{ ...base, check: "backends", what, severity: "drift", expected: "one server UP", found, hint }];
   });
   return [
-    ...store.map((found) => createRedeployFinding("config", { ...base, what: "store health", expected: "healthy", found })),
+    ...storeProblems.map((found) =>
+      createRedeployFinding("config", { ...base, what: "store health", expected: "healthy", found }),
+    ),
     ...storeWarnings.map((line): Finding => {
       const [found = "", hint = ""] = line.split(" => ");
       return { ...base, what: "store warning", severity: "warning", expected: "keeps serving", found, hint };
@@ -65,7 +67,7 @@ function listElectedWriters(backends: MachineFacts["backends"]): { what: string;
 }
 
 /** Checks that all load balancers route writes to the same primary. In a network partition, they may differ. */
-export function checkWriters(balancers: readonly InspectedServer[]): Finding[] {
+export function checkBalancersAgreeOnWriter(balancers: readonly InspectedServer[]): Finding[] {
   const writers = balancers.flatMap(({ machine, facts }) =>
     listElectedWriters(facts.backends).flatMap(({ what, up }) =>
       up.length === 1 ? { by: machine.name, what, writer: up[0]! } : [],
@@ -82,7 +84,7 @@ export function checkWriters(balancers: readonly InspectedServer[]): Finding[] {
 }
 
 /** The suffix of the message that reports an unresponsive database on a reachable server. */
-export const NOT_RESPONDING = "does not answer";
+export const NOT_RESPONDING_SUFFIX = "does not answer";
 
 /**
  * Checks that every database is synced and that all of them form one cluster.
@@ -91,7 +93,7 @@ export const NOT_RESPONDING = "does not answer";
  */
 export function checkDatabases(looks: readonly InspectedServer[], absent: number): Finding[] {
   const nodes = looks.flatMap(({ machine, facts }) => {
-    const deployed = deployedEngine(machine.files);
+    const deployed = detectDeployedDatabaseEngine(machine.files);
     return deployed ? checkDatabaseNode(machine.name, deployed, facts.database, absent) : [];
   });
   return [...nodes, ...checkUnreplicatedTables(looks)];
@@ -99,19 +101,24 @@ export function checkDatabases(looks: readonly InspectedServer[], absent: number
 
 function checkDatabaseNode(
   where: string,
-  { engine: { title, parseStatus: read, ports }, facts }: { engine: Engine; facts: { text: string } },
+  { engine: { title, parseStatus: read, ports }, facts }: { engine: DatabaseEngine; facts: { text: string } },
   status: ReadonlyMap<string, string>,
   absent: number,
 ): Finding[] {
   const base = { check: "databases", where } as const;
   const state = read(status);
-  const problems = state?.problems ?? [{ what: title, expected: "responding", found: `${title} ${NOT_RESPONDING}` }];
+  const problems = state?.problems ?? [
+    { what: title, expected: "responding", found: `${title} ${NOT_RESPONDING_SUFFIX}` },
+  ];
   if (!state || problems.length > 0)
     return problems.map((each) => createRedeployFinding("config", { ...base, ...each }));
   const expectedSize = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
   const findings = state.drift.map((each) => createRedeployFinding("config", { ...base, ...each }));
   if (state.warning) findings.push({ ...base, severity: "warning", ...state.warning });
-  if (state.size === expectedSize || (state.size < expectedSize && state.size >= expectedSize - absent))
+  if (
+    state.dataNodeCount === expectedSize ||
+    (state.dataNodeCount < expectedSize && state.dataNodeCount >= expectedSize - absent)
+  )
     return findings;
   const clusterPorts = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
   // This node is healthy, so redeploying it would not help.
@@ -122,7 +129,7 @@ function checkDatabaseNode(
       what: "nodes in the cluster",
       severity: "drift",
       expected: String(expectedSize),
-      found: String(state.size),
+      found: String(state.dataNodeCount),
       hint: `repair the databases that are missing from the cluster, and check that the nodes can reach each other (ports ${clusterPorts.join(", ")})`,
     },
   ];

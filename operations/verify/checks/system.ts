@@ -1,31 +1,31 @@
 import type { Role } from "../../../core/plan/servers";
-import { deployedEngine } from "../../../core/tiers/database/engines";
+import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import type { MachineFacts, SpaceFacts } from "../gather/facts";
+import type { MachineFacts, FilesystemCapacity } from "../gather/facts";
 import type { InspectedServer } from "./vrrp";
-import { deployedStore } from "../../../core/tiers/store/stores";
+import { findStoreOfServer } from "../../../core/tiers/store/stores";
 
 /**
  * The fraction of a disk that must be free for `ha-cluster verify` to pass. Less than twice this fraction is a warning.
  * A full disk breaks deployments, databases and logging.
  */
-export const MIN_FREE_RATIO = 0.05;
+export const MIN_FREE_DISK_RATIO = 0.05;
 
 /** The tolerated clock difference. One second is enough to correlate logs and validate certificates. */
 export const MAX_CLOCK_OFFSET_SECONDS = 1;
 
 export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const checkMount = (kind: string, { mount, total, free }: SpaceFacts): Finding[] => {
+  const checkMount = (kind: string, { mount, total, free }: FilesystemCapacity): Finding[] => {
     const freeRatio = total === 0 ? 1 : free / total;
-    if (freeRatio >= 2 * MIN_FREE_RATIO) return [];
+    if (freeRatio >= 2 * MIN_FREE_DISK_RATIO) return [];
     return [
       {
         check: "disk",
         where: machine.name,
         what: `${mount} (${kind})`,
-        severity: freeRatio < MIN_FREE_RATIO ? "drift" : "warning",
-        expected: `at least ${MIN_FREE_RATIO * 100} % free`,
+        severity: freeRatio < MIN_FREE_DISK_RATIO ? "drift" : "warning",
+        expected: `at least ${MIN_FREE_DISK_RATIO * 100} % free`,
         found: `${(freeRatio * 100).toFixed(1)} % free`,
         hint: `free up space on ${machine.name}: du -xh --max-depth=2 ${mount} | sort -h | tail; journalctl --vacuum-size=200M`,
       },
@@ -42,7 +42,7 @@ export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Findin
  * interval counts.
  */
 export function checkClock(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const { clock, inspectionTimes: localTimes, sync } = facts;
+  const { clock, inspectionTimes: localTimes, clockSync } = facts;
   const findings: Finding[] = [];
   const ahead = clock.now - localTimes.after;
   const behind = localTimes.before - clock.now;
@@ -58,7 +58,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
     });
   }
   // A container uses its host's clock.
-  if (!sync.container && !sync.synchronized) {
+  if (!clockSync.container && !clockSync.synchronized) {
     findings.push({
       ...base,
       severity: "warning",
@@ -71,7 +71,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
 }
 
 /** Reports failed systemd units, except those of deployed daemons, which have their own check. */
-export function checkFailedUnits(machine: DeployedMachine, facts: MachineFacts): Finding[] {
+export function checkFailedSystemdUnits(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return facts.failedUnits
     .filter((unit) => !facts.units.has(unit))
     .map((unit) => ({
@@ -86,7 +86,10 @@ export function checkFailedUnits(machine: DeployedMachine, facts: MachineFacts):
 }
 
 /** Reports pending package updates and reboots. Skips pre-existing hosts, because their owners update them. */
-export function checkUpdates({ name, isCloudServer }: DeployedMachine, { updates, reboot }: MachineFacts): Finding[] {
+export function checkPendingPackageUpdates(
+  { name, isCloudServer }: DeployedMachine,
+  { updates, packagesRequiringReboot }: MachineFacts,
+): Finding[] {
   if (!isCloudServer) return [];
   const base = { check: "updates", where: name, severity: "warning", hint: "ha-cluster patch" } as const;
   const newer = [...updates].map((each) => each.join(" ")).join(", ");
@@ -94,21 +97,32 @@ export function checkUpdates({ name, isCloudServer }: DeployedMachine, { updates
     ...(newer === ""
       ? []
       : [{ ...base, what: "packages", expected: "up to date", found: `updates available: ${newer}` }]),
-    ...(reboot.length === 0
+    ...(packagesRequiringReboot.length === 0
       ? []
-      : [{ ...base, what: "reboot", expected: "no reboot required", found: `required by ${reboot.join(", ")}` }]),
+      : [
+          {
+            ...base,
+            what: "reboot",
+            expected: "no reboot required",
+            found: `required by ${packagesRequiringReboot.join(", ")}`,
+          },
+        ]),
   ];
 }
 
 /** Lists the packages whose versions must match between interchangeable servers. */
-export function listComparedPackages({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): string[] {
+export function listVersionCheckedPackages({
+  id,
+  role,
+  files,
+}: Pick<DeployedMachine, "id" | "role" | "files">): string[] {
   if (role === "load-balancer") return ["keepalived", "haproxy", "nftables"];
-  return (deployedStore({ id, role }) ?? deployedEngine(files)?.engine)?.packages ?? [];
+  return (findStoreOfServer({ id, role }) ?? detectDeployedDatabaseEngine(files)?.engine)?.packages ?? [];
 }
 
 /** Checks that interchangeable servers have the same package versions. */
-export function checkVersions(looks: readonly InspectedServer[]): Finding[] {
-  const compared = looks.map((look) => ({ ...look, packages: listComparedPackages(look.machine) }));
+export function checkPackageVersionsMatch(looks: readonly InspectedServer[]): Finding[] {
+  const compared = looks.map((look) => ({ ...look, packages: listVersionCheckedPackages(look.machine) }));
   return [...new Set(compared.flatMap(({ packages }) => packages))].flatMap((name) => {
     const versions = compared
       .filter(({ packages }) => packages.includes(name))
@@ -129,7 +143,10 @@ export function checkVersions(looks: readonly InspectedServer[]): Finding[] {
 }
 
 /** Reports servers with outdated scripts, which an interrupted or refused upgrade leaves behind. */
-export function checkScripts(looks: readonly InspectedServer[], newest: Record<Role, string[]> | undefined): Finding[] {
+export function checkOutdatedServerScripts(
+  looks: readonly InspectedServer[],
+  newest: Record<Role, string[]> | undefined,
+): Finding[] {
   return looks.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
     newest === undefined || newest[role].includes(scripts ?? "")
       ? []

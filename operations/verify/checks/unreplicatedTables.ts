@@ -1,11 +1,11 @@
-import { deployedEngine } from "../../../core/tiers/database/engines";
+import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import type { Finding } from "../finding";
 import type { InspectedServer } from "./vrrp";
 
 /** One warning for each table whose rows are not replicated, with the row count of every node. */
 export function checkUnreplicatedTables(looks: readonly InspectedServer[]): Finding[] {
   const copies = looks.flatMap(({ machine, facts }) => {
-    const tables = deployedEngine(machine.files)?.engine.parseStatus(facts.database)?.unreplicated ?? [];
+    const tables = detectDeployedDatabaseEngine(machine.files)?.engine.parseStatus(facts.database)?.unreplicated ?? [];
     return tables.map((table) => ({ ...table, node: machine.name }));
   });
   return [...new Set(copies.map(({ name }) => name))].map((name) => {

@@ -19,25 +19,25 @@ export interface InspectedServer {
 export function checkVrrp(looks: readonly InspectedServer[], allInspected: boolean): Finding[] {
   const balancers = looks.filter(({ machine }) => machine.role === "load-balancer");
   const groups = unique(
-    balancers.flatMap(({ facts }) => [...facts.markerFiles.keys()].filter((name) => isSyncGroupMarker(name))),
+    balancers.flatMap(({ facts }) => [...facts.markerFiles.keys()].filter((name) => isVrrpGroupStateFile(name))),
   );
   return [
-    ...groups.flatMap((group) => checkMasters(balancers, group, allInspected)),
+    ...groups.flatMap((group) => checkSingleVrrpMaster(balancers, group, allInspected)),
     ...checkVips(balancers, allInspected),
     ...balancers.flatMap(({ machine, facts }) => [
       ...checkMaintenanceMarker(machine, facts),
-      ...checkForeignAdverts(machine, facts),
+      ...checkUnknownVrrpSenders(machine, facts),
     ]),
   ];
 }
 
-const isSyncGroupMarker = (mark: string): boolean => mark.startsWith("group-") && !mark.endsWith(".new");
+const isVrrpGroupStateFile = (mark: string): boolean => mark.startsWith("group-") && !mark.endsWith(".new");
 
 export function isMaster({ facts }: InspectedServer): boolean {
-  return [...facts.markerFiles].some(([mark, state]) => isSyncGroupMarker(mark) && state === "MASTER");
+  return [...facts.markerFiles].some(([mark, state]) => isVrrpGroupStateFile(mark) && state === "MASTER");
 }
 
-function checkMasters(balancers: readonly InspectedServer[], group: string, allInspected: boolean): Finding[] {
+function checkSingleVrrpMaster(balancers: readonly InspectedServer[], group: string, allInspected: boolean): Finding[] {
   const masters = balancers
     .filter(({ facts }) => facts.markerFiles.get(group) === "MASTER")
     .map(({ machine }) => machine.name);
@@ -114,7 +114,7 @@ function checkMaintenanceMarker(machine: DeployedMachine, facts: MachineFacts): 
 }
 
 /** Reports VRRP advertisements from unknown senders. They are harmless as long as the firewall drops them. */
-function checkForeignAdverts({ name }: DeployedMachine, { droppedAdverts }: MachineFacts): Finding[] {
+function checkUnknownVrrpSenders({ name }: DeployedMachine, { droppedAdverts }: MachineFacts): Finding[] {
   if (droppedAdverts <= 0) return [];
   return [
     {

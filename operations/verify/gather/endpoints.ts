@@ -61,7 +61,7 @@ export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Pro
  * Probes a URL from a load balancer. It must hold no VIPs, because a request to a local address does not test the
  * network path.
  */
-export async function probeUrlFrom(
+export async function probeUrlFromBalancer(
   fleet: Fleet,
   name: string,
   url: string,

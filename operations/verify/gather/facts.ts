@@ -9,39 +9,39 @@ export interface MachineFacts {
   /** The server's time and uptime at the start of the inspection. */
   clock: { now: number; uptime: number };
   /** Whether the server is a container, which uses its host's clock, and whether its clock is synchronized. */
-  sync: { container: boolean; synchronized: boolean };
+  clockSync: { container: boolean; synchronized: boolean };
   files: Map<string, FileFacts>;
   /** The names of the script files installed in /opt/ha-cluster. */
   scripts: string[];
   /** The version hash of the installed scripts, as computed in core/render/scripts.ts. */
-  version: string;
+  scriptsVersion: string;
   /** Previously deployed files that are now missing. */
   missingManagedFiles: string[];
   /** The set of files (configuration or secrets) whose installation was killed and has not been rolled back yet. */
-  interrupted?: string;
+  interruptedFileBundle?: string;
   /** The first line of each status file in /run/ha-cluster, such as the VRRP state, by file name. */
   markerFiles: Map<string, string>;
-  units: Map<string, UnitFacts>;
+  units: Map<string, SystemdUnitStatus>;
   /** Process start times by PID, in Unix seconds. */
-  started: Map<number, number>;
+  processStartTimes: Map<number, number>;
   failedUnits: string[];
   /** Free and total capacity per mount: `disk` in KiB, `inodes` as counts. */
-  disk: SpaceFacts[];
-  inodes: SpaceFacts[];
+  disk: FilesystemCapacity[];
+  inodes: FilesystemCapacity[];
   /** The current values of the checked sysctls, by name. A name with a wildcard maps to all its distinct values. */
   sysctls: Map<string, string>;
   /** Addresses as `DEVICE ADDRESS/LENGTH`, and default routes as `DEVICE GATEWAY`. */
   addresses: Set<string>;
   routes: Set<string>;
   /** The diff between the rules in /etc/nftables.conf and the loaded rules. */
-  firewall: string[];
+  firewallDiff: string[];
   packages: Map<string, string>;
   /** Available updates of the packages that unattended-upgrades skips. */
   updates: Map<string, string>;
   /** Packages that require a reboot. */
-  reboot: string[];
+  packagesRequiringReboot: string[];
   /** The PID of the HAProxy worker. Load balancers only. */
-  worker?: number;
+  haproxyWorkerPid?: number;
   /** The number of VRRP advertisements that the firewall dropped during the inspection. */
   droppedAdverts: number;
   listeners: { endpoint: string; program: string }[];
@@ -49,14 +49,14 @@ export interface MachineFacts {
   /** The servers that an operator has drained on this load balancer. */
   drained: DrainRecord[];
   /** Lines of the operating system's network configuration that contain a VIP, as `FILE:LINE:TEXT`. */
-  strayVips: string[];
+  staticVipConfigLines: string[];
   sysctlFiles: string[];
   /** The status values reported by the database node. Database servers only. */
   database: Map<string, string>;
   /** The backup status reported by the server. Empty if backups are not configured. */
   backup: Map<string, string>;
   /** The health problems reported by a data store server or a quorum witness. */
-  store: string[];
+  storeProblems: string[];
   /** Problems that will make the store server or witness fail later, as `PROBLEM => HINT`. */
   storeWarnings: string[];
 }
@@ -67,7 +67,7 @@ export type FileFacts =
   /** A regular file. `text` is its content, if modified and not secret. `changed` is a time in Unix seconds. */
   | { state: "present"; mode: string; owner: string; changed: number; isUnchanged: boolean; text?: string };
 
-export interface UnitFacts {
+export interface SystemdUnitStatus {
   loaded: boolean;
   active: string;
   enabled: string;
@@ -77,7 +77,7 @@ export interface UnitFacts {
   changed: number;
 }
 
-export interface SpaceFacts {
+export interface FilesystemCapacity {
   mount: string;
   total: number;
   free: number;
@@ -97,43 +97,43 @@ export function parseMachineFacts(
     new Map(fields(section).map(([key, ...rest]) => [key!, rest.join(" ")]));
   const [now = NaN, uptime = NaN] = fields("clock")[0]?.map(Number) ?? [];
   const booted = now - uptime;
-  const interrupted = lines("interrupted")[0];
+  const interruptedFileBundle = lines("interrupted")[0];
   const worker = lines("worker")[0];
   return {
     name,
     inspectionTimes: localTimes,
     clock: { now, uptime },
-    sync: { container: lines("sync")[0] !== "none", synchronized: lines("sync").includes("yes") },
+    clockSync: { container: lines("sync")[0] !== "none", synchronized: lines("sync").includes("yes") },
     files: parseFileFacts(sections.get("files") ?? []),
     scripts: lines("scripts"),
-    version: lines("version")[0] ?? "",
+    scriptsVersion: lines("version")[0] ?? "",
     missingManagedFiles: lines("owned"),
-    ...(interrupted === undefined ? {} : { interrupted }),
+    ...(interruptedFileBundle === undefined ? {} : { interruptedFileBundle }),
     markerFiles: pairs("marks"),
-    units: parseUnitFacts(sections.get("units") ?? [], booted),
-    started: new Map(fields("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
+    units: parseSystemdUnitStatuses(sections.get("units") ?? [], booted),
+    processStartTimes: new Map(fields("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
     failedUnits: lines("failed"),
-    disk: fields("disk").map(parseSpaceFacts),
-    inodes: fields("inodes").map(parseSpaceFacts),
+    disk: fields("disk").map(parseFilesystemCapacity),
+    inodes: fields("inodes").map(parseFilesystemCapacity),
     sysctls: pairs("sysctls"),
     addresses: new Set(lines("addresses")),
     routes: new Set(lines("routes")),
-    firewall: lines("firewall"),
+    firewallDiff: lines("firewall"),
     packages: new Map(
       fields("packages").flatMap(([key, version, status]) => (status === "installed" ? [[key!, version!]] : [])),
     ),
     updates: pairs("updates"),
-    reboot: lines("reboot"),
-    ...(worker === undefined ? {} : { worker: Number(worker) }),
+    packagesRequiringReboot: lines("reboot"),
+    ...(worker === undefined ? {} : { haproxyWorkerPid: Number(worker) }),
     droppedAdverts: fields("dropped").reduce((_, [before, now]) => Number(now) - Number(before), 0),
     listeners: fields("listeners").map(([endpoint, program]) => ({ endpoint: endpoint!, program: program ?? "" })),
     backends: lines("backends").map(parseStatusLine),
     drained: lines("drained").map(parseDrainRecord),
-    strayVips: lines("strays"),
+    staticVipConfigLines: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),
     backup: pairs("backup"),
-    store: lines("store"),
+    storeProblems: lines("store"),
     storeWarnings: lines("store-warnings"),
   };
 }
@@ -169,14 +169,14 @@ function parseFileFacts(lines: readonly string[]): Map<string, FileFacts> {
 }
 
 /** Parses the output of `systemctl show`, which separates units with an empty line. */
-function parseUnitFacts(lines: readonly string[], booted: number): Map<string, UnitFacts> {
+function parseSystemdUnitStatuses(lines: readonly string[], booted: number): Map<string, SystemdUnitStatus> {
   const blocks = lines.join("\n").split(/\n\n+/);
   return new Map(
     blocks.flatMap((block) => {
       const values = new Map([...block.matchAll(/^(\w+)=(.*)$/gm)].map(([, key, value]) => [key!, value!]));
       const id = values.get("Id");
       if (id === undefined) return [];
-      const facts: UnitFacts = {
+      const facts: SystemdUnitStatus = {
         loaded: values.get("LoadState") === "loaded",
         active: values.get("ActiveState") ?? "",
         enabled: values.get("UnitFileState") ?? "",
@@ -189,6 +189,6 @@ function parseUnitFacts(lines: readonly string[], booted: number): Map<string, U
   );
 }
 
-function parseSpaceFacts([mount, total, free]: string[]): SpaceFacts {
+function parseFilesystemCapacity([mount, total, free]: string[]): FilesystemCapacity {
   return { mount: mount!, total: Number(total), free: Number(free) };
 }

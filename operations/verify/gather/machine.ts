@@ -3,14 +3,14 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { STATUS_LINE_FILTER } from "../../../clients/haproxyStats";
-import { SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
 import type { ExecResult } from "../../../clients/exec";
-import { type Fleet, SSH_FAILED } from "../../../clients/ssh/fleet";
-import { deployedEngine } from "../../../core/tiers/database/engines";
+import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/fleet";
+import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import type { InspectedServer } from "../checks/vrrp";
 import { listDaemons } from "../checks/daemons";
 import { getDeployedSysctls } from "../checks/network";
-import { listComparedPackages } from "../checks/system";
+import { listVersionCheckedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type MachineFacts, parseMachineFacts } from "./facts";
 
@@ -83,7 +83,7 @@ export async function inspectServer(
   };
   let attempt = await inspect();
   // Retry once, because a busy jump host may time out when all connections open at the same time.
-  if (attempt.code === SSH_FAILED) attempt = await inspect();
+  if (attempt.code === SSH_FAILURE_EXIT_CODE) attempt = await inspect();
   const { code, stdout, stderr, before, after } = attempt;
   if (code === 0) {
     try {
@@ -103,15 +103,15 @@ export function buildInspectionScript(machine: DeployedMachine): string {
     return `${sum} ${part === "secrets" ? "secret" : "shown"} ${path}`;
   });
   const units = listDaemons(machine).map(({ unit }) => unit);
-  const engine = deployedEngine(machine.files)?.name;
+  const engine = detectDeployedDatabaseEngine(machine.files)?.name;
   const roleScript = join(SERVER_SCRIPTS_FOLDER, "inspect", `${machine.role}.sh`);
   return [
-    `show_addresses() { ${SHOW_ADDRESSES}; }`,
+    `show_addresses() { ${SHOW_ADDRESSES_COMMAND}; }`,
     `status_lines() { ${STATUS_LINE_FILTER}; }`,
     `ASK_PL_SOURCE=${quoteForShell(readScript(join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl")))}`,
     `SYSCTLS=${quoteForShell([...getDeployedSysctls(machine).keys()].join(" "))}`,
     `UNITS=${quoteForShell(units.join(" "))}`,
-    `PACKAGES=${quoteForShell(listComparedPackages(machine).join(" "))}`,
+    `PACKAGES=${quoteForShell(listVersionCheckedPackages(machine).join(" "))}`,
     `EXPECTED_FILES=${quoteForShell(wanted.join("\n"))}`,
     `DATABASE_INSPECT_SCRIPT=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "inspect.sh")))}`,
     readScript(join(SERVER_SCRIPTS_FOLDER, "inspect", "inspect.sh")),

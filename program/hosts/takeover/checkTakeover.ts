@@ -5,7 +5,7 @@ import { findLostKeepalivedRules } from "./compareKeepalived";
 import type { HostConfig, LostRule } from "./hostConfig";
 import { redactDirective } from "./redactDirective";
 
-const HAPROXY_CONFIG = "/etc/haproxy/haproxy.cfg";
+const HAPROXY_CONFIG_PATH = "/etc/haproxy/haproxy.cfg";
 
 export interface TakeoverHost {
   name: string;
@@ -13,7 +13,7 @@ export interface TakeoverHost {
 }
 
 /** Hand-written rules that the generated configuration would drop, and that `machines.acceptLostRules` omits. */
-export interface UnacceptedLoss {
+export interface UnacceptedRuleLoss {
   hosts: string[];
   /** The error text that lists the dropped rules. Callers print the host names in front of it. */
   message: string;
@@ -35,25 +35,25 @@ export function findLostRules(plan: Plan, { name, config }: TakeoverHost): LostR
  *
  * Each host has its own digest, so the acceptance stays valid for the remaining hosts when a run is interrupted.
  */
-export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): UnacceptedLoss | undefined {
+export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): UnacceptedRuleLoss | undefined {
   const accepted = plan.source === "existing" ? plan.acceptLostRules : [];
   const losses = hosts
     .map((host) => ({ ...host, rules: findLostRules(plan, host) }))
     .filter(({ rules }) => rules.length > 0)
-    .map((loss) => ({ ...loss, digest: digestRules(loss.rules) }))
+    .map((loss) => ({ ...loss, digest: hashLostRules(loss.rules) }))
     .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   const unaccepted = losses.filter(({ digest }) => !accepted.includes(digest));
   if (unaccepted.length === 0) return undefined;
 
   const digests = [...new Set(losses.map(({ digest }) => digest))];
   const extraFiles = new Set(unaccepted.flatMap(({ config }) => config.haproxy.map(({ file }) => file)));
-  extraFiles.delete(HAPROXY_CONFIG);
+  extraFiles.delete(HAPROXY_CONFIG_PATH);
   const isOutdated = accepted.some((digest) => !digests.includes(digest));
   return {
     hosts: unaccepted.map(({ name }) => name),
     message: [
       `would lose these listeners and rules in the takeover${isOutdated ? " (this is not the list that the stack file accepts)" : ""}:`,
-      ...formatRules(unaccepted).map((line) => `      ${line}`),
+      ...formatLostRules(unaccepted).map((line) => `      ${line}`),
     ].join("\n"),
     fix: [
       "Add what you still need to the stack file, or move it into the application.",
@@ -72,20 +72,20 @@ export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): Unacc
  * Computes the `machines.acceptLostRules` value for a list of rules, ignoring file names and line numbers. The `rules-`
  * prefix keeps YAML from reading the digest as a number.
  */
-function digestRules(rules: readonly LostRule[]): string {
-  return `rules-${createHash("sha256").update(rules.map(describeRule).sort().join("\n")).digest("hex").slice(0, 12)}`;
+function hashLostRules(rules: readonly LostRule[]): string {
+  return `rules-${createHash("sha256").update(rules.map(describeLostRule).sort().join("\n")).digest("hex").slice(0, 12)}`;
 }
 
-function describeRule({ section, text, reason }: LostRule): string {
+function describeLostRule({ section, text, reason }: LostRule): string {
   return `${section === "" ? "" : `${section}: `}${text}${reason === undefined ? "" : ` (${reason})`}`;
 }
 
 /** Formats each dropped rule once, with its files and line numbers. Names the hosts unless all are affected. */
-function formatRules(losses: readonly { name: string; rules: LostRule[] }[]): string[] {
+function formatLostRules(losses: readonly { name: string; rules: LostRule[] }[]): string[] {
   const hostsByRule = new Map<string, Map<string, Set<string>>>();
   for (const { name, rules } of losses)
     for (const rule of rules) {
-      const [description, location] = [describeRule(rule), `${rule.file}:${rule.line}`];
+      const [description, location] = [describeLostRule(rule), `${rule.file}:${rule.line}`];
       const locations = hostsByRule.get(description) ?? new Map<string, Set<string>>();
       locations.set(location, (locations.get(location) ?? new Set<string>()).add(name));
       hostsByRule.set(description, locations);

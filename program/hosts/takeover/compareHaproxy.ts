@@ -1,4 +1,4 @@
-import { endpoint, formatIp, parseIp } from "../../../core/config/ip";
+import { formatEndpoint, formatIp, parseIp } from "../../../core/config/ip";
 import {
   type Backend,
   type Bind,
@@ -14,15 +14,15 @@ import {
   type HaproxyDirective,
   type HaproxySection,
   parseHaproxy,
-  PROXY_KINDS,
-  settingOf,
+  PROXY_SECTION_KINDS,
+  findDirectiveValue,
 } from "./parseHaproxy";
 
 /**
  * HAProxy directives that are safe to drop, because the generated configuration has its own process, logging and tuning
  * settings.
  */
-const REPLACED = [
+const SUPERSEDED_DIRECTIVE_PATTERNS = [
   /^(daemon|master-worker|chroot|user|group|uid|gid|pidfile|node|description|quiet|ca-base|crt-base)( |$)/,
   /^(maxconn|ulimit-n|nbproc|nbthread|cpu-map|spread-checks|hard-stop-after|tune\.ssl\.default-dh-param) /,
   /^(log global$|log \/dev\/log |stats timeout |stats socket (\/var)?\/run\/haproxy\/admin\.sock( |$))/,
@@ -37,25 +37,27 @@ const REPLACED = [
   /^http-request (set|add)-header X-Forwarded-Proto (https if \{ ssl_fc \}|http (if ! ?|unless )\{ ssl_fc \})$/i,
 ];
 
-const FORWARDED_PROTO = /^(?:http-request (?:set|add)-header X-Forwarded-Proto|reqadd X-Forwarded-Proto:\\) (https?)$/i;
-const HTTPS_REDIRECT = /^(http-request )?redirect scheme https( code 30[12])?( (if ! ?|unless )\{ ssl_fc \})?$/;
-const KEPT_BIND_OPTIONS =
+const FORWARDED_PROTO_PATTERN =
+  /^(?:http-request (?:set|add)-header X-Forwarded-Proto|reqadd X-Forwarded-Proto:\\) (https?)$/i;
+const HTTPS_REDIRECT_PATTERN = /^(http-request )?redirect scheme https( code 30[12])?( (if ! ?|unless )\{ ssl_fc \})?$/;
+const PRESERVED_BIND_OPTIONS =
   / (transparent|v4v6|v6only|ssl|crt \S*[^\s/]|alpn \S+|name \S+|no-sslv3|no-tlsv1[01]|no-tls-tickets|ssl-min-ver TLSv1\.2)(?= |$)/g;
-const CHECK_TIMING = / (check|(inter|fastinter|downinter|rise|fall) \S+)(?= |$)/g;
+const HEALTH_CHECK_OPTIONS_PATTERN = / (check|(inter|fastinter|downinter|rise|fall) \S+)(?= |$)/g;
 /** Directives that only backends inherit from `defaults`. */
-const BACKEND_ONLY = /^(balance|default-server|option (httpchk|tcp-check)|http-check|timeout (server|tunnel))( |$)/;
+const BACKEND_ONLY_DIRECTIVES =
+  /^(balance|default-server|option (httpchk|tcp-check)|http-check|timeout (server|tunnel))( |$)/;
 
-const MILLISECONDS: Record<string, number> = { us: 0.001, ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+const MILLISECONDS_PER_UNIT: Record<string, number> = { us: 0.001, ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 
 /** A host name that no service uses, for testing where HAProxy routes requests that match no rule. */
-const OTHER_HOST = "other.invalid";
+const UNMATCHED_HOST_NAME = "other.invalid";
 
 interface PlannedListener {
   frontend: Frontend;
   bind: Bind;
 }
 
-interface Comparison {
+interface HaproxyConfigComparison {
   existing: HaproxySection[];
   generated: HaproxySection[];
   planned: HaproxyPlan;
@@ -72,11 +74,13 @@ interface Comparison {
 export function findLostHaproxyRules(config: HostConfig, planned: HaproxyPlan, vips: readonly string[]): LostRule[] {
   const existing = parseHaproxy(config.haproxy);
   // Without a proxy HAProxy serves nothing. This covers the stock file of every release.
-  if (!existing.some(({ kind }) => PROXY_KINDS.includes(kind))) return [];
+  if (!existing.some(({ kind }) => PROXY_SECTION_KINDS.includes(kind))) return [];
   const generated = parseHaproxy(splitConfigLines("", renderHaproxy(planned)));
-  const comparison = { existing, generated, planned, vips, stockFiles: config.stockFiles };
+  const comparison = { existing, generated, planned, vips, stockFiles: config.unmodifiedPackageFiles };
   return existing.flatMap((section) => {
-    const lost = section.directives.filter((each) => each.words[0] !== "acl" && !isKept(each, section, comparison));
+    const lost = section.directives.filter(
+      (each) => each.words[0] !== "acl" && !isDirectivePreserved(each, section, comparison),
+    );
     // An ACL has no effect of its own. It is listed with the rules that use it.
     const usedNames = lost.flatMap(({ words }) => words.slice(1).map((word) => word.replace(/^!/, "")));
     const isUsedAcl = ({ words }: HaproxyDirective): boolean => words[0] === "acl" && usedNames.includes(words[1]!);
@@ -84,86 +88,98 @@ export function findLostHaproxyRules(config: HostConfig, planned: HaproxyPlan, v
       .filter((each) => lost.includes(each) || isUsedAcl(each))
       .map((directive) => {
         const { file, line, text, words } = directive;
-        const reason = words[0] === "bind" ? whyBindIsLost(directive, section, comparison) : undefined;
+        const reason = words[0] === "bind" ? explainDroppedBind(directive, section, comparison) : undefined;
         return { file, line, text, section: `${section.kind} ${section.name}`.trim(), ...(reason && { reason }) };
       });
   });
 }
 
-function isKept(directive: HaproxyDirective, section: HaproxySection, comparison: Comparison): boolean {
+function isDirectivePreserved(
+  directive: HaproxyDirective,
+  section: HaproxySection,
+  comparison: HaproxyConfigComparison,
+): boolean {
   const { text, words } = directive;
   const { existing, generated, stockFiles } = comparison;
-  if (section.kind === "global" || section.kind === "defaults" || PROXY_KINDS.includes(section.kind)) {
-    if (REPLACED.some((pattern) => pattern.test(text))) return true;
+  if (section.kind === "global" || section.kind === "defaults" || PROXY_SECTION_KINDS.includes(section.kind)) {
+    if (SUPERSEDED_DIRECTIVE_PATTERNS.some((pattern) => pattern.test(text))) return true;
     if (words[0] === "errorfile" && stockFiles.includes(words[2] ?? "")) return true;
   }
   if (section.kind === "global")
     return generated.some(({ kind, directives }) => kind === "global" && directives.some((each) => each.text === text));
   if (section.kind === "defaults")
     return existing
-      .filter((each) => PROXY_KINDS.includes(each.kind) && effectiveDirectives(each).includes(directive))
-      .filter(({ kind }) => kind !== "frontend" || !BACKEND_ONLY.test(text))
-      .every((proxy) => isKeptInProxy(directive, proxy, comparison));
-  return PROXY_KINDS.includes(section.kind) && isKeptInProxy(directive, section, comparison);
+      .filter((each) => PROXY_SECTION_KINDS.includes(each.kind) && effectiveDirectives(each).includes(directive))
+      .filter(({ kind }) => kind !== "frontend" || !BACKEND_ONLY_DIRECTIVES.test(text))
+      .every((proxy) => isProxyDirectivePreserved(directive, proxy, comparison));
+  return PROXY_SECTION_KINDS.includes(section.kind) && isProxyDirectivePreserved(directive, section, comparison);
 }
 
-function isKeptInProxy(directive: HaproxyDirective, proxy: HaproxySection, comparison: Comparison): boolean {
+function isProxyDirectivePreserved(
+  directive: HaproxyDirective,
+  proxy: HaproxySection,
+  comparison: HaproxyConfigComparison,
+): boolean {
   const { text, words } = directive;
   const [keyword, argument = ""] = words;
-  const listeners = listenersOf(proxy, comparison);
-  const backends = backendsOf(proxy, comparison);
+  const listeners = findReplacementListeners(proxy, comparison);
+  const backends = findReplacementBackends(proxy, comparison);
   const generated = (kind: string, name: string): HaproxyDirective[] =>
     effectiveDirectives(comparison.generated.find((each) => each.kind === kind && each.name === name)!);
 
-  if (keyword === "bind") return whyBindIsLost(directive, proxy, comparison) === undefined;
-  if (keyword === "default_backend" || keyword === "use_backend") return isRouteKept(words, proxy, comparison);
-  if (keyword === "server") return isServerKept(directive, proxy, backends);
-  if (keyword === "default-server" && text.replace(CHECK_TIMING, "") === keyword) return true;
+  if (keyword === "bind") return explainDroppedBind(directive, proxy, comparison) === undefined;
+  if (keyword === "default_backend" || keyword === "use_backend") return isRoutePreserved(words, proxy, comparison);
+  if (keyword === "server") return isBackendServerPreserved(directive, proxy, backends);
+  if (keyword === "default-server" && text.replace(HEALTH_CHECK_OPTIONS_PATTERN, "") === keyword) return true;
   if (keyword === "timeout" && ["client", "server", "tunnel"].includes(argument)) {
     // A shorter timeout ends connections that work today. In TCP mode `timeout tunnel` supersedes the other two.
     const [kind, targets] =
       argument === "client" ? ["frontend", listeners.map(({ frontend }) => frontend)] : ["backend", backends];
     return targets.every(({ name, mode }) => {
-      const planned = settingOf(generated(kind, name), `timeout ${mode === "tcp" ? "tunnel" : argument}`);
-      return milliseconds(words[2]) <= milliseconds(planned);
+      const planned = findDirectiveValue(generated(kind, name), `timeout ${mode === "tcp" ? "tunnel" : argument}`);
+      return parseDurationMs(words[2]) <= parseDurationMs(planned);
     });
   }
-  if (HTTPS_REDIRECT.test(text)) {
+  if (HTTPS_REDIRECT_PATTERN.test(text)) {
     const plain = listeners.filter(({ frontend }) => frontend.scheme === "http");
-    return allOf(plain.flatMap(actionsOf), (action) => "redirectToHttps" in action);
+    return isNonEmptyAndEvery(plain.flatMap(listRoutingActions), (action) => "redirectToHttps" in action);
   }
-  const scheme = FORWARDED_PROTO.exec(text)?.[1];
-  if (scheme !== undefined) return allOf(listeners, ({ frontend }) => frontend.scheme === scheme);
+  const scheme = FORWARDED_PROTO_PATTERN.exec(text)?.[1];
+  if (scheme !== undefined) return isNonEmptyAndEvery(listeners, ({ frontend }) => frontend.scheme === scheme);
   if (/^(option httpchk( \S+){0,2}( HTTP\/1\.[01])?|http-check send( (meth|uri|ver) \S+)+)$/.test(text)) {
     const path = healthCheckPath(proxy);
-    return allOf(backends, ({ check }) => check.kind === "http" && check.path === path);
+    return isNonEmptyAndEvery(backends, ({ check }) => check.kind === "http" && check.path === path);
   }
   const hasLine = (kind: string, name: string): boolean => generated(kind, name).some((each) => each.text === text);
   return (
-    allOf(backends, ({ name }) => hasLine("backend", name)) ||
-    allOf(listeners, ({ frontend }) => hasLine("frontend", frontend.name))
+    isNonEmptyAndEvery(backends, ({ name }) => hasLine("backend", name)) ||
+    isNonEmptyAndEvery(listeners, ({ frontend }) => hasLine("frontend", frontend.name))
   );
 }
 
-function whyBindIsLost(directive: HaproxyDirective, proxy: HaproxySection, comparison: Comparison): string | undefined {
+function explainDroppedBind(
+  directive: HaproxyDirective,
+  proxy: HaproxySection,
+  comparison: HaproxyConfigComparison,
+): string | undefined {
   const [, , ...options] = directive.words;
-  const mode = settingOf(effectiveDirectives(proxy), "mode") ?? "tcp";
-  const endpoints = endpointsOf(directive, comparison);
+  const mode = findDirectiveValue(effectiveDirectives(proxy), "mode") ?? "tcp";
+  const endpoints = parseBindEndpoints(directive, comparison);
   if (endpoints.length === 0) return "no service listens there";
   const missing = endpoints.filter((each) => findListener(each, comparison) === undefined);
-  if (missing.length > 0) return `no service listens on ${missing.map(endpoint).join(", ")}`;
+  if (missing.length > 0) return `no service listens on ${missing.map(formatEndpoint).join(", ")}`;
   for (const { frontend, bind } of endpoints.map((each) => findListener(each, comparison)!)) {
     if (frontend.mode !== mode) return `the service uses mode ${frontend.mode}`;
     const certificates = bind.certificate === undefined ? 0 : 1 + (bind.otherCertificates?.length ?? 0);
     if (options.includes("ssl") !== certificates > 0) return `the service uses ${certificates > 0 ? "TLS" : "no TLS"}`;
     if (options.filter((word) => word === "crt").length > certificates) return "the service has fewer certificates";
   }
-  const otherOptions = ` ${options.join(" ")}`.replace(KEPT_BIND_OPTIONS, "").trim();
+  const otherOptions = ` ${options.join(" ")}`.replace(PRESERVED_BIND_OPTIONS, "").trim();
   return otherOptions === "" ? undefined : "the port is kept, but not all of these options";
 }
 
 /** The addresses and ports of a `bind`. Empty if one of them is a port range, a socket path or a host name. */
-function endpointsOf({ words }: HaproxyDirective, { vips }: Comparison): Bind[] {
+function parseBindEndpoints({ words }: HaproxyDirective, { vips }: HaproxyConfigComparison): Bind[] {
   const parts = (words[1] ?? "").split(",").map((part): Bind[] => {
     const [, family, address = "", port] = /^(?:(ipv[46])@)?\[?(.*?)\]?:(\d+)$/.exec(part) ?? [];
     if (port === undefined) return [];
@@ -177,17 +193,17 @@ function endpointsOf({ words }: HaproxyDirective, { vips }: Comparison): Bind[] 
   return parts.some((part) => part.length === 0) ? [] : parts.flat();
 }
 
-function findListener({ address, port }: Bind, { planned }: Comparison): PlannedListener | undefined {
+function findListener({ address, port }: Bind, { planned }: HaproxyConfigComparison): PlannedListener | undefined {
   return planned.frontends
     .flatMap((frontend) => frontend.binds.map((bind) => ({ frontend, bind })))
     .find(({ bind }) => bind.address === address && bind.port === port);
 }
 
 /** The planned listeners that replace the binds of a hand-written HAProxy `frontend` or `listen` section. */
-function listenersOf(proxy: HaproxySection, comparison: Comparison): PlannedListener[] {
+function findReplacementListeners(proxy: HaproxySection, comparison: HaproxyConfigComparison): PlannedListener[] {
   return proxy.directives
     .filter(({ words }) => words[0] === "bind")
-    .flatMap((bind) => endpointsOf(bind, comparison))
+    .flatMap((bind) => parseBindEndpoints(bind, comparison))
     .flatMap((each) => findListener(each, comparison) ?? []);
 }
 
@@ -195,14 +211,14 @@ function listenersOf(proxy: HaproxySection, comparison: Comparison): PlannedList
  * The planned backends that get the requests of an existing proxy. Names differ, so backends are matched by their
  * servers.
  */
-function backendsOf(proxy: HaproxySection, comparison: Comparison): Backend[] {
+function findReplacementBackends(proxy: HaproxySection, comparison: HaproxyConfigComparison): Backend[] {
   const { backends } = comparison.planned;
   if (proxy.kind === "backend") return backends.filter((backend) => sharesServer(proxy, backend));
-  const routed = listenersOf(proxy, comparison).flatMap(actionsOf);
+  const routed = findReplacementListeners(proxy, comparison).flatMap(listRoutingActions);
   return backends.filter(({ name }) => routed.some((action) => "backend" in action && action.backend === name));
 }
 
-function actionsOf({ frontend, bind }: PlannedListener): RoutingRule["action"][] {
+function listRoutingActions({ frontend, bind }: PlannedListener): RoutingRule["action"][] {
   return frontend.rules
     .filter(({ destinations: only }) => !only || (only.port === bind.port && only.addresses.includes(bind.address)))
     .map(({ action }) => action);
@@ -216,25 +232,33 @@ function hasServer({ servers }: Backend, target: string | undefined): boolean {
   return servers.some(({ address, port }) => `${address}:${port}` === target);
 }
 
-function isServerKept({ words }: HaproxyDirective, proxy: HaproxySection, backends: readonly Backend[]): boolean {
+function isBackendServerPreserved(
+  { words }: HaproxyDirective,
+  proxy: HaproxySection,
+  backends: readonly Backend[],
+): boolean {
   const weights = proxy.directives
     .filter((each) => each.words[0] === "server")
     .map(({ text }) => / weight (\d+)/.exec(text)?.[1]);
-  let options = ` ${words.slice(3).join(" ")}`.replace(CHECK_TIMING, "");
+  let options = ` ${words.slice(3).join(" ")}`.replace(HEALTH_CHECK_OPTIONS_PATTERN, "");
   if (new Set(weights).size === 1) options = options.replace(/ weight \d+/, "");
   return options.trim() === "" && backends.some((backend) => hasServer(backend, words[2]));
 }
 
 /** Whether the requests that a `use_backend` or `default_backend` selects still reach the servers of its backend. */
-function isRouteKept([, name, ...condition]: string[], proxy: HaproxySection, comparison: Comparison): boolean {
+function isRoutePreserved(
+  [, name, ...condition]: string[],
+  proxy: HaproxySection,
+  comparison: HaproxyConfigComparison,
+): boolean {
   const target = comparison.existing.find((each) => each.kind !== "frontend" && each.name === name);
-  const requests = sampleRequests(condition, proxy);
+  const requests = buildRequestsForCondition(condition, proxy);
   if (!target || !requests) return false;
-  const actions = listenersOf(proxy, comparison).flatMap(({ frontend, bind }) =>
+  const actions = findReplacementListeners(proxy, comparison).flatMap(({ frontend, bind }) =>
     requests.map(({ host, path }) => findRoutingRule(frontend, bind, host, path)?.action),
   );
   const replacements = comparison.planned.backends.filter((backend) => sharesServer(target, backend));
-  return allOf(
+  return isNonEmptyAndEvery(
     actions,
     (action) =>
       action !== undefined && ("redirectToHttps" in action || replacements.some(({ name }) => name === action.backend)),
@@ -245,8 +269,11 @@ function isRouteKept([, name, ...condition]: string[], proxy: HaproxySection, co
  * Builds one example request for each host and path prefix in an HAProxy ACL condition. Undefined if the condition
  * tests anything else.
  */
-function sampleRequests(condition: string[], proxy: HaproxySection): { host: string; path: string }[] | undefined {
-  let requests = [{ host: OTHER_HOST, path: "/" }];
+function buildRequestsForCondition(
+  condition: string[],
+  proxy: HaproxySection,
+): { host: string; path: string }[] | undefined {
+  let requests = [{ host: UNMATCHED_HOST_NAME, path: "/" }];
   if (condition.length === 0) return requests;
   if (condition[0] !== "if") return undefined;
   for (const [, inline, name] of condition
@@ -261,7 +288,7 @@ function sampleRequests(condition: string[], proxy: HaproxySection): { host: str
       const each = (hosts ?? paths)?.trim().split(" ");
       return each?.map((value) => (hosts === undefined ? { path: value } : { host: value }));
     });
-    if (!allOf(values, (each) => each !== undefined)) return undefined;
+    if (!isNonEmptyAndEvery(values, (each) => each !== undefined)) return undefined;
     requests = requests.flatMap((request) => values.flat().map((value) => ({ ...request, ...value })));
   }
   return requests;
@@ -273,12 +300,12 @@ function healthCheckPath(proxy: HaproxySection): string {
 }
 
 /** Parses an HAProxy duration such as `30s` into milliseconds. Returns Infinity for 0, and NaN for invalid text. */
-function milliseconds(time = ""): number {
+function parseDurationMs(time = ""): number {
   const [, number, unit = "ms"] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(time) ?? [];
-  return Number(number) === 0 ? Infinity : Number(number) * MILLISECONDS[unit]!;
+  return Number(number) === 0 ? Infinity : Number(number) * MILLISECONDS_PER_UNIT[unit]!;
 }
 
 /** Like `every`, but false for an empty list: a directive without a planned counterpart is lost. */
-function allOf<T>(items: readonly T[], predicate: (item: T) => boolean): boolean {
+function isNonEmptyAndEvery<T>(items: readonly T[], predicate: (item: T) => boolean): boolean {
   return items.length > 0 && items.every(predicate);
 }

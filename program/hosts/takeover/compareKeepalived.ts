@@ -8,14 +8,14 @@ import { type KeepalivedStatement, parseKeepalived } from "./parseKeepalived";
  * keepalived statements that are safe to drop, because the generated configuration has its own names, priorities and
  * gratuitous ARP tuning.
  */
-const REPLACED =
+const SUPERSEDED_STATEMENT_PATTERN =
   /^(router_id|script_user|enable_script_security|vrrp_skip_check_adv_addr|(vrrp_)?g(arp|na)_\w+|state|priority)( |$)/;
 
 /** Matches the usual keepalived checks that HAProxy is running. The generated configuration tracks HAProxy too. */
-const HAPROXY_TEST =
+const HAPROXY_PROCESS_CHECK_PATTERN =
   /^(script "?(\/[\w/]+\/)?(killall -0|pkill -0|pidof|pgrep( -x)?|systemctl is-active( --quiet| -q)?)|process) "?haproxy"?$/;
 
-const ADDRESS_LISTS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
+const VIP_LIST_KEYWORDS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
 
 /**
  * The statements of a host's keepalived configuration that the planned one does not keep. Unknown ones count as lost.
@@ -27,10 +27,14 @@ export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: S
     generated.find(({ text }) => text === header)?.children.map(({ text }) => text) ?? [];
   const haproxyTrackers = existing
     .filter(({ words }) => words[0] === "vrrp_script" || words[0] === "vrrp_track_process")
-    .filter(({ children }) => children.some(({ text }) => HAPROXY_TEST.test(text)));
+    .filter(({ children }) => children.some(({ text }) => HAPROXY_PROCESS_CHECK_PATTERN.test(text)));
 
   /** Lists the parts of a keepalived statement, including nested ones, that the generated configuration lacks. */
-  function findLost(statement: KeepalivedStatement, keptLines: string[], instance?: VrrpInstance): ConfigLine[] {
+  function findDroppedStatements(
+    statement: KeepalivedStatement,
+    keptLines: string[],
+    instance?: VrrpInstance,
+  ): ConfigLine[] {
     const { text, words, children } = statement;
     const unless = (isKept: (words: string[]) => boolean): ConfigLine[] =>
       children.filter((child) => !isKept(child.words)).map((child) => ({ ...child, text: `${text} ${child.text}` }));
@@ -48,18 +52,20 @@ export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: S
           planned.instances
             .flatMap(vipsOf)
             .some(
-              (vip) => vip.address === addressOf(address) && ["", `dev ${vip.interface}`].includes(options.join(" ")),
+              (vip) =>
+                vip.address === normalizeIpAddress(address) && ["", `dev ${vip.interface}`].includes(options.join(" ")),
             ),
         );
       case "unicast_peer":
         return unless(
           ([peer]) =>
-            instance?.transport === "unicast" && [instance.sourceIp, ...instance.peers].includes(addressOf(peer)),
+            instance?.transport === "unicast" &&
+            [instance.sourceIp, ...instance.peers].includes(normalizeIpAddress(peer)),
         );
       case "authentication":
         return unless(([key, value]) => Boolean(instance?.authentication) && (key === "auth_pass" || value === "PASS"));
       default:
-        return REPLACED.test(text) || keptLines.includes(text) ? [] : flatten(statement);
+        return SUPERSEDED_STATEMENT_PATTERN.test(text) || keptLines.includes(text) ? [] : flattenStatement(statement);
     }
   }
 
@@ -67,22 +73,22 @@ export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: S
     const within = (lost: ConfigLine[], section = block.text): LostRule[] =>
       lost.map(({ file, line, text }) => ({ file, line, text, section }));
     const compare = (header: string, instance?: VrrpInstance): LostRule[] =>
-      within(block.children.flatMap((child) => findLost(child, generatedLines(header), instance)));
+      within(block.children.flatMap((child) => findDroppedStatements(child, generatedLines(header), instance)));
     const [keyword] = block.words;
     if (haproxyTrackers.includes(block)) return [];
     if (keyword === "global_defs") return compare(keyword);
     if (keyword === "vrrp_sync_group") return compare(`${keyword} ${planned.name}`);
-    const instance = keyword === "vrrp_instance" ? findInstance(block, planned) : undefined;
+    const instance = keyword === "vrrp_instance" ? findReplacementVrrpInstance(block, planned) : undefined;
     if (instance) return compare(`vrrp_instance ${instance.name}`, instance);
-    return [...within([block], ""), ...within(block.children.flatMap(flatten))];
+    return [...within([block], ""), ...within(block.children.flatMap(flattenStatement))];
   });
 }
 
 /** Finds the planned VRRP instance that shares a VIP with a hand-written `vrrp_instance` block. */
-function findInstance({ children }: KeepalivedStatement, planned: SyncGroup): VrrpInstance | undefined {
+function findReplacementVrrpInstance({ children }: KeepalivedStatement, planned: SyncGroup): VrrpInstance | undefined {
   const addresses = children
-    .filter(({ words }) => ADDRESS_LISTS.includes(words[0]!))
-    .flatMap((list) => list.children.map(({ words }) => addressOf(words[0])));
+    .filter(({ words }) => VIP_LIST_KEYWORDS.includes(words[0]!))
+    .flatMap((list) => list.children.map(({ words }) => normalizeIpAddress(words[0])));
   return planned.instances.find((instance) => vipsOf(instance).some(({ address }) => addresses.includes(address)));
 }
 
@@ -91,11 +97,11 @@ function vipsOf(instance: VrrpInstance): VrrpInstance["additionalAddresses"] {
 }
 
 /** Returns an IP address in canonical form, without its prefix length. */
-function addressOf(word = ""): string {
+function normalizeIpAddress(word = ""): string {
   const ip = parseIp(word.replace(/\/\d+$/, ""));
   return ip ? formatIp(ip) : word;
 }
 
-function flatten(statement: KeepalivedStatement): ConfigLine[] {
-  return [statement, ...statement.children.flatMap(flatten)];
+function flattenStatement(statement: KeepalivedStatement): ConfigLine[] {
+  return [statement, ...statement.children.flatMap(flattenStatement)];
 }

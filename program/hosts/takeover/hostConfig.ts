@@ -2,7 +2,16 @@ import { join } from "node:path";
 import { readScript } from "../../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../../clients/ssh/fleet";
 
-const SCRIPT = join(__dirname, "..", "..", "..", "core", "scripts", "preflight", "load-balancer-config.sh");
+const READ_CONFIG_SCRIPT_PATH = join(
+  __dirname,
+  "..",
+  "..",
+  "..",
+  "core",
+  "scripts",
+  "preflight",
+  "load-balancer-config.sh",
+);
 
 export interface ConfigLine {
   file: string;
@@ -18,7 +27,7 @@ export interface HostConfig {
   haproxy: ConfigLine[];
   keepalived: ConfigLine[];
   /** Files of the haproxy package that were not edited. */
-  stockFiles: string[];
+  unmodifiedPackageFiles: string[];
 }
 
 /** A hand-written HAProxy or keepalived directive whose effect the generated configuration does not keep. */
@@ -33,7 +42,7 @@ export interface LostRule extends ConfigLine {
  * Reads a host's HAProxy and keepalived configuration over SSH. An error never contains the script's standard output.
  */
 export async function readHostConfig(fleet: Fleet, host: string): Promise<HostConfig | { error: string }> {
-  const { code, stdout, stderr } = await fleet.run(host, readScript(SCRIPT));
+  const { code, stdout, stderr } = await fleet.run(host, readScript(READ_CONFIG_SCRIPT_PATH));
   const config = code === 0 ? parseHostConfig(stdout) : undefined;
   return config ?? { error: stderr.trim() || `the output is incomplete (exit code ${code})` };
 }
@@ -48,7 +57,7 @@ export function parseHostConfig(output: string): HostConfig | undefined {
   return {
     haproxy: linesOf("haproxy"),
     keepalived: linesOf("keepalived"),
-    stockFiles: ofKind("stock").map(([, file]) => file!),
+    unmodifiedPackageFiles: ofKind("stock").map(([, file]) => file!),
   };
 }
 

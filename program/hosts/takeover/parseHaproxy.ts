@@ -14,10 +14,10 @@ export interface HaproxySection {
   defaults?: HaproxySection;
 }
 
-export const PROXY_KINDS = ["frontend", "backend", "listen"];
+export const PROXY_SECTION_KINDS = ["frontend", "backend", "listen"];
 
 const SECTION_KINDS = [
-  ...PROXY_KINDS,
+  ...PROXY_SECTION_KINDS,
   ...["global", "defaults", "userlist", "peers", "resolvers", "mailers", "cache", "program", "ring"],
   ...["http-errors", "fcgi-app", "log-forward", "log-profile", "crt-store", "traces", "acme"],
 ];
@@ -26,12 +26,12 @@ const SECTION_KINDS = [
  * Matches one token of haproxy.cfg: a comment, or a word with escapes and quoted parts (configuration manual, "Quoting
  * and escaping").
  */
-const TOKEN = /#.*|(?:\\.?|"(?:\\.|[^"\\])*"?|'[^']*'?|[^\s"'\\#])+/gs;
+const CONFIG_TOKEN_PATTERN = /#.*|(?:\\.?|"(?:\\.|[^"\\])*"?|'[^']*'?|[^\s"'\\#])+/gs;
 
 export function parseHaproxy(lines: readonly ConfigLine[]): HaproxySection[] {
   const sections: HaproxySection[] = [{ kind: "", name: "", directives: [] }];
   for (const line of lines) {
-    const tokens = (line.text.trim().match(TOKEN) ?? []).filter((token) => !token.startsWith("#"));
+    const tokens = (line.text.trim().match(CONFIG_TOKEN_PATTERN) ?? []).filter((token) => !token.startsWith("#"));
     if (tokens.length === 0) continue;
     const words = tokens.map((token) => token.replace(/^(["'])(.*)\1$/, "$2"));
     const [kind = "", name = "", ...rest] = words;
@@ -41,10 +41,12 @@ export function parseHaproxy(lines: readonly ConfigLine[]): HaproxySection[] {
     }
     const parent = words.at(-2) === "from" ? words.at(-1) : undefined;
     const defaults = sections.findLast(
-      (each) => each.kind === "defaults" && (parent === undefined ? PROXY_KINDS.includes(kind) : each.name === parent),
+      (each) =>
+        each.kind === "defaults" && (parent === undefined ? PROXY_SECTION_KINDS.includes(kind) : each.name === parent),
     );
     // HAProxy 1.5 and older accept `listen NAME ADDRESS:PORT`.
-    const binds = parent === undefined && rest.length > 0 && PROXY_KINDS.includes(kind) ? [["bind", ...rest]] : [];
+    const binds =
+      parent === undefined && rest.length > 0 && PROXY_SECTION_KINDS.includes(kind) ? [["bind", ...rest]] : [];
     const directives = binds.map((bind) => ({ ...line, text: bind.join(" "), words: bind }));
     sections.push({ kind, name, directives, ...(defaults && { defaults }) });
   }
@@ -57,7 +59,7 @@ export function effectiveDirectives(section: HaproxySection): HaproxyDirective[]
 }
 
 /** The first argument of the last directive that starts with `keyword`. */
-export function settingOf(directives: readonly HaproxyDirective[], keyword: string): string | undefined {
+export function findDirectiveValue(directives: readonly HaproxyDirective[], keyword: string): string | undefined {
   const found = directives.findLast(({ text }) => text.startsWith(`${keyword} `));
   return found?.words[keyword.split(" ").length];
 }

@@ -7,7 +7,7 @@ export interface KeepalivedStatement extends ConfigLine {
 }
 
 /** Matches one token of keepalived.conf: a comment, a brace, or a word with quoted parts and `${NAME}` parameters. */
-const TOKEN = /[#!].*|[{}]|(?:"[^"]*"?|\$\{[^}]*\}|[^\s{}"#!])+/gs;
+const CONFIG_TOKEN_PATTERN = /[#!].*|[{}]|(?:"[^"]*"?|\$\{[^}]*\}|[^\s{}"#!])+/gs;
 
 export function parseKeepalived(lines: readonly ConfigLine[]): KeepalivedStatement[] {
   const root: KeepalivedStatement[] = [];
@@ -16,7 +16,7 @@ export function parseKeepalived(lines: readonly ConfigLine[]): KeepalivedStateme
     let statement: KeepalivedStatement | undefined;
     // A brace in a password would otherwise turn the rest of it into a statement.
     const text = line.text.replace(/auth_pass\s+("[^"]*"|\S+)/, "auth_pass ***");
-    for (const token of text.match(TOKEN) ?? []) {
+    for (const token of text.match(CONFIG_TOKEN_PATTERN) ?? []) {
       const block = openBlocks.at(-1)!;
       if (/^[#!]/.test(token)) break;
       if (token === "{" || token === "}") {

@@ -2,7 +2,7 @@
  * Patterns for configuration text that may be followed by a secret. The rest of a matching line is redacted; the file
  * name and line number are enough to find it.
  */
-const BEFORE_SECRET = [
+const SECRET_PREFIX_PATTERNS = [
   /auth_pass|passw(or)?d|passphrase|\bpass\b|stats auth|authorization|bearer|secret|token|[-_]key\b|apikey/,
   /\bbasic\\? /,
   /^(pre)?setenv \S+|^\$\w+=|^set-var(-fmt)? \S+/,
@@ -18,7 +18,7 @@ const BEFORE_SECRET = [
 /** Removes passwords and control characters from an HAProxy or keepalived directive, so that it is safe to print. */
 export function redactDirective(text: string): string {
   const printable = text.replaceAll(/\p{Cc}/gu, " ").replaceAll(/(?<=:\/\/)[^\s/]*@/g, "***@");
-  const matches = BEFORE_SECRET.map((pattern) => pattern.exec(printable)).filter((match) => match !== null);
+  const matches = SECRET_PREFIX_PATTERNS.map((pattern) => pattern.exec(printable)).filter((match) => match !== null);
   const end = Math.min(printable.length, ...matches.map((match) => match.index + match[0].length));
   return end === printable.length ? printable : `${printable.slice(0, end).trimEnd()} ***`;
 }

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Plan } from "../../../core/plan/plan";
-import { appServerFiles } from "../../../core/render/files";
+import { renderAppServerFiles } from "../../../core/render/files";
 import type { StartBackends } from "./haproxySandbox";
 import { SAMPLES } from "../../support/samples";
 
@@ -12,7 +12,7 @@ import { SAMPLES } from "../../support/samples";
 export function gunicornBackends(planned: Plan, release: Record<string, string>): StartBackends {
   return (tree, enter) =>
     planned.appServers.map((node): ChildProcess => {
-      const files = appServerFiles(planned, node, SAMPLES);
+      const files = renderAppServerFiles(planned, node, SAMPLES);
       const text = (path: string): string => files.find((file) => file.path === path)!.text;
       tree.write("/etc/gunicorn.conf.py", text("/etc/gunicorn.conf.py"));
       for (const [name, content] of Object.entries(release)) tree.write(`/srv/app/current/${name}`, content);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
 import type { Plan } from "../../../core/plan/plan";
-import { loadBalancerFiles } from "../../../core/render/files";
+import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { installFiles } from "../installFiles";
 import type { Daemon } from "./daemon";
 import type { OverlayRoot } from "./overlayRoot";
@@ -45,7 +45,7 @@ export class HaproxySandbox {
   /** @param root the root file system of the OS release whose HAProxy is run */
   static async open(planned: Plan, root: string, startBackends = echoBackends(planned)): Promise<HaproxySandbox> {
     const node = findFirstBalancer(planned);
-    const tree = installFiles(loadBalancerFiles(planned, node), root);
+    const tree = installFiles(renderLoadBalancerFiles(planned, node), root);
     mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
     const servers = listHttpServers(planned).map(({ address }) => address);
     const haproxy = tree.start(

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
 import { until } from "../../../clients/poll";
 import {
   hostSnapshotScript,
@@ -95,7 +95,7 @@ function listCreateCommands(publicKeyFile: string): string[] {
 
 /** Creates and configures the hosts, with a static web server as each backend. Returns when the VIP responds. */
 export async function createHosts(publicKeyFile: string): Promise<void> {
-  await lab.openstackAll(listCreateCommands(publicKeyFile));
+  await lab.runOpenStackBatch(listCreateCommands(publicKeyFile));
   await Promise.all([...HOSTS.map(configureHost), waitForBoot(APP_HOST.name)]);
   await until(
     `the manually configured cluster to respond at ${VIP.ipv4}`,
@@ -139,14 +139,16 @@ export function snapshotHosts(): Promise<string[]> {
 
 /** Lists the project's cloud resources as text, for a later comparison. */
 export function snapshotCloud(): Promise<string> {
-  return lab.openstackAll(["server", "port", "network", "security group", "keypair"].map((kind) => `${kind} list`));
+  return lab.runOpenStackBatch(
+    ["server", "port", "network", "security group", "keypair"].map((kind) => `${kind} list`),
+  );
 }
 
 /** Waits until exactly one host holds all these addresses, and returns its name. */
 export async function waitForVipHolder(...addresses: string[]): Promise<string> {
   const holders = async (): Promise<string[][]> => {
     const shown = await Promise.all(
-      HOSTS.map(async ({ name }) => ({ name, text: await lab.sshOrThrow(name, SHOW_ADDRESSES) })),
+      HOSTS.map(async ({ name }) => ({ name, text: await lab.sshOrThrow(name, SHOW_ADDRESSES_COMMAND) })),
     );
     return addresses.map((address) =>
       shown.filter(({ text }) => holdsVip(text.split("\n"), address)).map(({ name }) => name),

@@ -1,5 +1,10 @@
 import { type BackupSnapshot, listBackups } from "../../../operations/backup/list";
-import { scopeToDatabase, type BackupNode, type BackupNodes, queryBackupNodes } from "../../../operations/backup/nodes";
+import {
+  scopeNodesToDatabase,
+  type BackupNode,
+  type BackupNodes,
+  queryBackupNodes,
+} from "../../../operations/backup/nodes";
 import { restoreFromBackup } from "../../../operations/backup/restore";
 import { until } from "../../../clients/poll";
 import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
@@ -82,7 +87,7 @@ export class BackupSite extends BackupHostFixture {
   /** Restores a backup. @returns the restore's output */
   async restore(id: string, { skipTestRestore = true, discard = false, database = "app" } = {}): Promise<string> {
     const output: string[] = [];
-    await restoreFromBackup(scopeToDatabase(database, await this.nodes()), id, {
+    await restoreFromBackup(scopeNodesToDatabase(database, await this.nodes()), id, {
       skipTestRestore,
       discard,
       log: (text) => output.push(text),

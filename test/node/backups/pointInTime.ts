@@ -5,7 +5,7 @@ import {
   listLogChains,
   describeRecoveryWindows,
 } from "../../../operations/backup/pointInTime";
-import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { until } from "../../../clients/poll";
 import { countLostWrites } from "../../monitors/writes";
 import { databaseFaults } from "../harness/database-faults";
@@ -40,13 +40,13 @@ export function registerPointInTimeTests(engine: string): void {
   const listChains = async () => listLogChains(await backupSite.nodes());
   const findBackupNode = async () => requireNodeWithRole("taker", await backupSite.nodes());
   const createBackupAt = async (second: number, database = "app", log: (text: string) => void = () => undefined) =>
-    createPointInTimeBackup(scopeToDatabase(database, await backupSite.nodes()), second, undefined, log);
+    createPointInTimeBackup(scopeNodesToDatabase(database, await backupSite.nodes()), second, undefined, log);
   const insertPost = async (id: number) =>
     assert.equal(await backupSite.queryAs("author", "blog", `INSERT INTO posts VALUES (${id})`), "");
   async function postsAt(second: number): Promise<string> {
     const id = await createBackupAt(second, "blog");
     await runBackupCommand(
-      requireNodeWithRole("writer", scopeToDatabase("blog", await backupSite.nodes())),
+      requireNodeWithRole("writer", scopeNodesToDatabase("blog", await backupSite.nodes())),
       `beside ${id}`,
     );
     return (await backupSite.queryAs("author", `blog_${id}`, "SELECT id FROM posts ORDER BY 1")).replaceAll("\n", " ");

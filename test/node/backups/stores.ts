@@ -11,7 +11,7 @@ import {
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../../operations/backup/restore";
 import { until } from "../../../clients/poll";
 import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
-import { storeOf } from "../../../core/tiers/store/stores";
+import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ALL_SERVERS, type StoreServers } from "../harness/stores";
 import { assertBackupLeaksNoSecret, BackupHostFixture, PASSWORD, REPOSITORY } from "./backupHost";
@@ -93,7 +93,8 @@ export function registerStoreBackupTests(
   test("enabling store backups restarts nothing, refuses a wrong host key, and leaves creating the repository to the databases", async () => {
     await Promise.all([backupFixture.bootBackupHost(store().site), store().waitForWriter().then(insertData)]);
     originalData = await readAllData();
-    const pids = () => runOnAllServers(`systemctl show -p MainPID ${storeOf(store().name).daemons[0]!.unit}`);
+    const pids = () =>
+      runOnAllServers(`systemctl show -p MainPID ${getStoreDefinition(store().name).daemons[0]!.unit}`);
     const [before, backup] = [await pids(), (store().backup = await backupFixture.backupSettings())];
     store().keys = { ...store().keys, backup: true };
     store().otherKeys = { backup: { ...backup, hostKey: await backupFixture.backupHost.output("cat /root/key.pub") } };
@@ -191,8 +192,11 @@ export function registerStoreBackupTests(
       Promise.all(
         ALL_SERVERS.map(
           async (at) =>
-            (await store().balancer.run(`bash -c ': </dev/tcp/${store().address(at)}/${storeOf(store().name).port}'`))
-              .code === 0,
+            (
+              await store().balancer.run(
+                `bash -c ': </dev/tcp/${store().address(at)}/${getStoreDefinition(store().name).port}'`,
+              )
+            ).code === 0,
         ),
       );
     assert.deepEqual(await probeClientAccess(), [false, false, false]);

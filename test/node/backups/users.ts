@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { selectLatestBackups } from "../../../operations/backup/list";
-import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
-import { engineOf } from "../../../core/tiers/database/engines";
+import { getDatabaseEngine } from "../../../core/tiers/database/engines";
 import { assertDone } from "../harness/databases";
 import { Site } from "../harness/site";
 import { passwordOf, BackupSite } from "./backupSite";
@@ -46,7 +46,7 @@ export function registerDatabaseUserTests(engine: string): void {
       readFileSync(onDemandScriptPath(engine, "inspect.sh"), "utf8"),
     );
     const pairs = output.split("\n").map((line) => /^(\S*) ?(.*)$/.exec(line)!.slice(1) as [string, string]);
-    return engineOf({ engine }).parseStatus(new Map(pairs))!.drift[0]?.found;
+    return getDatabaseEngine({ engine }).parseStatus(new Map(pairs))!.drift[0]?.found;
   }
   /** Starts a long query, and resolves once it is running. */
   async function openSession(user: string, database: string): Promise<{ ended: Promise<string> }> {
@@ -119,7 +119,7 @@ export function registerDatabaseUserTests(engine: string): void {
     assert.equal(await backupSite.queryAs("user", "a_p", "SELECT * FROM t"), "");
     const id = await newestBackupId("a_p");
     await runBackupCommand(
-      requireNodeWithRole("writer", scopeToDatabase("a_p", await backupSite.nodes())),
+      requireNodeWithRole("writer", scopeNodesToDatabase("a_p", await backupSite.nodes())),
       `beside ${id}`,
     );
     assert.equal(await findUserDrift(), undefined);
@@ -127,12 +127,14 @@ export function registerDatabaseUserTests(engine: string): void {
   });
 
   test("the lockout of one database survives a push, and does not affect access to or backups of the others", async () => {
-    const nodes = scopeToDatabase("a_p", await backupSite.nodes());
+    const nodes = scopeNodesToDatabase("a_p", await backupSite.nodes());
     await runBackupCommand(requireNodeWithRole("writer", nodes), "shut");
     assertDone(await backupSite.push([1]));
     assert.match(await backupSite.queryAs("user", "a_p", "SELECT 1"), backupSite.dialect.lockoutError);
     assert.equal(await backupSite.query("SELECT 1"), "1");
-    assert.ok(requireNodeWithRole("writer", scopeToDatabase("a_p", await backupSite.nodes())).flags.includes("shut"));
+    assert.ok(
+      requireNodeWithRole("writer", scopeNodesToDatabase("a_p", await backupSite.nodes())).flags.includes("shut"),
+    );
     assert.match(
       await runBackupCommand(requireNodeWithRole("taker", nodes), "look"),
       /^shut a_p$[^]*^newest-order \d{10}$/m,
@@ -157,7 +159,10 @@ export function registerDatabaseUserTests(engine: string): void {
       assert.match(unprotectedQuery.text, /as postgres/);
       await runBackupCommand(requireNodeWithRole("taker", await backupSite.nodes()), "now");
       assert.doesNotMatch(
-        await runBackupCommand(requireNodeWithRole("writer", scopeToDatabase("a_p", await backupSite.nodes())), "open"),
+        await runBackupCommand(
+          requireNodeWithRole("writer", scopeNodesToDatabase("a_p", await backupSite.nodes())),
+          "open",
+        ),
         /WARNING/,
       );
     });

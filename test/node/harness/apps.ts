@@ -1,7 +1,7 @@
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import type { ConfigFile } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
-import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
 import { dualStack, specOf } from "../../support/specs";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Machine } from "./machine";
@@ -27,7 +27,7 @@ export function legacyAppBundle(node: App): string {
 }
 
 export function appFiles(node: App): ConfigFile[] {
-  return appServerFiles(planned, node, readNodeFiles().samples);
+  return renderAppServerFiles(planned, node, readNodeFiles().samples);
 }
 
 /** Boots a server in the state in which the cloud creates it: it has an address, but has had no push. */
@@ -42,7 +42,7 @@ export async function pushApp(machine: Machine, node: App, files = bundleFiles(a
   const secrets = await machine.push(
     "app-server",
     "secrets",
-    bundleFiles(appServerSecretFiles({ password: "a password of the tests" })),
+    bundleFiles(renderAppServerSecretFiles({ password: "a password of the tests" })),
   );
   return secrets.code === 0 ? machine.push("app-server", "files", files) : secrets;
 }

@@ -2,13 +2,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Role } from "../../../core/plan/servers";
-import { type Scripts, selectScripts } from "../../../core/render/scripts";
+import { type Scripts, selectScriptsForRole } from "../../../core/render/scripts";
 
 const FIXTURES = join(__dirname, "../fixtures");
 
 /** Returns the scripts that a server of this role has in /opt/ha-cluster, by file name. */
 export function readScripts(role: Role, tier?: string): Scripts {
-  return selectScripts(readNodeFiles(), role, tier);
+  return selectScriptsForRole(readNodeFiles(), role, tier);
 }
 
 /** Reads a bundle template and fills in placeholders like @ADDRESS@. Throws if a value is missing or unused. */

@@ -1,5 +1,5 @@
 import { type Ip, parseIp } from "../../../core/config/ip";
-import type { AdvertSettings } from "../../../core/diff/adverts";
+import type { VrrpAdvertSettings } from "../../../core/diff/adverts";
 import type { ExternalClient } from "./load-balancers";
 import { type ShellResult, run } from "./shell";
 
@@ -17,7 +17,7 @@ const PROTOCOL = { icmp: 1, tcp: 6, icmp6: 58, vrrp: 112 };
 
 /** Ethernet frame with a VRRPv3 advert (RFC 5798 section 5) of the highest priority that a server may have. */
 export function forgeVrrpAdvert(
-  { routerId, addresses }: Pick<AdvertSettings, "routerId" | "addresses">,
+  { routerId, addresses }: Pick<VrrpAdvertSettings, "routerId" | "addresses">,
   forged: ForgedHeaders,
 ): Buffer {
   const head = Buffer.from([0x31, routerId, 254, addresses.length, 0, 30, 0, 0]);

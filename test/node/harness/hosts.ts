@@ -1,10 +1,10 @@
-import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
 import { OS_RELEASE } from "./image";
 import { until } from "../../../clients/poll";
 import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderTakeoverSettings } from "../../../core/render/existing";
-import { loadBalancerFiles, loadBalancerSecretFiles } from "../../../core/render/files";
+import { renderLoadBalancerFiles, renderLoadBalancerSecretFiles } from "../../../core/render/files";
 import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { assertDone } from "./load-balancers";
 import type { Machine } from "./machine";
@@ -87,8 +87,8 @@ export class ExistingHosts {
     if (adopted.code !== 0) throw new Error(adopted.text);
     let text = "";
     for (const [bundle, files] of [
-      ["secrets", loadBalancerSecretFiles(planned, PASSWORD, {})],
-      ["files", loadBalancerFiles(planned, node)],
+      ["secrets", renderLoadBalancerSecretFiles(planned, PASSWORD, {})],
+      ["files", renderLoadBalancerFiles(planned, node)],
     ] as const) {
       const result = await machine.push("load-balancer", bundle, bundleFiles(files));
       assertDone(result);
@@ -110,7 +110,7 @@ export class ExistingHosts {
 
   private async holders(address: string): Promise<string[]> {
     const outputs = await Promise.all(
-      this.all.map(async (each) => [each.name, (await each.run(SHOW_ADDRESSES)).stdout] as const),
+      this.all.map(async (each) => [each.name, (await each.run(SHOW_ADDRESSES_COMMAND)).stdout] as const),
     );
     return outputs.filter(([, text]) => holdsVip(text.split("\n"), address)).map(([name]) => name);
   }

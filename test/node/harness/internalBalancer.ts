@@ -1,6 +1,6 @@
 import type { PlannedLoadBalancer } from "../../../core/plan/plan";
 import { renderHaproxy } from "../../../core/render/haproxy";
-import { waitForServerFiles } from "../../../core/render/requestQueue";
+import { listRequiredLuaFiles } from "../../../core/render/requestQueue";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";
 import type { Site } from "./site";
@@ -17,7 +17,7 @@ export async function bootInternalBalancer(
     all.filter(({ name }) => name.startsWith(namePrefix));
   const part = { ...haproxy, frontends: filterByPrefix(haproxy.frontends), backends: filterByPrefix(haproxy.backends) };
   await machine.output(`ip addr add ${internal}/26 dev eth0 && ip addr add ${vip}/32 dev eth0`);
-  for (const { path, text } of waitForServerFiles(part)) assertDone(await machine.run(`cat >${path}`, text));
+  for (const { path, text } of listRequiredLuaFiles(part)) assertDone(await machine.run(`cat >${path}`, text));
   assertDone(await machine.run("cat >/etc/haproxy/haproxy.cfg && systemctl start haproxy", renderHaproxy(part)));
   return machine;
 }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
-import { type Relay, deriveRelayEndpoint } from "../../../core/plan/relay";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
+import { type ConnectionRelay, deriveRelayEndpoint } from "../../../core/plan/relay";
 import { file } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
-import { RECOVER_SERVICE } from "../../../core/render/recoverService";
-import { relayFiles } from "../../../core/render/relay";
+import { BOOT_ROLLBACK_UNIT } from "../../../core/render/recoverService";
+import { renderConnectionRelayFiles } from "../../../core/render/relay";
 import { replaceOrThrow, renderFixture } from "./bundles";
 import type { Machine } from "./machine";
 import { until } from "../../../clients/poll";
@@ -33,7 +33,7 @@ function withRelay(self: string, peer: string, values: Record<string, string>): 
     .trimEnd()
     .split("\n")
     .map((line) => ({ address: line.split(" ")[0]!, port: Number(line.split(" ")[1]) }));
-  const relay: Relay = {
+  const relay: ConnectionRelay = {
     self: deriveRelayEndpoint(`198.51.100.${self}`),
     peers: [deriveRelayEndpoint(`198.51.100.${peer}`)],
     externalInterface: "eth0",
@@ -46,7 +46,10 @@ function withRelay(self: string, peer: string, values: Record<string, string>): 
   return replaceOrThrow(
     text,
     "==> end\n",
-    bundleFiles([...relayFiles(relay), file("/etc/systemd/system/ha-cluster-recover.service", RECOVER_SERVICE)]),
+    bundleFiles([
+      ...renderConnectionRelayFiles(relay),
+      file("/etc/systemd/system/ha-cluster-recover.service", BOOT_ROLLBACK_UNIT),
+    ]),
   );
 }
 
@@ -88,7 +91,7 @@ export async function generateCertificate(machine: Machine, name: string): Promi
 
 /** Returns the VIPs that the machine holds. */
 export async function listHeldVips(machine: Machine, of: readonly string[] = VIPS): Promise<string[]> {
-  const addresses = (await machine.output(SHOW_ADDRESSES)).split("\n");
+  const addresses = (await machine.output(SHOW_ADDRESSES_COMMAND)).split("\n");
   return of.filter((vip) => holdsVip(addresses, vip));
 }
 

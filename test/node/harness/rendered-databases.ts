@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine";
-import { SSH_FAILED } from "../../../clients/ssh/fleet";
-import { SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
+import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/fleet";
+import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
 import {
   createPlan,
@@ -13,14 +13,14 @@ import {
 } from "../../../core/plan/plan";
 import { recoverDatabase } from "../../../operations/recover/database";
 import { bundleFiles } from "../../../core/render/bundle";
-import { databaseTlsFiles } from "../../../core/render/databaseTls";
+import { renderDatabaseTlsFiles } from "../../../core/render/databaseTls";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { databaseSecretFiles, renderServerFiles } from "../../../core/render/files";
+import { renderDatabaseSecretFiles, renderServerFiles } from "../../../core/render/files";
 import type { BackupSecrets } from "../../../core/tiers/backup/backup";
 import {
   databaseCredentialsOf,
   databaseBackendOf,
-  engineOf,
+  getDatabaseEngine,
   READERS_BACKEND,
 } from "../../../core/tiers/database/engines";
 import { SAMPLES } from "../../support/samples";
@@ -71,7 +71,7 @@ export class TestDatabaseCluster {
   async bootstrapOnNewMachines(indexes = [0, 1, 2]): Promise<this> {
     for (const machine of this.servers) machine.powerOff();
     await Promise.all(indexes.map((index) => this.createServer(index)));
-    await this.servers[0]!.output(`/opt/ha-cluster/${engineOf(this).bootstrapScript}`);
+    await this.servers[0]!.output(`/opt/ha-cluster/${getDatabaseEngine(this).bootstrapScript}`);
     for (const index of indexes) assertDone(await this.push(index));
     return this;
   }
@@ -108,11 +108,11 @@ export class TestDatabaseCluster {
 
   pushSecrets(index: number): Promise<ShellResult> {
     const { role } = this.nodes[index]!;
-    const files = role === "witness" ? [] : databaseSecretFiles(this.plan.database!, this.password, this);
+    const files = role === "witness" ? [] : renderDatabaseSecretFiles(this.plan.database!, this.password, this);
     return this.servers[index]!.push(
       role,
       "secrets",
-      bundleFiles([...files, ...databaseTlsFiles(this.plan, role, this.derived)]),
+      bundleFiles([...files, ...renderDatabaseTlsFiles(this.plan, role, this.derived)]),
     );
   }
 
@@ -127,7 +127,7 @@ export class TestDatabaseCluster {
   /** Reads a node's status in the same way as `verify`. */
   async readStatus(index: number): Promise<DatabaseNodeStatus> {
     const lines = assertDone(await this.runOnDemandScript(index, "inspect.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
-    return engineOf(this).parseStatus(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
+    return getDatabaseEngine(this).parseStatus(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
   }
 
   /** Runs `ha-cluster recover database` with a fake cloud that reports these servers as deleted. */
@@ -144,7 +144,9 @@ export class TestDatabaseCluster {
     }));
     const run = async (name: string, command: string) => {
       const index = this.nodes.findIndex(({ hostname }) => hostname === name);
-      return gone.includes(index) ? { code: SSH_FAILED, stdout: "", stderr: "" } : this.servers[index]!.run(command);
+      return gone.includes(index)
+        ? { code: SSH_FAILURE_EXIT_CODE, stdout: "", stderr: "" }
+        : this.servers[index]!.run(command);
     };
     const actions = { fleet: { run }, lostServers: [], log: () => undefined, confirm: () => Promise.resolve(true) };
     return recoverDatabase(machines, {
@@ -169,12 +171,12 @@ export class TestDatabaseCluster {
   async waitForWriter(serving = [0, 1, 2]): Promise<number> {
     const names = this.nodes.map(({ hostname }) => hostname);
     const databases = serving.filter((index) => this.nodes[index]!.role === "database");
-    const count = engineOf(this).writer === "elected" ? 1 : databases.length;
+    const count = getDatabaseEngine(this).writer === "elected" ? 1 : databases.length;
     const observe = async (): Promise<string[]> => {
       const healthResults = await Promise.all(
         serving.map((index) => this.servers[index]!.patch(this.nodes[index]!.role, "serves")),
       );
-      const up = `${SHOW_BACKENDS} | awk '$1 != "${READERS_BACKEND}" && $2 != "BACKEND" && / UP$/ { print $2 }'`;
+      const up = `${SHOW_BACKENDS_COMMAND} | awk '$1 != "${READERS_BACKEND}" && $2 != "BACKEND" && / UP$/ { print $2 }'`;
       const output =
         healthResults.map(({ text }) => text).join("") + ((await this.findHealthProblem?.(databases)) ?? "");
       return (output + (await this.balancer.output(up))).split("\n");
@@ -182,7 +184,7 @@ export class TestDatabaseCluster {
     const isHealthy = (output: string[]): boolean =>
       output.length === count && output.every((each) => names.includes(each));
     const up = await until("one writer and healthy peers", observe, isHealthy, { seconds: 120, intervalMs: 500 });
-    const recorded = await this.balancer.output(showStickyWriter(databaseBackendOf(this)));
+    const recorded = await this.balancer.output(buildShowDatabaseWriterCommand(databaseBackendOf(this)));
     return names.indexOf(up.includes(recorded) ? recorded : up[0]!);
   }
 

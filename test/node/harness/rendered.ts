@@ -3,7 +3,7 @@ import { computeChange } from "../../../core/diff/change";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import type { ConfigFile } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
-import { loadBalancerFiles } from "../../../core/render/files";
+import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
@@ -46,7 +46,7 @@ export function testNetworkSpec(changes: RawStack = {}): Spec {
 /** Renders the configuration bundles for the load balancers of three datacenters. */
 export function renderBalancerBundles(changes: RawStack = {}): BalancerBundles {
   const planned = createPlan(testNetworkSpec(changes));
-  return bundlePerBalancer(planned, (node) => loadBalancerFiles(planned, node));
+  return bundlePerBalancer(planned, (node) => renderLoadBalancerFiles(planned, node));
 }
 
 /** Renders the transitional bundles that load balancers run during the change from `before` to `now`. */

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { SHOW_BACKENDS } from "../../../clients/haproxyStats";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
 import { computeWriteMetrics } from "../../../operations/measure/figures";
 import { parseWrites } from "../../../operations/measure/record";
-import { resolveDrilledTier, buildWriteProbe } from "../../../operations/measure/writes";
+import { resolveDrilledDataService, buildWriteProbe } from "../../../operations/measure/writes";
 import { until } from "../../../clients/poll";
-import { storeOf } from "../../../core/tiers/store/stores";
+import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { countLostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import { moveToSmallDiskScript } from "./disks";
@@ -33,7 +33,7 @@ export function storeFaults(
   defaultMaxLostWrites = 0,
 ) {
   const others = (server: Machine): Machine[] => store().servers.filter((each) => each !== server);
-  const units = (): string[] => storeOf(store().name).daemons.map(({ unit }) => unit);
+  const units = (): string[] => getStoreDefinition(store().name).daemons.map(({ unit }) => unit);
   const signal = (which: string) => (server: Machine) =>
     server.output(`systemctl kill -s ${which} ${units().join(" ")}`);
   const clients = (): string => store().planned.loadBalancers.at(-1)!.internal;
@@ -96,7 +96,7 @@ export function storeFaults(
 
   async function powerCycleAfterOutage(server: Machine): Promise<void> {
     server.powerOff();
-    const backends = () => store().balancer.output(SHOW_BACKENDS);
+    const backends = () => store().balancer.output(SHOW_BACKENDS_COMMAND);
     await until("HAProxy to report the backend as down", backends, (output) => output.includes("BACKEND DOWN"), {
       seconds: 60,
     }).finally(() => server.powerOn());
@@ -106,7 +106,7 @@ export function storeFaults(
   async function checkWriteProbe(t: TestContext): Promise<void> {
     const server = store().servers[await store().waitForWriter()]!;
     const other = others(server)[0]!;
-    const { text, args } = buildWriteProbe(resolveDrilledTier(store().planned, store().name));
+    const { text, args } = buildWriteProbe(resolveDrilledDataService(store().planned, store().name));
     const ended = other.run(`cat >/run/probe && sh /run/probe /run/probed 20 ${args.join(" ")}`, text);
     const readWrites = async () => parseWrites((await other.run("cat /run/probed")).stdout, 0);
     await until("a successful write", readWrites, ({ attempts }) => attempts.some(({ ok }) => ok));

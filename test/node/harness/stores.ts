@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../../../clients/poll";
-import { SHOW_BACKENDS } from "../../../clients/haproxyStats";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderServerFiles } from "../../../core/render/files";
@@ -11,9 +11,9 @@ import {
   storePasswordVariables,
   renderAcceptedPasswords,
   type StorePasswords,
-  storeSecretFiles,
+  renderStoreSecretFiles,
 } from "../../../core/render/stores";
-import { storeOf, storeVariableName } from "../../../core/tiers/store/stores";
+import { getStoreDefinition, storeVariableName } from "../../../core/tiers/store/stores";
 import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";
@@ -96,7 +96,9 @@ export class StoreServers {
       await this.servers[index]!.push(
         "store",
         "secrets",
-        bundleFiles(storeSecretFiles(this.planned, this.planned.stores[index]!, passwords(this.version), this.backup)),
+        bundleFiles(
+          renderStoreSecretFiles(this.planned, this.planned.stores[index]!, passwords(this.version), this.backup),
+        ),
       ),
     );
   }
@@ -116,7 +118,7 @@ export class StoreServers {
   readonly runAsClient = (script: string, version = this.version): Promise<string> => {
     const variables = Object.entries({
       [storeVariableName(this.name, "HOST")]: this.planned.internal.vip,
-      [storeVariableName(this.name, "PORT")]: storeOf(this.name).port,
+      [storeVariableName(this.name, "PORT")]: getStoreDefinition(this.name).port,
       ...storePasswordVariables([this.name], passwords(version)),
     });
     return this.balancer.output(`export ${variables.map((each) => each.join("=")).join(" ")}\n${script}`);
@@ -128,10 +130,10 @@ export class StoreServers {
    */
   async waitForWriter(serving = this.servers): Promise<number> {
     const names = this.planned.stores.map(({ hostname }) => hostname);
-    const expectedUp = storeOf(this.name).serversPassingCheck === "writer" ? 1 : serving.length;
+    const expectedUp = getStoreDefinition(this.name).serversPassingCheck === "writer" ? 1 : serving.length;
     const observe = async (): Promise<string[]> => {
       const healthResults = await Promise.all(serving.map((each) => each.patch("store", "serves")));
-      const up = `${SHOW_BACKENDS} | awk '$2 != "BACKEND" && / UP$/ { print $2 }'`;
+      const up = `${SHOW_BACKENDS_COMMAND} | awk '$2 != "BACKEND" && / UP$/ { print $2 }'`;
       return (healthResults.map(({ text }) => text).join("") + (await this.balancer.output(up))).split("\n");
     };
     const isHealthy = (lines: string[]): boolean =>
@@ -168,7 +170,7 @@ export class StoreServers {
     const index = await this.waitForWriter();
     const server = this.servers[index]!;
     const inspect = () => server.run("sh -s", `${readFileSync(INSPECT_SCRIPT, "utf8")}\nprint_role_sections`);
-    const pid = () => server.output(`systemctl show -p MainPID ${storeOf(this.name).daemons[0]!.unit}`);
+    const pid = () => server.output(`systemctl show -p MainPID ${getStoreDefinition(this.name).daemons[0]!.unit}`);
     const running = await pid();
     for (const drift of drifts) {
       await drift(server);

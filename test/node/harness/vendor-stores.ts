@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { storeOf } from "../../../core/tiers/store/stores";
+import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { PUBLIC_KEY } from "../../support/vendors";
 import { type Repository, serveRepository, type VendorStoreName, VERSIONS } from "../../vendors/repository";
 import { countLostWrites } from "../../monitors/writes";
@@ -14,7 +14,7 @@ const MIRROR = "198.51.100.250";
 /** Deploys a store from a vendor repository before a file's tests, and returns the tests that such stores share. */
 export function setUpVendorStore(name: VendorStoreName, keys: object = {}) {
   let site: Site, repository: Repository, store: StoreServers;
-  const { unit } = storeOf(name).daemons[0]!;
+  const { unit } = getStoreDefinition(name).daemons[0]!;
 
   before(async () => {
     site = Site.open();
@@ -36,7 +36,7 @@ export function setUpVendorStore(name: VendorStoreName, keys: object = {}) {
     await assertNoWriteLoss(t, async () => {
       for (const at of ALL_SERVERS) assertDone(await store.push(at));
     });
-    const installed = `dpkg-query -W -f='\${Version}' ${storeOf(name).vendor!.package}`;
+    const installed = `dpkg-query -W -f='\${Version}' ${getStoreDefinition(name).vendor!.package}`;
     for (const each of store.servers) assert.equal(await each.output(installed), version);
   }
 

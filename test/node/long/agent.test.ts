@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { parseServerStatuses, SHOW_BACKENDS } from "../../../clients/haproxyStats";
+import { parseServerStatuses, SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
 import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
-import { appServerFiles, loadBalancerFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderLoadBalancerFiles } from "../../../core/render/files";
 import { parseRotationState } from "../../../operations/rotation/rotationState";
-import { AGENT_DAEMON, AGENT_PORT, AGENT_UNIT } from "../../../core/tiers/app/agent";
+import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent";
 import { bootApp, allowSampleApp, pushApp } from "../harness/apps";
 import { assertDone, generateCertificate, balancerSecretsBundle } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
@@ -18,7 +18,7 @@ import { Site } from "../harness/site";
 
 const planned = createPlan(testNetworkSpec({}));
 const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
-const files = appServerFiles(planned, node, readNodeFiles().samples);
+const files = renderAppServerFiles(planned, node, readNodeFiles().samples);
 let site: Site, balancer: Machine, app: Machine;
 
 const setLeavingMarker = (isLeaving: boolean) =>
@@ -30,7 +30,7 @@ const runHaproxyCommand = (command: string) =>
 async function waitForStatus(status: string): Promise<void> {
   const seen = async () =>
     [
-      ...parseServerStatuses(await balancer.output(SHOW_BACKENDS)),
+      ...parseServerStatuses(await balancer.output(SHOW_BACKENDS_COMMAND)),
       ...parseRotationState(await balancer.output("/opt/ha-cluster/rotation.sh show")).backendServers,
     ]
       .filter(({ server }) => server === node.hostname)
@@ -40,7 +40,7 @@ async function waitForStatus(status: string): Promise<void> {
 
 async function reload(): Promise<void> {
   lb.haproxy.timers = { ...lb.haproxy.timers, queue: lb.haproxy.timers.queue + 1 };
-  assertDone(await balancer.push("load-balancer", "files", bundleFiles(loadBalancerFiles(planned, lb))));
+  assertDone(await balancer.push("load-balancer", "files", bundleFiles(renderLoadBalancerFiles(planned, lb))));
 }
 
 before(async () => {
@@ -83,7 +83,7 @@ test("the agent does not undo an operator's drain", async () => {
 test("an HAProxy reload clears the drain of a stopped agent, and a push restarts the agent", async () => {
   await setLeavingMarker(true);
   await waitForStatus("DRAIN 0%");
-  await app.output(`systemctl stop ${AGENT_DAEMON.unit}`);
+  await app.output(`systemctl stop ${HAPROXY_AGENT_DAEMON.unit}`);
   await setLeavingMarker(false);
   await reload();
   await waitForStatus("UP");
@@ -95,19 +95,19 @@ test("removing the agent ends its drain, installing it needs a free port, and ne
   const running = await pid("app");
   await setLeavingMarker(true);
   await waitForStatus("DRAIN 0%");
-  assertDone(await pushApp(app, node, bundleFiles(files.filter((each) => each !== AGENT_UNIT))));
+  assertDone(await pushApp(app, node, bundleFiles(files.filter((each) => each !== HAPROXY_AGENT_UNIT_FILE))));
   assert.deepEqual(
-    [await pid(AGENT_DAEMON.unit), await app.output(`find /etc/systemd -name ${AGENT_DAEMON.unit}`)],
+    [await pid(HAPROXY_AGENT_DAEMON.unit), await app.output(`find /etc/systemd -name ${HAPROXY_AGENT_DAEMON.unit}`)],
     ["0", ""],
   );
   await waitForStatus("UP");
-  await app.output(`systemd-run -q -u theirs --socket-property ListenStream=${AGENT_PORT} tail -f /dev/null`);
+  await app.output(`systemd-run -q -u theirs --socket-property ListenStream=${HAPROXY_AGENT_PORT} tail -f /dev/null`);
   assert.match(
     (await pushApp(app, node, bundleFiles(files))).stderr,
     /cannot listen on port 920[^]*files were restored/,
   );
   await app.output("systemctl stop 'theirs.*'");
   assertDone(await pushApp(app, node, bundleFiles(files)));
-  assert.notEqual(await pid(AGENT_DAEMON.unit), "0");
+  assert.notEqual(await pid(HAPROXY_AGENT_DAEMON.unit), "0");
   assert.equal(await pid("app"), running);
 });

@@ -7,7 +7,7 @@ import { bareImage, OS_RELEASE } from "../harness/image";
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppTakeoverSettings } from "../../../core/render/existing";
-import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
 import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
 import { allowSampleApp } from "../harness/apps";
 import { assertDone } from "../harness/load-balancers";
@@ -58,7 +58,7 @@ let nonPeerNamespace: string;
 const hosts = new Map<PlannedAppServer, Machine>();
 let assertHostsRestored: () => Promise<void>;
 
-const files = (node: PlannedAppServer) => appServerFiles(planned, node, readNodeFiles().samples);
+const files = (node: PlannedAppServer) => renderAppServerFiles(planned, node, readNodeFiles().samples);
 
 const adopt = (node: PlannedAppServer, facts = renderAppTakeoverSettings(node, files(node))) =>
   hosts.get(node)!.run("/opt/ha-cluster/adopt.sh", facts);
@@ -68,7 +68,7 @@ async function push(node: PlannedAppServer): Promise<string> {
   const machine = hosts.get(node)!;
   const adopted = await adopt(node);
   assert.equal(adopted.code, 0, adopted.text);
-  const secrets = appServerSecretFiles(undefined, node.hasSecrets ? { DATABASE_PASSWORD: SECRET } : {});
+  const secrets = renderAppServerSecretFiles(undefined, node.hasSecrets ? { DATABASE_PASSWORD: SECRET } : {});
   assertDone(await machine.push("app-server", "secrets", bundleFiles(secrets)));
   const result = await machine.push("app-server", "files", bundleFiles(files(node)));
   assertDone(result);

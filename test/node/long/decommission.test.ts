@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { localRepositoryScript } from "../../../harness/packages";
-import { concurrentRequestsOf } from "../../../core/tiers/app/capacity";
+import { countConcurrentRequests } from "../../../core/tiers/app/capacity";
 import { python } from "../../../core/tiers/app/python/python";
 import { until } from "../../../clients/poll";
 import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application";
@@ -85,7 +85,7 @@ test("a database node leaves service only while its peers are synced, and the ne
 test("an application responds as long as any worker has a free thread", async () => {
   const peer = databases[1]!;
   // Each connection occupies a thread until its request is complete.
-  const last = 10 + concurrentRequestsOf(python.capacity) - 1;
+  const last = 10 + countConcurrentRequests(python.capacity) - 1;
   const open = `for fd in $(seq 11 ${last}); do eval "exec $fd<>/dev/tcp/198.51.100.221/8000"; printf 'GET /healthz HTTP/1.0\\r\\n' >&$fd; sleep 0.2; done
 touch /run/busy; while [ -e /run/busy ]; do sleep 0.1; done`;
   const busy = peer.run(`bash -c "$(cat <<'END'\n${open}\nEND\n)"`);

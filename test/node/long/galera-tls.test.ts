@@ -5,11 +5,11 @@ import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
 import { readNodeFiles, readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
-import { databaseTlsFiles } from "../../../core/render/databaseTls";
-import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
+import { renderDatabaseTlsFiles } from "../../../core/render/databaseTls";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
-import type { TlsStep } from "../../../core/tiers/database/tls";
+import type { DatabaseTlsLevel } from "../../../core/tiers/database/tls";
 import { countLostWrites } from "../../monitors/writes";
 import { bootApp, allowSampleApp } from "../harness/apps";
 import { ALL_NODES, databaseFaults } from "../harness/database-faults";
@@ -29,7 +29,7 @@ before(async () => {
   cluster = await new TestDatabaseCluster(site, "galera").bootstrap();
   await cluster.waitForWriter();
   for (const version of [1, 2])
-    await cluster.runAsClient(`echo '${derived(version).databaseAuthority()}' >/ca-${version}`);
+    await cluster.runAsClient(`echo '${derived(version).databaseCaCertificate()}' >/ca-${version}`);
   await queryAsClient("CREATE TABLE words (word VARCHAR(64) PRIMARY KEY)");
 });
 after(() => site.close());
@@ -51,7 +51,7 @@ async function assertKeepsWrites(
   assert.equal(await countLostWrites(t, "galera", (script) => cluster.runAsClient(told + script), happens), 0);
 }
 
-async function applyTlsStep(tls: TlsStep): Promise<string> {
+async function applyTlsStep(tls: DatabaseTlsLevel): Promise<string> {
   cluster.keys = { tls };
   let said = "";
   for (const at of ALL_NODES)
@@ -161,8 +161,8 @@ for (const runtime of Object.keys(RUNTIMES))
     });
     const trusts = async (version: number) => {
       const files = [
-        ...appServerSecretFiles({ password: PASSWORD }),
-        ...databaseTlsFiles(plan, "app-server", derived(version)),
+        ...renderAppServerSecretFiles({ password: PASSWORD }),
+        ...renderDatabaseTlsFiles(plan, "app-server", derived(version)),
       ];
       assertDone(await app.push("app-server", "secrets", bundleFiles(files)));
     };
@@ -172,7 +172,9 @@ for (const runtime of Object.keys(RUNTIMES))
     };
     await trusts(3);
     await allowSampleApp(app);
-    assertDone(await app.push("app-server", "files", bundleFiles(appServerFiles(plan, node, readNodeFiles().samples))));
+    assertDone(
+      await app.push("app-server", "files", bundleFiles(renderAppServerFiles(plan, node, readNodeFiles().samples))),
+    );
     assert.match(await answer(), / 50\d$/);
     for (const version of [1, 2]) {
       await trusts(version);

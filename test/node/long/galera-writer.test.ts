@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
+import {
+  parseServerStatuses,
+  SHOW_BACKENDS_COMMAND,
+  buildShowDatabaseWriterCommand,
+} from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
-import { loadBalancerFiles } from "../../../core/render/files";
+import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { SlowAppServer } from "../harness/app";
 import { assertDone } from "../harness/databases";
 import {
@@ -38,7 +42,7 @@ function balancerFiles(index: number, sticky = true): string {
     delete node.haproxy.peers;
     for (const backend of node.haproxy.backends) delete backend.stickyWriter;
   }
-  return bundleFiles(loadBalancerFiles(plan, node));
+  return bundleFiles(renderLoadBalancerFiles(plan, node));
 }
 
 async function createBalancer(index: number, name: string, sticky = true): Promise<void> {
@@ -51,7 +55,7 @@ async function createBalancer(index: number, name: string, sticky = true): Promi
 async function untilUp(...names: string[]): Promise<void> {
   for (const machine of balancers) {
     const read = async () =>
-      parseServerStatuses(await machine.output(SHOW_BACKENDS))
+      parseServerStatuses(await machine.output(SHOW_BACKENDS_COMMAND))
         .filter(({ backend, status }) => backend === "database" && status.startsWith("UP"))
         .map(({ server }) => server.slice(-3));
     await until(`${names.join()} to be up`, read, (up) => up.join() === names.join(), { seconds: 120 });
@@ -145,7 +149,9 @@ test("a VIP handover keeps the writer", async () => {
 
 test("a rebooted and a replaced load balancer learn the writer, and keep it after a failover", async () => {
   const learnsWriter = (machine: Machine) =>
-    until("the writer to be known", () => machine.output(showStickyWriter("database")), Boolean, { seconds: 30 });
+    until("the writer to be known", () => machine.output(buildShowDatabaseWriterCommand("database")), Boolean, {
+      seconds: 30,
+    });
   const [first, second] = await roles();
   second.powerOff();
   await second.powerOn();

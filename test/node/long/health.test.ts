@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
-import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings } from "../../../core/render/probes";
+import {
+  HEALTH_CHECKS_FILE,
+  HEALTH_SETTINGS_FILE,
+  renderHealthCheckList,
+  renderHealthSettings,
+} from "../../../core/render/probes";
 import { dualStack, specOf } from "../../support/specs";
 import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";
@@ -44,7 +49,7 @@ function push(release: string | undefined, healthCheck: object | undefined): Pro
   };
   const { loadBalancers, appServers } = createPlan(specOf(dualStack({ services })));
   const texts: Record<string, string> = {
-    [HEALTH_FILE]: renderHealth(loadBalancers[0]!.haproxy, appServers[0]!),
+    [HEALTH_CHECKS_FILE]: renderHealthCheckList(loadBalancers[0]!.haproxy, appServers[0]!),
     [HEALTH_SETTINGS_FILE]: renderHealthSettings(loadBalancers[0]!.haproxy, appServers[0]!),
   };
   const files = appFiles({ ...NODE, ...(release !== undefined && { release: `releases/${release}` }) })

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { localRepositoryScript } from "../../../harness/packages";
 import { until } from "../../../clients/poll";
-import { parsePatchFacts, type PatchFacts } from "../../../operations/patch/facts";
-import { updateExclusionFiles } from "../../../core/render/updates";
+import { parseServerUpdateStatus, type ServerUpdateStatus } from "../../../operations/patch/facts";
+import { renderAutoUpgradeExclusions } from "../../../core/render/updates";
 import { bundleFiles } from "../../../core/render/bundle";
 import { replaceOrThrow } from "../harness/bundles";
 import {
@@ -21,7 +21,7 @@ import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
 const ROLE = "load-balancer";
-const UPDATE_EXCLUSION_FILES = replaceOrThrow(bundleFiles(updateExclusionFiles()), "==> end\n", "");
+const UPDATE_EXCLUSION_FILES = replaceOrThrow(bundleFiles(renderAutoUpgradeExclusions()), "==> end\n", "");
 
 let site: Site;
 let client: ExternalClient;
@@ -51,10 +51,10 @@ function version(name: string): Promise<string> {
   return lb1.output(`dpkg-query -W -f='\${Version}' ${name}`);
 }
 
-async function readPatchFacts(machine: Machine): Promise<PatchFacts> {
+async function readPatchFacts(machine: Machine): Promise<ServerUpdateStatus> {
   const result = await machine.patch(ROLE, "look");
   assert.equal(result.code, 0, result.text);
-  return parsePatchFacts(result.stdout);
+  return parseServerUpdateStatus(result.stdout);
 }
 
 const pids = (machine: Machine): Promise<string> => machine.output("systemctl show -p MainPID haproxy keepalived");

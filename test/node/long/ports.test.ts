@@ -6,7 +6,7 @@ import { groupFailures, summarizeAttempts } from "../../../operations/traffic/su
 import { Traffic } from "../../../operations/traffic/traffic";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../core/render/bundle";
-import { appServerFiles, appServerSecretFiles, loadBalancerFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles, renderLoadBalancerFiles } from "../../../core/render/files";
 import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { allowSampleApp } from "../harness/apps";
 import {
@@ -33,7 +33,7 @@ function planWithAppPort(port: number, more: RawStack = {}): Plan {
 function renderBalancerBundle(port: number, more?: RawStack): string {
   const now = planWithAppPort(port, more);
   return bundleFiles(
-    loadBalancerFiles(
+    renderLoadBalancerFiles(
       now,
       now.loadBalancers.find(({ id }) => id === "lb-dc1")!,
     ),
@@ -44,7 +44,7 @@ function renderAppBundle(index: number, port: number, former: number[] = []): st
   const now = planWithAppPort(port);
   const node = now.appServers.find(({ id }) => id === `app-dc${index + 1}-1`)!;
   return compactBundle(
-    bundleFiles(appServerFiles(now, node, readNodeFiles().samples, former)),
+    bundleFiles(renderAppServerFiles(now, node, readNodeFiles().samples, former)),
     readNodeFiles().scripts,
   );
 }
@@ -113,7 +113,7 @@ before(async () => {
   [lb, apps] = [first, others];
   for (const [index, app] of apps.entries()) {
     assertDone(
-      await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password: "of no database" }))),
+      await app.push("app-server", "secrets", bundleFiles(renderAppServerSecretFiles({ password: "of no database" }))),
     );
     await allowSampleApp(app);
     assertDone(await app.push("app-server", "files", renderAppBundle(index, 8080)));

@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
-import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import { bootApp, allowSampleApp } from "../harness/apps";
@@ -41,11 +41,13 @@ for (const runtime of Object.keys(RUNTIMES))
       await app.push(
         "app-server",
         "secrets",
-        bundleFiles(appServerSecretFiles(databaseCredentialsOf(plan.database!, PASSWORD))),
+        bundleFiles(renderAppServerSecretFiles(databaseCredentialsOf(plan.database!, PASSWORD))),
       ),
     );
     await allowSampleApp(app);
-    assertDone(await app.push("app-server", "files", bundleFiles(appServerFiles(plan, node, readNodeFiles().samples))));
+    assertDone(
+      await app.push("app-server", "files", bundleFiles(renderAppServerFiles(plan, node, readNodeFiles().samples))),
+    );
     const ask = (path: string, options = ""): Promise<string> =>
       cluster.runAsClient(
         `curl -s --max-time 20 -w ' %{http_code}' ${options} http://${node.internal}:${node.port}${path}`,

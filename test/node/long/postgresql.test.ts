@@ -39,7 +39,8 @@ after(() => site.close());
 test("the nodes form one cluster, and repeating the push changes nothing", async () => {
   const states = await Promise.all(serving.map(state));
   assert.match(states[0]!.cluster!, /^\d{15,}$/);
-  for (const each of states) assert.deepEqual(each, { problems: [], drift: [], cluster: states[0]!.cluster, size: 3 });
+  for (const each of states)
+    assert.deepEqual(each, { problems: [], drift: [], cluster: states[0]!.cluster, dataNodeCount: 3 });
   for (const at of serving) assert.match(assertDone(await cluster.push(at)).stdout, /nothing to change/);
   assert.doesNotMatch(await cluster.servers[writer]!.output("journalctl -q -u patroni --since -5s"), /Traceback/);
 });

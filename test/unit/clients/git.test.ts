@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { readAuthor, findMissingHistory } from "../../../clients/git";
+import { readDeploymentAuthor, findMissingHistory } from "../../../clients/git";
 import { execOrThrow } from "../../../clients/exec";
 import { temporaryFolder } from "../../support/folder";
 
@@ -14,8 +14,8 @@ describe("findMissingHistory", () => {
   const git = (where: string, ...args: string[]): Promise<string> =>
     execOrThrow("git", ["-C", where, "-c", "user.name=Ann", "-c", "user.email=ann@acme.example", ...args]);
   const commit = (where: string): Promise<string> => git(where, "commit", "--quiet", "-am", "change");
-  const lacks = async (who: string, whose: string, theirs = readAuthor(whose, FILE)) =>
-    findMissingHistory(who, FILE, await readAuthor(who, FILE), await theirs);
+  const lacks = async (who: string, whose: string, theirs = readDeploymentAuthor(whose, FILE)) =>
+    findMissingHistory(who, FILE, await readDeploymentAuthor(who, FILE), await theirs);
 
   before(async () => {
     mkdirSync(ann);
@@ -30,14 +30,14 @@ describe("findMissingHistory", () => {
 
   test("reports nothing for identical checkouts", async () => {
     assert.deepEqual(await lacks(bob, ann), { commit: false, file: false });
-    const { who, commit: at, changed } = await readAuthor(bob, FILE);
+    const { who, commit: at, changed } = await readDeploymentAuthor(bob, FILE);
     assert.match(who, /^\S+@\S+$/);
     assert.deepEqual([at?.length, changed], [40, false]);
   });
 
   test("reports a stack file that was deployed uncommitted, until it is committed and pulled", async () => {
     appendFileSync(join(ann, FILE), "nameservers: []\n");
-    const pushed = await readAuthor(ann, FILE);
+    const pushed = await readDeploymentAuthor(ann, FILE);
     assert.equal(pushed.changed, true);
     assert.deepEqual(await lacks(bob, ann, Promise.resolve(pushed)), { commit: false, file: true });
     await commit(ann);
@@ -92,7 +92,7 @@ describe("findMissingHistory", () => {
     assert.deepEqual(await lacks(shallow, ann), { commit: false, file: false });
     const archive = join(folder.path, "archive");
     mkdirSync(archive);
-    const mine = await readAuthor(archive, FILE);
+    const mine = await readDeploymentAuthor(archive, FILE);
     assert.deepEqual([mine.commit, mine.file], [undefined, undefined]);
     assert.deepEqual(await lacks(archive, ann), { commit: false, file: false });
   });

@@ -21,7 +21,7 @@ function listSecrets(rootSecret: string, version: number): string[] {
     "database-password": secrets.databasePassword("app"),
     "store-password/clients": secrets.storePassword("redis", "clients"),
     "store-password/peers": secrets.storePassword("redis", "peers"),
-    "database-tls/authority": digest(secrets.databaseAuthority()),
+    "database-tls/authority": digest(secrets.databaseCaCertificate()),
     "database-tls/node": digest(secrets.databaseCertificates("198.51.100.1")),
     marks: secrets.fingerprints("some text").join(),
   };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newSnapshotId } from "../../../operations/backup/pointInTime";
+import { parseNewSnapshotId } from "../../../operations/backup/pointInTime";
 import { restoreFromBackup } from "../../../operations/backup/restore";
 import { formatRunNote, parseRunNote } from "../../../core/diff/author";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
@@ -16,8 +16,8 @@ function scriptsWith(pattern: RegExp): string[] {
 
 test("the id of a new backup is read from the released output", () => {
   const output = "replayed\nbackup 0123abcd: taken on acme-db-dc3 in 1.2 s; 5 KiB of database app";
-  assert.equal(newSnapshotId(output), "0123abcd");
-  assert.throws(() => newSnapshotId("backup 0123abcd: restored"));
+  assert.equal(parseNewSnapshotId(output), "0123abcd");
+  assert.throws(() => parseNewSnapshotId("backup 0123abcd: restored"));
 });
 
 test("`restore` suggests --skip-test-restore after the released disk space errors, and after no other error", async () => {

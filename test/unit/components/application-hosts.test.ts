@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
-import { type Release, withReleases } from "../../../core/tiers/app/release";
+import { type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
@@ -60,7 +60,7 @@ describe("resource graph of applications on existing hosts", () => {
         files: "",
         archive: { kind: "tar", kib: 12, packed },
       };
-      const planned = withReleases(stack("web1", "web2", "web3"), { app });
+      const planned = addReleasePathsToPlan(stack("web1", "web2", "web3"), { app });
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),

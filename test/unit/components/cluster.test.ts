@@ -9,7 +9,7 @@ import { listRuleSources } from "../../../core/plan/firewall";
 import { createPlan } from "../../../core/plan/plan";
 import { compactBundle, isScript } from "../../../core/render/bundle";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { ENGINES } from "../../../core/tiers/database/engines";
+import { DATABASE_ENGINES } from "../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { BACKUP, dualStack, specOf } from "../../support/specs";
 import { parseDeployedState } from "../../../core/diff/parseState";
@@ -123,7 +123,7 @@ describe("resource graph of a dual-stack cluster", () => {
     const pushed = resourcesOfType("command:remote:Command").filter(({ name }) => name.endsWith("-config"));
     const elsewhere = [
       ...Object.keys(RUNTIMES).map((runtime) => ({ appServers: { app: { runtime } } })),
-      ...Object.keys(ENGINES).map((engine) => ({ database: { engine } })),
+      ...Object.keys(DATABASE_ENGINES).map((engine) => ({ database: { engine } })),
       { backup: BACKUP },
     ].flatMap((keys) => {
       const planned = createPlan(specOf(dualStack(keys)));

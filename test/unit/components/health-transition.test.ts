@@ -6,7 +6,7 @@ import { planHealthTransition } from "../../../core/diff/healthTransition";
 import { parseDeployedState } from "../../../core/diff/parseState";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan, type Plan } from "../../../core/plan/plan";
-import { withReleases } from "../../../core/tiers/app/release";
+import { addReleasePathsToPlan } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";
@@ -14,7 +14,7 @@ import { stateOf, stateOfHosts } from "../../support/state";
 type HealthCheck = string | { timeout?: number };
 
 function withRelease(planned: Plan, name: string): Plan {
-  return withReleases(planned, { app: { from: "shop", path: `releases/${name}`, files: "" } });
+  return addReleasePathsToPlan(planned, { app: { from: "shop", path: `releases/${name}`, files: "" } });
 }
 
 function inCloud(release: string, healthCheck: HealthCheck): Plan {

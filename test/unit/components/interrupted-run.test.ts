@@ -8,7 +8,7 @@ import type { StateResource } from "../../../core/diff/deployed";
 import { createRolloutRecord, type RolloutRecord } from "../../../core/diff/rollout";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan, type Plan } from "../../../core/plan/plan";
-import { SCRIPTS } from "../../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
 import { createScriptManifest } from "../../../core/render/scripts";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, stackOnExistingHosts, specOf } from "../../support/specs";
@@ -58,7 +58,7 @@ function createRolloutState(number: number, ended: number): StateResource[] {
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
-    inputs: { ...createScriptManifest(readNodeFiles(), SCRIPTS) },
+    inputs: { ...createScriptManifest(readNodeFiles(), SERVER_SCRIPTS_DIR) },
     outputs: { rollout },
   }));
 }

@@ -89,7 +89,7 @@ describe("rotating the database password, the SSH client key and the host keys",
       assert.deepEqual([secret(`${id}-passwords`), secret(`${id}-password`)], [`${of(1, 2)}end\n`, `${of(2)}end\n`]);
       assert.ok(secret(`${id}-secrets`).includes(of(2)));
       for (const app of planned.appServers) {
-        assert.ok(secret(`${app.id}-secrets`).includes(derived.databaseAuthority(2)));
+        assert.ok(secret(`${app.id}-secrets`).includes(derived.databaseCaCertificate(2)));
         assert.ok(positionOf(`${id}-passwords has ended`) < positionOf(`${app.id}-secrets`));
         assert.ok(positionOf(`${app.id}-config`) < positionOf(`${id}-password`));
       }

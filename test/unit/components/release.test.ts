@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
-import { type PackedArchive, type Release, withReleases } from "../../../core/tiers/app/release";
+import { type PackedArchive, type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
 import { parseDeployedState } from "../../../core/diff/parseState";
 
@@ -42,7 +42,7 @@ before(async () => {
       api: { from: "api", path: API, files: "1 b\n" },
     };
     const services = { web: { http: 80, servers: "shop" }, api: { http: 81, servers: "api" } };
-    const planned = withReleases(
+    const planned = addReleasePathsToPlan(
       createPlan(specOf(dualStack({ services, appServers: { shop: {}, api: {} } }))),
       releases,
     );

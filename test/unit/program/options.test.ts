@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SWITCH_ALIASES, SWITCHES } from "../../../core/base/switches";
+import { RUN_ENV_VARIABLE_ALIASES, RUN_ENV_VARIABLES } from "../../../core/base/switches";
 import { ROOT } from "../../../clients/lab/paths";
 import { readRunOptions } from "../../../program/options";
 
@@ -34,6 +34,6 @@ test("the older variable names still work, and the current names win", () => {
 
 test("every switch is documented", () => {
   const page = readFileSync(join(ROOT, "docs", "environment.md"), "utf8");
-  for (const name of [...Object.values(SWITCHES), ...Object.values(SWITCH_ALIASES)])
+  for (const name of [...Object.values(RUN_ENV_VARIABLES), ...Object.values(RUN_ENV_VARIABLE_ALIASES)])
     assert.ok(page.includes(`\`${name}\``), name);
 });

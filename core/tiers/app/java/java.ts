@@ -1,19 +1,19 @@
 import { file } from "../../../base/file";
-import type { Capacity } from "../capacity";
-import { CURRENT_RELEASE, type Runtime } from "../runtime";
+import type { RequestCapacity } from "../capacity";
+import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
 
 const TOMCAT_CONFIG = "/etc/app/tomcat.xml";
 const TOMCAT_BIN = "/usr/share/tomcat10/bin";
 /** Tomcat's working directory for uploads and compiled pages. It is on disk because /run is small and systemd depends on it. */
 const CATALINA_BASE = "/var/cache/app";
 /** The path of the engine's JDBC driver, which is on every application's class path. */
-const jdbcDriverOf = (engine: string | undefined): string =>
+const getJdbcDriverPath = (engine: string | undefined): string =>
   `/usr/share/java/${engine === "postgresql" ? "postgresql" : "mariadb-java-client"}.jar`;
 
 /** Servlets and JSP on Tomcat 10. A release is an unpacked WAR file. Debian's Tomcat unit is not used, because it cannot be given a listen address. */
 export const java: Runtime = {
   capacity: { processes: 1, threads: 24 },
-  fixed: "processes",
+  fixedCapacitySetting: "processes",
   hasAsyncWebSockets: true,
   service: {
     type: "simple",
@@ -24,24 +24,24 @@ CacheDirectory=app
 ExecStartPre=/bin/rm -rf ${CATALINA_BASE}/temp ${CATALINA_BASE}/work
 ExecStartPre=/bin/mkdir ${CATALINA_BASE}/temp
 ExecStartPre=/bin/ln -sfn /etc/tomcat10 ${CATALINA_BASE}/conf
-ExecStart=/bin/sh -c 'exec java -Drelease="$$(readlink -e ${CURRENT_RELEASE})" -XX:MaxRAMPercentage=50 -Djava.awt.headless=true -Djava.io.tmpdir=${CATALINA_BASE}/temp -Dlisten.address=\${LISTEN_ADDRESS} -Dlisten.port=\${LISTEN_PORT} -Dcatalina.home=/usr/share/tomcat10 -Dcatalina.base=${CATALINA_BASE} -classpath ${TOMCAT_BIN}/bootstrap.jar:${TOMCAT_BIN}/tomcat-juli.jar:${jdbcDriverOf(engine)} org.apache.catalina.startup.Bootstrap -config ${TOMCAT_CONFIG} start'
+ExecStart=/bin/sh -c 'exec java -Drelease="$$(readlink -e ${CURRENT_RELEASE_SYMLINK})" -XX:MaxRAMPercentage=50 -Djava.awt.headless=true -Djava.io.tmpdir=${CATALINA_BASE}/temp -Dlisten.address=\${LISTEN_ADDRESS} -Dlisten.port=\${LISTEN_PORT} -Dcatalina.home=/usr/share/tomcat10 -Dcatalina.base=${CATALINA_BASE} -classpath ${TOMCAT_BIN}/bootstrap.jar:${TOMCAT_BIN}/tomcat-juli.jar:${getJdbcDriverPath(engine)} org.apache.catalina.startup.Bootstrap -config ${TOMCAT_CONFIG} start'
 # What a Java program says that was told to end.
 SuccessExitStatus=143
 KillMode=mixed
 `,
   },
   files: (capacity) => [file(TOMCAT_CONFIG, renderTomcat(capacity))],
-  folder: CATALINA_BASE,
+  cacheDirectory: CATALINA_BASE,
   capacityPatterns: [/ maxThreads="(\d+)"/],
   heldPackages: ["^tomcat", "^openjdk-", "^lib.*-java$"],
-  sample: ["index.jsp", "WEB-INF/web.xml"],
+  sampleAppFiles: ["index.jsp", "WEB-INF/web.xml"],
 };
 
 /**
  * Renders Tomcat's configuration. Tomcat trusts forwarded client headers, because the firewall (/etc/nftables.conf)
  * admits only the load balancers.
  */
-function renderTomcat({ threads }: Capacity): string {
+function renderTomcat({ threads }: RequestCapacity): string {
   return `<?xml version="1.0" encoding="UTF-8"?>
 <Server port="-1">
   <Service name="app">

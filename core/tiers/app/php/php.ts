@@ -1,7 +1,7 @@
 import { type ConfigFile, file } from "../../../base/file";
-import { renderSandbox } from "../../../base/confinement";
-import { type Capacity, processCountCommand, type ProcessLimits } from "../capacity";
-import { CURRENT_RELEASE, type Runtime } from "../runtime";
+import { renderSystemdSandbox } from "../../../base/confinement";
+import { type RequestCapacity, processCountCommand, type ProcessLimits } from "../capacity";
+import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
 
 const APACHE_CONFIG = "/etc/app/apache.conf";
 const FPM_CONFIG = "/etc/app/php-fpm.conf";
@@ -9,13 +9,13 @@ const FPM_CONFIG = "/etc/app/php-fpm.conf";
  * The path of a copy of php-fpm.conf with the process count computed for the server. A variable in the original file
  * would fail validation by the scripts of earlier ha-cluster versions.
  */
-const FITTED_FPM_CONFIG = "/run/app-php/php-fpm.conf";
-const SOCKET = "/run/app-php/php.sock";
+const AUTO_SIZED_FPM_CONFIG_PATH = "/run/app-php/php-fpm.conf";
+const FPM_SOCKET_PATH = "/run/app-php/php.sock";
 
 /** The limits for the number of idle php-fpm processes. The memory per process is php.ini's `memory_limit`. */
-const SPARE_PROCESS_LIMITS: ProcessLimits = { min: 4, perCore: 4, memory: 128 };
+const SPARE_PROCESS_LIMITS: ProcessLimits = { min: 4, perCore: 4, memoryMibPerProcess: 128 };
 
-const MODULES = [
+const APACHE_MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
   ...["alias", "deflate", "dir", "env", "expires", "filter", "headers", "mime", "proxy", "proxy_fcgi", "remoteip"],
   ...["rewrite", "setenvif"],
@@ -28,31 +28,31 @@ const MODULES = [
  */
 export const php: Runtime = {
   capacity: { processes: 24, threads: 1, isAutoSized: true },
-  fixed: "threads",
-  memory: 1,
+  fixedCapacitySetting: "threads",
+  memoryMibPerProcess: 1,
   service: {
     unit: `Requires=app-php.service
 After=app-php.service
 `,
     type: "simple",
     start: () => `RuntimeDirectory=app
-ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE}) exec apache2 -D FOREGROUND -f ${APACHE_CONFIG}'
+ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE_SYMLINK}) exec apache2 -D FOREGROUND -f ${APACHE_CONFIG}'
 KillMode=mixed
 `,
   },
   files: (capacity) => [
     file(APACHE_CONFIG, renderApache()),
     file(FPM_CONFIG, renderFpm(capacity)),
-    fpmService(capacity),
+    renderFpmUnit(capacity),
   ],
   capacityPatterns: [/^pm\.max_children = (\d+)$/m],
   heldPackages: ["^php", "^apache2"],
-  sample: ["index.php"],
+  sampleAppFiles: ["index.php"],
 };
 
 function renderApache(): string {
   return `ServerRoot /usr/lib/apache2
-${MODULES.map((name) => `LoadModule ${name}_module modules/mod_${name}.so\n`).join("")}
+${APACHE_MODULES.map((name) => `LoadModule ${name}_module modules/mod_${name}.so\n`).join("")}
 Listen \${LISTEN_ADDRESS}:\${LISTEN_PORT}
 ServerName \${SERVER_NAME}
 DefaultRuntimeDir /run/app
@@ -92,19 +92,19 @@ RedirectMatch 404 "/\\.(?!well-known/)"
     FallbackResource /index.php
 </Directory>
 <FilesMatch "\\.php$">
-    SetHandler "proxy:unix:${SOCKET}|fcgi://php"
+    SetHandler "proxy:unix:${FPM_SOCKET_PATH}|fcgi://php"
 </FilesMatch>
 `;
 }
 
-function renderFpm({ processes }: Capacity): string {
+function renderFpm({ processes }: RequestCapacity): string {
   return `[global]
 error_log = syslog
 
 [app]
 user = www-data
 group = www-data
-listen = ${SOCKET}
+listen = ${FPM_SOCKET_PATH}
 pm = dynamic
 pm.max_children = ${processes}
 pm.start_servers = 4
@@ -119,10 +119,10 @@ decorate_workers_output = no
 }
 
 /** Renders php-fpm's systemd unit, which finds the binary with a glob because its name contains the PHP version. */
-function fpmService(capacity: Capacity): ConfigFile {
+function renderFpmUnit(capacity: RequestCapacity): ConfigFile {
   const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${processCountCommand(capacity, SPARE_PROCESS_LIMITS)})/`;
   const [fit, settings] = capacity.isAutoSized
-    ? [`sed "${spare}" ${FPM_CONFIG} >${FITTED_FPM_CONFIG} && `, FITTED_FPM_CONFIG]
+    ? [`sed "${spare}" ${FPM_CONFIG} >${AUTO_SIZED_FPM_CONFIG_PATH} && `, AUTO_SIZED_FPM_CONFIG_PATH]
     : ["", FPM_CONFIG];
   return file(
     "/etc/systemd/system/app-php.service",
@@ -143,6 +143,6 @@ KillMode=mixed
 Restart=on-failure
 RestartSec=1
 OOMPolicy=continue
-${renderSandbox()}`,
+${renderSystemdSandbox()}`,
   );
 }

@@ -1,13 +1,13 @@
 import { file } from "../../../base/file";
-import { type Capacity, processCountCommand, ONE_PER_CORE, concurrentRequestsOf } from "../capacity";
-import { CURRENT_RELEASE, type Runtime } from "../runtime";
+import { type RequestCapacity, processCountCommand, ONE_PROCESS_PER_CORE, countConcurrentRequests } from "../capacity";
+import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
 
 const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 
 /** WSGI applications under gunicorn. */
 export const python: Runtime = {
   capacity: { processes: 2, threads: 12, isAutoSized: true },
-  memory: 23,
+  memoryMibPerProcess: 23,
   service: {
     type: "notify",
     start:
@@ -19,20 +19,20 @@ KillMode=mixed
   files: (capacity) => [file(GUNICORN_CONFIG, renderGunicorn(capacity))],
   capacityPatterns: [/^workers = (\d+)$/m, /^threads = worker_connections = (\d+)$/m],
   heldPackages: ["^gunicorn$", "^python3", "^libpython3"],
-  sample: ["wsgi.py"],
+  sampleAppFiles: ["wsgi.py"],
 };
 
 /**
  * Renders the gunicorn configuration: the release's own settings, overridden by those that load balancers and
  * deployments rely on. It also keeps a busy worker from accepting connections that an idle one could serve.
  */
-function renderGunicorn(capacity: Capacity): string {
+function renderGunicorn(capacity: RequestCapacity): string {
   const { processes, threads, isAutoSized } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.
-with os.popen("${processCountCommand(capacity, ONE_PER_CORE)}") as counted:
+with os.popen("${processCountCommand(capacity, ONE_PROCESS_PER_CORE)}") as counted:
     workers = int(counted.read())
-threads = worker_connections = ${concurrentRequestsOf(capacity)} // workers
+threads = worker_connections = ${countConcurrentRequests(capacity)} // workers
 `;
   return `import errno
 ${isAutoSized ? "import os\n" : ""}import sys
@@ -42,7 +42,7 @@ from gunicorn.config import make_settings
 from gunicorn.workers import gthread
 
 # A release may bring settings of its own. What is set below is set after them.
-RELEASE = Path("${CURRENT_RELEASE}/gunicorn.conf.py")
+RELEASE = Path("${CURRENT_RELEASE_SYMLINK}/gunicorn.conf.py")
 if RELEASE.exists():
     told = {"__file__": str(RELEASE)}
     exec(compile(RELEASE.read_bytes(), RELEASE, "exec"), told)

@@ -1,6 +1,6 @@
 import { file } from "../../../base/file";
-import { type Capacity, processCountCommand, ONE_PER_CORE, concurrentRequestsOf } from "../capacity";
-import { CURRENT_RELEASE, type Runtime } from "../runtime";
+import { type RequestCapacity, processCountCommand, ONE_PROCESS_PER_CORE, countConcurrentRequests } from "../capacity";
+import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
 
 const PUMA_CONFIG = "/etc/app/puma.rb";
 
@@ -11,12 +11,12 @@ const PUMA_CONFIG = "/etc/app/puma.rb";
  */
 export const rails: Runtime = {
   capacity: { processes: 2, threads: 12, isAutoSized: true },
-  memory: 37,
+  memoryMibPerProcess: 37,
   // Action Cable takes the socket over from puma (rack.hijack).
   hasAsyncWebSockets: true,
   service: {
     type: "simple",
-    start: () => `WorkingDirectory=${CURRENT_RELEASE}
+    start: () => `WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 Environment=RAILS_ENV=production RACK_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1
 ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${PUMA_CONFIG}; exec puma --config ${PUMA_CONFIG}'
 KillMode=mixed
@@ -25,16 +25,16 @@ KillMode=mixed
   files: (capacity) => [file(PUMA_CONFIG, renderPuma(capacity))],
   capacityPatterns: [/^workers (\d+)$/m, /^threads (\d+), /m],
   heldPackages: ["^puma$", "^ruby", "^libruby", "^rake$"],
-  sample: ["config.ru"],
+  sampleAppFiles: ["config.ru"],
 };
 
-function renderPuma(capacity: Capacity): string {
+function renderPuma(capacity: RequestCapacity): string {
   const { processes, threads, isAutoSized } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.
-counted = Integer(%x(${processCountCommand(capacity, ONE_PER_CORE)}))
+counted = Integer(%x(${processCountCommand(capacity, ONE_PROCESS_PER_CORE)}))
 workers counted
-threads ${concurrentRequestsOf(capacity)} / counted, ${concurrentRequestsOf(capacity)} / counted
+threads ${countConcurrentRequests(capacity)} / counted, ${countConcurrentRequests(capacity)} / counted
 `;
   return `# A release may bring settings of its own. What is set below is set after them.
 instance_eval(File.read("config/puma.rb"), "config/puma.rb") if File.exist?("config/puma.rb")

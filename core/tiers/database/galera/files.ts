@@ -1,7 +1,7 @@
-import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
-import { renderSandbox, sandboxDropIn } from "../../../base/confinement";
-import { type DatabaseCluster, type DatabaseNode, renderMembers } from "../cluster";
-import { CERTIFICATES_FILE, hasTls, tlsStepOf } from "../tls";
+import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
+import { renderSystemdSandbox, renderSandboxDropIn } from "../../../base/confinement";
+import { type DatabaseCluster, type DatabaseNode, renderClusterMemberSettings } from "../cluster";
+import { CERTIFICATES_FILE, isTlsLevelAtLeast, getDatabaseTlsLevel } from "../tls";
 import type { WitnessDefinition } from "../engine";
 
 /** The configuration that MariaDB reads only at startup. */
@@ -16,7 +16,7 @@ const TLS_PATHS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha
  * lower TLS levels (wsrep_sst_rsync would otherwise require stunnel). mariabackup logs in over the Unix socket as its
  * own system user.
  */
-const TLS_SECTIONS = `wsrep_sst_auth = mysql:
+const MARIADB_TLS_CONFIG = `wsrep_sst_auth = mysql:
 
 [mysqld]
 ssl-ca = ${TLS_PATHS.ca}
@@ -34,7 +34,7 @@ ssl-mode = DISABLED
  * MariaDB 11.4 and later need the last line for that. Clients may not set the timestamp, because a replay stops at the
  * first event after the target time.
  */
-const BINARY_LOG = `log_bin = ha-cluster-log
+const BINARY_LOG_CONFIG = `log_bin = ha-cluster-log
 log_slave_updates = ON
 sync_binlog = 1
 secure_timestamp = SUPER
@@ -54,33 +54,33 @@ collation_server = utf8mb4_general_ci
 innodb_snapshot_isolation = OFF
 `;
 
-export const COMMON_FILES = [
-  file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SCRIPTS}/galera-status.sh`)),
-  file("/etc/systemd/system/galera-boot.service", renderBootService(`${SCRIPTS}/galera-boot.sh`)),
+export const GALERA_STATIC_UNIT_FILES = [
+  file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SERVER_SCRIPTS_DIR}/galera-status.sh`)),
+  file("/etc/systemd/system/galera-boot.service", renderBootService(`${SERVER_SCRIPTS_DIR}/galera-boot.sh`)),
 ];
 
-export function galeraFiles(cluster: DatabaseCluster, node: DatabaseNode): ConfigFile[] {
+export function renderGaleraFiles(cluster: DatabaseCluster, node: DatabaseNode): ConfigFile[] {
   return [
     file(MARIADB_STARTUP_CONFIG, renderGalera(cluster, node)),
-    file("/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf", renderLiveSettings(cluster, node)),
+    file("/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf", renderDynamicMariadbSettings(cluster, node)),
     file("/etc/mysql/mariadb.conf.d/62-ha-cluster-as-before.cnf", DEBIAN_12_DEFAULTS),
     file("/etc/ha-cluster/galera", renderScriptSettings(cluster, node)),
-    file("/etc/systemd/system/mariadb.service.d/ha-cluster.conf", renderDropIn(SCRIPTS)),
+    file("/etc/systemd/system/mariadb.service.d/ha-cluster.conf", renderMariadbDropIn(SERVER_SCRIPTS_DIR)),
     // Leave PrivateTmp off, as Debian does, so that other processes can read the output of `SELECT … INTO OUTFILE
     // '/tmp/…'`.
-    sandboxDropIn("mariadb", { PrivateTmp: undefined }),
+    renderSandboxDropIn("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
-    ...transferFiles(cluster),
-    ...COMMON_FILES,
+    ...renderStateTransferFiles(cluster),
+    ...GALERA_STATIC_UNIT_FILES,
   ];
 }
 
 /** The state transfer settings for the status service, which cannot read /etc/ha-cluster. */
-function transferFiles(cluster: DatabaseCluster): ConfigFile[] {
+function renderStateTransferFiles(cluster: DatabaseCluster): ConfigFile[] {
   const above = cluster.settings.mariabackupAbove as number | undefined;
   return above === undefined
     ? []
-    : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${tlsStepOf(cluster)}\n`)];
+    : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${getDatabaseTlsLevel(cluster)}\n`)];
 }
 
 /**
@@ -95,32 +95,32 @@ function renderProviderOptions(cluster: DatabaseCluster, segment: number, { ca, 
     "evs.suspect_timeout=PT1.5S",
     "evs.inactive_timeout=PT4S",
     "evs.install_timeout=PT4S",
-    ...(hasTls(cluster, "offered")
+    ...(isTlsLevelAtLeast(cluster, "offered")
       ? ["socket.ssl=yes", `socket.ssl_ca=${ca}`, `socket.ssl_cert=${node}`, `socket.ssl_key=${node}`]
       : []),
-    ...(tlsStepOf(cluster) === "offered" ? ["socket.dynamic=true"] : []),
+    ...(getDatabaseTlsLevel(cluster) === "offered" ? ["socket.dynamic=true"] : []),
   ].join(";");
 }
 
 /** garbd keeps its default name, "garb", by which the nodes recognize that it cannot be a donor. */
 export const GALERA_WITNESS: WitnessDefinition = {
   service: "garb",
-  facts: renderTlsSettings,
-  unit: (cluster, { segment }) => `[Unit]
+  renderScriptSettings: renderTlsSettings,
+  renderSystemdUnit: (cluster, { segment }) => `[Unit]
 Description=Galera arbitrator, which votes with the databases
 After=network-online.target nftables.service
 Wants=network-online.target
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=${SCRIPTS}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.possiblePeers.join(",")} \\
+ExecStart=${SERVER_SCRIPTS_DIR}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.possiblePeers.join(",")} \\
     --donor ${cluster.nodes.at(-1)!.name}, \\
     --options "${renderProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
 RuntimeDirectory=garb
 TimeoutStopSec=15
 Restart=always
 RestartSec=1
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,
@@ -133,7 +133,7 @@ default_storage_engine = InnoDB
 binlog_format = ROW
 innodb_autoinc_lock_mode = 2
 skip-name-resolve
-${cluster.backup?.logDays ? BINARY_LOG : ""}
+${cluster.backup?.logDays ? BINARY_LOG_CONFIG : ""}
 [galera]
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so
@@ -141,9 +141,9 @@ wsrep_cluster_name = ${cluster.name}
 wsrep_cluster_address = gcomm://${cluster.possiblePeers.join(",")}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
-wsrep_sst_method = ${hasTls(cluster, "used") ? "mariabackup" : "rsync"}
+wsrep_sst_method = ${isTlsLevelAtLeast(cluster, "used") ? "mariabackup" : "rsync"}
 wsrep_provider_options = "${renderProviderOptions(cluster, segment, TLS_PATHS)}"
-${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
+${isTlsLevelAtLeast(cluster, "offered") ? MARIADB_TLS_CONFIG : ""}`;
 }
 
 /**
@@ -155,7 +155,7 @@ ${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
  * A donor serves no clients, so the last node is preferred, and the writer is used only as a last resort (the trailing
  * comma). At each start, galera-guard.sh removes the current writer from the list.
  */
-function renderLiveSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
+function renderDynamicMariadbSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();
   // Galera replicates only InnoDB. wsrep_mode = STRICT_REPLICATION is no alternative: it lets CREATE TABLE … SELECT through, and
   // refuses to drop a database that has a MyISAM table.
@@ -163,7 +163,7 @@ function renderLiveSettings(cluster: DatabaseCluster, node: DatabaseNode): strin
   return `[mysqld]
 log_bin_trust_function_creators = 1
 wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
-${enforce}${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster, "required"))}\n` : ""}`;
+${enforce}${isTlsLevelAtLeast(cluster, "used") ? `require_secure_transport = ${Number(isTlsLevelAtLeast(cluster, "required"))}\n` : ""}`;
 }
 
 /**
@@ -171,14 +171,16 @@ ${enforce}${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTl
  * because a recreated server gets the same file.
  */
 function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
-  return `${renderMembers(cluster, node)}
+  return `${renderClusterMemberSettings(cluster, node)}
 DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
 ${renderTlsSettings(cluster)}`;
 }
 
 function renderTlsSettings(cluster: DatabaseCluster): string {
-  return hasTls(cluster, "offered") ? `TLS=${tlsStepOf(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n` : "";
+  return isTlsLevelAtLeast(cluster, "offered")
+    ? `TLS=${getDatabaseTlsLevel(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n`
+    : "";
 }
 
 /** HAProxy checks this socket to see whether the node is synced. An unsynced node accepts connections but returns error 1047. */
@@ -219,14 +221,14 @@ StateDirectory=galera-status
 # Remove the writer marker, which would otherwise remain after another node becomes the writer.
 ExecStopPost=rm -f /var/lib/galera-status/writes
 CapabilityBoundingSet=
-${renderSandbox()}`;
+${renderSystemdSandbox()}`;
 }
 
 /**
  * Renders MariaDB's systemd drop-in with two hooks: one checks that a start would not discard data, and the other
  * records whether the start bootstrapped the cluster. Both run as root, to read and remove ha-cluster's files.
  */
-function renderDropIn(scripts: string): string {
+function renderMariadbDropIn(scripts: string): string {
   return `[Service]
 ExecStartPre=+${scripts}/galera-guard.sh start
 ExecStartPost=-+${scripts}/galera-started.sh
@@ -252,7 +254,7 @@ ConditionPathExists=/var/lib/ha-cluster/galera-joined
 
 [Service]
 ExecStart=${script}
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

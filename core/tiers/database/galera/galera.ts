@@ -1,33 +1,32 @@
-import type { Engine, UnreplicatedTable } from "../engine";
-import { SCRIPTS } from "../../../base/file";
-import { docs, wholeNumber, yesNo } from "../../../base/fields";
-import { shellWords } from "../../../base/shell";
-import { READS_NO_FILES } from "../../daemon";
-import { TLS_KEY } from "../tls";
+import type { DatabaseEngine, UnreplicatedTable } from "../engine";
+import { SERVER_SCRIPTS_DIR } from "../../../base/file";
+import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
+import { readShellConstantWords } from "../../../base/shell";
+import { NO_CONFIG_FILES_PATTERN } from "../../daemon";
+import { DATABASE_TLS_SETTING } from "../tls";
 import { MARIADB_DUMP } from "./dump";
-import { COMMON_FILES, MARIADB_STARTUP_CONFIG, galeraFiles, GALERA_WITNESS } from "./files";
+import { GALERA_STATIC_UNIT_FILES, MARIADB_STARTUP_CONFIG, renderGaleraFiles, GALERA_WITNESS } from "./files";
 import { findAccountDrift } from "../users/users";
 
-const [STATE, READY, COMPONENT] = shellWords("core/tiers/database/galera/node/galera-history.sh", "GALERA_SYNCED") as [
-  string,
-  string,
-  string,
-];
+const [SYNCED_WSREP_STATE, SYNCED_WSREP_READY, SYNCED_CLUSTER_STATUS] = readShellConstantWords(
+  "core/tiers/database/galera/node/galera-history.sh",
+  "GALERA_SYNCED",
+) as [string, string, string];
 
 /** A node without a cluster reports a UUID of zeros. */
-const NO_CLUSTER = /^[0-]*$/;
+const EMPTY_CLUSTER_UUID_PATTERN = /^[0-]*$/;
 
 /** Galera's default `gcs.fc_limit`. A node pauses all others when its queue exceeds this times the square root of the cluster size. */
 const FLOW_CONTROL_LIMIT = 16;
 
 /** MariaDB with Galera's certification-based replication. */
-export const galera: Engine = {
+export const galera: DatabaseEngine = {
   title: "MariaDB",
-  connections: 151,
+  defaultMaxConnections: 151,
   keys: {
-    tls: TLS_KEY,
+    tls: DATABASE_TLS_SETTING,
     enforceInnodb: {
-      schema: yesNo().register(docs, {
+      schema: booleanSchema().register(docs, {
         description:
           "Whether [new tables must use InnoDB](storage-engines.md). Galera does not replicate the rows of other storage engines",
         default: "`true`",
@@ -49,8 +48,8 @@ export const galera: Engine = {
     },
   },
   writer: "sticky",
-  reserved: /^(mysql|root|sys|(information|performance)_schema)$/,
-  variables: {},
+  reservedNamePattern: /^(mysql|root|sys|(information|performance)_schema)$/,
+  appEnvironment: {},
   ports: {
     clients: { port: 3306, why: "MariaDB by way of a load balancer" },
     status: { port: 9200, request: "GET /synced", reading: "GET /synced", why: "health check of Galera" },
@@ -61,14 +60,29 @@ export const galera: Engine = {
       { port: 4444, protocol: "tcp", why: "Galera full state transfer" },
     ],
   },
-  files: galeraFiles,
-  commonFiles: COMMON_FILES,
-  restartsFor: (path) => path === MARIADB_STARTUP_CONFIG,
+  files: renderGaleraFiles,
+  commonFiles: GALERA_STATIC_UNIT_FILES,
+  needsRestartForFile: (path) => path === MARIADB_STARTUP_CONFIG,
   services: ["mariadb"],
   daemons: [
-    { unit: "mariadb.service", runs: "always", configPaths: new RegExp(`^${MARIADB_STARTUP_CONFIG}$`), since: "main" },
-    { unit: "galera-status.socket", runs: "always", configPaths: /\/galera-status\.socket$/, since: "unit" },
-    { unit: "galera-boot.service", runs: "boot", configPaths: READS_NO_FILES, since: "unit" },
+    {
+      unit: "mariadb.service",
+      runMode: "always",
+      configPaths: new RegExp(`^${MARIADB_STARTUP_CONFIG}$`),
+      configLoadedAtStartOf: "main",
+    },
+    {
+      unit: "galera-status.socket",
+      runMode: "always",
+      configPaths: /\/galera-status\.socket$/,
+      configLoadedAtStartOf: "unit",
+    },
+    {
+      unit: "galera-boot.service",
+      runMode: "boot",
+      configPaths: NO_CONFIG_FILES_PATTERN,
+      configLoadedAtStartOf: "unit",
+    },
   ],
   // evs.inactive_timeout: by then the other nodes have evicted the writer, even if they disagreed at first.
   failover: () => ({ seconds: 4, keepsAcknowledgedWrites: true }),
@@ -89,12 +103,12 @@ export const galera: Engine = {
     const value = (name: string): string => facts.get(`wsrep_${name}`) ?? "";
     const wanted = [
       { what: "its disk", expected: "free space", found: facts.get("disk") ?? "free space" },
-      { what: "state", expected: STATE, found: value("local_state_comment") },
-      { what: "component", expected: COMPONENT, found: value("cluster_status") },
+      { what: "state", expected: SYNCED_WSREP_STATE, found: value("local_state_comment") },
+      { what: "component", expected: SYNCED_CLUSTER_STATUS, found: value("cluster_status") },
     ];
     const problems = wanted.filter(({ expected, found }) => found !== expected);
-    if (problems.length === 0 && value("ready") !== READY)
-      problems.push({ what: "ready", expected: READY, found: value("ready") });
+    if (problems.length === 0 && value("ready") !== SYNCED_WSREP_READY)
+      problems.push({ what: "ready", expected: SYNCED_WSREP_READY, found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
     const [tls, version] = ["tls", "version"].map((each) => facts.get(each));
@@ -117,9 +131,9 @@ export const galera: Engine = {
         },
       }),
       ...(unreplicated.length > 0 && { unreplicated }),
-      ...(!NO_CLUSTER.test(cluster) && { cluster }),
+      ...(!EMPTY_CLUSTER_UUID_PATTERN.test(cluster) && { cluster }),
       // Do not count the witness (garbd), which appears as an empty entry in wsrep_incoming_addresses.
-      size: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),
+      dataNodeCount: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),
     };
   },
 };
@@ -131,7 +145,7 @@ function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
     const args = names.map((name) => (/^\w+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`)).join(" ");
     const fix = args.endsWith("_unreplicated")
       ? "this is the original of a converted table: merge any rows that you still need, then drop it"
-      : `do not use ALTER TABLE, which loses the rows. On this node, run: sudo ${SCRIPTS}/galera-convert.sh ${args}`;
+      : `do not use ALTER TABLE, which loses the rows. On this node, run: sudo ${SERVER_SCRIPTS_DIR}/galera-convert.sh ${args}`;
     return { name: names.join("."), storage: storage!, rows: Number(rows), fix: `${fix} (docs/storage-engines.md)` };
   });
 }

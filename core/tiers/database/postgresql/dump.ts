@@ -1,4 +1,13 @@
-import { codeOf, DumpAdapter, type DumpFormat, endOf, endOfQuoted, join, matchAt, type Token } from "../dump";
+import {
+  filterCodeTokens,
+  DumpAdapter,
+  type DumpFormat,
+  findPositionAfter,
+  findEndOfQuotedText,
+  join,
+  findEndOfMatch,
+  type SqlToken,
+} from "../dump";
 
 export const POSTGRESQL_DUMP: DumpFormat = {
   programs: "pg_dump",
@@ -7,13 +16,13 @@ export const POSTGRESQL_DUMP: DumpFormat = {
   createAdapter: () => new PostgresqlDumpAdapter(),
 };
 
-const SPACE = /[ \t\r\n]+/y;
-const WORD = /[\w\x80-\xff][\w$\x80-\xff]*/y;
+const WHITESPACE_PATTERN = /[ \t\r\n]+/y;
+const SQL_WORD_PATTERN = /[\w\x80-\xff][\w$\x80-\xff]*/y;
 const DOLLAR_QUOTE = /\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$/y;
 const END_OF_COPY = /\\\.\r?\n/y;
 
 /** Patterns of the SQL statements to remove from a dump, each with an optional message for the import report. */
-const REMOVED: [RegExp, string?][] = [
+const REMOVED_STATEMENTS: [RegExp, string?][] = [
   [
     /^ALTER (?!.* RENAME ).* OWNER TO \S+$|^(RE)?SET (SESSION AUTHORIZATION|ROLE)\b/,
     "Removed owners; the database's owner owns all objects",
@@ -29,19 +38,19 @@ const REMOVED: [RegExp, string?][] = [
 class PostgresqlDumpAdapter extends DumpAdapter {
   private isInCopy = false;
   private hasEscapes = false;
-  private hasCreated = false;
+  private hasSeenCreateStatement = false;
 
   protected scanToken(text: string, start: number): number {
     const first = text[start];
     this.kind = "quoted";
-    if (first === "'" || first === '"') return endOfQuoted(text, start, this.hasEscapes && first === "'");
-    if ((first === "E" || first === "e") && text[start + 1] === "'") return endOfQuoted(text, start + 1, true);
-    let end = first === "$" ? matchAt(DOLLAR_QUOTE, text, start) : undefined;
-    if (end !== undefined) return endOf(text.slice(start, end), text, end);
+    if (first === "'" || first === '"') return findEndOfQuotedText(text, start, this.hasEscapes && first === "'");
+    if ((first === "E" || first === "e") && text[start + 1] === "'") return findEndOfQuotedText(text, start + 1, true);
+    let end = first === "$" ? findEndOfMatch(DOLLAR_QUOTE, text, start) : undefined;
+    if (end !== undefined) return findPositionAfter(text.slice(start, end), text, end);
     this.kind = "word";
-    if ((end = matchAt(WORD, text, start)) !== undefined) return end;
+    if ((end = findEndOfMatch(SQL_WORD_PATTERN, text, start)) !== undefined) return end;
     this.kind = "space";
-    if ((end = matchAt(SPACE, text, start)) !== undefined) return end;
+    if ((end = findEndOfMatch(WHITESPACE_PATTERN, text, start)) !== undefined) return end;
     this.kind = "comment";
     if (text.startsWith("--", start)) return text.indexOf("\n", start);
     if (text.startsWith("/*", start)) return endOfNestedComment(text, start);
@@ -53,17 +62,17 @@ class PostgresqlDumpAdapter extends DumpAdapter {
 
   protected readDirective(text: string, start: number): [number, string] | undefined {
     if (!this.isInCopy && text[start] !== "\\") return undefined;
-    const end = endOf("\n", text, start);
+    const end = findPositionAfter("\n", text, start);
     if (end < 0) return [end, ""];
     const line = text.slice(start, end);
     if (this.isInCopy) {
-      this.isInCopy = matchAt(END_OF_COPY, text, start) === undefined;
+      this.isInCopy = findEndOfMatch(END_OF_COPY, text, start) === undefined;
       return [end, line];
     }
     const [command = "", ...parameters] = line.trim().split(/\s+/);
     if (command === "\\connect" || command === "\\c") {
       this.selectDatabase(parameters.join(" "));
-      this.note("Removed \\connect");
+      this.recordDumpChange("Removed \\connect");
     } else if (!["\\restrict", "\\unrestrict", "\\encoding"].includes(command)) this.refuseClientCommand(command);
     return [end, "\n"];
   }
@@ -76,14 +85,14 @@ class PostgresqlDumpAdapter extends DumpAdapter {
     return this.isInCopy;
   }
 
-  protected adapt(tokens: Token[], words: string): string {
-    const removed = REMOVED.find(([pattern]) => pattern.test(words));
-    if (removed) return this.remove(tokens, removed[1]);
-    if (!this.hasCreated && /^(DROP|ALTER .* DROP) /.test(words))
-      return this.remove(tokens, "Removed the DROP statements of --clean");
-    this.hasCreated ||= words.startsWith("CREATE ");
+  protected adapt(tokens: SqlToken[], words: string): string {
+    const removed = REMOVED_STATEMENTS.find(([pattern]) => pattern.test(words));
+    if (removed) return this.removeStatement(tokens, removed[1]);
+    if (!this.hasSeenCreateStatement && /^(DROP|ALTER .* DROP) /.test(words))
+      return this.removeStatement(tokens, "Removed the DROP statements of --clean");
+    this.hasSeenCreateStatement ||= words.startsWith("CREATE ");
     if (words.startsWith("SET STANDARD_CONFORMING_STRINGS "))
-      this.hasEscapes = /off/i.test(codeOf(tokens).at(-1)!.text);
+      this.hasEscapes = /off/i.test(filterCodeTokens(tokens).at(-1)!.text);
     this.isInCopy = /^COPY .* FROM STDIN\b/.test(words);
     return join(tokens);
   }

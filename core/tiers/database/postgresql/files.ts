@@ -1,12 +1,17 @@
-import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
-import { renderSandbox } from "../../../base/confinement";
-import { type DatabaseCluster, type DatabaseNode, renderMembers, WITNESS_SETTINGS_FILE } from "../cluster";
+import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
+import { renderSystemdSandbox } from "../../../base/confinement";
+import {
+  type DatabaseCluster,
+  type DatabaseNode,
+  renderClusterMemberSettings,
+  WITNESS_SETTINGS_FILE,
+} from "../cluster";
 import type { WitnessDefinition } from "../engine";
 
 export const POSTGRESQL_PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
 
 export const PATRONI_CONFIG = "/etc/patroni/config.yml";
-export const ETCD_UNIT = "/etc/systemd/system/etcd.service";
+export const ETCD_UNIT_PATH = "/etc/systemd/system/etcd.service";
 
 /** If Patroni is killed, PostgreSQL is stopped too. Otherwise nothing would demote it when another node becomes the leader. */
 export const PATRONI_UNIT = file(
@@ -21,14 +26,14 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 User=postgres
-ExecStartPre=+${SCRIPTS}/postgresql-guard.sh
+ExecStartPre=+${SERVER_SCRIPTS_DIR}/postgresql-guard.sh
 ExecStart=/usr/bin/patroni ${PATRONI_CONFIG}
 KillMode=mixed
 OOMPolicy=continue
 TimeoutStopSec=180
 Restart=always
 RestartSec=1
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,
@@ -55,7 +60,7 @@ export interface PostgresqlSettings {
   watchdog: boolean;
 }
 
-export function postgresqlFiles(
+export function renderPostgresqlFiles(
   cluster: DatabaseCluster,
   node: DatabaseNode,
   settings: PostgresqlSettings,
@@ -65,14 +70,14 @@ export function postgresqlFiles(
     file(PATRONI_CONFIG, renderPatroni(cluster, node, settings)),
     PATRONI_UNIT,
     ...(settings.watchdog ? [WATCHDOG_DROP_IN] : []),
-    file(ETCD_UNIT, renderEtcd(cluster, node)),
+    file(ETCD_UNIT_PATH, renderEtcd(cluster, node)),
   ];
 }
 
 export const ETCD_WITNESS: WitnessDefinition = {
   service: "etcd",
-  unit: (cluster, node) => renderEtcd(cluster, node, WITNESS_SETTINGS_FILE),
-  facts: (cluster, { name }) => `NAME=${name}\nCLUSTER=${cluster.name}\n`,
+  renderSystemdUnit: (cluster, node) => renderEtcd(cluster, node, WITNESS_SETTINGS_FILE),
+  renderScriptSettings: (cluster, { name }) => `NAME=${name}\nCLUSTER=${cluster.name}\n`,
   trustedUsers: ["root", "etcd"],
 };
 
@@ -86,7 +91,7 @@ function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode, sett
   const retry = Math.floor((leaderTtl - 1) / 2);
   // Commits wait this long (by default a minute) for a synchronous standby that can reach etcd but not the writer.
   const sender = `postgresql.parameters.wal_sender_timeout=${leaderTtl * 1000}`;
-  return `${renderMembers(cluster, node)}
+  return `${renderClusterMemberSettings(cluster, node)}
 NAME=${node.name}
 CLUSTER=${cluster.name}
 DATABASE=${cluster.database}
@@ -158,7 +163,7 @@ ${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all
 
 /** Renders etcd's systemd unit. `Type=notify` is avoided, because it would block the boot until etcd has a majority. */
 function renderEtcd({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
-  const script = (what: string): string => [`+${SCRIPTS}/postgresql-etcd.sh`, what, ...facts].join(" ");
+  const script = (what: string): string => [`+${SERVER_SCRIPTS_DIR}/postgresql-etcd.sh`, what, ...facts].join(" ");
   const [clients, peers] = [POSTGRESQL_PORTS.etcd, POSTGRESQL_PORTS.raft].map((port) => `http://${address}:${port}`);
   return `[Unit]
 Description=etcd, in which databases elect their writer
@@ -178,7 +183,7 @@ ExecStart=/usr/bin/etcd --name ${name} --data-dir /var/lib/etcd/ha-cluster --ini
 ExecStartPost=${script("vote")}
 Restart=always
 RestartSec=2
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

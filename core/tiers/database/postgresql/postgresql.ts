@@ -1,29 +1,29 @@
 import { createHash } from "node:crypto";
-import { docs, wholeNumber, yesNo } from "../../../base/fields";
-import type { Engine } from "../engine";
+import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
+import type { DatabaseEngine } from "../engine";
 import { POSTGRESQL_DUMP } from "./dump";
 import {
-  ETCD_UNIT,
+  ETCD_UNIT_PATH,
   PATRONI_CONFIG,
   PATRONI_UNIT,
   POSTGRESQL_PORTS,
-  postgresqlFiles,
+  renderPostgresqlFiles,
   type PostgresqlSettings,
   WATCHDOG_DROP_IN,
   ETCD_WITNESS,
 } from "./files";
 import { findAccountDrift } from "../users/users";
 
-const DEFAULTS: PostgresqlSettings = { strict: false, leaderTtl: 8, watchdog: false };
+const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = { strict: false, leaderTtl: 8, watchdog: false };
 
 /** One writer, a synchronous standby and a second standby, managed by Patroni with a dedicated etcd. See docs/postgresql.md. */
-export const postgresql: Engine = {
+export const postgresql: DatabaseEngine = {
   title: "PostgreSQL",
   // max_connections is 200, of which three are reserved for the superuser.
-  connections: 197,
+  defaultMaxConnections: 197,
   keys: {
     strict: {
-      schema: yesNo().register(docs, {
+      schema: booleanSchema().register(docs, {
         description:
           "Whether writes wait while there is no standby. If `false`, the primary continues alone, and there is no automatic failover until a standby has caught up",
         default: "`false`",
@@ -34,17 +34,17 @@ export const postgresql: Engine = {
       needsThreeDatacenters: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
-      schema: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl).register(docs, {
+      schema: wholeNumber("a number of seconds", 7, 120, DEFAULT_POSTGRESQL_SETTINGS.leaderTtl).register(docs, {
         description:
           "Seconds after which an unresponsive primary is replaced. After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
-        default: `\`${DEFAULTS.leaderTtl}\``,
+        default: `\`${DEFAULT_POSTGRESQL_SETTINGS.leaderTtl}\``,
         limits: "PostgreSQL only",
       }),
       effect: "reload",
       details: "Updating the first PostgreSQL node applies the new `leaderTtl` value to the whole database cluster",
     },
     watchdog: {
-      schema: yesNo().register(docs, {
+      schema: booleanSchema().register(docs, {
         description:
           "Whether a [watchdog](postgresql.md#a-watchdog) resets the primary's server when Patroni hangs or is killed",
         default: "`false`",
@@ -55,9 +55,9 @@ export const postgresql: Engine = {
     },
   },
   writer: "elected",
-  reserved: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
-  variables: { DATABASE_ENGINE: "postgresql" },
-  loginOf: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
+  reservedNamePattern: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
+  appEnvironment: { DATABASE_ENGINE: "postgresql" },
+  deriveLoginName: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
   ports: {
     clients: { port: POSTGRESQL_PORTS.clients, why: "PostgreSQL by way of a load balancer" },
     // OPTIONS, because HAProxy does not wait for a body, and Patroni logs a traceback for each body that it cannot
@@ -75,28 +75,35 @@ export const postgresql: Engine = {
     ],
   },
   trustedUsers: ["root", "postgres", "etcd"],
-  files: (cluster, node) => postgresqlFiles(cluster, node, { ...DEFAULTS, ...cluster.settings }),
+  files: (cluster, node) =>
+    renderPostgresqlFiles(cluster, node, { ...DEFAULT_POSTGRESQL_SETTINGS, ...cluster.settings }),
   commonFiles: [PATRONI_UNIT],
-  restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT].includes(path),
+  needsRestartForFile: (path) =>
+    [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT_PATH].includes(path),
   services: ["patroni", "etcd"],
   daemons: [
-    { unit: "patroni.service", runs: "always", configPaths: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
-    { unit: "etcd.service", runs: "always", configPaths: /\/etcd\.service$/, since: "main" },
+    {
+      unit: "patroni.service",
+      runMode: "always",
+      configPaths: /\/patroni(\/config\.yml|\.service)$/,
+      configLoadedAtStartOf: "main",
+    },
+    { unit: "etcd.service", runMode: "always", configPaths: /\/etcd\.service$/, configLoadedAtStartOf: "main" },
   ],
   failover: (settings) => {
-    const { leaderTtl, watchdog } = { ...DEFAULTS, ...settings };
+    const { leaderTtl, watchdog } = { ...DEFAULT_POSTGRESQL_SETTINGS, ...settings };
     return {
       seconds: leaderTtl + 4,
       keepsAcknowledgedWrites: true,
       stepDownSeconds: leaderTtl / 2,
-      ...(watchdog && { resetBy: "database.watchdog" }),
+      ...(watchdog && { watchdogSettingName: "database.watchdog" }),
     };
   },
   // The server package's name contains its major version, so libpq5, which is built from the same source, stands in for
   // it.
   packages: ["libpq5", "patroni", "etcd-server"],
   heldPackages: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
-  replicates: "ALTER TABLE … SET LOGGED",
+  replicateTableSql: "ALTER TABLE … SET LOGGED",
   quorumRecovery: {
     script: "postgresql-promote.sh",
     lost: "deleted",
@@ -129,7 +136,7 @@ export const postgresql: Engine = {
         },
       }),
       ...(cluster && { cluster }),
-      size: Number(facts.get("size") ?? 0),
+      dataNodeCount: Number(facts.get("size") ?? 0),
     };
   },
 };

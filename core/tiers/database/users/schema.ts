@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { KeyEffect } from "../../../base/effect";
+import type { StackKeyEffect } from "../../../base/effect";
 import { docs, fields, secret, text } from "../../../base/fields";
 
 const databaseListSchema = () =>
@@ -11,7 +11,7 @@ const databaseListSchema = () =>
 const USER_EXAMPLE = "{ password: { secure: … }, reads: [app] }";
 
 /** The keys of `database` that define additional databases and users. */
-export const ACCESS_KEYS = {
+export const DATABASE_ACCESS_SCHEMA_FIELDS = {
   databases: databaseListSchema().register(docs, {
     description: "A list of [additional databases](databases-and-users.md). The database `app` always exists",
     limits: "each name has at most 32 lowercase letters, digits and underscores",
@@ -40,13 +40,14 @@ export const ACCESS_KEYS = {
     .optional(),
 };
 
-const PRIVILEGE_EFFECT: KeyEffect = {
+const PRIVILEGE_CHANGE_EFFECT: StackKeyEffect = {
   effect: "reload",
-  details: "Updating the first database node applies the new privileges to all nodes. Open sessions may keep their old privileges",
+  details:
+    "Updating the first database node applies the new privileges to all nodes. Open sessions may keep their old privileges",
 };
 
 /** What changing `database.databases` or `database.users` does to a running cluster. */
-export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
+export const DATABASE_ACCESS_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "database.databases": {
     effect: "reload",
     details: "A database that is removed from `database.databases` keeps its data, but is no longer backed up",
@@ -56,6 +57,6 @@ export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
     details:
       "The old password stops working immediately; see [how to rotate without failed requests](databases-and-users.md#change-a-users-password). A removed user is locked, and its sessions are closed",
   },
-  "database.users.<name>.reads": PRIVILEGE_EFFECT,
-  "database.users.<name>.writes": PRIVILEGE_EFFECT,
+  "database.users.<name>.reads": PRIVILEGE_CHANGE_EFFECT,
+  "database.users.<name>.writes": PRIVILEGE_CHANGE_EFFECT,
 };

@@ -19,7 +19,7 @@ export interface DatabaseUser {
 
 export const DATABASE_USERS_FILE = "/etc/ha-cluster/database-users";
 
-export function usersFiles(access: DatabaseAccess | undefined): ConfigFile[] {
+export function renderDatabaseUserFiles(access: DatabaseAccess | undefined): ConfigFile[] {
   if (!access) return [];
   const lists: [string, string[]][] = [
     ["DATABASES", access.databases],
@@ -30,7 +30,7 @@ export function usersFiles(access: DatabaseAccess | undefined): ConfigFile[] {
     ]),
   ];
   const lines = lists.map(([key, names]) => `${key}="${names.join(" ")}"\n`);
-  return [file(DATABASE_USERS_FILE, `${lines.join("")}LIST=${accessFingerprint(access)}\n`)];
+  return [file(DATABASE_USERS_FILE, `${lines.join("")}LIST=${hashDatabaseAccess(access)}\n`)];
 }
 
 /** @param text the content of {@link DATABASE_USERS_FILE}; empty if the file does not exist */
@@ -41,17 +41,17 @@ export function parseDatabaseAccess(text: string): DatabaseAccess {
 }
 
 /** Renders the secret file with the additional database users' passwords. `passwords` is keyed by user name. */
-export function usersSecretFiles(
+export function renderDatabaseUserPasswordFiles(
   access: DatabaseAccess | undefined,
   passwords: Record<string, string> = {},
 ): ConfigFile[] {
   if (!access) return [];
   const lines = Object.entries(passwords).map(([name, password]) => `PASSWORD_${name}=${password}\n`);
-  return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${accessFingerprint(access)}\n`)];
+  return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${hashDatabaseAccess(access)}\n`)];
 }
 
 /** A fingerprint that shows whether the user list and the passwords belong together; see users_secrets_match in database-users.sh. */
-function accessFingerprint(access: DatabaseAccess): string {
+function hashDatabaseAccess(access: DatabaseAccess): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }
 

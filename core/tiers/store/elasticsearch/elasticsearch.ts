@@ -1,13 +1,13 @@
 import { docs, wholeNumber } from "../../../base/fields";
-import { SCRIPTS, file } from "../../../base/file";
-import { renderSandbox } from "../../../base/confinement";
+import { SERVER_SCRIPTS_DIR, file } from "../../../base/file";
+import { renderSystemdSandbox } from "../../../base/confinement";
 import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
-import { type VendorRepository, vendorEffects, vendorKeys } from "../vendor";
-import { BACKUP_KEY_EFFECTS, BACKUP_KEYS } from "../backup";
+import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor";
+import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
 
 const PORT = 9200;
 const TRANSPORT_PORT = 9300;
-const FOLDER = "/etc/elasticsearch-ha-cluster";
+const CONFIG_DIRECTORY = "/etc/elasticsearch-ha-cluster";
 
 const vendor: VendorRepository = {
   package: "elasticsearch",
@@ -19,14 +19,12 @@ const vendor: VendorRepository = {
 };
 
 const keys = {
-  ...BACKUP_KEYS,
-  ...vendorKeys(vendor),
-  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000)
-    .default(3000)
-    .register(docs, {
-      description:
-        "Milliseconds after which an unresponsive node is removed from the cluster. A server that does not answer pings is removed after a third of this time, but at least 1 s. Set it higher than the longest garbage collection pause, and than the time to write the cluster state",
-    }),
+  ...STORE_BACKUP_SCHEMA_FIELDS,
+  ...buildAptRepositorySchemaFields(vendor),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000).register(docs, {
+    description:
+      "Milliseconds after which an unresponsive node is removed from the cluster. A server that does not answer pings is removed after a third of this time, but at least 1 s. Set it higher than the longest garbage collection pause, and than the time to write the cluster state",
+  }),
 };
 
 /** The Elasticsearch cluster definition: three nodes that each have all node roles and accept any request. */
@@ -35,14 +33,14 @@ export const elasticsearch: Store<typeof keys> = {
   keys,
   flavorNote: "The heap uses at most half of the server's memory",
   effects: {
-    ...BACKUP_KEY_EFFECTS,
-    ...vendorEffects(vendor),
+    ...STORE_BACKUP_CHANGE_EFFECTS,
+    ...defineAptRepositoryChangeEffects(vendor),
     downAfter: {
       effect: "restart",
       details: "Servers restart one at a time, each once the others have a copy of every shard",
     },
   },
-  addressRow: 2,
+  addressBlockIndex: 2,
   port: PORT,
   peerPorts: [
     { port: PORT, why: "a server asks the others before it stops" },
@@ -58,22 +56,22 @@ export const elasticsearch: Store<typeof keys> = {
   ],
   serversPassingCheck: "all",
   needsMajority: true,
-  passwords: true,
+  usesPasswords: true,
   userPerPassword: true,
-  passwordsNeedAll: true,
+  passwordRotationNeedsAllServers: true,
   vendor,
   files: ({ downAfter }, address) => [
-    file(`${FOLDER}/elasticsearch.yml`, renderNode(address, downAfter)),
-    file(`${FOLDER}/roles.yml`, ROLES),
-    file(`${FOLDER}/log4j2.properties`, LOGGING),
-    file("/etc/systemd/system/elasticsearch.service", UNIT),
+    file(`${CONFIG_DIRECTORY}/elasticsearch.yml`, renderElasticsearchConfig(address, downAfter)),
+    file(`${CONFIG_DIRECTORY}/roles.yml`, SECURITY_ROLES_YAML),
+    file(`${CONFIG_DIRECTORY}/log4j2.properties`, LOG4J_CONFIG),
+    file("/etc/systemd/system/elasticsearch.service", SYSTEMD_UNIT_TEXT),
   ],
   daemons: [
     {
       unit: "elasticsearch.service",
-      runs: "always",
+      runMode: "always",
       configPaths: /\/(elasticsearch\.(yml|service)|roles\.yml|log4j2\.properties)$/,
-      since: "main",
+      configLoadedAtStartOf: "main",
     },
   ],
   failover: ({ downAfter }) => ({
@@ -84,7 +82,7 @@ export const elasticsearch: Store<typeof keys> = {
   packages: [vendor.package, "curl", "python3-cryptography"],
 };
 
-function renderNode(address: string, downAfter: number): string {
+function renderElasticsearchConfig(address: string, downAfter: number): string {
   // Shorten Elasticsearch's fault detection. The default is three checks of 10 s each, during which every request that
   // needs a shard of the unreachable node hangs.
   const checks = ["leader", "follower"].map(
@@ -116,14 +114,14 @@ xpack.security:
 }
 
 /** The application role cannot change cluster settings, voting members or users. */
-const ROLES = `check:
+const SECURITY_ROLES_YAML = `check:
   cluster: ["cluster:monitor/health"]
 app:
   cluster: [monitor, manage_index_templates, manage_ilm, manage_pipeline]
   indices: [{ names: ["*"], privileges: [all] }]
 `;
 
-const LOGGING = `appender.journal.type = Console
+const LOG4J_CONFIG = `appender.journal.type = Console
 appender.journal.name = journal
 appender.journal.layout.type = PatternLayout
 appender.journal.layout.pattern = [%p][%c{1.}] [%node_name]%marker %m%n
@@ -131,7 +129,7 @@ rootLogger.level = info
 rootLogger.appenderRef.journal.ref = journal
 `;
 
-const UNIT = `[Unit]
+const SYSTEMD_UNIT_TEXT = `[Unit]
 Description=Elasticsearch
 After=network-online.target
 Wants=network-online.target
@@ -155,14 +153,14 @@ EnvironmentFile=-/var/lib/ha-cluster/elasticsearch-founds
 Environment=ES_PATH_CONF=/run/elasticsearch
 # The package's scripts read that, and it leads them to the configuration which its installation has made up.
 BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch
-ExecStart=${SCRIPTS}/elasticsearch-configure.py start
+ExecStart=${SERVER_SCRIPTS_DIR}/elasticsearch-configure.py start
 # The launcher ends the others in their order.
 KillMode=mixed
 SuccessExitStatus=143
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=
-${renderSandbox({ SystemCallFilter: "@system-service seccomp" })}
+${renderSystemdSandbox({ SystemCallFilter: "@system-service seccomp" })}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -1,12 +1,12 @@
 import { docs, wholeNumber } from "../../../base/fields";
 import { file } from "../../../base/file";
-import { renderSandbox } from "../../../base/confinement";
+import { renderSystemdSandbox } from "../../../base/confinement";
 import type { Store } from "../store";
-import { type VendorRepository, vendorEffects, vendorKeys } from "../vendor";
-import { BACKUP_KEY_EFFECTS, BACKUP_KEYS } from "../backup";
+import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor";
+import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
 
 const PORT = 27017;
-const FOLDER = "/etc/mongodb-ha-cluster";
+const CONFIG_DIRECTORY = "/etc/mongodb-ha-cluster";
 
 const vendor: VendorRepository = {
   package: "mongodb-org-server",
@@ -18,22 +18,20 @@ const vendor: VendorRepository = {
 };
 
 const keys = {
-  ...BACKUP_KEYS,
-  ...vendorKeys(vendor),
-  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000)
-    .default(2000)
-    .register(docs, {
-      description:
-        "Milliseconds after which an unresponsive primary is [replaced](mongodb.md#failover), or half this time if only the load balancer cannot reach it",
-    }),
+  ...STORE_BACKUP_SCHEMA_FIELDS,
+  ...buildAptRepositorySchemaFields(vendor),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000).default(2000).register(docs, {
+    description:
+      "Milliseconds after which an unresponsive primary is [replaced](mongodb.md#failover), or half this time if only the load balancer cannot reach it",
+  }),
 };
 
 /** `{ hello: 1, $db: "admin" }` in MongoDB's wire protocol. It requires no login. */
-const HELLO = [
+const HELLO_COMMAND_HEX = [
   "34000000 01000000 00000000 dd070000", // 52 bytes, request 1, not a response, OP_MSG
   "00000000 00 1f000000", // no flags, one document, of 31 bytes
-  `10 ${hex("hello\0")} 01000000`,
-  `02 ${hex("$db\0")} 06000000 ${hex("admin\0")} 00`,
+  `10 ${encodeHex("hello\0")} 01000000`,
+  `02 ${encodeHex("$db\0")} 06000000 ${encodeHex("admin\0")} 00`,
 ]
   .join("")
   .replaceAll(" ", "");
@@ -44,27 +42,37 @@ export const mongodb: Store<typeof keys> = {
   keys,
   flavorNote: "x86-64 processors must support AVX",
   effects: {
-    ...BACKUP_KEY_EFFECTS,
-    ...vendorEffects(vendor),
-    downAfter: { effect: "reload", details: "Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set" },
+    ...STORE_BACKUP_CHANGE_EFFECTS,
+    ...defineAptRepositoryChangeEffects(vendor),
+    downAfter: {
+      effect: "reload",
+      details: "Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set",
+    },
   },
-  addressRow: 1,
+  addressBlockIndex: 1,
   port: PORT,
   peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],
-  check: [{ binary: true, send: HELLO, expect: [`08${hex("isWritablePrimary\0")}01`] }],
+  check: [{ binary: true, send: HELLO_COMMAND_HEX, expect: [`08${encodeHex("isWritablePrimary\0")}01`] }],
   serversPassingCheck: "writer",
   needsMajority: true,
-  passwords: true,
-  restartsForPasswords: true,
+  usesPasswords: true,
+  restartsOnPasswordChange: true,
   userPerPassword: true,
-  passwordsNeedAll: true,
+  passwordRotationNeedsAllServers: true,
   vendor,
-  facts: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
+  renderScriptSettings: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
   files: (_, address, memberAddresses) => [
-    file(`${FOLDER}/mongod.conf`, renderServer(address, memberAddresses)),
-    file("/etc/systemd/system/mongod.service", UNIT),
+    file(`${CONFIG_DIRECTORY}/mongod.conf`, renderMongodConfig(address, memberAddresses)),
+    file("/etc/systemd/system/mongod.service", SYSTEMD_UNIT_TEXT),
   ],
-  daemons: [{ unit: "mongod.service", runs: "always", configPaths: /\/mongod\.(conf|service)$/, since: "main" }],
+  daemons: [
+    {
+      unit: "mongod.service",
+      runMode: "always",
+      configPaths: /\/mongod\.(conf|service)$/,
+      configLoadedAtStartOf: "main",
+    },
+  ],
   // A failover takes `downAfter` to detect the failure, and as long again while the next primary waits for the old
   // primary's vote and last writes.
   failover: ({ downAfter }) => ({
@@ -75,11 +83,11 @@ export const mongodb: Store<typeof keys> = {
   packages: [vendor.package, "python3-pymongo"],
 };
 
-function hex(text: string): string {
+function encodeHex(text: string): string {
   return Buffer.from(text).toString("hex");
 }
 
-function renderServer(address: string, memberAddresses: readonly string[]): string {
+function renderMongodConfig(address: string, memberAddresses: readonly string[]): string {
   return `net:
   bindIp: ${address}
   port: ${PORT}
@@ -89,7 +97,7 @@ storage:
 replication:
   replSetName: ha-cluster
 security:
-  keyFile: ${FOLDER}/keys
+  keyFile: ${CONFIG_DIRECTORY}/keys
   clusterIpSourceAllowlist: [${memberAddresses.join(", ")}]
 # Without this and the next, each check of a load balancer is three lines.
 systemLog:
@@ -102,7 +110,7 @@ setParameter:
 `;
 }
 
-const UNIT = `[Unit]
+const SYSTEMD_UNIT_TEXT = `[Unit]
 Description=MongoDB
 After=network-online.target
 Wants=network-online.target
@@ -116,11 +124,11 @@ StateDirectory=mongodb
 StateDirectoryMode=0700
 LimitNOFILE=64000
 TasksMax=infinity
-ExecStart=/usr/bin/mongod --config ${FOLDER}/mongod.conf
+ExecStart=/usr/bin/mongod --config ${CONFIG_DIRECTORY}/mongod.conf
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -1,27 +1,23 @@
-import { docs, wholeNumber, yesNo } from "../../../base/fields";
-import { SCRIPTS, file } from "../../../base/file";
-import { renderSandbox } from "../../../base/confinement";
+import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
+import { SERVER_SCRIPTS_DIR, file } from "../../../base/file";
+import { renderSystemdSandbox } from "../../../base/confinement";
 import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
-import { BACKUP_KEY_EFFECTS, BACKUP_KEYS } from "../backup";
+import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
 
 const PORT = 6379;
 const SENTINEL_PORT = 26379;
-const DATA = "/var/lib/redis";
+const DATA_DIRECTORY = "/var/lib/redis";
 
 const keys = {
-  ...BACKUP_KEYS,
-  cache: yesNo()
-    .default(false)
-    .register(docs, {
-      description:
-        "If `true`, Redis evicts the least recently used keys when memory is full, and syncs writes to disk once a second. If `false`, it rejects writes when memory is full, and syncs each write before acknowledging it",
-    }),
-  downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 1000)
-    .default(1000)
-    .register(docs, {
-      description:
-        "Milliseconds after which an unresponsive writer is [replaced](redis.md#failover), or half this time if only the load balancer cannot reach it. Set it higher than the duration of your slowest command",
-    }),
+  ...STORE_BACKUP_SCHEMA_FIELDS,
+  cache: booleanSchema().default(false).register(docs, {
+    description:
+      "If `true`, Redis evicts the least recently used keys when memory is full, and syncs writes to disk once a second. If `false`, it rejects writes when memory is full, and syncs each write before acknowledging it",
+  }),
+  downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 1000).default(1000).register(docs, {
+    description:
+      "Milliseconds after which an unresponsive writer is [replaced](redis.md#failover), or half this time if only the load balancer cannot reach it. Set it higher than the duration of your slowest command",
+  }),
 };
 
 /** One writer and two replicas, each with a Sentinel. Replication is asynchronous: see docs/redis.md for what can be lost. */
@@ -30,15 +26,19 @@ export const redis: Store<typeof keys> = {
   keys,
   flavorNote: "Data can use half of the server's memory",
   effects: {
-    ...BACKUP_KEY_EFFECTS,
+    ...STORE_BACKUP_CHANGE_EFFECTS,
     cache: {
       effect: "restart",
       details:
         "Redis servers restart one at a time. When the primary stops, writes fail for 1 to 2 s, possibly plus the `downAfter` timeout, and clients must reconnect",
     },
-    downAfter: { effect: "restart", details: "Redis servers restart one at a time, with the same brief write outage as for `cache`. The load balancers also get a new haproxy.cfg" },
+    downAfter: {
+      effect: "restart",
+      details:
+        "Redis servers restart one at a time, with the same brief write outage as for `cache`. The load balancers also get a new haproxy.cfg",
+    },
   },
-  addressRow: 0,
+  addressBlockIndex: 0,
   port: PORT,
   peerPorts: [
     { port: PORT, why: "replication of Redis" },
@@ -53,20 +53,33 @@ export const redis: Store<typeof keys> = {
   checkTimeoutSeconds: ({ downAfter }) => downAfter / 1000,
   serversPassingCheck: "writer",
   needsMajority: true,
-  passwords: true,
+  usesPasswords: true,
   files: ({ cache, downAfter }, address) => [
-    file("/etc/redis-ha-cluster/redis.conf", renderServer(address, cache)),
+    file("/etc/redis-ha-cluster/redis.conf", renderRedisConfig(address, cache)),
     file("/etc/redis-ha-cluster/sentinel.conf", renderSentinel(address, downAfter)),
     // The restart is delayed, because a writer that returns during its failover would accept writes that are then lost.
-    file("/etc/systemd/system/redis-server.service", renderUnit("server", `${DATA}/redis.conf`, downAfter + 4000)),
+    file(
+      "/etc/systemd/system/redis-server.service",
+      renderUnit("server", `${DATA_DIRECTORY}/redis.conf`, downAfter + 4000),
+    ),
     file(
       "/etc/systemd/system/redis-sentinel.service",
-      renderUnit("sentinel", `${DATA}/sentinel.conf --sentinel`, 1000),
+      renderUnit("sentinel", `${DATA_DIRECTORY}/sentinel.conf --sentinel`, 1000),
     ),
   ],
   daemons: [
-    { unit: "redis-server.service", runs: "always", configPaths: /\/redis(\.conf|-server\.service)$/, since: "main" },
-    { unit: "redis-sentinel.service", runs: "always", configPaths: /sentinel\.(conf|service)$/, since: "main" },
+    {
+      unit: "redis-server.service",
+      runMode: "always",
+      configPaths: /\/redis(\.conf|-server\.service)$/,
+      configLoadedAtStartOf: "main",
+    },
+    {
+      unit: "redis-sentinel.service",
+      runMode: "always",
+      configPaths: /sentinel\.(conf|service)$/,
+      configLoadedAtStartOf: "main",
+    },
   ],
   failover: ({ downAfter }) => ({
     seconds: downAfter / 1000 + 3,
@@ -76,7 +89,7 @@ export const redis: Store<typeof keys> = {
   packages: ["redis-server", "redis-tools"],
 };
 
-function renderServer(address: string, cache: boolean): string {
+function renderRedisConfig(address: string, cache: boolean): string {
   return `bind ${address}
 port ${PORT}
 supervised systemd
@@ -104,7 +117,7 @@ sentinel down-after-milliseconds writer ${downAfter}
 sentinel failover-timeout writer 3000
 sentinel parallel-syncs writer 2
 sentinel auth-user writer peer
-sentinel client-reconfig-script writer ${SCRIPTS}/redis-follow.sh
+sentinel client-reconfig-script writer ${SERVER_SCRIPTS_DIR}/redis-follow.sh
 `;
 }
 
@@ -128,13 +141,13 @@ LimitNOFILE=16384
 EnvironmentFile=${STORE_SETTINGS_FILE}
 EnvironmentFile=${STORE_SECRETS_FILE}
 EnvironmentFile=-${STORE_ACCEPTED_PASSWORDS_FILE}
-ExecStartPre=${SCRIPTS}/redis-configure.sh ${daemon}
+ExecStartPre=${SERVER_SCRIPTS_DIR}/redis-configure.sh ${daemon}
 ExecStart=/usr/bin/redis-server ${start}
-${daemon === "server" ? `ExecStartPost=${SCRIPTS}/redis-return.sh\n` : ""}TimeoutStartSec=infinity
+${daemon === "server" ? `ExecStartPost=${SERVER_SCRIPTS_DIR}/redis-return.sh\n` : ""}TimeoutStartSec=infinity
 Restart=always
 RestartSec=${restartMilliseconds}ms
 CapabilityBoundingSet=
-${renderSandbox()}
+${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

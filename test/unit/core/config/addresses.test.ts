@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { readHostAddress, readNetwork, readRange } from "../../../../core/config/addresses";
+import { readHostAddress, readNetwork, readNetworkOrAddress } from "../../../../core/config/addresses";
 import { formatIp, formatNetwork, type Ip, type Network } from "../../../../core/config/ip";
 import type { Problem } from "../../../../core/config/problems";
 
@@ -108,7 +108,7 @@ describe("readNetwork", () => {
     assertRejected(readNetwork("x", "fe80::%eth0/64", "ipv6"), "zone ID", "without %"));
 });
 
-describe("readRange", () => {
+describe("readNetworkOrAddress", () => {
   for (const [written, read] of [
     ["0.0.0.0/0", "0.0.0.0/0"],
     ["::/0", "::/0"],
@@ -116,11 +116,11 @@ describe("readRange", () => {
     ["2001:db8::7", "2001:db8::7/128"],
   ] as const) {
     test(`parses ${written} as ${read}`, () => {
-      const { value, problems } = runReader(readRange("x", written));
+      const { value, problems } = runReader(readNetworkOrAddress("x", written));
       assert.deepEqual(problems, []);
       assert.equal(formatNetwork(value!), read);
     });
   }
   test("rejects an IPv4-mapped range", () =>
-    assertRejected(readRange("x", "::ffff:203.0.113.0/120"), "IPv4-mapped", "203.0.113.0"));
+    assertRejected(readNetworkOrAddress("x", "::ffff:203.0.113.0/120"), "IPv4-mapped", "203.0.113.0"));
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkAuthorizedKeys } from "../../../../core/config/checks/authorizedKeys";
 import { createPlan } from "../../../../core/plan/plan";
-import { operatorKeyFiles } from "../../../../core/render/logins";
+import { renderOperatorSshKeyFiles } from "../../../../core/render/logins";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
@@ -47,7 +47,7 @@ test("accepts complete public keys with or without a comment, and rejects trunca
 test("each key is installed on every server under its name, and nothing is installed without keys", () => {
   const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
   const files = (ssh: object): string[] =>
-    operatorKeyFiles(createPlan(specOf(dualStack({ ssh })))).map(({ text }) => text);
+    renderOperatorSshKeyFiles(createPlan(specOf(dualStack({ ssh })))).map(({ text }) => text);
   assert.deepEqual(files({}), []);
   assert.equal(files({ authorizedKeys: { bob: `${key} ann@laptop\n` } })[1], `${key} bob\n`);
 });

@@ -6,7 +6,7 @@ import { readStackFile } from "../../../../core/config/readStackFile";
 import { describeKey, listSchemaKeys } from "../../../../core/config/schema/introspect";
 import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import { validate } from "../../../../core/config/validate";
-import { EFFECTS } from "../../../../core/diff/effects";
+import { STACK_KEY_EFFECTS } from "../../../../core/diff/effects";
 
 const DOCS = path.join(__dirname, "../../../../docs");
 
@@ -77,6 +77,6 @@ test("the key tables of the stack file reference match the schema", () => {
 
 test("the key table of docs/effects.md matches EFFECTS", () => {
   checkTables("effects.md", ["Key", "Effect", "Notes"], () =>
-    Object.entries(EFFECTS).map(([key, { effect, details }]) => [`\`${key}\``, effect, details]),
+    Object.entries(STACK_KEY_EFFECTS).map(([key, { effect, details }]) => [`\`${key}\``, effect, details]),
   );
 });

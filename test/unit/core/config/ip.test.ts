@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  contains,
+  networkContainsIp,
   containsNetwork,
   formatIp,
   formatNetwork,
-  expansionSubnets,
+  listNetworkExpansionSubnets,
   networkSize,
   nthIp,
   nthSubnet,
-  overlaps,
+  networksOverlap,
   parseIp,
   parseNetwork,
-  type Family,
+  type IpFamily,
   type Ip,
   type Network,
 } from "../../../../core/config/ip";
 import { fc } from "../../../support/randomCases";
 
-const WIDTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
-const family = fc.constantFrom<Family>("ipv4", "ipv6");
+const WIDTH: Record<IpFamily, number> = { ipv4: 32, ipv6: 128 };
+const family = fc.constantFrom<IpFamily>("ipv4", "ipv6");
 const ip: fc.Arbitrary<Ip> = family.chain((family) =>
   fc.bigInt({ min: 0n, max: (1n << BigInt(WIDTH[family])) - 1n }).map((value) => ({ family, value })),
 );
@@ -55,21 +55,21 @@ test("every spelling of an IPv6 address is read as the same one", () => {
 test("a network contains its first and last address, but not the adjacent addresses", () => {
   fc.assert(
     fc.property(network, (net) => {
-      assert.ok(contains(net, nthIp(net, 0n)) && contains(net, last(net)));
-      assert.ok(!contains(net, nthIp(net, -1n)) && !contains(net, nthIp(net, networkSize(net))));
+      assert.ok(networkContainsIp(net, nthIp(net, 0n)) && networkContainsIp(net, last(net)));
+      assert.ok(!networkContainsIp(net, nthIp(net, -1n)) && !networkContainsIp(net, nthIp(net, networkSize(net))));
     }),
   );
 });
 
 test("a network of one family contains nothing of the other", () => {
-  fc.assert(fc.property(network, ip, (net, ip) => assert.ok(net.family === ip.family || !contains(net, ip))));
+  fc.assert(fc.property(network, ip, (net, ip) => assert.ok(net.family === ip.family || !networkContainsIp(net, ip))));
 });
 
 test("two networks overlap if and only if one contains the other", () => {
   fc.assert(
     fc.property(network, network, (a, b) => {
-      assert.equal(overlaps(a, b), containsNetwork(a, b) || containsNetwork(b, a));
-      assert.equal(overlaps(a, b), overlaps(b, a));
+      assert.equal(networksOverlap(a, b), containsNetwork(a, b) || containsNetwork(b, a));
+      assert.equal(networksOverlap(a, b), networksOverlap(b, a));
     }),
   );
 });
@@ -81,7 +81,7 @@ test("a subnet is inside its network, and does not overlap the next subnet", () 
       const count = 1 << (length - net.prefixLength);
       const subnet = nthSubnet(net, length, BigInt(index % count));
       assert.ok(containsNetwork(net, subnet));
-      assert.ok(!overlaps(subnet, nthSubnet(net, length, BigInt(index % count) + 1n)));
+      assert.ok(!networksOverlap(subnet, nthSubnet(net, length, BigInt(index % count) + 1n)));
     }),
   );
 });
@@ -92,7 +92,7 @@ test("a network's expansion subnets cover each enclosing network completely, wit
       const length = Math.max(0, net.prefixLength - shorter);
       const whole = { ...net, prefixLength: length, first: (net.first >> width(net, length)) << width(net, length) };
       const parts = [];
-      for (const each of expansionSubnets(net)) {
+      for (const each of listNetworkExpansionSubnets(net)) {
         if (!containsNetwork(whole, each)) break;
         parts.push(each);
       }
@@ -102,7 +102,7 @@ test("a network's expansion subnets cover each enclosing network completely, wit
         networkSize(whole),
       );
       for (const [index, each] of parts.entries()) {
-        assert.ok(parts.slice(0, index).every((other) => !overlaps(other, each)));
+        assert.ok(parts.slice(0, index).every((other) => !networksOverlap(other, each)));
         assert.ok(
           parseNetwork(formatNetwork(each))!.first === each.first,
           "the subnet must start at its network address",

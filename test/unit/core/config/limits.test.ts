@@ -9,7 +9,7 @@ import {
   checkAmbiguousValues,
   parseStackName,
 } from "../../../../core/config/stackFiles";
-import { LIMITS } from "../../../../core/config/limits";
+import { STACK_FILE_LIMITS } from "../../../../core/config/limits";
 import { validate } from "../../../../core/config/validate";
 import { planTenants } from "../../../../core/plan/tenants";
 import { temporaryFolder } from "../../../support/folder";
@@ -33,7 +33,7 @@ function problemsIn(text: string): string {
 }
 
 describe("limits of a stack file", () => {
-  const cases: [keyof typeof LIMITS, (count: number) => string, RegExp][] = [
+  const cases: [keyof typeof STACK_FILE_LIMITS, (count: number) => string, RegExp][] = [
     ["bytes", (count) => `#${"x".repeat(count - 1)}`, /1 MiB/],
     ["nodes", (count) => `a: [${"1,".repeat(count - 3)}]`, /20000 keys and values/],
     ["depth", (count) => `a: ${"[".repeat(count - 1)}1${"]".repeat(count - 1)}`, /^\(line 1\) nests .* 32 levels/],
@@ -42,8 +42,8 @@ describe("limits of a stack file", () => {
   ];
   for (const [index, [limit, make, expected]] of cases.entries())
     test(`${limit} (case ${index + 1}): a file at the limit is read, and one beyond it is refused`, () => {
-      assert.equal(problemsIn(make(LIMITS[limit])), "");
-      assert.match(problemsIn(make(LIMITS[limit] + 1)), expected);
+      assert.equal(problemsIn(make(STACK_FILE_LIMITS[limit])), "");
+      assert.match(problemsIn(make(STACK_FILE_LIMITS[limit] + 1)), expected);
     });
 
   const doubling = (make: (previous: string) => string): string =>
@@ -82,8 +82,8 @@ describe("limits of a stack file", () => {
         .join("\n");
     const tcp = (count: number): object =>
       Object.fromEntries(times(count, (index) => [`s${index}`, { tcp: 10_000 + index, servers: "app" }] as const));
-    assert.equal(causes(tcp(LIMITS.services)), "");
-    assert.match(causes(tcp(LIMITS.services + 1)), /^has 1001 services/);
+    assert.equal(causes(tcp(STACK_FILE_LIMITS.services)), "");
+    assert.match(causes(tcp(STACK_FILE_LIMITS.services + 1)), /^has 1001 services/);
     const routed = (paths: number): object => ({
       web: {
         http: 80,
@@ -97,8 +97,8 @@ describe("limits of a stack file", () => {
     const wildcards = (count: number): object => ({
       web: { http: 80, servers: "app", hosts: times(count, (index) => `*.h${index}.example.com`) },
     });
-    assert.equal(causes(wildcards(LIMITS.rules)), "");
-    assert.match(causes(wildcards(LIMITS.rules + 1)), /^has 2001 routing rules/);
+    assert.equal(causes(wildcards(STACK_FILE_LIMITS.rules)), "");
+    assert.match(causes(wildcards(STACK_FILE_LIMITS.rules + 1)), /^has 2001 routing rules/);
   });
 
   test("a huge file fails its own stack without being read, and is only a warning for other stacks", () => {
@@ -116,7 +116,7 @@ describe("limits of a stack file", () => {
 
   test("docs/configuration.md states each limit", () => {
     const docs = readFileSync(join(ROOT, "docs", "configuration.md"), "utf8");
-    const { bytes, ...counts } = LIMITS;
+    const { bytes, ...counts } = STACK_FILE_LIMITS;
     assert.ok(docs.includes(`| ${bytes / 1024 ** 2} MiB |`));
     for (const count of Object.values(counts)) assert.ok(docs.includes(`| ${count.toLocaleString("en")} `), `${count}`);
   });

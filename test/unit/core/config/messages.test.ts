@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { listNames, findClosestMatch, formatKeyPath, quote } from "../../../../core/config/schema/messages";
+import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../../../../core/config/schema/messages";
 
 test("key paths use the syntax of `pulumi config set --path`", () => {
   assert.equal(formatKeyPath(["external", "vipRanges", 1]), "external.vipRanges[1]");
@@ -23,9 +23,9 @@ describe("a suggestion", () => {
 });
 
 test("names are listed as in a sentence", () => {
-  assert.equal(listNames(["c", "a", "b"]), "`a`, `b` and `c`");
-  assert.equal(listNames(["a"]), "`a`");
-  assert.equal(listNames([]), "none");
+  assert.equal(formatNameList(["c", "a", "b"]), "`a`, `b` and `c`");
+  assert.equal(formatNameList(["a"]), "`a`");
+  assert.equal(formatNameList([]), "none");
 });
 
 test("a long value is truncated and stays on one line", () => {

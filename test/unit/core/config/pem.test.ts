@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { splitPemBlocks, normalizePem } from "../../../../core/config/pem";
 import { validate } from "../../../../core/config/validate";
 import { goodStack } from "./fixtures/bad-stacks";
@@ -55,7 +55,7 @@ test("OpenSSL reads every certificate of any damaged text that validation accept
     fc.property(fc.array(damage, { maxLength: 2 }), fc.constantFrom("\n", "", " "), (all, between) => {
       const whole = [CERTIFICATE, OTHER_CERTIFICATE].map((each) => each.trim()).join(between);
       const certificate = all.reduce((now, { at, cut, put }) => now.slice(0, at) + put + now.slice(at + cut), whole);
-      const certificates = { www: { certificate, privateKey: new Encrypted() } };
+      const certificates = { www: { certificate, privateKey: new EncryptedSecret() } };
       const text = validate({ ...goodStack(), certificates }, "dev").spec?.certificates[0]?.certificate;
       if (text === undefined) return;
       const seen = execFileSync("sh", ["-c", "cat | openssl storeutl -noout /dev/stdin"], { input: text }).toString();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { formatProblems } from "../../../../core/config/problems";
 import { validate } from "../../../../core/config/validate";
 import { goodStack } from "./fixtures/bad-stacks";
@@ -13,7 +13,7 @@ const json = fc.jsonValue({ maxDepth: 4 });
 
 /** Lists the path of every nested value, parents before their children. */
 function listPaths(value: unknown, path: (string | number)[] = []): (string | number)[][] {
-  if (typeof value !== "object" || value === null || value instanceof Encrypted) return [path];
+  if (typeof value !== "object" || value === null || value instanceof EncryptedSecret) return [path];
   const keys = Array.isArray(value) ? value.map((_, index) => index) : Object.keys(value);
   const inside = keys.flatMap((key) => listPaths((value as Container)[key], [...path, key]));
   return path.length === 0 ? inside : [path, ...inside];
@@ -76,7 +76,7 @@ test("the order of keys in the file changes neither the spec nor the problems", 
       .shuffledSubarray(Object.keys(stack), { minLength: Object.keys(stack).length })
       .map((keys) => Object.fromEntries(keys.map((key) => [key, stack[key]])));
   const reversed = (value: unknown): unknown =>
-    typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Encrypted)
+    typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof EncryptedSecret)
       ? Object.fromEntries(
           Object.entries(value)
             .reverse()

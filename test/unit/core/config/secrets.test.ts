@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { Encrypted, UNREADABLE } from "../../../../core/base/encrypted";
+import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../../../../core/base/encrypted";
 import type { Problem } from "../../../../core/config/problems";
 import { validate } from "../../../../core/config/validate";
 import { keyPairFromSeed } from "../../../../core/secrets/openssh";
@@ -72,7 +72,7 @@ describe("certificates", () => {
   test("with a key that can't be decrypted here are accepted", () => {
     const { secrets, problems } = validate(goodStack(), "dev");
     assert.deepEqual(problems, []);
-    assert.deepEqual(secrets!.root, UNREADABLE);
+    assert.deepEqual(secrets!.root, ENCRYPTED_PLACEHOLDER);
   });
   test("with a chain are accepted if the server certificate is first", () => {
     assert.deepEqual(validateCertificatePair(CERTIFICATE + OTHER_CERTIFICATE, PRIVATE_KEY), []);
@@ -90,7 +90,7 @@ describe("certificates", () => {
   test("whose chain is damaged are refused", () => {
     const damaged = CERTIFICATE + OTHER_CERTIFICATE.replace(/\n.{20}/, "\n");
     assertRejected(
-      validateCertificatePair(damaged, new Encrypted()),
+      validateCertificatePair(damaged, new EncryptedSecret()),
       "certificates.www.certificate",
       /block 2 is not a valid certificate/,
     );
@@ -98,7 +98,7 @@ describe("certificates", () => {
   test("that are truncated are rejected", () => {
     const cut = CERTIFICATE.slice(0, CERTIFICATE.indexOf("-----END"));
     assertRejected(
-      validateCertificatePair(cut, new Encrypted()),
+      validateCertificatePair(cut, new EncryptedSecret()),
       "certificates.www.certificate",
       /block 1 is missing the line -----END/,
     );

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile";
 import { checkAmbiguousValues } from "../../../../core/config/stackFiles";
 import { formatProblems } from "../../../../core/config/problems";
@@ -22,11 +22,11 @@ config:
 `);
     assert.deepEqual(problems, []);
     assert.deepEqual(raw, {
-      rootSecret: new Encrypted(),
-      certificates: { www: { privateKey: new Encrypted(), certificate: "x" } },
+      rootSecret: new EncryptedSecret(),
+      certificates: { www: { privateKey: new EncryptedSecret(), certificate: "x" } },
       nameservers: ["203.0.113.53"],
     });
-    assert.ok(raw["rootSecret"] instanceof Encrypted);
+    assert.ok(raw["rootSecret"] instanceof EncryptedSecret);
   });
 
   test("yields top-level scalars as strings, like Pulumi, and keeps the types of nested ones", () => {
@@ -43,7 +43,7 @@ config:
 
   test("without configuration is empty, and validate reports the missing keys", () => {
     for (const text of ["", "encryptionsalt: v1:abc\n", "config:\n"])
-      assert.deepEqual(parseStackFile(text), { raw: {}, readings: [], problems: [] });
+      assert.deepEqual(parseStackFile(text), { raw: {}, ambiguousValues: [], problems: [] });
   });
 
   for (const [what, text, expected] of [

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { validate } from "../../../../core/config/validate";
 import { goodStack } from "./fixtures/bad-stacks";
 import { stackOnExistingHosts } from "../../../support/specs";
@@ -80,7 +80,7 @@ test("omitted optional keys get their defaults", () => {
 });
 
 test("the advertisement interval defaults to one second with VRRPv2", () => {
-  for (const vrrp of [{ version: 2 }, { password: new Encrypted() }]) {
+  for (const vrrp of [{ version: 2 }, { password: new EncryptedSecret() }]) {
     assert.deepEqual(specOf({ ...minimalStack(), vrrp }).vrrp, {
       advertInterval: 1,
       routerIds: { ipv4: 51, ipv6: 52, internal: 53 },
@@ -213,7 +213,7 @@ describe("schema validation", () => {
     ]);
   });
   test("never shows zod's own messages", () => {
-    const wrong = [null, "", "x", 1, true, [], [[]], { x: 1 }, new Encrypted()];
+    const wrong = [null, "", "x", 1, true, [], [[]], { x: 1 }, new EncryptedSecret()];
     const fields = [...Object.keys(goodStack()), "quorumRisk"];
     const nested = (value: unknown) => ({
       ...goodStack(),
@@ -237,7 +237,7 @@ describe("schema validation", () => {
     ]);
   });
   test("rejects an encrypted value for a key that is not a secret", () => {
-    const { problems } = validate({ ...minimalStack(), image: new Encrypted() }, "dev");
+    const { problems } = validate({ ...minimalStack(), image: new EncryptedSecret() }, "dev");
     assert.deepEqual(
       problems.map(({ path }) => path),
       ["image"],

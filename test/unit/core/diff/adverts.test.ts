@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import {
-  type AdvertsByInstance,
-  parseAdverts,
-  plannedAdverts,
-  findTransitionAdverts,
+  type VrrpSettingsByInstance,
+  parseVrrpAdvertSettings,
+  getPlannedVrrpSettings,
+  findCompatibleVrrpSettings,
 } from "../../../../core/diff/adverts";
 import { computeChange } from "../../../../core/diff/change";
 import { renderBundles } from "../../../../core/diff/files";
@@ -18,16 +18,17 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 import { renderTransitionFiles } from "../../../../core/diff/transitions";
 
 const planFor = (raw: RawStack): Plan => createPlan(specOf(raw));
-const advertsFromPlan = (raw: RawStack): AdvertsByInstance => plannedAdverts(planFor(raw).loadBalancers[0]!.syncGroup);
-const advertsFromBundle = (raw: RawStack): AdvertsByInstance => {
+const advertsFromPlan = (raw: RawStack): VrrpSettingsByInstance =>
+  getPlannedVrrpSettings(planFor(raw).loadBalancers[0]!.syncGroup);
+const advertsFromBundle = (raw: RawStack): VrrpSettingsByInstance => {
   const { loadBalancers } = planFor(raw);
-  return parseAdverts(renderBundles(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!);
+  return parseVrrpAdvertSettings(renderBundles(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!);
 };
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
 
 /** Whether two load balancers share a VRRP instance with the same router ID, transport and addresses. */
-function shareVrrpInstance(one: AdvertsByInstance, other: AdvertsByInstance): boolean {
+function shareVrrpInstance(one: VrrpSettingsByInstance, other: VrrpSettingsByInstance): boolean {
   return Object.entries(one).some(([name, { routerId, addresses, transport }]) => {
     const said = other[name];
     return (
@@ -46,7 +47,7 @@ describe("VRRP advert compatibility between load balancers", () => {
 
   test("unicast and multicast are incompatible, so one instance keeps its transport during a switch", () => {
     const vrrp = (transport: string): RawStack => ({ vrrp: { transport } });
-    const way = findTransitionAdverts(
+    const way = findCompatibleVrrpSettings(
       [advertsFromBundle(ipv4Only(vrrp("unicast")))],
       advertsFromPlan(ipv4Only(vrrp("multicast"))),
     )!;
@@ -59,15 +60,15 @@ describe("VRRP advert compatibility between load balancers", () => {
     );
     // EXTERN6 is always unicast.
     const both = advertsFromPlan(dualStack(vrrp("multicast")));
-    assert.deepEqual(findTransitionAdverts([advertsFromBundle(dualStack(vrrp("unicast")))], both), both);
+    assert.deepEqual(findCompatibleVrrpSettings([advertsFromBundle(dualStack(vrrp("unicast")))], both), both);
   });
 
   test("IPv6 adverts with hop limit 64 are incompatible with a release that requires 255", () => {
     const { EXTERN6, ...ipv4 } = advertsFromBundle(dualStack());
     const before = { ...ipv4, EXTERN6: { ...EXTERN6!, requiresHopLimit: false } };
     const next = advertsFromPlan(dualStack({ vrrp: { routerIds: { ipv4: 61, internal: 63 } } }));
-    assert.deepEqual(findTransitionAdverts([advertsFromBundle(dualStack())], next), next);
-    const { EXTERN, INTERN } = findTransitionAdverts([before], next)!;
+    assert.deepEqual(findCompatibleVrrpSettings([advertsFromBundle(dualStack())], next), next);
+    const { EXTERN, INTERN } = findCompatibleVrrpSettings([before], next)!;
     assert.equal([EXTERN!.routerId === 61, INTERN!.routerId === 63].filter(Boolean).length, 1);
   });
 
@@ -79,11 +80,11 @@ describe("VRRP advert compatibility between load balancers", () => {
       });
     const next = advertsFromPlan(raw(63, "192.0.2.0/24", "192.0.2.1"));
     assert.deepEqual(
-      findTransitionAdverts([advertsFromBundle(ipv4Only({ vrrp: { transport: "multicast" } }))], next),
+      findCompatibleVrrpSettings([advertsFromBundle(ipv4Only({ vrrp: { transport: "multicast" } }))], next),
       next,
     );
     const byEach = advertsFromBundle(ipv4Only());
-    const between = findTransitionAdverts([byEach], advertsFromPlan(raw(63, "192.0.2.0/24", "192.0.2.1")))!;
+    const between = findCompatibleVrrpSettings([byEach], advertsFromPlan(raw(63, "192.0.2.0/24", "192.0.2.1")))!;
     assert.ok(shareVrrpInstance(between, byEach) && shareVrrpInstance(between, next));
   });
 
@@ -95,7 +96,7 @@ describe("VRRP advert compatibility between load balancers", () => {
       const raw = (transport: string): RawStack => ipv4Only({ vrrp: { transport } });
       const { transitions } = computeChange(planFor(raw(now)), parseDeployedState(stateOf(planFor(raw(before)))));
       for (const node of planFor(raw(now)).loadBalancers) {
-        const between = parseAdverts(
+        const between = parseVrrpAdvertSettings(
           bundleFiles(renderTransitionFiles(planFor(raw(now)), node, transitions[node.id]!, SAMPLES)),
         );
         const { transport, members } = between["INTERN"]!;
@@ -121,7 +122,7 @@ describe("VRRP advert compatibility between load balancers", () => {
       fc.property(setting, fc.array(run, { minLength: 1, maxLength: 5 }), (first, runs) => {
         let machines = [first, first, first];
         for (const { setting: next, cut = 6 } of runs) {
-          const way = findTransitionAdverts(machines, next);
+          const way = findCompatibleVrrpSettings(machines, next);
           const uniform = machines.every((each) => JSON.stringify(each) === JSON.stringify(machines[0]));
           assert.ok(way ?? !uniform, "any change must be possible when all load balancers have the same settings");
           if (!way) continue;
@@ -140,9 +141,9 @@ describe("VRRP advert compatibility between load balancers", () => {
     const vrrp = (advertInterval: number, internal: number): RawStack =>
       ipv4Only({ vrrp: { version: 2, advertInterval, routerIds: { ipv4: 51, internal } } });
     const now = advertsFromBundle(vrrp(1, 53));
-    assert.deepEqual(findTransitionAdverts([now], advertsFromPlan(vrrp(2, 53))), advertsFromPlan(vrrp(2, 53)));
-    const way = findTransitionAdverts([now], advertsFromPlan(vrrp(2, 63)))!;
+    assert.deepEqual(findCompatibleVrrpSettings([now], advertsFromPlan(vrrp(2, 53))), advertsFromPlan(vrrp(2, 53)));
+    const way = findCompatibleVrrpSettings([now], advertsFromPlan(vrrp(2, 63)))!;
     assert.deepEqual([way["EXTERN"]!.protocol, way["INTERN"]!.routerId], ["2, every 2 s, with a password", 53]);
-    assert.deepEqual(findTransitionAdverts([now], advertsFromPlan(vrrp(1, 63))), advertsFromPlan(vrrp(1, 63)));
+    assert.deepEqual(findCompatibleVrrpSettings([now], advertsFromPlan(vrrp(1, 63))), advertsFromPlan(vrrp(1, 63)));
   });
 });

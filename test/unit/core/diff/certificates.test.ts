@@ -4,7 +4,7 @@ import { computeChange } from "../../../../core/diff/change";
 import type { Deployed, StateResource } from "../../../../core/diff/deployed";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { createPlan } from "../../../../core/plan/plan";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
@@ -17,7 +17,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 const AFTER_EXPIRY = new Date("2200-01-01T00:00:00Z");
 
 function withCertificate(certificate: string): RawStack {
-  return dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
+  return dualStack({ certificates: { www: { certificate, privateKey: new EncryptedSecret() } } });
 }
 const FIRST = withCertificate(CERTIFICATE);
 const SECOND = withCertificate(OTHER_CERTIFICATE);
@@ -75,7 +75,7 @@ describe("an expired certificate", () => {
 
   test("causes only a warning if it is already deployed on existing hosts", () => {
     const hosts = stackOnExistingHosts("debian-12", {
-      certificates: { www: { certificate: CERTIFICATE, privateKey: new Encrypted() } },
+      certificates: { www: { certificate: CERTIFICATE, privateKey: new EncryptedSecret() } },
     });
     assert.deepEqual(validateAfterExpiry(hosts, nothing), ["refused", EXPIRED]);
     assert.deepEqual(validateAfterExpiry(hosts, stateAfterRun(hosts, nothing, true)), ["warned of", EXPIRED]);

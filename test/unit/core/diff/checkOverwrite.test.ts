@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { formatRunNote, configAuthors } from "../../../../core/diff/author";
+import { formatRunNote, assignConfigAuthors } from "../../../../core/diff/author";
 import { checkOverwrite } from "../../../../core/diff/checkOverwrite";
 import type { RunAuthor } from "../../../../core/diff/deployed";
 
@@ -94,7 +94,7 @@ describe("an outdated Pulumi state that lacks the last run", () => {
 
 test("the recorded author of a server's configuration changes only when its files change", () => {
   const before = { bundles: { a: "1", b: "1", c: "1" }, bundleAuthors: { a: "bob@admin2" } };
-  assert.deepEqual(configAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
+  assert.deepEqual(assignConfigAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
     a: "bob@admin2",
     c: "ann_o_k@admin1:1a2b3c4d5e+",
     d: "ann_o_k@admin1:1a2b3c4d5e+",

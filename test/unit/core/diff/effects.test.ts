@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EFFECTS } from "../../../../core/diff/effects";
+import { STACK_KEY_EFFECTS } from "../../../../core/diff/effects";
 import { listSchemaKeys } from "../../../../core/config/schema/introspect";
 import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 
 test("EFFECTS has exactly one entry for each stack file key", () => {
   const keys = listSchemaKeys(stackFileSchema).map(({ key }) => key);
-  assert.deepEqual(Object.keys(EFFECTS).sort(), keys.sort());
+  assert.deepEqual(Object.keys(STACK_KEY_EFFECTS).sort(), keys.sort());
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { findTransitionAdverts, plannedAdverts } from "../../../../core/diff/adverts";
+import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/diff/adverts";
 import { computeChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
@@ -90,10 +90,10 @@ describe("changing the external network", () => {
   });
 
   test("a VRRP instance whose source addresses change is not relied on during the transition", () => {
-    const adverts = (raw: RawStack) => plannedAdverts(planFor(raw).loadBalancers[0]!.syncGroup);
+    const adverts = (raw: RawStack) => getPlannedVrrpSettings(planFor(raw).loadBalancers[0]!.syncGroup);
     const ids = { vrrp: { routerIds: { ipv4: 61, ipv6: 52, internal: 63 } } };
     // Only EXTERN6 keeps its router ID, but its source addresses change. So INTERN must stay unchanged at first.
-    const way = findTransitionAdverts(
+    const way = findCompatibleVrrpSettings(
       [adverts(dualStack())],
       adverts(stackWithNewPrefix({ ...ids, vips: { www: WWW } })),
     )!;

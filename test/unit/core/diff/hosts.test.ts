@@ -4,7 +4,7 @@ import { computeChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../core/plan/plan";
-import { withReleases } from "../../../../core/tiers/app/release";
+import { addReleasePathsToPlan } from "../../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../../support/changes";
 import {
   appHost,
@@ -76,7 +76,7 @@ describe("applications on existing hosts", () => {
 
   test("a group is bootstrapped once, and a release is uploaded once to each host", () => {
     const release = "releases/shop-0123456789ab";
-    const planned = withReleases(createPlan(specOf(stackWithExistingAppHosts())), {
+    const planned = addReleasePathsToPlan(createPlan(specOf(stackWithExistingAppHosts())), {
       app: { from: "shop", path: release, files: "" },
     });
     const brought = (id: string, hostKey: string): StateResource => ({

@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
-import { type LoginStep, encodeLogin, decodeLogin } from "../../../../core/diff/logins";
+import {
+  type SshAccessStep,
+  formatSshUserAndKeyVersions,
+  parseSshUserAndKeyVersions,
+} from "../../../../core/diff/logins";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
 import { withSecretVersions } from "../../../../core/diff/rootSecret";
@@ -101,9 +105,9 @@ class KeyRotationSimulator {
     if (checkDiff(now, { mayDelete: [] }, secrets, standing, change).length > 0) return false;
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const derived = DerivedSecrets.of(secrets, now);
-    const login = encodeLogin(now);
+    const login = formatSshUserAndKeyVersions(now);
     const who = (each: string): string => {
-      const { user: name, sshKey } = decodeLogin(each);
+      const { user: name, sshKey } = parseSshUserAndKeyVersions(each);
       return `${name} ${derived.clientKey(sshKey).publicKey}`;
     };
     const all: Step[] = IDS.flatMap((id) => [
@@ -138,7 +142,7 @@ class KeyRotationSimulator {
     }
     all.slice(0, steps).forEach(({ name, id, by, text, does }, index) => {
       const { letsIn, shows } = this.servers.get(id)!;
-      const { kind, publicKey } = derived.hostKey(id, decodeLogin(by).hostKeys);
+      const { kind, publicKey } = derived.hostKey(id, parseSshUserAndKeyVersions(by).hostKeys);
       assert.ok(letsIn.has(who(by)), `${name}: the server rejects the login ${by}`);
       assert.equal(shows.get(kind), publicKey, `${name}: the host key does not match the one expected for ${by}`);
       if (does)
@@ -161,7 +165,7 @@ class KeyRotationSimulator {
   }
 }
 
-function stepIfDue(id: string, what: string, found: LoginStep | undefined, does: (server: Server) => void): Step[] {
+function stepIfDue(id: string, what: string, found: SshAccessStep | undefined, does: (server: Server) => void): Step[] {
   return found?.isDue === true
     ? [{ name: `${id}-${what}`, id, by: found.previousLogin, text: `sh # ${found.label}`, does }]
     : [];
@@ -275,7 +279,7 @@ test("the host key from user data is trusted only before the first login or afte
       return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
     });
     const { firstHostKeys } = computeChange(DEPLOYED_PLAN, parseDeployedState(state), {
-      ...NO_INTENT,
+      ...DEFAULT_OPERATOR_INTENT,
       rebuilt: rebuilt.map((id) => `dev-${id}`),
     });
     const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));

@@ -6,7 +6,7 @@ import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
 import { pinSlots } from "../../../../core/diff/pinSlots";
 import {
-  contains,
+  networkContainsIp,
   containsNetwork,
   formatIp,
   formatNetwork,
@@ -135,7 +135,10 @@ function assertSubnets(internal: Plan["internal"], before: Plan["internal"] | un
     const ip = parseIp(address)!;
     assert.ok(containsNetwork(parseNetworkOrThrow(internal.cidr), subnet));
     for (const neighbour of [-1n, 1n]) {
-      assert.ok(contains(subnet, { ...ip, value: ip.value + neighbour }), `${address} is reserved in its subnet`);
+      assert.ok(
+        networkContainsIp(subnet, { ...ip, value: ip.value + neighbour }),
+        `${address} is reserved in its subnet`,
+      );
     }
   }
 }

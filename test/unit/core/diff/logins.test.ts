@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderBundles } from "../../../../core/diff/files";
-import type { LoginStep } from "../../../../core/diff/logins";
+import type { SshAccessStep } from "../../../../core/diff/logins";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
@@ -19,7 +19,7 @@ type StateEdit = (all: StateResource[]) => StateResource[];
 const stackWithUser = (user: string): RawStack => dualStack({ ssh: { user, allowedFrom: ["192.0.2.0/24"] } });
 
 /** The login step for each server when this stack file is applied to a cluster deployed with the user debian. */
-function logins(now: RawStack, ...states: StateEdit[]): Record<string, LoginStep> {
+function logins(now: RawStack, ...states: StateEdit[]): Record<string, SshAccessStep> {
   const resources = states.reduce((all, state) => state(all), stateOf(createPlan(specOf(stackWithUser("debian")))));
   return computeChange(createPlan(specOf(now)), parseDeployedState(resources)).logins;
 }
@@ -79,7 +79,7 @@ describe("changing the SSH user", () => {
 
   test("skips a server that `ha-cluster replace` recreates, because it may be unreachable", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(stackWithUser("debian")))));
-    const intent = { ...NO_INTENT, mayRepair: ["dev-db-dc1"] };
+    const intent = { ...DEFAULT_OPERATOR_INTENT, mayRepair: ["dev-db-dc1"] };
     const told = Object.keys(computeChange(createPlan(specOf(stackWithUser("ops"))), standing, intent).logins);
     assert.deepEqual([told.length, told.includes("db-dc1")], [8, false]);
   });

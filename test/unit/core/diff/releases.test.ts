@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
 import { withMigrationServers } from "../../../../core/diff/releases";
@@ -9,7 +9,7 @@ import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
 import { type Plan, createPlan } from "../../../../core/plan/plan";
-import { withReleases } from "../../../../core/tiers/app/release";
+import { addReleasePathsToPlan } from "../../../../core/tiers/app/release";
 import { scaledRunCount, fc } from "../../../support/randomCases";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
@@ -22,7 +22,7 @@ function planWithRelease(release: string | undefined, changes: RawStack = {}): P
   const planned = createPlan(specOf(dualStack(changes)));
   return release === undefined
     ? planned
-    : withReleases(planned, { app: { from: "shop", path: `releases/${release}`, files: "" } });
+    : addReleasePathsToPlan(planned, { app: { from: "shop", path: `releases/${release}`, files: "" } });
 }
 
 test("a release counts as uploaded only for the same release and the same server instance", () => {
@@ -33,12 +33,12 @@ test("a release counts as uploaded only for the same release and the same server
   const grown = planWithRelease("one", { appServers: { app: { perDatacenter: 2 } } });
   assert.deepEqual(computeChange(grown, standing).serversWithRelease, APPS);
 
-  const repaired = { ...NO_INTENT, mayRepair: ["dev-app-dc2-1"] };
+  const repaired = { ...DEFAULT_OPERATOR_INTENT, mayRepair: ["dev-app-dc2-1"] };
   assert.deepEqual(computeChange(planWithRelease("one"), standing, repaired).serversWithRelease, [
     "app-dc3-1",
     "app-dc1-1",
   ]);
-  const replaced = { ...NO_INTENT, mayReplace: ["app-dc3-1"] };
+  const replaced = { ...DEFAULT_OPERATOR_INTENT, mayReplace: ["app-dc3-1"] };
   const newer = planWithRelease("one", { image: "debian-13" });
   assert.deepEqual(computeChange(newer, standing, replaced).serversWithRelease, ["app-dc2-1", "app-dc1-1"]);
 });
@@ -124,7 +124,7 @@ test("changing keepReleases updates every server of the group, and stops none", 
   const now = planWithRelease("one", { appServers: { app: { keepReleases: 9 } } });
   const bundles = renderBundles(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
-  const [first] = summarizeDiff(computeChange(now, standing, NO_INTENT), standing, bundles);
+  const [first] = summarizeDiff(computeChange(now, standing, DEFAULT_OPERATOR_INTENT), standing, bundles);
   assert.equal(
     first,
     "dc1  app-dc1-1: keep-releases changed; nothing stops; old releases beyond the number to keep are deleted",

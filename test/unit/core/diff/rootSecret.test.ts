@@ -3,7 +3,7 @@ import { createDecipheriv, pbkdf2Sync, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { NO_INTENT, computeChange } from "../../../../core/diff/change";
+import { DEFAULT_OPERATOR_INTENT, computeChange } from "../../../../core/diff/change";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootSecret";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
@@ -29,9 +29,13 @@ function decryptDevRootSecret(): string {
 describe("the root secret of a new cluster", () => {
   const [made, theirs] = [createPlan(specOf(dualStack())), createPlan(specOf(stackOnExistingHosts()))];
   const refused = (root: string, planned = made, standing = parseDeployedState([])): string[] =>
-    checkDiff(planned, NO_INTENT, { root, certificateKeys: {} }, standing, computeChange(planned, standing)).map(
-      ({ path, cause }) => `${path} ${cause}`,
-    );
+    checkDiff(
+      planned,
+      DEFAULT_OPERATOR_INTENT,
+      { root, certificateKeys: {} },
+      standing,
+      computeChange(planned, standing),
+    ).map(({ path, cause }) => `${path} ${cause}`);
   const PHRASES = [
     "correct horse battery staple acme",
     "Correct-Horse-Battery-Staple-2026",

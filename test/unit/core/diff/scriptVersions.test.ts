@@ -3,14 +3,14 @@ import { test } from "node:test";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { describeScriptUpgrade } from "../../../../core/diff/scriptVersions";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { createPlan, listServers, tierOf } from "../../../../core/plan/plan";
-import { selectScripts, computeScriptsVersion } from "../../../../core/render/scripts";
+import { createPlan, listServers, serverSoftwareOf } from "../../../../core/plan/plan";
+import { selectScriptsForRole, computeScriptsVersion } from "../../../../core/render/scripts";
 import { dualStack, specOf } from "../../../support/specs";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const NODE_FILES = readNodeFiles();
 const PLAN = createPlan(specOf(dualStack()));
-const NEWEST = computeScriptsVersion(selectScripts(NODE_FILES, "load-balancer"));
+const NEWEST = computeScriptsVersion(selectScriptsForRole(NODE_FILES, "load-balancer"));
 
 const command = (id: string, inputs: Record<string, unknown>): StateResource => ({
   urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-scripts`,
@@ -47,7 +47,10 @@ test("no script upgrade is reported for a new or up-to-date cluster", () => {
 test("a changed script affects only the tiers that run it", () => {
   const standing = parseDeployedState(
     listServers(PLAN).map((node) =>
-      scriptInstallResource(node.id, computeScriptsVersion(selectScripts(NODE_FILES, node.role, tierOf(PLAN, node)))),
+      scriptInstallResource(
+        node.id,
+        computeScriptsVersion(selectScriptsForRole(NODE_FILES, node.role, serverSoftwareOf(PLAN, node))),
+      ),
     ),
   );
   const concerned = (name: string): string[] =>

@@ -8,7 +8,7 @@ import {
   describeSecretChanges,
 } from "../../../../core/diff/secretChanges";
 import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import type { Secrets } from "../../../../core/config/spec";
 import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
@@ -30,7 +30,7 @@ const STACK_SECRETS: Secrets = {
 };
 
 function planWithCertificate(certificate = CERTIFICATE): ReturnType<typeof createPlan> {
-  return createPlan(specOf(dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } })));
+  return createPlan(specOf(dualStack({ certificates: { www: { certificate, privateKey: new EncryptedSecret() } } })));
 }
 
 function deriveSecrets({ root, formerRoot }: Secrets): DerivedSecrets {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, NO_INTENT, NO_CLOUD_FACTS } from "../../../../core/diff/change";
+import { computeChange, DEFAULT_OPERATOR_INTENT, NO_CLOUD_FACTS } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { checkPasswordRotation } from "../../../../core/diff/checks/secrets";
 import { renderBundles } from "../../../../core/diff/files";
@@ -134,7 +134,7 @@ describe("rotating the database password", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const told = (mayRepair: string[], stoppedServers: string[]): (string | undefined)[] => {
       const found = findPasswordRotationTarget(
-        computeChange(now, standing, { ...NO_INTENT, mayRepair }, { ...NO_CLOUD_FACTS, stoppedServers }),
+        computeChange(now, standing, { ...DEFAULT_OPERATOR_INTENT, mayRepair }, { ...NO_CLOUD_FACTS, stoppedServers }),
       );
       return [found?.database.id, found?.jumpHost.id];
     };
@@ -147,7 +147,7 @@ describe("rotating the database password", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
     const refused = (version: number, resources: StateResource[], stoppedServers: string[] = []): string[] =>
       checkPasswordRotation(
-        computeChange(withPassword(version), parseDeployedState(resources), NO_INTENT, {
+        computeChange(withPassword(version), parseDeployedState(resources), DEFAULT_OPERATOR_INTENT, {
           ...NO_CLOUD_FACTS,
           stoppedServers,
         }),

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
 import { renderBundles } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { createPlan } from "../../../../core/plan/plan";
 import { testRefusedChange, SECRETS } from "../../../support/changes";
 import { CERTIFICATE, dualStack, stackOnExistingHosts, ipv4Only, specOf } from "../../../support/specs";
@@ -13,7 +13,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 const withSecondCertificate = {
   certificates: {
     ...(dualStack()["certificates"] as object),
-    api: { certificate: CERTIFICATE, privateKey: new Encrypted() },
+    api: { certificate: CERTIFICATE, privateKey: new EncryptedSecret() },
   },
   services: {
     web: { http: 80, https: 443, certificate: "www", servers: "app", healthCheck: "/healthz" },
@@ -139,7 +139,7 @@ describe("restrictions on two-step changes", () => {
         specOf(stackOnExistingHosts("debian-12", { vrrp: { routerIds, transport: "multicast" } })),
       );
       const standing = parseDeployedState(state);
-      const problems = checkDiff(planned, NO_INTENT, SECRETS, standing, computeChange(planned, standing));
+      const problems = checkDiff(planned, DEFAULT_OPERATOR_INTENT, SECRETS, standing, computeChange(planned, standing));
       assert.deepEqual(
         problems.map(({ path, hint }) => [path, hint]),
         refused

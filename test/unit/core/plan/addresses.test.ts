@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { contains, parseIp, parseNetwork } from "../../../../core/config/ip";
+import { networkContainsIp, parseIp, parseNetwork } from "../../../../core/config/ip";
 import { checkPlan } from "../../../../core/plan/lint/check";
 import { type Plan, createPlan, listServers } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
@@ -92,7 +92,7 @@ describe("addresses", () => {
         const servers = listServers(withCounts(app, worker));
         assert.equal(new Set(servers.map((node) => node.internal)).size, servers.length);
         assert.equal(new Set(servers.map((node) => node.ipv6Subnet)).size, servers.length);
-        for (const node of servers) assert.ok(contains(internal, parseIp(node.internal)!), node.internal);
+        for (const node of servers) assert.ok(networkContainsIp(internal, parseIp(node.internal)!), node.internal);
       }),
     );
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots";
 import { digestPem } from "../../../../core/plan/lint/chain";
 import { validateAndPlan, type PlanResult } from "../../../../core/plan/load";
@@ -8,7 +8,7 @@ import { createCertificate } from "../../../support/keyTypes";
 import { dualStack } from "../../../support/specs";
 
 function loadWith(certificate: string, deployed: DeployedLayout): PlanResult {
-  const raw = dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
+  const raw = dualStack({ certificates: { www: { certificate, privateKey: new EncryptedSecret() } } });
   return validateAndPlan(raw, "dev", new Date(), deployed);
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Encrypted } from "../../../../core/base/encrypted";
+import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
 import { parseCertificates, checkMissingIssuer } from "../../../../core/plan/lint/chain";
 import { validateAndPlan } from "../../../../core/plan/load";
@@ -18,7 +18,7 @@ import {
 } from "./certificates.fixture";
 
 function withCertificate(certificate: string): RawStack {
-  return dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
+  return dualStack({ certificates: { www: { certificate, privateKey: new EncryptedSecret() } } });
 }
 
 /** Times before the default test certificate becomes valid, shortly before it expires, and after it has expired. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { FirewallRule, FirewallZone } from "../../../../core/plan/firewall";
-import { ENGINES } from "../../../../core/tiers/database/engines";
+import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
 import type { Plan } from "../../../../core/plan/plan";
 import { dualStack, fullFeaturedStack } from "../../../support/specs";
 import { testPlanMutation, removeFirst, findPlanProblems } from "./planMutations";
@@ -123,7 +123,7 @@ describe("the firewall of the load balancers", () => {
 
 describe("the firewall of the internal servers", () => {
   test("allows exactly what each database engine, its read port and a store need", () => {
-    for (const engine of Object.keys(ENGINES))
+    for (const engine of Object.keys(DATABASE_ENGINES))
       assert.deepEqual(
         findPlanProblems(dualStack({ database: { engine, readPort: 6000 }, stores: { redis: {} } })),
         [],

@@ -1,5 +1,5 @@
 import { describe } from "node:test";
-import { HTTP_CHECK } from "../../../../core/plan/timers";
+import { HTTP_CHECK_DEFAULTS } from "../../../../core/plan/timers";
 import { dualStack, fullFeaturedStack } from "../../../support/specs";
 import { findBackend, findLoadBalancer, testPlanMutation, removeFirst, findFrontend } from "./planMutations";
 
@@ -210,7 +210,12 @@ describe("backends", () => {
     "detects the wrong health check path",
     dualStack(),
     (plan) =>
-      (findBackend(plan, "lb-dc1", "web").check = { kind: "http", path: "/", host: "www.example.com", ...HTTP_CHECK }),
+      (findBackend(plan, "lb-dc1", "web").check = {
+        kind: "http",
+        path: "/",
+        host: "www.example.com",
+        ...HTTP_CHECK_DEFAULTS,
+      }),
     "services.web.healthCheck",
     /checks \/ rather than \/healthz/,
   );

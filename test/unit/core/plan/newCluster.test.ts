@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { renderNetworks } from "../../../../core/render/network";
+import { renderPingTargets } from "../../../../core/render/network";
 import { dualStack, stackOnExistingHosts, type RawStack } from "../../../support/specs";
 import { NOW } from "./planMutations";
 
@@ -62,7 +62,7 @@ test("a link-local gateway is accepted, and pinged through the external interfac
   const raw = withGateway("fe80::1");
   assert.deepEqual(validationMessages(raw, NOTHING_DEPLOYED), [[], []]);
   assert.match(
-    renderNetworks(validateAndPlan(raw, "dev", NOW).plan!.loadBalancers[0]!),
+    renderPingTargets(validateAndPlan(raw, "dev", NOW).plan!.loadBalancers[0]!),
     /^external-ipv6 \S+ fe80::1%eth0 /m,
   );
   const refused = validationMessages(withGateway("fe80::"), NOTHING_DEPLOYED)[0];

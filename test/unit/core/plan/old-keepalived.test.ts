@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plannedAdverts } from "../../../../core/diff/adverts";
+import { getPlannedVrrpSettings } from "../../../../core/diff/adverts";
 import { warnSlowFailover } from "../../../../core/plan/lint/timers";
 import { createPlan } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
@@ -24,11 +24,11 @@ for (const release of [...KEEPALIVED_1_RELEASES, "ubuntu-20.04"])
       return createPlan(specOf(stackOnExistingHosts(release, { vips: Object.fromEntries(vips) }))).loadBalancers[0]!
         .syncGroup;
     };
-    const all = plannedAdverts(groupWith(names));
+    const all = getPlannedVrrpSettings(groupWith(names));
     fc.assert(
       fc.property(fc.subarray(names, { minLength: 1 }), (dual) => {
         const group = groupWith(dual);
-        assert.deepEqual(plannedAdverts(group), all);
+        assert.deepEqual(getPlannedVrrpSettings(group), all);
         assert.equal(group.instances[1]!.excludedAddresses.length, dual.length);
       }),
     );

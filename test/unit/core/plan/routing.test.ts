@@ -6,7 +6,7 @@ import { checkPlan, listPlanWarnings } from "../../../../core/plan/lint/check";
 import { createPlan } from "../../../../core/plan/plan";
 import {
   compareBySpecificity,
-  sampleRequest,
+  buildMatchingRequest,
   matchesRequest,
   type RequestMatch,
   listRequestMatches,
@@ -33,7 +33,7 @@ test("the most specific match comes first, across all services", () => {
       for (const [index, one] of sorted.entries())
         for (const later of sorted.slice(index + 1)) assert.ok(compareBySpecificity(one, later) <= 0);
       for (const one of all) {
-        const { host, path } = sampleRequest(one);
+        const { host, path } = buildMatchingRequest(one);
         assert.ok(matchesRequest(one, host, path), JSON.stringify(one));
       }
     }),

@@ -6,7 +6,7 @@ import { readOtherStackFiles } from "../../../../core/config/stackFiles";
 import { addressesInUse } from "../../../../core/diff/addressesInUse";
 import type { Problem } from "../../../../core/config/problems";
 import { createPlan } from "../../../../core/plan/plan";
-import { checkTenants, type NetworkUsage, NO_NETWORK_USAGE } from "../../../../core/plan/lint/tenants";
+import { checkTenantConflicts, type NetworkUsage, NO_NETWORK_USAGE } from "../../../../core/plan/lint/tenants";
 import { type Tenant, planTenants } from "../../../../core/plan/tenants";
 import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
@@ -59,7 +59,7 @@ function tenant(raw: RawStack, name: string, cloud = "provider"): Tenant {
 
 /** Returns the conflicts between two stacks. By default, `own` is treated as not yet deployed. */
 const findConflicts = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USAGE): Problem[] => {
-  const found = checkTenants(own, [other], held);
+  const found = checkTenantConflicts(own, [other], held);
   if (!held.isDeployed) assert.deepEqual(found.warnings, []);
   return found.problems;
 };
@@ -162,13 +162,13 @@ describe("stack files of customers on one network", () => {
     const [own, other] = [tenantFor(allocate(1)), tenantFor({ ...allocate(1), name: "copy" })];
     const all = findConflicts(own, other);
     const held = addressesInUse(parseDeployedState(stateOf(own.plan)));
-    assert.deepEqual(checkTenants(own, [other], held), { problems: [], warnings: all });
+    assert.deepEqual(checkTenantConflicts(own, [other], held), { problems: [], warnings: all });
 
     // Introduce one new conflict at a time into the deployed stack.
     for (const [what, { allocate: taken, here }] of Object.entries(CONFLICT_CASES)) {
       const theirs = allocate(2);
       const now = tenantFor({ ...allocate(1), ...taken(theirs) });
-      const paths = checkTenants(now, [tenantFor(theirs)], held).problems.map(({ path }) => path);
+      const paths = checkTenantConflicts(now, [tenantFor(theirs)], held).problems.map(({ path }) => path);
       assert.deepEqual([...new Set(paths)], [here], what);
     }
   });
@@ -189,7 +189,7 @@ describe("stack files of customers on one network", () => {
     assert.match(problem!.cause, /^is also acme in Pulumi\.two\.yaml, which uses the same project/);
     const renamed = (number: number, clusterName: string): Tenant =>
       tenant({ ...stackConfigFor(allocate(number)), customer: "acme", clusterName }, clusterName);
-    const alike = checkTenants(renamed(1, "web"), [renamed(2, "shop")], NO_NETWORK_USAGE);
+    const alike = checkTenantConflicts(renamed(1, "web"), [renamed(2, "shop")], NO_NETWORK_USAGE);
     assert.deepEqual([alike.problems, alike.warnings.map(({ path }) => path)], [[], ["customer"]]);
     assert.deepEqual(findConflicts(named(1, "one"), named(2, "two", "another")), []);
     const first = tenant({ ...stackConfigFor(allocate(2)), customer: "b", clusterName: "acme" }, "two");

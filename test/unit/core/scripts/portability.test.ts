@@ -65,10 +65,14 @@ vrrp_instance VI_1 {
     priority 100 # high
 }
 `;
-    const lowered = spawnSync("sh", ["-ec", `. ${join(SCRIPTS_FOLDER, "balancer", "theirs.sh")}; lower_vrrp_priorities`], {
-      encoding: "utf8",
-      input: found,
-    });
+    const lowered = spawnSync(
+      "sh",
+      ["-ec", `. ${join(SCRIPTS_FOLDER, "balancer", "theirs.sh")}; lower_vrrp_priorities`],
+      {
+        encoding: "utf8",
+        input: found,
+      },
+    );
     assert.equal(
       lowered.stdout,
       `vrrp_script check {

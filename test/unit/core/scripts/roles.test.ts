@@ -2,25 +2,25 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { renderBundles } from "../../../../core/diff/files";
 import { minimalStoreConfig } from "../../../support/vendors";
-import { ENGINES } from "../../../../core/tiers/database/engines";
+import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { STORES } from "../../../../core/tiers/store/stores";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { createPlan, listServers } from "../../../../core/plan/plan";
 import { type Role, ROLES } from "../../../../core/plan/servers";
-import { SCRIPTS } from "../../../../core/base/file";
+import { SERVER_SCRIPTS_DIR } from "../../../../core/base/file";
 import {
   parseScriptManifest,
   type Scripts,
-  selectScripts,
+  selectScriptsForRole,
   createScriptManifest,
-  listScriptTiers,
+  listSoftwareWithScripts,
 } from "../../../../core/render/scripts";
 import { dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
 
 const NODE_FILES = readNodeFiles();
 const ROLE_TIER_PAIRS = ROLES.flatMap((role): [Role, string?][] =>
-  role === "load-balancer" ? [[role]] : listScriptTiers(NODE_FILES, role).map((tier) => [role, tier]),
+  role === "load-balancer" ? [[role]] : listSoftwareWithScripts(NODE_FILES, role).map((tier) => [role, tier]),
 );
 
 /** Renders the files bundle of a server with this role and tier. */
@@ -39,7 +39,7 @@ function bundleOf(role: Role, tier = ""): string {
 
 test("every tier has scripts of its own", () => {
   const tiers = new Set(ROLE_TIER_PAIRS.flatMap(([, tier]) => tier ?? []));
-  assert.deepEqual(tiers, new Set(Object.keys({ ...ENGINES, ...RUNTIMES, ...STORES })));
+  assert.deepEqual(tiers, new Set(Object.keys({ ...DATABASE_ENGINES, ...RUNTIMES, ...STORES })));
 });
 
 /** Matches function and constant definitions. Skips one-word function names, which also occur in messages. */
@@ -55,7 +55,7 @@ function findNames(pattern: RegExp, scripts: Scripts): Set<string> {
 
 for (const [role, tier] of ROLE_TIER_PAIRS)
   describe(`the scripts of a ${role} of ${tier ?? "the core"}`, () => {
-    const own = selectScripts(NODE_FILES, role, tier);
+    const own = selectScriptsForRole(NODE_FILES, role, tier);
     const files = bundleOf(role, tier);
 
     test("use no function or constant that is only installed for another role or tier", () => {
@@ -88,6 +88,9 @@ for (const [role, tier] of ROLE_TIER_PAIRS)
     });
 
     test("can be reconstructed from the manifest in the Pulumi state", () => {
-      assert.deepEqual(selectScripts(parseScriptManifest(createScriptManifest(NODE_FILES, SCRIPTS)), role, tier), own);
+      assert.deepEqual(
+        selectScriptsForRole(parseScriptManifest(createScriptManifest(NODE_FILES, SERVER_SCRIPTS_DIR)), role, tier),
+        own,
+      );
     });
   });

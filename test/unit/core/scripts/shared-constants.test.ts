@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { newSnapshotId } from "../../../../operations/backup/pointInTime";
+import { parseNewSnapshotId } from "../../../../operations/backup/pointInTime";
 import { restoreFromBackup } from "../../../../operations/backup/restore";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { exec, type ExecResult } from "../../../../clients/exec";
@@ -123,7 +123,7 @@ test("the id of a new backup is read from the line that the server prints", asyn
     ["backup-take.sh"],
     `${variables}\n${lineUsing("backup-take.sh", "BACKUP_TAKEN_TOKEN")}`,
   );
-  assert.equal(newSnapshotId(stdout), "0123abcd");
+  assert.equal(parseNewSnapshotId(stdout), "0123abcd");
 });
 
 test("the line that announces a reboot begins with the token that `patch` looks for", async () => {

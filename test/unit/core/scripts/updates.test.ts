@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { updateExclusionFiles } from "../../../../core/render/updates";
+import { renderAutoUpgradeExclusions } from "../../../../core/render/updates";
 import { temporaryFolder } from "../../../support/folder";
 
 const folder = temporaryFolder();
@@ -63,7 +63,7 @@ test("an update is reported as pending if the package is excluded from unattende
     assert.equal(status, 0, stderr);
     return stdout;
   };
-  const [unattended] = updateExclusionFiles(["^libssl"]);
+  const [unattended] = renderAutoUpgradeExclusions(["^libssl"]);
   assert.equal(waiting(unattended!.text), "haproxy 2\nlibssl-dev 2\n");
   assert.equal(waiting(""), "");
 });

@@ -6,8 +6,8 @@ import { collectSharedTexts } from "../../../../core/render/common";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan } from "../../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../../core/render/bundle";
-import { HEALTH_CHECK_SLOTS, concurrentRequestsOf, CONCURRENT_BALANCERS } from "../../../../core/tiers/app/capacity";
-import { RUNTIMES, runtimeFiles } from "../../../../core/tiers/app/runtimes";
+import { HEALTH_CHECK_SLOTS, countConcurrentRequests, CONCURRENT_BALANCERS } from "../../../../core/tiers/app/capacity";
+import { RUNTIMES, renderRuntimeFiles } from "../../../../core/tiers/app/runtimes";
 import { fc } from "../../../support/randomCases";
 import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 
@@ -27,7 +27,7 @@ test("connection limits leave a thread free for health checks, however many serv
           assert.equal(most.length, count);
           assert.ok(
             CONCURRENT_BALANCERS * most.reduce((sum, each) => sum + each) + HEALTH_CHECK_SLOTS <=
-              concurrentRequestsOf(capacity),
+              countConcurrentRequests(capacity),
             String(most),
           );
         }
@@ -37,16 +37,16 @@ test("connection limits leave a thread free for health checks, however many serv
 });
 
 test("each runtime's configured capacity can be parsed back from its rendered files", () => {
-  for (const [runtime, { fixed }] of Object.entries(RUNTIMES)) {
+  for (const [runtime, { fixedCapacitySetting }] of Object.entries(RUNTIMES)) {
     for (const most of [4, 24, 400]) {
-      const written = fixed === "processes" ? { threads: most } : { processes: most };
+      const written = fixedCapacitySetting === "processes" ? { threads: most } : { processes: most };
       const [node] = createPlan(specOf(dualStack({ appServers: { app: { runtime, ...written } } }))).appServers;
       assert.deepEqual(
-        parseRequestCapacities(node!, [bundleFiles(runtimeFiles(node!))]),
-        [concurrentRequestsOf(node!.capacity)],
+        parseRequestCapacities(node!, [bundleFiles(renderRuntimeFiles(node!))]),
+        [countConcurrentRequests(node!.capacity)],
         runtime,
       );
-      assert.equal(concurrentRequestsOf(node!.capacity), fixed === undefined ? most * 12 : most);
+      assert.equal(countConcurrentRequests(node!.capacity), fixedCapacitySetting === undefined ? most * 12 : most);
     }
   }
 });
@@ -54,16 +54,16 @@ test("each runtime's configured capacity can be parsed back from its rendered fi
 test("a runtime file that the state stores only by name is read as having the default capacity", () => {
   for (const [runtime, { capacity }] of Object.entries(RUNTIMES)) {
     const [node] = createPlan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
-    const named = compactBundle(bundleFiles(runtimeFiles(node!)), collectSharedTexts(SAMPLES).scripts);
+    const named = compactBundle(bundleFiles(renderRuntimeFiles(node!)), collectSharedTexts(SAMPLES).scripts);
     assert.doesNotMatch(named, /workers|max_children|maxThreads/);
-    assert.deepEqual(parseRequestCapacities(node!, [named, ""]), [concurrentRequestsOf(capacity), NaN], runtime);
+    assert.deepEqual(parseRequestCapacities(node!, [named, ""]), [countConcurrentRequests(capacity), NaN], runtime);
   }
 });
 
 test("the process count scales with the server unless `processes` or `threads` is set", () => {
   const follows = (app: object): boolean => {
     const [node] = createPlan(specOf(dualStack({ appServers: { app } }))).appServers;
-    return bundleFiles(runtimeFiles(node!)).includes("app-processes.sh");
+    return bundleFiles(renderRuntimeFiles(node!)).includes("app-processes.sh");
   };
   for (const runtime of ["python", "rails", "php"])
     assert.deepEqual([{ runtime }, { runtime, processes: 24 }].map(follows), [true, false], runtime);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
-import { environmentFiles, renderVariables } from "../../../../core/render/app/environment";
+import { renderEnvironmentFiles, renderEnvironmentVariables } from "../../../../core/render/app/environment";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
@@ -11,7 +11,7 @@ const app = (keys: object): Record<string, unknown> => dualStack({ appServers: {
 describe("the customer's environment variables", () => {
   test("every application service loads the variables, and no files are rendered if there are none", () => {
     const paths = (keys: object): string[] =>
-      environmentFiles(createPlan(specOf(app(keys))).appServers[0]!).map(({ path }) => path.replace("/etc/", ""));
+      renderEnvironmentFiles(createPlan(specOf(app(keys))).appServers[0]!).map(({ path }) => path.replace("/etc/", ""));
     assert.deepEqual(paths({}), []);
     assert.deepEqual(paths({ secrets: { KEY: "x" } }), ["systemd/system/app.service.d/environment.conf"]);
     assert.deepEqual(paths({ runtime: "php", environment: { MODE: "x" } }), [
@@ -26,7 +26,7 @@ describe("the customer's environment variables", () => {
     const read = (line: string): string => /^A="(.*)"\n$/.exec(line)![1]!.replaceAll(/\\(["\\`$])/g, "$1");
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('"', "\\", "`", "$", "'", " ", "a", "#", ";", "ä") }), (value) => {
-        const line = renderVariables([["A", value]]);
+        const line = renderEnvironmentVariables([["A", value]]);
         assert.equal(read(line), value);
         assert.doesNotMatch(line.slice(3, -2), /(^|[^\\])(\\\\)*"/);
       }),

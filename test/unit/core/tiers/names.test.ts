@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
-import { ENGINES } from "../../../../core/tiers/database/engines";
+import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
 import { STORES } from "../../../../core/tiers/store/stores";
 
 /** Paths that may name a specific runtime, engine or store: tests, docs, tooling and example stack files. */
@@ -24,7 +24,9 @@ test("no file outside core/tiers/ names a specific runtime, database engine or s
 });
 
 function grepTierNames(...elsewhere: string[]): string {
-  const names = [...Object.keys(RUNTIMES), ...Object.keys({ ...ENGINES, ...STORES }), "mariadb", "mysql"].join("|");
+  const names = [...Object.keys(RUNTIMES), ...Object.keys({ ...DATABASE_ENGINES, ...STORES }), "mariadb", "mysql"].join(
+    "|",
+  );
   const but = [...EXEMPT_PATHS, ...elsewhere].map((path) => `:!${path}`);
   const { status, stdout, stderr } = spawnSync(
     "git",

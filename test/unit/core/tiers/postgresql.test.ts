@@ -51,14 +51,20 @@ describe("PostgreSQL", () => {
     assert.equal(renderBundleFor(stack({ watchdog: false }), "db-dc1"), renderBundleFor(stack(), "db-dc1"));
     const now = renderBundleFor(stack({ watchdog: true }), "db-dc1");
     assert.match(now, /^watchdog:\n {2}mode: automatic\n/m);
-    assert.deepEqual(changedFiles(renderBundleFor(stack(), "db-dc1"), now).map(postgresql.restartsFor), [true, true]);
+    assert.deepEqual(changedFiles(renderBundleFor(stack(), "db-dc1"), now).map(postgresql.needsRestartForFile), [
+      true,
+      true,
+    ]);
   });
 
   test("changing `strict`, `leaderTtl` or the datacenters restarts no node, and yields valid Patroni timeouts", () => {
     fc.assert(
       fc.property(keys, fc.boolean(), (written, two) => {
         const now = renderBundleFor(stack(written, two && written.strict !== true ? TWO_DATACENTERS : {}), "db-dc1");
-        assert.deepEqual(changedFiles(renderBundleFor(stack(), "db-dc1"), now).filter(postgresql.restartsFor), []);
+        assert.deepEqual(
+          changedFiles(renderBundleFor(stack(), "db-dc1"), now).filter(postgresql.needsRestartForFile),
+          [],
+        );
         const [, strict, ttl, retry] =
           /strict=(\w+) ttl=(\d+) loop_wait=1 retry_timeout=(\d+) \S+wal_sender_timeout=(?:\2)000"/.exec(now)!;
         assert.deepEqual([strict, ttl], [String(written.strict ?? false), String(written.leaderTtl ?? 8)]);
@@ -121,7 +127,7 @@ describe("PostgreSQL", () => {
         problems: [],
         drift: [],
         cluster: "7",
-        size: 2,
+        dataNodeCount: 2,
       });
     assert.equal(read({ PostgreSQL: "primary", etcd: "votes", lacking: "ttl=8" })?.drift[0]?.expected, "ttl=8");
     assert.equal(read({ account: "its login is gone" })?.drift[0]?.found, "its login is gone");
@@ -132,7 +138,7 @@ describe("PostgreSQL", () => {
         { what: "PostgreSQL", expected: "primary or standby", found: "follows nobody" },
         { what: "etcd", expected: "votes", found: "has no majority" },
       ],
-      size: 0,
+      dataNodeCount: 0,
     });
   });
 });

@@ -35,7 +35,10 @@ describe("stores", () => {
   test("all stores fit into one cluster without address conflicts", () => {
     const all = Object.fromEntries(Object.keys(STORES).map((name) => [name, minimalStoreConfig(name)]));
     assert.deepEqual(validateAndPlan(dualStack({ stores: all }), "dev", new Date()).problems, []);
-    assert.equal(new Set(Object.values(STORES).map(({ addressRow: row }) => row)).size, Object.keys(STORES).length);
+    assert.equal(
+      new Set(Object.values(STORES).map(({ addressBlockIndex: row }) => row)).size,
+      Object.keys(STORES).length,
+    );
     for (const name of Object.keys(STORES)) assert.match(name, /^[a-z]+$/);
     const spec = specOf(dualStack());
     const rows = [0, 1, 2, 3].flatMap((row) => [1, 2, 3].map((slot) => internalAddress(spec, "store", { slot, row })));
@@ -170,7 +173,7 @@ describe("stores", () => {
       [writers("UP", "UP", "DOWN"), writers("DOWN", "DOWN", "DOWN"), writers("UP", "UP", "UP")],
       [[], ["none"], ["a and b"]],
     );
-    assert.deepEqual(findings("dev-redis-dc2", { store: ["it lags"] }), ["it lags"]);
+    assert.deepEqual(findings("dev-redis-dc2", { storeProblems: ["it lags"] }), ["it lags"]);
     assert.deepEqual(findings("dev-redis-dc2", { storeWarnings: ["it is full => delete keys"] }), ["it is full"]);
     assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 4);
   });

@@ -12,10 +12,10 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan } from "../../../../core/plan/plan";
 import { ROLES } from "../../../../core/plan/servers";
-import { databaseTlsFiles } from "../../../../core/render/databaseTls";
+import { renderDatabaseTlsFiles } from "../../../../core/render/databaseTls";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { galera } from "../../../../core/tiers/database/galera/galera";
-import { TLS_STEPS } from "../../../../core/tiers/database/tls";
+import { DATABASE_TLS_LEVELS } from "../../../../core/tiers/database/tls";
 import { findChangeProblems, testRefusedChange } from "../../../support/changes";
 import { scaledRunCount, fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
@@ -24,17 +24,17 @@ import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
 const stackWithTls = (tls: string, rest: RawStack = {}): RawStack => dualStack({ database: { tls }, ...rest });
-const PLANS = TLS_STEPS.map((step) => createPlan(specOf(stackWithTls(step))));
+const PLANS = DATABASE_TLS_LEVELS.map((step) => createPlan(specOf(stackWithTls(step))));
 const DERIVED = new DerivedSecrets("of the tests");
 
 describe("database.tls", () => {
   test("may change by only one step per run, and the error names the next step", () => {
-    for (const [from, before] of TLS_STEPS.entries())
-      for (const [to, now] of TLS_STEPS.entries()) {
+    for (const [from, before] of DATABASE_TLS_LEVELS.entries())
+      for (const [to, now] of DATABASE_TLS_LEVELS.entries()) {
         const next = findChangeProblems({ before: stackWithTls(before), now: stackWithTls(now) }).map(
           ({ hint }) => /`tls: (\w+)`/.exec(hint)?.[1],
         );
-        assert.deepEqual(next, Math.abs(to - from) > 1 ? [TLS_STEPS[to > from ? from + 1 : from - 1]] : []);
+        assert.deepEqual(next, Math.abs(to - from) > 1 ? [DATABASE_TLS_LEVELS[to > from ? from + 1 : from - 1]] : []);
         assert.equal(
           describeTlsChange(PLANS[to]!, parseDeployedState(stateOf(PLANS[from]!))).length,
           from === to ? 0 : 1,
@@ -50,7 +50,7 @@ describe("database.tls", () => {
       fc.property(fc.subarray(servers, { minLength: 1, maxLength: 5 }), (done) => {
         const state = (all: StateResource[]) =>
           all.map((each) => (done.some((id) => each.urn.endsWith(`::${id}-config`)) ? pushed.get(each.urn)! : each));
-        const allowed = TLS_STEPS.filter(
+        const allowed = DATABASE_TLS_LEVELS.filter(
           (step) =>
             findChangeProblems({ before: stackWithTls("offered"), now: stackWithTls(step), state }).length === 0,
         );
@@ -93,7 +93,7 @@ describe("database.tls", () => {
   );
 
   test("the preview reports that a password rotation restarts the databases if TLS is enabled", () => {
-    for (const [index, step] of TLS_STEPS.entries()) {
+    for (const [index, step] of DATABASE_TLS_LEVELS.entries()) {
       const [standing, planned] = [
         parseDeployedState(stateOf(PLANS[index]!)),
         createPlan(specOf(stackWithTls(step, password))),
@@ -133,7 +133,7 @@ describe("database.tls", () => {
     const [standing, planned] = [parseDeployedState(stateOf(PLANS[0]!)), PLANS[3]!];
     const refused = (stands: string) =>
       checkTlsChange(planned, standing, computeChange(planned, standing), stands).length;
-    assert.deepEqual(TLS_STEPS.map(refused), [1, 1, 1, 0]);
+    assert.deepEqual(DATABASE_TLS_LEVELS.map(refused), [1, 1, 1, 0]);
   });
 
   test("allows a VIP change at `offered`, and a password rotation at `required`", () => {
@@ -147,7 +147,7 @@ describe("database.tls", () => {
   test("each step renders the documented settings", () => {
     const all = PLANS.map((each) => renderBundles(each, SAMPLES));
     const having = (id: string, line: RegExp): string =>
-      TLS_STEPS.filter((_, step) => line.test(all[step]![id]!)).join();
+      DATABASE_TLS_LEVELS.filter((_, step) => line.test(all[step]![id]!)).join();
     assert.deepEqual(all[0], renderBundles(createPlan(specOf(dualStack())), SAMPLES));
     assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
     assert.equal(having("db-dc1", /socket.dynamic/), "offered");
@@ -155,13 +155,13 @@ describe("database.tls", () => {
     assert.equal(having("app-dc1-1", /^DATABASE_CA_FILE=/m), "used,required");
     assert.equal(having("db-dc1", /secure_transport = 0/), "used");
     assert.equal(having("db-dc1", /secure_transport = 1/), "required");
-    assert.deepEqual(changedFiles(all[2]!["db-dc1"]!, all[3]!["db-dc1"]!).filter(galera.restartsFor), []);
+    assert.deepEqual(changedFiles(all[2]!["db-dc1"]!, all[3]!["db-dc1"]!).filter(galera.needsRestartForFile), []);
   });
 
   test("only database servers and the witness receive a private key", () => {
     const given = (step: number) =>
       ROLES.flatMap((role) =>
-        databaseTlsFiles(PLANS[step]!, role, DERIVED).map(
+        renderDatabaseTlsFiles(PLANS[step]!, role, DERIVED).map(
           ({ mode, text }) => `${role} ${mode} ${text.split("BEGIN PRIVATE").length - 1}`,
         ),
       );
@@ -197,12 +197,12 @@ describe("the databases' certificates", () => {
     const version = fc.constantFrom(1, 2, "1.a" as const);
     fc.assert(
       fc.property(fc.uniqueArray(version, { minLength: 1, maxLength: 2 }), version, (versions, trusted) => {
-        const [text, authority] = [secrets.databaseCertificates(VIP, versions), secrets.databaseAuthority(trusted)];
+        const [text, authority] = [secrets.databaseCertificates(VIP, versions), secrets.databaseCaCertificate(trusted)];
         assert.equal(isGood(text, authority), versions.includes(trusted));
         assert.equal(text.includes(authority), versions.includes(trusted));
       }),
       { numRuns: scaledRunCount(20) },
     );
-    assert.ok(!isGood(secrets.databaseCertificates(VIP), secrets.databaseAuthority(), "198.51.100.2"));
+    assert.ok(!isGood(secrets.databaseCertificates(VIP), secrets.databaseCaCertificate(), "198.51.100.2"));
   });
 });

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { updateExclusionFiles } from "../../../../core/render/updates";
+import { renderAutoUpgradeExclusions } from "../../../../core/render/updates";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { temporaryFolder } from "../../../support/folder";
 import { prepareRoleScripts } from "../../../support/role";
@@ -20,7 +20,7 @@ function sh(script: string): string[] {
 
 /** Whether unattended-upgrades skips a package. It matches each pattern against the start of the name. */
 function isExcludedFromUpdates(name: string, held: readonly string[] = []): boolean {
-  const text = updateExclusionFiles(held).find(({ path }) => path.endsWith("/52ha-cluster"))!.text;
+  const text = renderAutoUpgradeExclusions(held).find(({ path }) => path.endsWith("/52ha-cluster"))!.text;
   return [...text.matchAll(/^ +"(.*)";$/gm)].some(([, expression]) => new RegExp(`^(?:${expression!})`).test(name));
 }
 

@@ -6,8 +6,8 @@ import { renderBundles, changedFiles } from "../../../../core/diff/files";
 import { checkUnencryptedSecrets } from "../../../../program/readPulumiConfig";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
-import { databaseSecretFiles } from "../../../../core/render/files";
-import { ENGINES } from "../../../../core/tiers/database/engines";
+import { renderDatabaseSecretFiles } from "../../../../core/render/files";
+import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
 import { DATABASE_USERS_FILE } from "../../../../core/tiers/database/users/users";
 import { SAMPLES } from "../../../support/samples";
 import { dualStack, specOf } from "../../../support/specs";
@@ -26,7 +26,7 @@ test("only database servers receive the users file, and passwords go in a root-o
   assert.match(now["db-dc1"]!, /^DATABASES="blog"\nUSERS="wp"\nREADS_wp="app blog"\nWRITES_wp="blog"$/m);
   assert.doesNotMatch(JSON.stringify([planWithDatabase(BLOG), now]), /hidden-/);
   const piped = validateDatabase({ ...BLOG, users: { wp: { ...BLOG.users.wp, password: `${password}\n` } } });
-  const { mode, text } = databaseSecretFiles(planWithDatabase(BLOG).database!, "", piped.secrets).at(-1)!;
+  const { mode, text } = renderDatabaseSecretFiles(planWithDatabase(BLOG).database!, "", piped.secrets).at(-1)!;
   const list = /^LIST=(\w+)$/m.exec(now["db-dc1"]!)![1]!;
   assert.deepEqual([mode, text], ["0600", `PASSWORD_wp=${password}\nFOR=${list}\n`]);
   assert.ok(!bundles({ ...BLOG, users: { wp: { password, reads: ["app", "blog"] } } })["db-dc1"]!.includes(list));
@@ -101,7 +101,7 @@ test("the preview lists each added, changed or removed user and database once, w
 });
 
 test("a user problem reported by a node counts as drift for every engine", () => {
-  for (const engine of Object.values(ENGINES)) {
+  for (const engine of Object.values(DATABASE_ENGINES)) {
     assert.equal(engine.parseStatus(new Map([["users", "wp is locked"]]))?.drift[0]?.found, "wp is locked");
     assert.equal(engine.parseStatus(new Map([["users", ""]]))?.drift.length, 0);
     const both = engine.parseStatus(new Map(Object.entries({ users: "wp is locked", account: "it is gone" })))!;

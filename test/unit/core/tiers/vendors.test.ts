@@ -7,7 +7,7 @@ import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { formatProblems } from "../../../../core/config/problems";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan } from "../../../../core/plan/plan";
-import { planWriterWatches } from "../../../../core/plan/writerWatches";
+import { planFailoverWatchdogs } from "../../../../core/plan/writerWatches";
 import { storePasswordVariables } from "../../../../core/render/stores";
 import { mongodb } from "../../../../core/tiers/store/mongodb/mongodb";
 import { type ChangeCase, findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK } from "../../../support/changes";
@@ -173,8 +173,8 @@ test("Elasticsearch servers disconnect from unreachable peers after a third of d
     const planned = createPlan(specOf(stackWithStore("elasticsearch", { downAfter })));
     const [first, ...others] = planned.stores;
     const peers = others.map(({ internal }) => internal);
-    assert.deepEqual(planWriterWatches(planned, first!), [{ action: "hang up", port: 9300, peers, seconds }]);
+    assert.deepEqual(planFailoverWatchdogs(planned, first!), [{ action: "hang up", port: 9300, peers, seconds }]);
   }
   const two = createPlan(specOf(stackWithStore("elasticsearch", {}, WITH_QUORUM_RISK)));
-  assert.deepEqual(planWriterWatches(two, two.stores[0]!), []);
+  assert.deepEqual(planFailoverWatchdogs(two, two.stores[0]!), []);
 });

@@ -10,8 +10,8 @@ import { describePlan } from "../../../../core/plan/describe";
 import { checkDecisions } from "../plan/expected/decisions";
 import { createPlan, listServers } from "../../../../core/plan/plan";
 import { renderServerFiles } from "../../../../core/render/files";
-import { ENGINES } from "../../../../core/tiers/database/engines";
-import { deployedWitness } from "../../../../core/tiers/database/witness";
+import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
+import { detectWitnessDaemon } from "../../../../core/tiers/database/witness";
 import { findChangeProblems, testRefusedChange } from "../../../support/changes";
 import { scaledRunCount, fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
@@ -20,7 +20,7 @@ import { stateOf } from "../../../support/state";
 
 test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", () => {
   const three = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: 3, maxLength: 3 });
-  const engines = fc.constantFrom(...Object.keys(ENGINES));
+  const engines = fc.constantFrom(...Object.keys(DATABASE_ENGINES));
   const property = fc.property(
     three(["a", "b-1", "m", "z"]),
     three([1, 2, 3]),
@@ -56,8 +56,10 @@ test("adding or removing a witness changes only the database servers' member lis
       assert.deepEqual(checkDecisions(specOf(now), planned), []);
       assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
-        listServers(planned).flatMap((node) => deployedWitness(renderServerFiles(planned, node, SAMPLES))?.unit ?? []),
-        [`${ENGINES[engine]!.witness.service}.service`],
+        listServers(planned).flatMap(
+          (node) => detectWitnessDaemon(renderServerFiles(planned, node, SAMPLES))?.unit ?? [],
+        ),
+        [`${DATABASE_ENGINES[engine]!.witness.service}.service`],
       );
     },
   );
@@ -80,9 +82,9 @@ test("a witness needs no external address, and can have its own flavor", () => {
 
 test("the reported Galera cluster size excludes the witness, which holds no data", () => {
   const size = (addresses: string) =>
-    ENGINES.galera!.parseStatus(
+    DATABASE_ENGINES.galera!.parseStatus(
       new Map(Object.entries({ wsrep_cluster_size: "3", wsrep_incoming_addresses: addresses })),
-    )!.size;
+    )!.dataNodeCount;
   assert.deepEqual(["a,b,c", ",a,b", "a,,b", "a,b,"].map(size), [3, 2, 2, 2]);
 });
 

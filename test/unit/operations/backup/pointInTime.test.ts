@@ -4,13 +4,13 @@ import { fc } from "../../../support/randomCases";
 import { selectLatestBackups, parseBackups, formatBackupTable } from "../../../../operations/backup/list";
 import {
   createPointInTimeBackup,
-  findChainCovering,
+  findLogChainForTime,
   parseLogChains,
   parseRecoveryTime,
   formatReplayArguments,
   describeRecoveryWindows,
 } from "../../../../operations/backup/pointInTime";
-import { scopeToDatabase, type BackupNodes } from "../../../../operations/backup/nodes";
+import { scopeNodesToDatabase, type BackupNodes } from "../../../../operations/backup/nodes";
 
 function createSnapshot(id: string, second: number, tags: Record<string, string | number>, path = "/dump.sql") {
   const written = Object.entries({ engine: "galera", data: "ours", ...tags }).map(([key, value]) => `${key}=${value}`);
@@ -34,7 +34,7 @@ test("a point in time is recoverable only if the base backup and all log segment
       for (let second = 9; second <= 17; second++) {
         const needed = whole.slice(0, 2 + Math.ceil((second - 10) / 2));
         const can = second >= 10 && second <= 16 && needed.every((each) => there.includes(each));
-        const found = findChainCovering(second, parseChains(there));
+        const found = findLogChainForTime(second, parseChains(there));
         assert.equal(
           found && formatReplayArguments(found, second),
           can ? [second, ...needed.map(({ id }) => id)].join(" ") : undefined,
@@ -48,7 +48,7 @@ test("uses the later of two uploads of a log segment, and the later of two base 
   const again = createSnapshot("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
   const all = parseChains(createLogChain("b", 15, [20]), [again], createLogChain("a", 10, [10, 12, 16]));
   assert.deepEqual(
-    [14, 15].map((second) => formatReplayArguments(findChainCovering(second, all)!, second)),
+    [14, 15].map((second) => formatReplayArguments(findLogChainForTime(second, all)!, second)),
     ["14 a a1 again a3", "15 b b1"],
   );
 });
@@ -131,7 +131,7 @@ test("selects the latest backup of each database, ignoring logs and backups crea
 test("commands and the lockout status apply only to the selected database", async () => {
   const run = (stdout: string) => Promise.resolve({ code: 0, stdout, stderr: "" });
   const nodes: BackupNodes = { reachable: [{ name: "db", flags: ["shut", "shut blog"], run }], errors: [] };
-  const of = (name: string) => scopeToDatabase(name, nodes).reachable[0]!;
+  const of = (name: string) => scopeNodesToDatabase(name, nodes).reachable[0]!;
   assert.deepEqual(
     ["app", "blog", "shop"].map((name) => of(name).flags.includes("shut")),
     [true, true, false],

@@ -95,7 +95,7 @@ test("Galera syncs the binary log on each commit, and restarts only when logDays
   assert.doesNotMatch(none, /^(log_bin |LOG_DAYS)/m);
   assert.match(one, /^log_bin = .*\nlog_slave_updates = ON\nsync_binlog = 1$/m);
   assert.deepEqual(
-    [none, two].map((other) => changedFiles(one, other).some(galera.restartsFor)),
+    [none, two].map((other) => changedFiles(one, other).some(galera.needsRestartForFile)),
     [true, false],
   );
 });

@@ -7,7 +7,7 @@ import { renderDrillReport } from "../../../../operations/drill/page";
 import { renderTimeline } from "../../../../operations/drill/timeline";
 import { renderTopology } from "../../../../operations/drill/topology";
 import { computeDrillMetrics } from "../../../../operations/measure/figures";
-import { checkGuarantees } from "../../../../operations/measure/guarantees";
+import { checkFailoverGuarantees } from "../../../../operations/measure/guarantees";
 import { VIP_ADDRESSES, createAttempts, repeatSample, createDrillRecord, createSample, VIPS } from "../measure/record";
 
 const MARKUP_INJECTION = `</style><script>alert("x")</script>&'`;
@@ -45,7 +45,7 @@ function renderSampleReport(): string {
     finalHealth: { active: "lb-dc2", problems: [`lb-${MARKUP_INJECTION} can't be reached`] },
   };
   const figures = computeDrillMetrics(RECORD);
-  const guarantees = checkGuarantees(result, figures, 1, 100);
+  const guarantees = checkFailoverGuarantees(result, figures, 1, 100);
   return renderDrillReport({
     stack: MARKUP_INJECTION,
     date: "2026-11-22 22:00 UTC",

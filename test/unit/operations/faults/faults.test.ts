@@ -3,14 +3,18 @@ import { spawnSync } from "node:child_process";
 import { describe, test, type TestContext } from "node:test";
 import { faults } from "../../../../operations/faults";
 import {
-  partitionScripts,
-  dropFramesFromScripts,
-  packetFilterScripts,
-  linkDownScripts,
+  renderNetworkPartitionScripts,
+  renderMacBlockScripts,
+  renderPacketFilterScripts,
+  renderLinkDownScripts,
 } from "../../../../operations/faults/filters";
-import { prepareFaultScript, startFaultScript, stopFaultScript } from "../../../../operations/faults/unit";
-import { defineScriptedFault, assignScripts } from "../../../../operations/faults/onMachines";
-import { type Fleet, SSH_FAILED } from "../../../../clients/ssh/fleet";
+import {
+  renderFaultSetupScript,
+  renderFaultStartScript,
+  renderFaultStopScript,
+} from "../../../../operations/faults/unit";
+import { defineScriptedFault, assignScriptsToServers } from "../../../../operations/faults/onMachines";
+import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../../../clients/ssh/fleet";
 
 const MAC_ADDRESSES = ["fa:16:3e:00:00:01", "fa:16:3e:00:00:02"];
 
@@ -25,14 +29,20 @@ describe("faults", () => {
   });
 
   for (const [name, scripts] of Object.entries({
-    cutOff: partitionScripts(MAC_ADDRESSES, ["198.51.100.11"]),
-    dropFrom: dropFramesFromScripts(MAC_ADDRESSES),
-    filtered: packetFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
-    linkDown: linkDownScripts("203.0.113.11"),
+    cutOff: renderNetworkPartitionScripts(MAC_ADDRESSES, ["198.51.100.11"]),
+    dropFrom: renderMacBlockScripts(MAC_ADDRESSES),
+    filtered: renderPacketFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
+    linkDown: renderLinkDownScripts("203.0.113.11"),
   })) {
     test(`the ${name} fault is valid POSIX shell and reverts itself after a timeout`, () => {
-      const script = prepareFaultScript(scripts, 12);
-      for (const text of [script, startFaultScript(1_800_000_000.5), scripts.begin, scripts.end, stopFaultScript()]) {
+      const script = renderFaultSetupScript(scripts, 12);
+      for (const text of [
+        script,
+        renderFaultStartScript(1_800_000_000.5),
+        scripts.begin,
+        scripts.end,
+        renderFaultStopScript(),
+      ]) {
         const { status, stderr } = spawnSync("sh", ["-n"], { input: text, encoding: "utf8" });
         assert.equal(status, 0, stderr);
       }
@@ -48,7 +58,7 @@ describe("injecting a fault on slow servers", () => {
     description: "",
     kind: "crash",
     listAffectedServers: () => ["a", "b"],
-    scripts: () => assignScripts(["a", "b"], { begin: ":", end: ":" }),
+    scripts: () => assignScriptsToServers(["a", "b"], { begin: ":", end: ":" }),
   });
 
   /**
@@ -63,7 +73,7 @@ describe("injecting a fault on slow servers", () => {
       runOrThrow: () => Promise.resolve().then(() => t.mock.timers.tick(5000)),
       run(name: string, script: string) {
         const { seconds, code, afterwards } = name === "b" ? b : { seconds: 0, code: 0, afterwards: "1 2" };
-        if (script === stopFaultScript()) {
+        if (script === renderFaultStopScript()) {
           stopped.push(name);
           return Promise.resolve({ code: 0, stdout: afterwards });
         }
@@ -82,17 +92,22 @@ describe("injecting a fault on slow servers", () => {
   });
 
   test("succeeds if the fault itself drops the response to the start command", async (t) => {
-    const heal = await injectOnSlowServers(t, { seconds: 8, code: SSH_FAILED, afterwards: "1 3" }).injected;
+    const heal = await injectOnSlowServers(t, { seconds: 8, code: SSH_FAILURE_EXIT_CODE, afterwards: "1 3" }).injected;
     assert.deepEqual(await heal(), { startedAt: 1, healed: 3 });
   });
 
   test("fails if the start command never reached a server", async (t) => {
-    const heal = await injectOnSlowServers(t, { seconds: 8, code: SSH_FAILED, afterwards: "never" }).injected;
+    const heal = await injectOnSlowServers(t, { seconds: 8, code: SSH_FAILURE_EXIT_CODE, afterwards: "never" })
+      .injected;
     await assert.rejects(heal(), /never started on b\./);
   });
 
   test("cancels the fault on all servers if one is unreachable before the start time", async (t) => {
-    const { stopped, injected } = injectOnSlowServers(t, { seconds: 1, code: SSH_FAILED, afterwards: "never" });
+    const { stopped, injected } = injectOnSlowServers(t, {
+      seconds: 1,
+      code: SSH_FAILURE_EXIT_CODE,
+      afterwards: "never",
+    });
     await assert.rejects(injected, /could not be started on b: no route to host/);
     assert.deepEqual(stopped, ["a", "b"]);
   });

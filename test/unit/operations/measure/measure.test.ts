@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeDrillMetrics } from "../../../../operations/measure/figures";
-import { checkGuarantees, vrrpTakeoverLimit } from "../../../../operations/measure/guarantees";
+import { checkFailoverGuarantees, computeVrrpFailoverLimitMs } from "../../../../operations/measure/guarantees";
 import { parsePings, parseBalancerSamples } from "../../../../operations/measure/record";
-import { splitIntoSpans } from "../../../../operations/measure/spans";
+import { convertSamplesToTimeSpans } from "../../../../operations/measure/spans";
 import { VIP_ADDRESSES, createAttempts, repeatSample, createDrillRecord, createSample } from "./record";
 
 const [V4, V6] = VIP_ADDRESSES as [string, string, string];
@@ -95,13 +95,13 @@ describe("failover guarantees", () => {
   const healthy = { active: "lb-dc2", problems: [] };
 
   test("the VRRP takeover limit is 3 advertisement intervals plus the skew time of the lowest priority", () => {
-    assert.equal(Math.round(vrrpTakeoverLimit(1)), 3609);
-    assert.equal(Math.round(vrrpTakeoverLimit(0.1)), 361);
+    assert.equal(Math.round(computeVrrpFailoverLimitMs(1)), 3609);
+    assert.equal(Math.round(computeVrrpFailoverLimitMs(0.1)), 361);
   });
 
   test("a gap meets the guarantee only if it exceeds the VRRP takeover limit by at most 10%", () => {
     const speed = (interval: number): boolean =>
-      checkGuarantees(
+      checkFailoverGuarantees(
         { record: MASTER_CRASH_RECORD, finalHealth: healthy },
         computeDrillMetrics(MASTER_CRASH_RECORD),
         interval,
@@ -113,11 +113,16 @@ describe("failover guarantees", () => {
 
   test("a planned handover meets its guarantee only if no request fails", () => {
     const planned = { ...MASTER_CRASH_RECORD, fault: { ...MASTER_CRASH_RECORD.fault, kind: "planned" as const } };
-    const [first] = checkGuarantees({ record: planned, finalHealth: healthy }, computeDrillMetrics(planned), 1, 100);
+    const [first] = checkFailoverGuarantees(
+      { record: planned, finalHealth: healthy },
+      computeDrillMetrics(planned),
+      1,
+      100,
+    );
     assert.deepEqual(first, { text: "No request fails", isMet: false });
     const clean = { ...planned, attempts: createAttempts(HTTP4, 0, 0) };
     assert.equal(
-      checkGuarantees({ record: clean, finalHealth: healthy }, computeDrillMetrics(clean), 1, 100)[0]!.isMet,
+      checkFailoverGuarantees({ record: clean, finalHealth: healthy }, computeDrillMetrics(clean), 1, 100)[0]!.isMet,
       true,
     );
   });
@@ -125,7 +130,7 @@ describe("failover guarantees", () => {
   test("a cluster that is unhealthy after the drill fails a guarantee", () => {
     const finalHealth = { problems: ["keepalived of lb-dc1 is in state FAULT"] };
     assert.ok(
-      checkGuarantees(
+      checkFailoverGuarantees(
         { record: MASTER_CRASH_RECORD, finalHealth },
         computeDrillMetrics(MASTER_CRASH_RECORD),
         1,
@@ -168,7 +173,7 @@ describe("parsing probe output", () => {
       ],
     };
     assert.deepEqual(
-      splitIntoSpans(lane, 0, 10_000).map(({ from, to, sample: said }) => [from, to, said?.state]),
+      convertSamplesToTimeSpans(lane, 0, 10_000).map(({ from, to, sample: said }) => [from, to, said?.state]),
       [
         [0, 1000, undefined],
         [1000, 2000, "BACKUP"],

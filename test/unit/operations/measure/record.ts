@@ -13,7 +13,15 @@ export function createDrillRecord(overrides: Partial<DrillRecord>): DrillRecord 
   return {
     fault: { name: "power-off", description: "the active load balancer loses its power", kind: "crash" },
     ...{ active: "lb-dc1", affectedServers: ["lb-dc1"], vips: VIPS },
-    ...{ attempts: [], pings: [], balancerSamples: [], startedAt: 10_000, healed: 20_000, endedAt: 30_000, lag: 0 },
+    ...{
+      attempts: [],
+      pings: [],
+      balancerSamples: [],
+      startedAt: 10_000,
+      healed: 20_000,
+      endedAt: 30_000,
+      maxSendDelayMs: 0,
+    },
     ...overrides,
   };
 }

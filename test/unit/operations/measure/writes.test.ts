@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { faultDurationSeconds } from "../../../../operations/measure/runTrial";
 import { computeDrillMetrics, computeWriteMetrics } from "../../../../operations/measure/figures";
-import { checkGuarantees } from "../../../../operations/measure/guarantees";
+import { checkFailoverGuarantees } from "../../../../operations/measure/guarantees";
 import { parseWrites } from "../../../../operations/measure/record";
 import {
-  resolveDrilledTier,
+  resolveDrilledDataService,
   mayLoseWrites,
   findWriterServer,
   buildWriteProbe,
@@ -22,7 +22,8 @@ import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { minimalStoreConfig } from "../../../support/vendors";
 import { createDrillRecord } from "./record";
 
-const tierOf = (name: string, keys: RawStack = {}) => resolveDrilledTier(createPlan(specOf(dualStack(keys))), name);
+const tierOf = (name: string, keys: RawStack = {}) =>
+  resolveDrilledDataService(createPlan(specOf(dualStack(keys))), name);
 
 describe("choosing the tier and writer for a drill", () => {
   test("derives the failover guarantee from the tier's settings, and makes the fault last longer", () => {
@@ -102,7 +103,7 @@ describe("a drill's test writes", () => {
     const seen = createDrillRecord({
       writes: { tier: "database", guarantee: { seconds: 4, keepsAcknowledgedWrites }, ...parseWrites(text, 0) },
     });
-    return checkGuarantees({ record: seen, finalHealth: { problems: [] } }, computeDrillMetrics(seen), 0.3, 20)
+    return checkFailoverGuarantees({ record: seen, finalHealth: { problems: [] } }, computeDrillMetrics(seen), 0.3, 20)
       .filter(({ isMet }) => !isMet)
       .map(({ text }) => text.split(" ")[0]!);
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parsePatchFacts } from "../../../../operations/patch/facts";
+import { parseServerUpdateStatus } from "../../../../operations/patch/facts";
 import { formatPatchPlan } from "../../../../operations/patch/formatPlan";
 
 const STATUS_WITH_UPDATES = `waiting up to 240 s for a lock: Could not get lock
@@ -22,17 +22,27 @@ end
 const STATUS_UP_TO_DATE = "boot 5d3f\nend\n";
 
 test("parses a server's patch status, and rejects truncated output", () => {
-  const facts = parsePatchFacts(STATUS_WITH_UPDATES);
+  const facts = parseServerUpdateStatus(STATUS_WITH_UPDATES);
   assert.deepEqual(facts.updates[1], { name: "linux-image-6.1.0-22-amd64", to: "6.1.94-1", security: true });
   assert.deepEqual([facts.boot, facts.partlyInstalled, facts.stale], ["5d3f", ["man-db"], ["haproxy"]]);
   assert.equal(facts.held[1]!.why, "apt keeps it back: apt-get install php says why");
-  assert.throws(() => parsePatchFacts(STATUS_WITH_UPDATES.replace(/end\n$/, "")), /truncated/);
+  assert.throws(() => parseServerUpdateStatus(STATUS_WITH_UPDATES.replace(/end\n$/, "")), /truncated/);
 });
 
 test("the patch plan shows the order, updates, held packages, reboots and impact on clients", () => {
   const turns = [
-    { name: "acme-lb-dc2", id: "lb-dc2", role: "load-balancer" as const, facts: parsePatchFacts(STATUS_UP_TO_DATE) },
-    { name: "acme-lb-dc1", id: "lb-dc1", role: "load-balancer" as const, facts: parsePatchFacts(STATUS_WITH_UPDATES) },
+    {
+      name: "acme-lb-dc2",
+      id: "lb-dc2",
+      role: "load-balancer" as const,
+      facts: parseServerUpdateStatus(STATUS_UP_TO_DATE),
+    },
+    {
+      name: "acme-lb-dc1",
+      id: "lb-dc1",
+      role: "load-balancer" as const,
+      facts: parseServerUpdateStatus(STATUS_WITH_UPDATES),
+    },
   ];
   assert.equal(
     formatPatchPlan(turns, "acme-lb-dc1", "needed", false),
@@ -56,7 +66,7 @@ Impact on clients: the active load balancer hands over its VIPs and drains for u
 
 test("a plan with nothing to do omits the impact on clients", () => {
   const turns = [
-    { name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parsePatchFacts(STATUS_UP_TO_DATE) },
+    { name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parseServerUpdateStatus(STATUS_UP_TO_DATE) },
   ];
   assert.equal(
     formatPatchPlan(turns, undefined, "needed", false),

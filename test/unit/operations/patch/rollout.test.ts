@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { needsPatching, REBOOT_POLICIES, type PatchFacts, type RebootPolicy } from "../../../../operations/patch/facts";
+import {
+  needsPatching,
+  REBOOT_POLICIES,
+  type ServerUpdateStatus,
+  type RebootPolicy,
+} from "../../../../operations/patch/facts";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../../../operations/patch/order";
 import {
   type PatchActions,
@@ -11,7 +16,14 @@ import {
 import type { PlannedPatch } from "../../../../operations/patch/formatPlan";
 import { fc } from "../../../support/randomCases";
 
-const UP_TO_DATE: PatchFacts = { boot: "first", updates: [], held: [], partlyInstalled: [], stale: [], reboot: [] };
+const UP_TO_DATE: ServerUpdateStatus = {
+  boot: "first",
+  updates: [],
+  held: [],
+  partlyInstalled: [],
+  stale: [],
+  reboot: [],
+};
 const UPDATE = { name: "libssl3", from: "1", to: "2", security: true };
 const TIMEOUTS: PatchTimeouts = {
   ...{ lost: 0, reboot: 0, clusterHealthy: 0 },
@@ -26,7 +38,7 @@ function createPatchTargets(datacenters: number): PatchTarget[] {
   ]);
 }
 
-const planThreeDatacenters = (facts: Partial<PatchFacts> = { updates: [UPDATE] }): PlannedPatch[] =>
+const planThreeDatacenters = (facts: Partial<ServerUpdateStatus> = { updates: [UPDATE] }): PlannedPatch[] =>
   createPatchTargets(3).map((server) => ({ ...server, facts: { ...UP_TO_DATE, ...facts } }));
 
 /** A fake cluster that records which servers were patched. Every step succeeds by default. */
@@ -128,7 +140,7 @@ describe("deciding which servers need patching", () => {
       facts: { held: [{ name: "haproxy", installed: "1", candidate: "2", why: "" }] },
       works: ["always"],
     },
-  ] as { what: string; facts: Partial<PatchFacts>; works: RebootPolicy[] }[]) {
+  ] as { what: string; facts: Partial<ServerUpdateStatus>; works: RebootPolicy[] }[]) {
     test(`a server with ${what} is patched with --reboot ${works.join(", ")}`, () => {
       assert.deepEqual(
         REBOOT_POLICIES.filter((when) => needsPatching({ ...UP_TO_DATE, ...facts }, when)),

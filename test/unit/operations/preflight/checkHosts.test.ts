@@ -78,8 +78,15 @@ function withLostPackets(number: number, lost: (packet: (typeof TEST_PACKETS)[nu
   const look = healthyInspection(number);
   const gone = new Set(TEST_PACKETS.filter(lost).map(({ tag }) => tag));
   const left = (words: Set<string>): Set<string> => new Set([...words].filter((word) => !gone.has(word)));
-  const { receivedTags, passed } = look.vrrpCapture!;
-  return { ...look, vrrpCapture: { ...look.vrrpCapture!, receivedTags: left(receivedTags), passed: left(passed) } };
+  const { receivedTags, tagsPassedByFirewall } = look.vrrpCapture!;
+  return {
+    ...look,
+    vrrpCapture: {
+      ...look.vrrpCapture!,
+      receivedTags: left(receivedTags),
+      tagsPassedByFirewall: left(tagsPassedByFirewall),
+    },
+  };
 }
 
 test("healthy hosts have no findings", () => {
@@ -88,12 +95,12 @@ test("healthy hosts have no findings", () => {
 
 test("parses the output of facts.sh", () => {
   const { facts } = healthyInspection(1, "missing openssl\nread-only /var\nno-interface eth7\nunattended haproxy\n");
-  assert.deepEqual(facts?.unattended, ["haproxy"]);
-  assert.deepEqual(facts.missing, ["openssl"]);
-  assert.deepEqual(facts.readOnly, ["/var"]);
+  assert.deepEqual(facts?.autoUpgradedDaemons, ["haproxy"]);
+  assert.deepEqual(facts.missingTools, ["openssl"]);
+  assert.deepEqual(facts.readOnlyFolders, ["/var"]);
   assert.deepEqual(facts.missingInterfaces, ["eth7"]);
-  assert.equal(facts.clockAhead, 0);
-  assert.equal(facts.clockError, 500);
+  assert.equal(facts.clockAheadMs, 0);
+  assert.equal(facts.clockUncertaintyMs, 500);
   assert.deepEqual(facts.listeners[1], { address: "::", port: 22, process: "sshd" });
 });
 
@@ -127,7 +134,7 @@ test("one old keepalived causes a warning on every host, because the others cann
 
 test("an unreachable host does not hide the findings of other hosts", () => {
   const gone: HostInspection = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", unreachableBackends: [] };
-  assert.deepEqual(findings(gone, secondHostWith({ free: { "/var": 3 } })), [
+  assert.deepEqual(findings(gone, secondHostWith({ freeMibByFolder: { "/var": 3 } })), [
     "problem lb1: cannot be inspected: Connection refused",
     "problem lb2: only 3 MiB are free on /var",
   ]);
@@ -139,12 +146,15 @@ function secondHostWith(change: Partial<HostFacts>): HostInspection {
 }
 
 const HOST_FACT_CASES: [Partial<HostFacts>, RegExp][] = [
-  [{ unattended: ["keepalived", "haproxy"] }, /^warning lb1: lets unattended-upgrades update keepalived and haproxy$/],
+  [
+    { autoUpgradedDaemons: ["keepalived", "haproxy"] },
+    /^warning lb1: lets unattended-upgrades update keepalived and haproxy$/,
+  ],
   [{ release: "ubuntu-16.04" }, /problem lb1: runs ubuntu-16.04, but the stack file specifies debian-12/],
-  [{ missing: ["openssl"] }, /warning lb1: openssl is missing/],
-  [{ missing: ["perl"] }, /problem lb1: perl is missing/],
-  [{ missing: ["sftp"] }, /problem lb1: sshd does not offer sftp/],
-  [{ readOnly: ["/etc"] }, /problem lb1: \/etc is not writable/],
+  [{ missingTools: ["openssl"] }, /warning lb1: openssl is missing/],
+  [{ missingTools: ["perl"] }, /problem lb1: perl is missing/],
+  [{ missingTools: ["sftp"] }, /problem lb1: sshd does not offer sftp/],
+  [{ readOnlyFolders: ["/etc"] }, /problem lb1: \/etc is not writable/],
   [{ missingInterfaces: ["eth1"] }, /problem lb1: has no interface eth1/],
   [{ acceptRaInterfaces: ["eth0"] }, /^warning lb1: accepts router advertisements on eth0/],
   [
@@ -154,7 +164,7 @@ const HOST_FACT_CASES: [Partial<HostFacts>, RegExp][] = [
   [{ nonlocalBind: true }, /warning lb1: has net.ipv4.ip_nonlocal_bind set/],
   [{ ipv6Disabled: true }, /problem lb1: has IPv6 disabled/],
   [{ mtu: { eth0: 1500, eth1: 1400 } }, /warning lb1: has interfaces with different MTUs: eth0 1500, eth1 1400/],
-  [{ clockAhead: 5000 }, /problem lb\d: its clock differs from the other hosts by -?5.0 s/],
+  [{ clockAheadMs: 5000 }, /problem lb\d: its clock differs from the other hosts by -?5.0 s/],
   [
     { listeners: [{ address: "*", port: 80, process: "apache2" }] },
     /problem lb1: apache2 listens on \*:80, but haproxy must bind 203.0.113.100:80/,
@@ -168,7 +178,7 @@ const HOST_FACT_CASES: [Partial<HostFacts>, RegExp][] = [
     /problem lb1: does not have 203.0.113.11 on eth0/,
   ],
   [
-    { sourcesInterfaces: false, addresses: { eth0: ["203.0.113.11/24"], eth1: ["198.51.100.11/24"] } },
+    { includesInterfacesDirectory: false, addresses: { eth0: ["203.0.113.11/24"], eth1: ["198.51.100.11/24"] } },
     /problem lb1: does not have 2001:db8:45:1::1 yet, and does not load \/etc\/network\/interfaces\.d/,
   ],
 ];
@@ -201,8 +211,11 @@ test("reports a VIP that the hypervisor does not let a host use", () => {
 test("accepts a firewall that allows VRRP from the hosts but not from VIPs", () => {
   const second = healthyInspection(2);
   const vips = new Set(TEST_PACKETS.filter((packet) => packet.vip).map(({ tag }) => tag));
-  const passed = new Set([...second.vrrpCapture!.passed].filter((word) => !vips.has(word)));
-  assert.deepEqual(findings(healthyInspection(1), { ...second, vrrpCapture: { ...second.vrrpCapture!, passed } }), []);
+  const tagsPassedByFirewall = new Set([...second.vrrpCapture!.tagsPassedByFirewall].filter((word) => !vips.has(word)));
+  assert.deepEqual(
+    findings(healthyInspection(1), { ...second, vrrpCapture: { ...second.vrrpCapture!, tagsPassedByFirewall } }),
+    [],
+  );
 });
 
 test("reports a VRID that a router outside the cluster uses", () => {

@@ -66,7 +66,7 @@ test("a server counts as deleted only if Nova finds neither its ID nor its name,
       path === "servers/detail"
         ? Promise.resolve({ servers })
         : Promise.reject(new CloudHttpError(code, `/${path} of the cloud answers ${code}: no`));
-    return new Nova({ read } as unknown as CloudSession).statusOrNone("old", "db");
+    return new Nova({ read } as unknown as CloudSession).findServerStatus("old", "db");
   };
   assert.equal(await statusWhere(404, [{ name: "other", status: "ACTIVE" }]), undefined);
   assert.equal(await statusWhere(404, [{ name: "db", status: "ACTIVE" }]), "ACTIVE");

@@ -3,17 +3,17 @@ import { describe, test } from "node:test";
 import {
   reconcileStateWithCloud,
   hasNeverBooted,
-  emptyRecoveryDecision,
-  describeRecoveryDecision,
+  createEmptyRecoveryPlan,
+  describeRecoveryPlan,
   listUntrackedResources,
 } from "../../../../operations/recover/decide";
 import type { CloudInventory } from "../../../../operations/recover/inventory";
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
-import { adoptFromCloud } from "../../../../operations/recover/findInCloud";
+import { importCloudResourcesIntoState } from "../../../../operations/recover/findInCloud";
 import {
   type ExportedDeployment,
   type ExportedResource,
-  withAdoptedResources,
+  addImportedResourcesToState,
 } from "../../../../operations/recover/state";
 import {
   simulateInterruptedRun,
@@ -58,7 +58,7 @@ describe("recovering from an interrupted run", () => {
     fc.assert(
       fc.property(arbitraryOutcomes(3, "done", "made", "asked", "not begun", "remade"), (drawn) => {
         const { deployment, cloud, ids } = simulateInterruptedRun(3, (_, index) => drawn[index]!);
-        const { deployment: after, decision } = adoptFromCloud(deployment, cloud);
+        const { deployment: after, decision } = importCloudResourcesIntoState(deployment, cloud);
         assertValidState(after);
         assert.deepEqual(listCloudIdsInState(after), listInventoryIds(cloud));
         for (const [name, id] of ids)
@@ -85,7 +85,7 @@ describe("recovering from an interrupted run", () => {
       "group-app": "remade",
     };
     const { deployment, cloud } = simulateInterruptedRun(1, (name) => fate[name] ?? "done");
-    assert.deepEqual(describeRecoveryDecision(adoptFromCloud(deployment, cloud).decision), [
+    assert.deepEqual(describeRecoveryPlan(importCloudResourcesIntoState(deployment, cloud).decision), [
       "port app-1-internal: found in the cloud (app-1-internal-id), importing it into the state",
       "server group group-app: group-app-before no longer exists, replacing it with group-app-id in the state",
       "interrupted before they were created: app-443",
@@ -171,14 +171,17 @@ describe("recovering from an interrupted run", () => {
     server.pendingReplacement = true;
     deployment.pending_operations = [{ type: "creating", resource: { ...server } }];
     deployment.resources!.push({ ...server, id: "yet-another", delete: true });
-    const { deployment: after, decision } = adoptFromCloud(deployment, cloud);
+    const { deployment: after, decision } = importCloudResourcesIntoState(deployment, cloud);
     const [whole, old] = after.resources!.filter(({ type }) => type === INSTANCE);
     assert.deepEqual([whole!.id, "pendingReplacement" in whole!, old!.id], ["app-1-id", false, "yet-another"]);
     assert.equal(decision.adopted.length, 1);
     assert.deepEqual([decision.missing, decision.abandonedCreates], [[], []]);
     // If the replacement does not exist yet, the state must keep the entry, so that the next run can create it.
     cloud.servers = [];
-    assert.deepEqual(adoptFromCloud(deployment, cloud).decision, { ...emptyRecoveryDecision(), adopted: [] });
+    assert.deepEqual(importCloudResourcesIntoState(deployment, cloud).decision, {
+      ...createEmptyRecoveryPlan(),
+      adopted: [],
+    });
   });
 
   test("matches security group rules on all fields, however Neutron formats the prefix", () => {
@@ -294,7 +297,7 @@ describe("a state that is older than the cloud", () => {
         const planned = [component, ...resources.map((each) => ({ ...each, ...elsewhere, parent: component.urn }))];
         for (let round = 0; round < 4; round++) {
           const { adopted } = reconcileStateWithCloud(after, cloud, planned);
-          after = withAdoptedResources(after, adopted, planned);
+          after = addImportedResourcesToState(after, adopted, planned);
         }
         assertValidState(after);
         assert.deepEqual(listCloudIdsInState(after), listInventoryIds(cloud));
@@ -309,7 +312,7 @@ describe("a state that is older than the cloud", () => {
       inputs: { triggers: ["app-1-before"] },
     };
     deployment.resources!.push(command);
-    const { deployment: after } = adoptFromCloud(deployment, cloud);
+    const { deployment: after } = importCloudResourcesIntoState(deployment, cloud);
     assert.deepEqual(after.resources!.find(({ urn }) => urn === command.urn)!.inputs, { triggers: ["app-1-before"] });
     assert.equal(after.resources!.find(({ type }) => type === INSTANCE)!.id, "app-1-id");
   });
@@ -324,7 +327,7 @@ describe("a state that is older than the cloud", () => {
     cloud.servers.push({ id: "s", name: "x", status: "ACTIVE", metadata: { "ha-cluster-customer": "dev" } });
     cloud.servers.push({ id: "t", name: "y", status: "ACTIVE", metadata: {} });
     cloud.servers.push({ id: "u", name: "z", status: "ACTIVE", metadata: { "ha-cluster-customer": "dev-two" } });
-    const { decision, deployment: after } = adoptFromCloud(deployment, cloud);
+    const { decision, deployment: after } = importCloudResourcesIntoState(deployment, cloud);
     assert.deepEqual(decision.missing, [urnOf(INSTANCE, "app-1")]);
     assert.deepEqual(listUntrackedResources(after, cloud), [
       "server x (s)",

@@ -5,7 +5,7 @@ import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { until } from "../../../../clients/poll";
-import { HALF_RECOVERED } from "../../../../core/plan/serverMetadata";
+import { INCOMPLETE_RECOVERY_MARKER } from "../../../../core/plan/serverMetadata";
 import { WrongCloudError } from "../../../../operations/recover/decide";
 import { checkLockHolder } from "../../../../operations/recover/lock";
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
@@ -39,7 +39,7 @@ function createInterruptedStack(fateOf: (name: string) => ResourceOutcome): Fake
 const onlyServersPending = (name: string): ResourceOutcome => (/^app-\d$/.test(name) ? "made" : "done");
 
 const countUnrefreshedImports = ({ deployment }: FakePulumiStack): number =>
-  deployment.resources!.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED)).length;
+  deployment.resources!.filter(({ initErrors = [] }) => initErrors.includes(INCOMPLETE_RECOVERY_MARKER)).length;
 
 beforeEach(() => {
   cloud.writeRequests.length = 0;

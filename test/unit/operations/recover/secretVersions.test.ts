@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
-import { encodeLogin } from "../../../../core/diff/logins";
+import { formatSshUserAndKeyVersions } from "../../../../core/diff/logins";
 import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
 import { createPlan } from "../../../../core/plan/plan";
 import {
   type ServerSecretFiles,
   detectSecretVersions,
-  withDetectedVersions,
+  recordDetectedSecretVersions,
 } from "../../../../operations/recover/secretVersions";
-import { appServerSecretFiles } from "../../../../core/render/files";
+import { renderAppServerSecretFiles } from "../../../../core/render/files";
 import { renderVrrpPassword } from "../../../../core/render/keepalived";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { SECRETS } from "../../../support/changes";
@@ -31,7 +31,7 @@ function stateWith(versions: SecretVersions): StateResource[] {
     ...stateOf(built).map((each) => {
       const create = String(each.inputs?.["create"]);
       if (!create.includes(" # as ")) return each;
-      return { ...each, inputs: { ...each.inputs, create: `sudo -n sh # as ${encodeLogin(built)}` } };
+      return { ...each, inputs: { ...each.inputs, create: `sudo -n sh # as ${formatSshUserAndKeyVersions(built)}` } };
     }),
     ...Object.entries({ Cluster: begun, Protection: 7 }).map(([name, rollout]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
@@ -45,7 +45,7 @@ function stateWith(versions: SecretVersions): StateResource[] {
 function createServerSecretFiles(versions: SecretVersions, user = "debian"): Map<string, ServerSecretFiles> {
   const text = [
     secrets.clientKey(versions.sshKey).publicKey,
-    appServerSecretFiles({ password: secrets.databasePassword("app", versions.databasePassword) })[0]!.text,
+    renderAppServerSecretFiles({ password: secrets.databasePassword("app", versions.databasePassword) })[0]!.text,
     renderVrrpPassword(secrets.vrrpPassword(versions.vrrpPassword)),
   ].join("\n");
   return new Map(parseDeployedState(stateWith(versions)).servers.map(({ id }) => [id, { user, text }]));
@@ -68,14 +68,14 @@ describe("a state that predates a secret rotation", () => {
         assert.equal(learnt === undefined, JSON.stringify(before) === JSON.stringify(truth));
         const standing = parseDeployedState(
           learnt
-            ? (withDetectedVersions({ resources: state.map((each) => ({ ...each })) }, learnt).resources ?? [])
+            ? (recordDetectedSecretVersions({ resources: state.map((each) => ({ ...each })) }, learnt).resources ?? [])
             : state,
         );
         const { logins, password, versions: about } = computeChange(now, standing);
         for (const { id } of standing.servers) {
           const login = logins[id];
-          const by = login?.isDue === true ? login.previousLogin : encodeLogin(now);
-          assert.equal(by, encodeLogin(planWithVersions(truth)), id);
+          const by = login?.isDue === true ? login.previousLogin : formatSshUserAndKeyVersions(now);
+          assert.equal(by, formatSshUserAndKeyVersions(planWithVersions(truth)), id);
         }
         assert.deepEqual(about.vrrpPassword, [...new Set([truth.vrrpPassword, wanted.vrrpPassword])]);
         const both = [...new Set([truth.databasePassword, wanted.databasePassword])];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
-import { HALF_RECOVERED } from "../../../../core/plan/serverMetadata";
+import { INCOMPLETE_RECOVERY_MARKER } from "../../../../core/plan/serverMetadata";
 import { assertStateMatchesCloud } from "../../../../operations/recover/decide";
-import { adoptFromCloud } from "../../../../operations/recover/findInCloud";
-import { type ExportedResource, withAdoptedResources } from "../../../../operations/recover/state";
+import { importCloudResourcesIntoState } from "../../../../operations/recover/findInCloud";
+import { type ExportedResource, addImportedResourcesToState } from "../../../../operations/recover/state";
 import { simulateInterruptedRun, emptyInventory, urnOf } from "./interruptedRun";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 
@@ -27,9 +27,9 @@ test("rejects a cloud that has none of the state's resources, but accepts one th
 
 test("an imported server counts as pending, not failed, until it is refreshed, and is then recognized as adopted", () => {
   const { deployment, cloud } = simulateInterruptedRun(1, (name) => (name === "app-1" ? "made" : "done"));
-  const { deployment: after } = adoptFromCloud(deployment, cloud);
+  const { deployment: after } = importCloudResourcesIntoState(deployment, cloud);
   const server = after.resources!.find(({ type }) => type === INSTANCE)!;
-  assert.deepEqual(server.initErrors, [HALF_RECOVERED]);
+  assert.deepEqual(server.initErrors, [INCOMPLETE_RECOVERY_MARKER]);
   assert.deepEqual(parseDeployedState(after.resources!).pendingCreates, ["app-1"]);
   delete server.initErrors;
   assert.deepEqual(parseDeployedState(after.resources!).pendingCreates, []);
@@ -40,7 +40,7 @@ test("an imported server counts as pending, not failed, until it is refreshed, a
     const [found] = parseDeployedState([{ ...server, urn, ...more }]).servers;
     return [found!.failed, found!.adopted];
   };
-  assert.deepEqual(standing({ initErrors: [HALF_RECOVERED] }), [undefined, undefined]);
+  assert.deepEqual(standing({ initErrors: [INCOMPLETE_RECOVERY_MARKER] }), [undefined, undefined]);
   assert.deepEqual(standing({ outputs: { allMetadata: { "ha-cluster-adopted": "yes" } } }), [undefined, true]);
 });
 
@@ -53,7 +53,7 @@ describe("an imported resource's outputs before the first refresh", () => {
   const server: ExportedResource = { urn: urnOf(INSTANCE, "app-1"), type: INSTANCE, inputs };
 
   test("are copied from its inputs, with the user data as a secret SHA-1 hash as the provider stores it", () => {
-    const [made] = withAdoptedResources({ resources: [] }, [{ resource: server, id: "s" }]).resources!;
+    const [made] = addImportedResourcesToState({ resources: [] }, [{ resource: server, id: "s" }]).resources!;
     assert.deepEqual(made!.inputs, inputs);
     const { userData: hash, ...outputs } = made!.outputs!;
     assert.deepEqual(outputs, { name: "dev-app-1", networks: [{ port: "p" }], id: "s" });
@@ -63,7 +63,7 @@ describe("an imported resource's outputs before the first refresh", () => {
 
   test("keep their previous values, except for the ID", () => {
     const before = { ...server, id: "old", outputs: { name: "dev-app-1", created: "then", id: "old" } };
-    const [made] = withAdoptedResources({ resources: [before] }, [
+    const [made] = addImportedResourcesToState({ resources: [before] }, [
       { resource: before, id: "s", obsoleteId: "old" },
     ]).resources!;
     assert.deepEqual(made!.outputs, { name: "dev-app-1", created: "then", id: "s" });

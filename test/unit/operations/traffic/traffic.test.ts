@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../../../clients/poll";
-import { type RequestAttempt, measureGap, measureGapsByUrl } from "../../../../operations/traffic/gap";
+import { type RequestAttempt, measureOutage, measureOutagesByUrl } from "../../../../operations/traffic/gap";
 import { Traffic } from "../../../../operations/traffic/traffic";
 
 function attempt(at: number, ok = true): RequestAttempt {
@@ -13,15 +13,15 @@ function attempt(at: number, ok = true): RequestAttempt {
 describe("a gap", () => {
   test("is the longest time between the starts of two successive answered requests", () => {
     const attempts = [attempt(100), attempt(0), attempt(110, false), attempt(120, false), attempt(135), attempt(145)];
-    assert.deepEqual(measureGap(attempts), { sent: 6, failed: 2, longest: 100 });
-    assert.deepEqual(measureGap(attempts.slice(2)), { sent: 4, failed: 2, longest: 10 });
-    assert.deepEqual(measureGap([]), { sent: 0, failed: 0, longest: 0 });
+    assert.deepEqual(measureOutage(attempts), { sent: 6, failed: 2, longest: 100 });
+    assert.deepEqual(measureOutage(attempts.slice(2)), { sent: 4, failed: 2, longest: 10 });
+    assert.deepEqual(measureOutage([]), { sent: 0, failed: 0, longest: 0 });
   });
 
   test("is measured separately for each URL", () => {
     const other = { ...attempt(50), url: "http://192.0.2.2/" };
     assert.deepEqual(
-      [...measureGapsByUrl([attempt(0), other, attempt(100)])].map(([url, { longest }]) => [url, longest]),
+      [...measureOutagesByUrl([attempt(0), other, attempt(100)])].map(([url, { longest }]) => [url, longest]),
       [
         ["http://192.0.2.1/", 100],
         ["http://192.0.2.2/", 0],
@@ -59,7 +59,7 @@ describe("traffic", () => {
     await until("100 answers", () => Promise.resolve(traffic.isSteady(100)), Boolean);
     const attempts = await traffic.stop();
     assert.equal(connections - before, attempts.length);
-    assert.equal(measureGap(attempts).failed, 0);
+    assert.equal(measureOutage(attempts).failed, 0);
     const seconds = (attempts.at(-1)!.at - attempts[0]!.at) / 1000;
     assert.ok(Math.abs((attempts.length - 1) / seconds - 100) < 1, `${attempts.length} in ${seconds} s`);
     assert.ok(traffic.cpu > 0);

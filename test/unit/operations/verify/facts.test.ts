@@ -58,8 +58,8 @@ test("parses each section of the inspection output", () => {
   assert.deepEqual(facts.files.get("/etc/link"), { state: "other" });
   assert.equal(facts.units.get("haproxy.service")!.changed, 4099);
   assert.equal(facts.units.get("nftables.service")!.enabled, "disabled");
-  assert.equal(facts.started.get(700), 4098.25);
-  assert.equal(facts.worker, 700);
+  assert.equal(facts.processStartTimes.get(700), 4098.25);
+  assert.equal(facts.haproxyWorkerPid, 700);
   assert.equal(facts.droppedAdverts, 5);
   assert.deepEqual(facts.listeners, [
     { endpoint: "203.0.113.100:80", program: "haproxy" },
@@ -72,8 +72,8 @@ test("parses each section of the inspection output", () => {
   assert.equal(facts.markerFiles.get("maintenance"), "");
   assert.deepEqual([...facts.packages], [["haproxy", "2.6.12-1"]]);
   assert.deepEqual([...facts.updates], [["haproxy", "2.6.13-1"]]);
-  assert.deepEqual(facts.reboot, ["libc6", "linux-image-6.1.0-21-amd64"]);
-  assert.ok(facts.sync.container);
+  assert.deepEqual(facts.packagesRequiringReboot, ["libc6", "linux-image-6.1.0-21-amd64"]);
+  assert.ok(facts.clockSync.container);
 });
 
 test("rejects truncated inspection output", () => {

@@ -2,11 +2,15 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { WrongCloudError } from "../../../../operations/recover/decide";
 import { checkPendingChanges, checkOutdatedState } from "../../../../operations/verify/checks/cloud";
-import { type Finding, LAST_RUN_SUBJECT, STATE_SUBJECT } from "../../../../operations/verify/finding";
+import {
+  type Finding,
+  LAST_RUN_FINDING_SUBJECT,
+  PULUMI_STATE_FINDING_SUBJECT,
+} from "../../../../operations/verify/finding";
 import type { PreviewStep } from "../../../../clients/pulumi/previewSteps";
 import { formatVerifyJson, formatVerifyTable, getVerifyExitCode } from "../../../../operations/verify/report";
 import { planRepairs, describeRepairRefusal } from "../../../../operations/verify/repair";
-import type { NeutronRule } from "../../../../clients/openstack/neutron";
+import type { NeutronSecurityGroupRule } from "../../../../clients/openstack/neutron";
 import type { NovaServer } from "../../../../clients/openstack/nova";
 import { evaluateObservations } from "../../../../operations/verify/verify";
 import { OTHER_CERTIFICATE, PRIVATE_KEY } from "../../core/config/fixtures/pem";
@@ -121,7 +125,7 @@ describe("evaluating observations", () => {
     for (const { facts } of seen.inspections) {
       facts.units.get("nftables.service")!.enabled = "disabled";
       facts.units.delete("ha-cluster-relay.service");
-      facts.firewall = ["< table inet filter {"];
+      facts.firewallDiff = ["< table inet filter {"];
       facts.sysctls.set("net.ipv4.ip_forward", "0").set("net.ipv4.ip_nonlocal_bind", "1");
     }
     assert.deepEqual(evaluateObservations(all, seen, NOW), []);
@@ -133,7 +137,7 @@ describe("evaluating observations", () => {
     const seen = createHealthyObservations(all);
     for (const { facts } of seen.inspections) {
       facts.updates.set("haproxy", "2.6.13-1");
-      facts.reboot.push("libc6");
+      facts.packagesRequiringReboot.push("libc6");
     }
     assert.deepEqual(evaluateObservations(all, seen, NOW), []);
   });
@@ -212,10 +216,10 @@ test("distinguishes an interrupted run from a changed stack file", () => {
   const said = (...steps: PreviewStep[]): string => checkPendingChanges(steps)[0]!.what;
   const again = step("sudo -n sh # after: restarted; rollout 4 was cut # as debian");
   assert.deepEqual(checkPendingChanges([]), []);
-  assert.equal(said(again), LAST_RUN_SUBJECT);
+  assert.equal(said(again), LAST_RUN_FINDING_SUBJECT);
   const urn = "urn:pulumi:dev::ha-cluster::command:remote:CopyToRemote::lb-dc1-copy";
   const copied: PreviewStep = { op: "update", urn, diffReasons: ["source"] };
-  assert.equal(said(copied, again), LAST_RUN_SUBJECT);
+  assert.equal(said(copied, again), LAST_RUN_FINDING_SUBJECT);
   assert.equal(said(copied), "stack file and program");
   for (const other of [
     step("sudo -n sh # after: rollout 4 was cut # as admin"),
@@ -273,11 +277,11 @@ describe("repairs", () => {
 
   test("a cloud that does not match the state is reported first and blocks all repairs", () => {
     const all = createDeployedCluster();
-    const strange = { ...(createHealthyObservations(all).rules as [NeutronRule])[0], id: "strange" };
+    const strange = { ...(createHealthyObservations(all).rules as [NeutronSecurityGroupRule])[0], id: "strange" };
     const unknown = new WrongCloudError("6 of 10 things are gone. Is it the right one?");
     const findings = evaluateObservations(all, { ...createHealthyObservations(all), rules: [strange], unknown }, NOW);
     assert.deepEqual(
-      findings.map(({ what }) => what === STATE_SUBJECT),
+      findings.map(({ what }) => what === PULUMI_STATE_FINDING_SUBJECT),
       [true, false],
     );
     assert.equal(findings[0]!.found, "6 of 10 things are gone. Is it the right one?");
@@ -294,9 +298,9 @@ describe("repairs", () => {
       ...createHealthyObservations(all),
       unknown: ["server app-dc1-1: it is there (b), the state gets it"],
     };
-    const strange = { ...(createHealthyObservations(all).rules as [NeutronRule])[0], id: "strange" };
+    const strange = { ...(createHealthyObservations(all).rules as [NeutronSecurityGroupRule])[0], id: "strange" };
     const [rule, state] = evaluateObservations(all, { ...seen, rules: [strange] }, NOW);
-    assert.deepEqual([state!.what, state!.hint], [STATE_SUBJECT, "ha-cluster recover run"]);
+    assert.deepEqual([state!.what, state!.hint], [PULUMI_STATE_FINDING_SUBJECT, "ha-cluster recover run"]);
     assert.match(rule!.hint, /^first ha-cluster recover run; then ha-cluster verify/);
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Finding, LAST_RUN_SUBJECT } from "../../../../operations/verify/finding";
+import { type Finding, LAST_RUN_FINDING_SUBJECT } from "../../../../operations/verify/finding";
 import type { NeutronPort } from "../../../../clients/openstack/neutron";
 import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import { PORT_TYPE, type DecryptedStateResource } from "../../../../clients/pulumi/resources";
@@ -199,7 +199,7 @@ test("ports are repaired first, starting with load balancers, and redeployments 
 test("with pending changes, only ports are created, because deployments would fail on disconnected servers", () => {
   const attach = (where: string, needsNewPort: boolean): Finding =>
     ({ where, repair: { kind: "attach", needsNewPort } }) as Finding;
-  const cut = { check: "stack", what: LAST_RUN_SUBJECT, severity: "warning" } as Finding;
+  const cut = { check: "stack", what: LAST_RUN_FINDING_SUBJECT, severity: "warning" } as Finding;
   const urnOf = (port: string): string => createStateResources().find(({ urn }) => urn.endsWith(`::${port}`))!.urn;
   const [urn, urns] = [urnOf("app-dc1-1-internal"), ["external", "internal"].map((port) => urnOf(`lb-dc1-${port}`))];
   const found = [attach(APP, true), attach("dev-db-dc2", false), attach("dev-lb-dc1", true), cut];

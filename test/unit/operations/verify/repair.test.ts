@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { NOT_RESPONDING } from "../../../../operations/verify/checks/services";
+import { NOT_RESPONDING_SUFFIX } from "../../../../operations/verify/checks/services";
 import {
-  describeServerEffects,
-  listServerEffects,
+  describePlannedServerActions,
+  listPlannedServerActions,
   checkRepairSafety,
 } from "../../../../operations/verify/consequences";
-import { listDatabaseCopies, describeDataRisk } from "../../../../operations/verify/databaseCopies";
+import { listDatabaseReplicaStates, describeDataLossRisk } from "../../../../operations/verify/databaseCopies";
 import { type Finding, LOST_DATABASE_HINT, DATABASE_OUTAGE_HINT } from "../../../../operations/verify/finding";
 import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import type { PreviewStep } from "../../../../clients/pulumi/previewSteps";
@@ -39,10 +39,10 @@ const createSteps = (id: string): PreviewStep[] => replaceSteps(id).map(({ urn }
 
 function observeDatabaseCopies(
   change: (seen: ClusterObservations) => void = () => undefined,
-): ReturnType<typeof listDatabaseCopies> {
+): ReturnType<typeof listDatabaseReplicaStates> {
   const seen = createHealthyObservations(CLUSTER);
   change(seen);
-  return listDatabaseCopies(CLUSTER, seen.inspections);
+  return listDatabaseReplicaStates(CLUSTER, seen.inspections);
 }
 
 function setGaleraStatus(seen: ClusterObservations, names: readonly string[], values: Record<string, string>): void {
@@ -57,7 +57,7 @@ const UNSYNCED = { wsrep_local_state_comment: "Initialized", wsrep_cluster_statu
 
 describe("before --repair acts", () => {
   test("it describes the effect on each server once", () => {
-    const felt = listServerEffects(
+    const felt = listPlannedServerActions(
       [...replaceSteps("app-dc1-1"), ...pushSteps("db-dc2"), ...createSteps("lb-dc3")],
       CLUSTER,
     );
@@ -66,15 +66,15 @@ describe("before --repair acts", () => {
       { name: "dev-db-dc2", role: "database", action: "push" },
       { name: "dev-lb-dc3", role: "load-balancer", action: "make" },
     ]);
-    const stopped = { check: "databases", where: "dev-db-dc2", found: `MariaDB ${NOT_RESPONDING}` } as Finding;
-    assert.deepEqual(describeServerEffects(felt, [stopped]), [
+    const stopped = { check: "databases", where: "dev-db-dc2", found: `MariaDB ${NOT_RESPONDING_SUFFIX}` } as Finding;
+    assert.deepEqual(describePlannedServerActions(felt, [stopped]), [
       "dev-app-dc1-1 will be deleted, with everything on its disk, and recreated",
       "dev-db-dc2 will be redeployed: the database will be started",
       "dev-lb-dc3 is missing and will be created",
     ]);
     const edited = { check: "files", where: "dev-db-dc2", what: "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf" };
-    assert.match(describeServerEffects(felt, [edited as Finding])[1]!, /will be restarted/);
-    assert.match(describeServerEffects(felt, [])[1]!, /keeps running/);
+    assert.match(describePlannedServerActions(felt, [edited as Finding])[1]!, /will be restarted/);
+    assert.match(describePlannedServerActions(felt, [])[1]!, /keeps running/);
   });
 
   test("deletion and creation in one run count as a replacement, whatever the steps", () => {
@@ -84,19 +84,21 @@ describe("before --repair acts", () => {
       ["create", "delete"],
       ["create-replacement", "delete-replaced"],
     ]) {
-      const [felt] = listServerEffects(
+      const [felt] = listPlannedServerActions(
         ops.map((op) => ({ op, urn })),
         CLUSTER,
       );
       assert.equal(felt!.action, "replace", ops.join());
     }
-    assert.deepEqual(listServerEffects([{ op: "update", urn }], CLUSTER), []);
+    assert.deepEqual(listPlannedServerActions([{ op: "update", urn }], CLUSTER), []);
   });
 
   test("it does not revert a flavor that was changed outside Pulumi", () => {
     const { urn } = CLUSTER.machines.find(({ id }) => id === "db-dc1")!.server!;
-    const felt = listServerEffects([{ op: "update", urn, diffReasons: ["flavorName"] }], CLUSTER);
-    assert.deepEqual(describeServerEffects(felt, []), ["dev-db-dc1 will be stopped and resized to another flavor"]);
+    const felt = listPlannedServerActions([{ op: "update", urn, diffReasons: ["flavorName"] }], CLUSTER);
+    assert.deepEqual(describePlannedServerActions(felt, []), [
+      "dev-db-dc1 will be stopped and resized to another flavor",
+    ]);
     assert.match(
       checkRepairSafety(felt, observeDatabaseCopies(), undefined, REPLACE_ALLOWED)!,
       /dev-db-dc1 would be stopped and resized/,
@@ -104,13 +106,13 @@ describe("before --repair acts", () => {
   });
 
   test("it deletes a server only with --replace-servers, and never a database server", () => {
-    const app = listServerEffects(replaceSteps("app-dc1-1"), CLUSTER);
+    const app = listPlannedServerActions(replaceSteps("app-dc1-1"), CLUSTER);
     assert.match(
       checkRepairSafety(app, observeDatabaseCopies(), undefined, REPLACE_FORBIDDEN)!,
       /dev-app-dc1-1 would be deleted\. .*--replace-servers/,
     );
     assert.equal(checkRepairSafety(app, observeDatabaseCopies(), undefined, REPLACE_ALLOWED), undefined);
-    const database = listServerEffects([...replaceSteps("app-dc1-1"), ...replaceSteps("db-dc2")], CLUSTER);
+    const database = listPlannedServerActions([...replaceSteps("app-dc1-1"), ...replaceSteps("db-dc2")], CLUSTER);
     for (const flag of [REPLACE_ALLOWED, REPLACE_FORBIDDEN]) {
       const why = checkRepairSafety(database, observeDatabaseCopies(), undefined, flag)!;
       assert.match(why, /nothing was changed: dev-db-dc2 would be deleted, with its data/);
@@ -119,7 +121,7 @@ describe("before --repair acts", () => {
     const { urn } = CLUSTER.machines.find(({ id }) => id === "db-dc1")!.server!;
     assert.match(
       checkRepairSafety(
-        listServerEffects([{ op: "delete", urn }], CLUSTER),
+        listPlannedServerActions([{ op: "delete", urn }], CLUSTER),
         observeDatabaseCopies(),
         undefined,
         REPLACE_ALLOWED,
@@ -129,14 +131,14 @@ describe("before --repair acts", () => {
   });
 
   test("a missing database is recreated only if another one is synced", () => {
-    const recreation = listServerEffects(createSteps("db-dc3"), CLUSTER);
+    const recreation = listPlannedServerActions(createSteps("db-dc3"), CLUSTER);
     const lost = (seen: ClusterObservations): unknown =>
       (seen.inspections = seen.inspections.filter(({ machine }) => machine.name !== "dev-db-dc3"));
     assert.equal(
       checkRepairSafety(
         recreation,
         observeDatabaseCopies(lost),
-        describeDataRisk(observeDatabaseCopies(lost)),
+        describeDataLossRisk(observeDatabaseCopies(lost)),
         REPLACE_FORBIDDEN,
       ),
       undefined,
@@ -145,7 +147,7 @@ describe("before --repair acts", () => {
       setGaleraStatus(seen, DATABASES.slice(0, 2), UNSYNCED);
       setGaleraStatus(seen, DATABASES.slice(2), { wsrep_cluster_size: "1" });
     });
-    assert.equal(describeDataRisk(last), undefined);
+    assert.equal(describeDataLossRisk(last), undefined);
     assert.match(
       checkRepairSafety(recreation, last, undefined, REPLACE_ALLOWED)!,
       /dev-db-dc3 would be recreated while no other database/,
@@ -154,14 +156,14 @@ describe("before --repair acts", () => {
 
   test("while the authoritative data is unclear, it redeploys other servers but no database", () => {
     const none = observeDatabaseCopies((seen) => setGaleraStatus(seen, DATABASES, UNSYNCED));
-    const why = describeDataRisk(none);
+    const why = describeDataLossRisk(none);
     assert.equal(why, "no database is synced");
     assert.match(
-      checkRepairSafety(listServerEffects(pushSteps("db-dc2"), CLUSTER), none, why, REPLACE_ALLOWED)!,
+      checkRepairSafety(listPlannedServerActions(pushSteps("db-dc2"), CLUSTER), none, why, REPLACE_ALLOWED)!,
       /dev-db-dc2 would be redeployed/,
     );
     assert.equal(
-      checkRepairSafety(listServerEffects(pushSteps("lb-dc1"), CLUSTER), none, why, REPLACE_FORBIDDEN),
+      checkRepairSafety(listPlannedServerActions(pushSteps("lb-dc1"), CLUSTER), none, why, REPLACE_FORBIDDEN),
       undefined,
     );
   });
@@ -211,7 +213,7 @@ describe("unclear authoritative data", () => {
   ];
   for (const [kind, change, says] of CASES) {
     test(kind, () => {
-      const why = describeDataRisk(observeDatabaseCopies(change));
+      const why = describeDataLossRisk(observeDatabaseCopies(change));
       if (says === undefined) assert.equal(why, undefined);
       else assert.match(why!, says);
     });

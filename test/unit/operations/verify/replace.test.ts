@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Finding, STATE_SUBJECT } from "../../../../operations/verify/finding";
+import { type Finding, PULUMI_STATE_FINDING_SUBJECT } from "../../../../operations/verify/finding";
 import { findReplacementTarget, checkReplacementSafety } from "../../../../operations/verify/replace";
 import type { ClusterObservations, VerifyResult } from "../../../../operations/verify/verify";
 import { createDeployedCluster, createHealthyObservations } from "./fixtures/cluster";
@@ -249,7 +249,7 @@ describe("ha-cluster replace", () => {
     const whileCut = (finding: Partial<Finding>) =>
       checkReplacementSafety(findReplacementTarget("lb-dc1", cut), { ...createVerifyResult([finding]), deployed: cut });
     assert.equal(whileCut(ahead), undefined);
-    assert.match(whileCut({ ...ahead, what: STATE_SUBJECT, severity: "drift" })!, /^run .* first: /);
+    assert.match(whileCut({ ...ahead, what: PULUMI_STATE_FINDING_SUBJECT, severity: "drift" })!, /^run .* first: /);
     assert.match(whileCut({ ...ahead, severity: "unknown" })!, /cannot compare the stack file/);
   });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, computeChange, NO_INTENT } from "../../../../core/diff/change";
+import { type Change, computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { decommissionDepartingServers } from "../../../../components/decommission";
 import { probePort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
@@ -19,7 +19,7 @@ function changeWith(declaredLost: string[]): Change {
   const planned = createPlan(
     specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK })),
   );
-  return computeChange(planned, standing, { ...NO_INTENT, lostServers: declaredLost });
+  return computeChange(planned, standing, { ...DEFAULT_OPERATOR_INTENT, lostServers: declaredLost });
 }
 
 /** The servers that are decommissioned, each with its SSH route. */

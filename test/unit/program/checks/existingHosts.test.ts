@@ -17,7 +17,7 @@ function findProblems(raw: RawStack, ...said: Partial<ExistingHostFacts>[]): str
     type: "command:remote:Command",
     inputs: { stdin },
   }));
-  const all = said.map((each, index) => ({ name: `lb${index + 1}`, refusesFiles: false, ...each }));
+  const all = said.map((each, index) => ({ name: `lb${index + 1}`, refusesSftp: false, ...each }));
   return checkExistingHosts(all, planned, ALL_SECRETS, parseDeployedState(pushed)).map(
     ({ path, cause }) => `${path} ${cause}`,
   );
@@ -35,7 +35,7 @@ test("if every VRRP instance uses the password, a new password is refused until 
 });
 
 test("a host without SFTP is reported before anything is changed", () => {
-  const [said, ...more] = findProblems(stackOnExistingHosts(), NEW, { ...NEW, refusesFiles: true });
+  const [said, ...more] = findProblems(stackOnExistingHosts(), NEW, { ...NEW, refusesSftp: true });
   assert.match(said!, /^machines\.loadBalancers `lb2`: sshd does not offer sftp/);
   assert.deepEqual(more, []);
 });
@@ -45,14 +45,14 @@ test("up refuses a takeover that would drop a rule", () => {
   const [problem, ...others] = findProblems(
     stackOnExistingHosts(),
     {},
-    { config: { haproxy, keepalived: [], stockFiles: [] } },
+    { config: { haproxy, keepalived: [], unmodifiedPackageFiles: [] } },
   );
   assert.match(problem!, /^machines\.acceptLostRules lb2 would lose .*\n.*haproxy\.cfg:2: frontend old: bind :9000/);
   assert.deepEqual(others, []);
 });
 
 test("a configuration that cannot be read blocks a takeover, but not an update of a deployed host", () => {
-  const unreadable = { name: "lb1", refusesFiles: false, config: { error: "Connection refused" } };
+  const unreadable = { name: "lb1", refusesSftp: false, config: { error: "Connection refused" } };
   const problems = checkExistingHosts(
     [unreadable],
     createPlan(specOf(stackOnExistingHosts())),

@@ -3,7 +3,7 @@ import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { matchServers } from "../../../../core/diff/change";
 import { newExternalAddresses } from "../../../../program/checks/takenAddresses";
-import { checkCloudRole, probeAddresses } from "../../../../program/cloud/probeAddresses";
+import { checkCloudUserRole, probeAddresses } from "../../../../program/cloud/probeAddresses";
 import type { Problem } from "../../../../core/config/problems";
 import { createPlan } from "../../../../core/plan/plan";
 import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
@@ -153,8 +153,8 @@ test("the probe is skipped for the cluster's own addresses, and when the cloud c
 test("read-only credentials are reported, even though Neutron would let them create ports", async () => {
   const reader = Object.create(session, { roles: { value: ["reader"] } }) as CloudSession;
   const addresses = [{ path: "vips.www.ipv4", address: VIPS[0]! }];
-  assert.deepEqual(await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
-  const [problem] = await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(reader));
+  assert.deepEqual(await checkCloudUserRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
+  const [problem] = await checkCloudUserRole({ source: "openstack" }, addresses, () => Promise.resolve(reader));
   assert.match(`${problem!.cause}; ${problem!.hint}`, /only the role reader; .*role member/);
 });
 

@@ -27,7 +27,7 @@ function host(haproxy: string, keepalived = "", name = "lb1"): TakeoverHost {
     config: {
       haproxy: splitConfigLines(HAPROXY, haproxy),
       keepalived: splitConfigLines("/etc/keepalived/keepalived.conf", keepalived),
-      stockFiles: ["/etc/haproxy/errors/400.http"],
+      unmodifiedPackageFiles: ["/etc/haproxy/errors/400.http"],
     },
   };
 }

@@ -1,9 +1,9 @@
 import type { Problem } from "../../../../../core/config/problems";
 import type { Service, Spec } from "../../../../../core/config/spec";
 import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster";
-import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../../../../core/tiers/database/engines";
+import { databaseBackendOf, getDatabaseEngine, READERS_BACKEND } from "../../../../../core/tiers/database/engines";
 import { planUnmanagedBackends } from "../../../../../core/plan/existing";
-import { type Backend, WEBSOCKET_SUFFIX } from "../../../../../core/plan/haproxy";
+import { type Backend, WEBSOCKET_BACKEND_SUFFIX } from "../../../../../core/plan/haproxy";
 import type { Plan } from "../../../../../core/plan/plan";
 import type { BackendServer } from "../../../../../core/plan/servers";
 import {
@@ -12,7 +12,7 @@ import {
   checkEachLoadBalancer,
   findDuplicates,
 } from "../../../../../core/plan/lint/report";
-import { storeBackendOf, storeOf } from "../../../../../core/tiers/store/stores";
+import { getStoreBackendName, getStoreDefinition } from "../../../../../core/tiers/store/stores";
 
 const FILE = "core/plan/planHaproxy.ts";
 
@@ -27,7 +27,7 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
   }
   const apps = [...planUnmanagedBackends(spec), ...planned.appServers];
   const groups = groupBy(apps, (app) => app.group);
-  const port = cluster && engineOf(cluster).ports.clients.port;
+  const port = cluster && getDatabaseEngine(cluster).ports.clients.port;
   const databases = planned.databases.map((node) => ({ name: node.hostname, address: node.internal, port: port! }));
   yield* checkEachLoadBalancer(planned, function* ({ haproxy }) {
     const unmatched = new Map(haproxy.backends.map((backend) => [backend.name, backend]));
@@ -38,7 +38,7 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     };
     for (const service of spec.services) {
       yield* checkService(service, takeBackend(service.name), groups.get(service.servers) ?? []);
-      const webSockets = takeBackend(service.name + WEBSOCKET_SUFFIX);
+      const webSockets = takeBackend(service.name + WEBSOCKET_BACKEND_SUFFIX);
       if (webSockets) yield* checkService(service, webSockets, groups.get(service.servers) ?? []);
     }
     const database = cluster && takeBackend(databaseBackendOf(cluster));
@@ -53,8 +53,12 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
       yield* checkServers("database.readPort", takeBackend(READERS_BACKEND) ?? { servers: [] }, databases);
     for (const { name } of spec.stores) {
       const nodes = planned.stores.filter(({ store }) => store === name);
-      const wanted = nodes.map((node) => ({ name: node.hostname, address: node.internal, port: storeOf(name).port }));
-      yield* checkServers(`stores.${name}`, takeBackend(storeBackendOf(name)) ?? { servers: [] }, wanted);
+      const wanted = nodes.map((node) => ({
+        name: node.hostname,
+        address: node.internal,
+        port: getStoreDefinition(name).port,
+      }));
+      yield* checkServers(`stores.${name}`, takeBackend(getStoreBackendName(name)) ?? { servers: [] }, wanted);
     }
     for (const name of unmatched.keys()) {
       yield internalPlanError("(haproxy)", `the backend ${name} belongs to no service`, FILE);

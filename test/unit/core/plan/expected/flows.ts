@@ -1,20 +1,20 @@
 import type { Problem } from "../../../../../core/config/problems";
-import { RELEASE_PORT, type Spec } from "../../../../../core/config/spec";
+import { RELEASE_TRANSFER_PORT, type Spec } from "../../../../../core/config/spec";
 import { SSH_PORT, type FirewallZone } from "../../../../../core/plan/firewall";
-import { METRICS_PORT, PEERS_PORT } from "../../../../../core/plan/haproxy";
+import { METRICS_PORT, HAPROXY_PEERS_PORT } from "../../../../../core/plan/haproxy";
 import {
   checkAllowedTraffic,
-  isRequiredByStackKey,
-  type ZoneMembers,
+  isRuleRequiredByStackFile,
+  type AddressesByFirewallZone,
   type RequiredTraffic,
-  zoneMembers,
+  addressesByFirewallZone,
 } from "../../../../../core/plan/lint/firewall";
 import type { Plan } from "../../../../../core/plan/plan";
-import { RELAY_PORT } from "../../../../../core/plan/relay";
+import { RELAY_VXLAN_PORT } from "../../../../../core/plan/relay";
 import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster";
-import { engineOf } from "../../../../../core/tiers/database/engines";
-import { storeOf } from "../../../../../core/tiers/store/stores";
-import { AGENT_PORT } from "../../../../../core/tiers/app/agent";
+import { getDatabaseEngine } from "../../../../../core/tiers/database/engines";
+import { getStoreDefinition } from "../../../../../core/tiers/store/stores";
+import { HAPROXY_AGENT_PORT } from "../../../../../core/tiers/app/agent";
 
 /** Checks the firewall rules of the internal network, and the external rules for ICMP and VRRP. */
 export function checkFlows(spec: Spec, planned: Plan): Problem[] {
@@ -23,7 +23,7 @@ export function checkFlows(spec: Spec, planned: Plan): Problem[] {
   const gateway: RequiredTraffic[] = [
     { family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" },
   ];
-  const members = zoneMembers(planned);
+  const members = addressesByFirewallZone(planned);
   const externalTraffic = (spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const)).flatMap(
     (family): RequiredTraffic[] => [
       { family, protocol: "icmp", from: [], path: `external.${family}` },
@@ -31,7 +31,9 @@ export function checkFlows(spec: Spec, planned: Plan): Problem[] {
     ],
   );
   return [
-    ...checkAllowedTraffic(planned, "lb-external", externalTraffic, { among: (flow) => !isRequiredByStackKey(flow) }),
+    ...checkAllowedTraffic(planned, "lb-external", externalTraffic, {
+      among: (flow) => !isRuleRequiredByStackFile(flow),
+    }),
     ...Object.entries(expectedTrafficByZone(spec, planned.database, members)).flatMap(([zone, wanted]) => [
       ...checkAllowedTraffic(planned, zone as FirewallZone, wanted, {
         inCloud: zone === "lb-internal" ? gateway : wanted,
@@ -43,7 +45,7 @@ export function checkFlows(spec: Spec, planned: Plan): Problem[] {
 function expectedTrafficByZone(
   spec: Spec,
   database: DatabaseCluster,
-  members: ZoneMembers,
+  members: AddressesByFirewallZone,
 ): Record<string, RequiredTraffic[]> {
   const balancers = members["lb-internal"].ipv4;
   const databases = members.database.ipv4;
@@ -56,21 +58,21 @@ function expectedTrafficByZone(
     path,
   });
   const ping: RequiredTraffic = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
-  const { clients, nodes } = engineOf(database).ports;
+  const { clients, nodes } = getDatabaseEngine(database).ports;
   const storeTraffic = (name: string, path = `stores.${name}`): RequiredTraffic[] => [
-    ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
-    ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
+    ...[SSH_PORT, getStoreDefinition(name).port].map((port) => tcp(path, port, balancers)),
+    ...getStoreDefinition(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
     ping,
   ];
   return {
     ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, storeTraffic(name)])),
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
-      { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
-      ...(database.engine === "galera" ? [tcp("datacenters", PEERS_PORT, balancers)] : []),
+      { family: "ipv4", protocol: "udp", port: RELAY_VXLAN_PORT, from: balancers, path: "datacenters" },
+      ...(database.engine === "galera" ? [tcp("datacenters", HAPROXY_PEERS_PORT, balancers)] : []),
       tcp("database.port", spec.database.port, internal),
       ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
-      ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),
+      ...spec.stores.map(({ name }) => tcp(`stores.${name}`, getStoreDefinition(name).port, internal)),
       tcp("loadBalancers", METRICS_PORT, internal),
       ping,
     ],
@@ -84,8 +86,8 @@ function expectedTrafficByZone(
     app: [
       tcp("appServers", SSH_PORT, balancers),
       ...spec.appServers.map((group) => tcp(`appServers.${group.name}.port`, group.port, balancers)),
-      tcp("appServers", AGENT_PORT, balancers),
-      tcp("appServers", RELEASE_PORT, members.app.ipv4),
+      tcp("appServers", HAPROXY_AGENT_PORT, balancers),
+      tcp("appServers", RELEASE_TRANSFER_PORT, members.app.ipv4),
       ping,
     ],
   };
