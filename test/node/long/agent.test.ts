@@ -106,7 +106,8 @@ test("removing the agent ends its drain, installing it needs a free port, and ne
     (await pushApp(app, node, bundleFiles(files))).stderr,
     /cannot listen on port 920[^]*files were restored/,
   );
-  await app.output("systemctl stop 'theirs.*'");
+  // The socket goes first. Otherwise an agent check could start the service again, which would keep the port open.
+  await app.output("systemctl stop theirs.socket && systemctl stop 'theirs.*'");
   assertDone(await pushApp(app, node, bundleFiles(files)));
   assert.notEqual(await pid(HAPROXY_AGENT_DAEMON.unit), "0");
   assert.equal(await pid("app"), running);

@@ -26,7 +26,7 @@ async function createFakeNodes(
   const all: typeof answers = { "db1 part": "writer\n", "db2 part": "taker\n", ...answers };
   const asked: string[] = [];
   const run = (name: string, script: string, { jumpHost = "" } = {}) => {
-    const question = [name, ...script.split(" ").slice(1), ...(jumpHost ? ["jumpHost", jumpHost] : [])].join(" ");
+    const question = [name, ...script.split(" ").slice(1), ...(jumpHost ? ["by", jumpHost] : [])].join(" ");
     asked.push(question);
     const answer = all[question] ?? "";
     return Promise.resolve(
