@@ -22,7 +22,7 @@ fi
 if [ ${#go_files[@]} -gt 0 ]; then
     toolchain=$PWD/toolchain
     for library in versions lib/common lib/go; do . "$toolchain/$library.sh"; done
-    use_go
+    select_go
     # go vet checks whole packages.
     dirname "${go_files[@]}" | sort -u | while read -r package; do
         (cd "$package" && GOWORK=off CGO_ENABLED=0 "$go" vet -mod=readonly .)

@@ -20,6 +20,8 @@ export interface SuitePart {
   count: "exit" | "node" | "pytest" | "go";
   env?: NodeJS.ProcessEnv;
   cwd?: string;
+  /** The time limit for the command. The default is one hour. */
+  timeoutHours?: number;
   /** The name of a part that must pass first. If that part fails, this one is not run and counts as one failure. */
   needs?: string;
   /** For CPU-bound parts that are not timing-sensitive. They run while the other parts wait for servers. */
@@ -86,7 +88,7 @@ async function executePart(part: SuitePart, isBlocked: boolean, print: (text: st
     const result = await exec(file!, args, {
       env: { ...process.env, ...part.env },
       ...(part.cwd === undefined ? {} : { cwd: part.cwd }),
-      timeout: 3_600_000,
+      timeout: (part.timeoutHours ?? 1) * 3_600_000,
       echo: (text) => (part.count === "go" ? undefined : print(text)),
     });
     return readOutcome(part, result, report);

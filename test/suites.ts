@@ -108,14 +108,14 @@ export function longSuite(): SuitePart[] {
   return [
     { name: "lab: cloud", command: [LAB_TESTS, "cloud"], count: "pytest", prepare: removeLeftovers },
     { ...nodePart("long: draws", propertyTests), env: { HA_CLUSTER_DRAWS: "10" } },
-    machinePart("machines: long", "node/long"),
+    { ...machinePart("machines: long", "node/long"), timeoutHours: 6 },
     nodePart("long: load", testFiles("load")),
     build,
     clusterPart("ipv6-rollout", { needs }),
     ...perFile("long", "long").map((part) => ({ ...part, needs })),
     clusterPart("destroy", { needs }),
     nodePart("long: postgresql", testFiles("postgresql")),
-    nodePart("long: upgrade", testFiles("upgrade")),
+    ...perFile("upgrade", "long: upgrade"),
     ...perFile("applications", "application"),
   ];
 }
