@@ -115,7 +115,7 @@ function installScripts(
 ): pulumi.Resource {
   const { ssh } = args.machine;
   // Connections are encrypted in the state, so the command's comment records the login. It must come last, where
-  // earlier releases also look for it. See core/diff/parseServer.ts.
+  // earlier ha-cluster versions also look for it. See core/diff/parseServer.ts.
   const comment = `${formatRerunComment(args.change.preliminaryPushTriggers.scripts[name])} # as ${ssh.login ?? ssh.user}`;
   const source = args.scripts.file(comment);
   const copied = copyToServer(`${name}-copy`, { source, to: SCRIPTS_UPLOAD_PATH }, args.machine, {

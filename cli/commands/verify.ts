@@ -1,7 +1,11 @@
 import type { Stack } from "../../clients/pulumi/stack";
 import { runRepairRound } from "../../operations/verify/repair";
 import { formatVerifyJson, formatVerifyTable, getVerifyExitCode } from "../../operations/verify/report";
-import { repairInRounds, hasRepairableFindings, type TimedVerification } from "../../operations/verify/repairRounds";
+import {
+  repairUntilVerified,
+  hasRepairableFindings,
+  type TimedVerification,
+} from "../../operations/verify/repairRounds";
 import { runVerification } from "../../operations/verify/verify";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { type Subcommand, UsageError } from "../subcommand";
@@ -52,7 +56,7 @@ async function verifyCluster(options: VerifyOptions): Promise<number> {
   if (hasRepairableFindings(first) && !json) printResult(first);
   const printProgress = (text: string): void => console.error(text);
   const echo = (text: string) => process.stderr.write(text);
-  const { last, failed } = await repairInRounds(first, {
+  const { last, failed } = await repairUntilVerified(first, {
     verify: () => verifyAndTime(stack),
     repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, log: printProgress, echo }),
     log: printProgress,

@@ -51,7 +51,7 @@ export interface PortArgs {
 
 const IMAGE_INPUTS = ["imageName", "imageId"];
 
-// keyPair is listed for servers of earlier releases: Nova reports the key pair's name for as long as the server exists.
+// keyPair is listed for servers of earlier ha-cluster versions: Nova reports the key pair's name for as long as the server exists.
 const CREATION_TIME_INPUTS = [...IMAGE_INPUTS, "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
 
 /** One Nova server with its Neutron ports. */

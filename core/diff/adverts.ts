@@ -11,7 +11,7 @@ export interface VrrpAdvertSettings extends VrrpAdvertOverride {
   protocol: string;
   password: boolean;
   /**
-   * Whether the instance sends and requires a hop limit of 255 on IPv6 unicast. Earlier releases send 64. Always false
+   * Whether the instance sends and requires a hop limit of 255 on IPv6 unicast. Earlier ha-cluster versions send 64. Always false
    * for IPv4, where every release sends 255.
    */
   requiresHopLimit: boolean;

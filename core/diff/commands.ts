@@ -24,7 +24,7 @@ export function readCommandLabel(commands: CommandsByName, name: string): string
 }
 
 /**
- * The script version that a Command installs. Undefined for earlier releases, which stored the scripts themselves in
+ * The script version that a Command installs. Undefined for earlier ha-cluster versions, which stored the scripts themselves in
  * the state.
  */
 export function parseScriptVersion(create: string): string | undefined {

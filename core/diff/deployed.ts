@@ -54,7 +54,7 @@ export interface Deployed {
   /** The password versions that each step of a database password rotation last set, as text; see secretVersions.ts. */
   passwords: Partial<Record<PasswordRotationStep, string>>;
   /**
-   * The program's SSH public key, recorded at the start of the last run. For earlier releases, it is read from the Nova
+   * The program's SSH public key, recorded at the start of the last run. For earlier ha-cluster versions, it is read from the Nova
    * key pair.
    */
   publicKey?: string;
@@ -68,7 +68,7 @@ export interface Deployed {
   /** The configuration files that each server last received, as one text bundle per server ID. */
   bundles: Record<string, string>;
   /**
-   * Who last changed each server's configuration, by server ID. Earlier releases did not record this; see author.ts.
+   * Who last changed each server's configuration, by server ID. Earlier ha-cluster versions did not record this; see author.ts.
    */
   bundleAuthors: Record<string, string>;
   /** The temporary configuration files that each server last received during a two-step rollout, by server ID. */

@@ -11,7 +11,7 @@ import type { Deployed, DeployedServer } from "./deployed";
 export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): DeployedLayout {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
   const built = Object.keys(bundles).length > 0;
-  // Earlier releases did not record the certificates.
+  // Earlier ha-cluster versions did not record the certificates.
   const { certificates } = built ? rollout : NOTHING_DEPLOYED;
   const known = {
     isDeployed: built,

@@ -329,7 +329,7 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
   "ssh.authorizedKeys.<name>": {
     effect: "reload",
     details:
-      "The operator's SSH key is added to or removed from every server. Open SSH sessions continue. See [Rotate secrets](turn-over-secrets.md#add-or-remove-an-operators-ssh-key)",
+      "The operator's SSH key is added to or removed from every server. Open SSH sessions continue. See [Rotate secrets](rotate-secrets.md#add-or-remove-an-operators-ssh-key)",
   },
   "monitoring.from": {
     effect: "handover",
@@ -369,17 +369,17 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
   "secretVersions.databasePassword": {
     effect: "restart",
     details:
-      "In one `pulumi up`, databases and data stores accept both the old and new password, the applications switch one at a time, and the old password is revoked. With `database.tls`, the certificates are also rotated and the databases restart. See [Rotate secrets](turn-over-secrets.md#rotate-the-database-password)",
+      "In one `pulumi up`, databases and data stores accept both the old and new password, the applications switch one at a time, and the old password is revoked. With `database.tls`, the certificates are also rotated and the databases restart. See [Rotate secrets](rotate-secrets.md#rotate-the-database-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",
     details:
-      "In one `pulumi up`, the new deployment SSH key is authorized on every server, and then the old key is revoked. See [Rotate secrets](turn-over-secrets.md#rotate-the-deployment-ssh-key)",
+      "In one `pulumi up`, the new deployment SSH key is authorized on every server, and then the old key is revoked. See [Rotate secrets](rotate-secrets.md#rotate-the-deployment-ssh-key)",
   },
   "secretVersions.hostKeys": {
     effect: "reload",
     details:
-      "In one `pulumi up`, every server gets a new SSH host key, and then the old key is removed. See [Rotate secrets](turn-over-secrets.md#rotate-the-host-keys)",
+      "In one `pulumi up`, every server gets a new SSH host key, and then the old key is removed. See [Rotate secrets](rotate-secrets.md#rotate-the-host-keys)",
   },
   "secretVersions.vrrpPassword": {
     effect: "handover",
@@ -389,7 +389,7 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
   rootSecret: {
     effect: "restart",
     details:
-      "One `pulumi up` rotates every key and password derived from `rootSecret`, like changing all `secretVersions`. The change is refused unless `formerRootSecret` is set to the old value. See [Rotate secrets](turn-over-secrets.md#rotate-the-root-secret)",
+      "One `pulumi up` rotates every key and password derived from `rootSecret`, like changing all `secretVersions`. The change is refused unless `formerRootSecret` is set to the old value. See [Rotate secrets](rotate-secrets.md#rotate-the-root-secret)",
   },
   formerRootSecret: { effect: "nothing", details: "`formerRootSecret` is used only while `rootSecret` is rotated" },
 };

@@ -72,7 +72,7 @@ function checkHostSettings(host: ExpectedLoadBalancer, facts: HostFacts): HostFi
   if (facts.autoUpgradedDaemons.length > 0)
     warning(
       `lets unattended-upgrades update ${facts.autoUpgradedDaemons.join(" and ")}`,
-      "an update restarts the daemons, possibly on two hosts at once: add them to Unattended-Upgrade::Package-Blacklist, and update one host at a time",
+      "an update restarts the daemons, possibly on two hosts at once: add haproxy and keepalived to Unattended-Upgrade::Package-Blacklist, and update one host at a time",
     );
   const mtus = new Set(Object.values(facts.mtu));
   if (mtus.size > 1)

@@ -33,7 +33,7 @@ export function hasRepairableFindings({ verdict }: TimedVerification): boolean {
  * Repairs until no repairable finding is left, a round fails, or the round limit is reached. Returns the last
  * verification.
  */
-export async function repairInRounds(
+export async function repairUntilVerified(
   initial: TimedVerification,
   { verify, repair, log }: RepairActions,
   settleSeconds = REPAIR_SETTLE_SECONDS,

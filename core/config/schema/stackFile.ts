@@ -56,7 +56,7 @@ const datacenters = z
 const quorumRisk = z
   .strictObject({
     acceptedBy: text("the person who accepted the risk for the customer", '"J. Doe, Acme BV"').register(docs, {
-      description: "The person who accepted the quorum risk for the customer",
+      description: "The person who accepted, for the customer, that losing one of two datacenters stops the database",
       default: "**required** with two datacenters",
       limits: "only with two datacenters",
     }),
@@ -367,7 +367,7 @@ const ssh = z
       .optional()
       .register(docs, {
         description:
-          "An [operator's public SSH key](turn-over-secrets.md#add-or-remove-an-operators-ssh-key), which can log in to every server as `ssh.user`. FIDO security keys are supported",
+          "An [operator's public SSH key](rotate-secrets.md#add-or-remove-an-operators-ssh-key), which can log in to every server as `ssh.user`. FIDO security keys are supported",
         limits: "one line, as in `id_ed25519.pub`, without options; no duplicates",
       }),
   })
@@ -426,7 +426,7 @@ const secretVersions = z
     }),
     hostKeys: secretVersion().register(docs, {
       description:
-        "Increase it by one to [rotate the servers' SSH host keys](turn-over-secrets.md#rotate-the-host-keys) (output `sshKnownHosts`)",
+        "Increase it by one to [rotate the servers' SSH host keys](rotate-secrets.md#rotate-the-host-keys) (output `sshKnownHosts`)",
       limits: "must alternate between odd and even",
     }),
   })
@@ -442,7 +442,7 @@ export const stackFileSchema = z
     }),
     clusterName: text("the name that the cluster was created with", "acme").optional().register(docs, {
       description:
-        "The name of the resources that cannot be renamed: server groups, the key pair and the database cluster. When you change `customer`, set this key to its original value",
+        "The name of the resources that cannot be renamed: server groups, the key pair and the database cluster. When you change `customer`, set this key to the original customer name",
       default: "`customer`",
       limits: "at most 31 characters; cannot be changed after creation",
     }),
@@ -507,7 +507,7 @@ export const stackFileSchema = z
     }),
     formerRootSecret: secret("the previous root secret", "{ secure: … }").optional().register(docs, {
       description:
-        "The previous root secret; **secret**. A [change of `rootSecret`](turn-over-secrets.md#rotate-the-root-secret) on a running cluster is refused without it",
+        "The previous root secret; **secret**. A [change of `rootSecret`](rotate-secrets.md#rotate-the-root-secret) on a running cluster is refused without it",
     }),
   })
   .register(fields, { what: "a map of settings", example: "datacenters: …" });

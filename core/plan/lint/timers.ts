@@ -34,7 +34,7 @@ const TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript>[] = [
   },
   {
     name: "a failure moves the VIPs within the detection limit",
-    why: "clients of the load balancer get no response while a script hangs",
+    why: "clients of the load balancer get no response while a keepalived check script hangs",
     measure: ({ timeout, interval, fall }) => [
       interval + fall * Math.max(timeout, interval),
       "interval + fall × timeout",

@@ -56,7 +56,7 @@ keepalived_end_handover() {
 keepalived_stay_in_maintenance() {
     [ -d "$RUN" ] || return 0
     [ -e "$MAINTENANCE_MARKER" ] || echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
-    settle_log_error "This server keeps the maintenance marker $MAINTENANCE_MARKER, so it holds the VIPs only if no other load balancer is healthy."
+    log_push_error "This server keeps the maintenance marker $MAINTENANCE_MARKER, so it holds the VIPs only if no other load balancer is healthy."
 }
 
 # Sets up, updates or removes the VXLAN tunnel that relays packets to a draining load balancer (see relay.sh).

@@ -209,7 +209,7 @@ files_recover_interrupted() {
 }
 
 # files_list_removed_lines FILE: prints the lines that were in a replaced version of FILE but are not in the current one.
-# $INCOMING/old-trees lists the directories with the replaced versions; see settle_record_old_config_dirs.
+# $INCOMING/old-trees lists the directories with the replaced versions; see record_pre_push_config_dirs.
 files_list_removed_lines() {
     local tree line
     while read -r tree; do

@@ -40,7 +40,7 @@ lock_and_prepare() {
 start_services() {
     cancel_leaving
     running_write_unapplied_files "$INCOMING/paths"
-    settle_record_old_config_dirs
+    record_pre_push_config_dirs
     running_apply
     require_healthy
 }
@@ -63,14 +63,14 @@ stop_daemons() {
 }
 
 return_to_service() {
-    settle_step start_services
+    run_push_step start_services
     case $STEP_FAILED in
     '') log "$ROLE: back in service" ;;
-    "$EXIT_STILL_RUNNING") settle_print_step_error ;;
+    "$EXIT_STILL_RUNNING") print_step_error ;;
     *)
         LEFT_UNHEALTHY=yes
-        settle_log_error "$ROLE: failed to return to service:"
-        settle_print_step_error
+        log_push_error "$ROLE: failed to return to service:"
+        print_step_error
         ;;
     esac
     OUT_OF_SERVICE=
@@ -83,11 +83,11 @@ patch_server() {
     if ! { updates_fetch_lists && updates_write_pins && updates_run_apt upgrade --with-new-pkgs --download-only; }; then packages_fail upgrade; fi
     stop_daemons
     PATCH_FAILED=
-    settle_step updates_install
+    run_push_step updates_install
     if [ -n "$STEP_FAILED" ]; then
         PATCH_FAILED=yes
-        settle_log_error "$ROLE: the updates failed:"
-        settle_print_step_error
+        log_push_error "$ROLE: the updates failed:"
+        print_step_error
     else
         log "$ROLE: updated ($(seconds_since "$start_time") s)"
     fi

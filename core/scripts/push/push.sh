@@ -113,24 +113,24 @@ case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *)
 RUN_START_TIME=$(uptime_centiseconds)
 
 lock_and_prepare
-trap settle_on_exit EXIT
+trap clean_up_push_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 packages_allow_daemon_starts
 cancel_leaving
 recover_interrupted_push
 
-settle_step receive_bundle
+run_push_step receive_bundle
 register_all_secrets
-[ -z "$STEP_FAILED" ] || settle_reject_push "the bundle is malformed"
-settle_step install_packages
-[ -z "$STEP_FAILED" ] || settle_reject_push "required packages could not be installed"
-settle_step compare_with_disk
-[ -z "$STEP_FAILED" ] || settle_reject_push "the bundle is incompatible with this server"
+[ -z "$STEP_FAILED" ] || reject_push "the bundle is malformed"
+run_push_step install_packages
+[ -z "$STEP_FAILED" ] || reject_push "required packages could not be installed"
+run_push_step compare_with_disk
+[ -z "$STEP_FAILED" ] || reject_push "the bundle is incompatible with this server"
 
 if [ ! -s "$INCOMING/changes" ]; then
     PUSH_OUTCOME='nothing to change'
-    settle_interrupted_push
+    finish_interrupted_push_rollback
     if [ -z "$STEP_FAILED" ]; then
         files_record_owned "$BUNDLE" "$INCOMING/list"
         files_prune_obsolete_list
@@ -141,15 +141,15 @@ if [ ! -s "$INCOMING/changes" ]; then
     exit 0
 fi
 # shellcheck disable=SC2046 # one word per path; paths contain no spaces
-settle_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
-[ -z "$STEP_FAILED" ] || settle_reject_push "a disk is full"
+run_push_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
+[ -z "$STEP_FAILED" ] || reject_push "a disk is full"
 if [ "$BUNDLE" = files ]; then
-    settle_step running_write_unapplied_files "$INCOMING/unapplied"
-    [ -z "$STEP_FAILED" ] || settle_reject_push "the state of this server could not be determined"
+    run_push_step running_write_unapplied_files "$INCOMING/unapplied"
+    [ -z "$STEP_FAILED" ] || reject_push "the state of this server could not be determined"
 fi
 if ! is_initial_secrets_push; then
-    settle_step validate_and_prepare
-    [ -z "$STEP_FAILED" ] || settle_reject_push "the new files failed validation"
+    run_push_step validate_and_prepare
+    [ -z "$STEP_FAILED" ] || reject_push "the new files failed validation"
 fi
 
 log "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
@@ -161,22 +161,22 @@ show_differences
     [ "$BUNDLE" = secrets ] || cat "$INCOMING/unapplied"
 } | sort -u >"$INCOMING/paths"
 files_save_current "$BUNDLE" "$INCOMING/changes"
-settle_record_old_config_dirs "$STATE/previous/$BUNDLE/root"
+record_pre_push_config_dirs "$STATE/previous/$BUNDLE/root"
 record_unmanaged_network_entries
 files_open_journal "$BUNDLE" "$INCOMING/paths"
 CHANGE_IN_PROGRESS=yes
-settle_step install_and_apply
+run_push_step install_and_apply
 if [ "$STEP_FAILED" = "$EXIT_STILL_RUNNING" ]; then
-    settle_without_rollback
+    end_push_without_rollback
     exit 1
 fi
 if [ -n "$STEP_FAILED" ]; then
-    settle_roll_back
+    roll_back_push
     exit 1
 fi
 CHANGE_IN_PROGRESS=
 files_close_journal
 files_prune_obsolete_list
 rm -rf "$STATE/refused/$BUNDLE"
-settle_record_push changed
+append_to_push_history changed
 log "$ROLE $BUNDLE: done in $(seconds_since "$RUN_START_TIME") s"

@@ -126,22 +126,22 @@ changed_while_running() {
 # repair_running_state: reapplies installed files that are not in effect. Used when a push changes no file.
 repair_running_state() {
     local path
-    settle_step running_write_unapplied_files "$INCOMING/paths"
+    run_push_step running_write_unapplied_files "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
     log "$ROLE $BUNDLE: these files are up to date, but not in effect on this server:"
     while read -r path; do log "  $path"; done <"$INCOMING/paths"
-    settle_record_old_config_dirs
+    record_pre_push_config_dirs
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
-    settle_step validate_and_prepare
-    [ -n "$STEP_FAILED" ] || settle_step running_apply
+    run_push_step validate_and_prepare
+    [ -n "$STEP_FAILED" ] || run_push_step running_apply
     # shellcheck disable=SC2034 # used by push.sh
     PUSH_OUTCOME='configuration reapplied'
     if [ "$STEP_FAILED" = "$EXIT_STILL_RUNNING" ]; then
-        settle_log_error "$ROLE $BUNDLE: the files are up to date, but not in effect yet:"
-        settle_print_step_error
+        log_push_error "$ROLE $BUNDLE: the files are up to date, but not in effect yet:"
+        print_step_error
     elif [ -n "$STEP_FAILED" ]; then
-        settle_log_error "$ROLE $BUNDLE: the files are up to date, but this server is unhealthy:"
-        settle_print_step_error
+        log_push_error "$ROLE $BUNDLE: the files are up to date, but this server is unhealthy:"
+        print_step_error
     fi
 }
 

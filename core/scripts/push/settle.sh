@@ -9,11 +9,11 @@ CHANGE_IN_PROGRESS= # "yes" from the first change to a live file until the push 
 # shellcheck disable=SC2034 # used by push.sh
 EXIT_STILL_RUNNING=75 # exit code of a step whose work continues in the background and must not be rolled back
 LEFT_UNHEALTHY= # "yes" if a failure left the server unhealthy, even with the previous files
-STEP_FAILED= # exit code of the last settle_step, or empty if it succeeded
+STEP_FAILED= # exit code of the last run_push_step, or empty if it succeeded
 
-# settle_step FUNCTION ARGUMENT…: runs the function in a subshell with `set -e`, and sets STEP_FAILED to its exit code,
+# run_push_step FUNCTION ARGUMENT…: runs the function in a subshell with `set -e`, and sets STEP_FAILED to its exit code,
 # or to "" on success. Do not call this inside a condition, which would disable `set -e`.
-settle_step() {
+run_push_step() {
     set +e
     (
         set -e
@@ -24,13 +24,13 @@ settle_step() {
     [ $STEP_FAILED -ne 0 ] || STEP_FAILED=
 }
 
-# settle_log_error TEXT…: like log, but prints to stderr.
-settle_log_error() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
+# log_push_error TEXT…: like log, but prints to stderr.
+log_push_error() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
 
-settle_print_step_error() { redact <"$REASON" >&2 || :; }
+print_step_error() { redact <"$REASON" >&2 || :; }
 
-# settle_record_push OUTCOME: appends this push to the server's push history. Write errors (a full disk) are ignored.
-settle_record_push() {
+# append_to_push_history OUTCOME: appends this push to the server's push history. Write errors (a full disk) are ignored.
+append_to_push_history() {
     local files
     files=$(cut -d ' ' -f 2 "$INCOMING/changes" | sed 's|.*/||' | paste -s -d ' ')
     {
@@ -40,14 +40,14 @@ settle_record_push() {
     mv "$PUSH_HISTORY.new" "$PUSH_HISTORY" || :
 }
 
-# settle_reject_push REASON: aborts a push that has not changed any live file.
-settle_reject_push() {
+# reject_push REASON: aborts a push that has not changed any live file.
+reject_push() {
     cp "$REASON" "$REASON.refused"
-    settle_interrupted_push
+    finish_interrupted_push_rollback
     mv "$REASON.refused" "$REASON"
-    save_rejected_files || settle_log_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
-    settle_log_error "$ROLE $BUNDLE: refused, nothing was touched: $1"
-    settle_print_step_error
+    save_rejected_files || log_push_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
+    log_push_error "$ROLE $BUNDLE: refused, nothing was touched: $1"
+    print_step_error
     exit 1
 }
 
@@ -59,82 +59,82 @@ save_rejected_files() {
     redact <"$REASON" >"$STATE/refused/$BUNDLE/reason"
 }
 
-# settle_interrupted_push: makes the daemons load the files that files_recover_interrupted restored. A push that installs
+# finish_interrupted_push_rollback: makes the daemons load the files that files_recover_interrupted restored. A push that installs
 # new files does not need this, because its own apply step covers those paths.
-settle_interrupted_push() {
+finish_interrupted_push_rollback() {
     [ -n "$RECOVERY_PENDING" ] || return 0
     RECOVERY_PENDING=
     cp "$INCOMING/carried" "$INCOMING/paths"
-    settle_record_old_config_dirs
-    settle_step apply_previous_files
+    record_pre_push_config_dirs
+    run_push_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         files_close_journal
         return
     fi
     LEFT_UNHEALTHY=yes
-    settle_log_error "The files from before the interrupted push were restored, but this server is still unhealthy:"
-    settle_print_step_error
+    log_push_error "The files from before the interrupted push were restored, but this server is still unhealthy:"
+    print_step_error
 }
 
-# settle_record_old_config_dirs TREE…: records the directories with file versions that daemons may still have loaded.
-settle_record_old_config_dirs() {
+# record_pre_push_config_dirs TREE…: records the directories with file versions that daemons may still have loaded.
+record_pre_push_config_dirs() {
     {
         [ $# -eq 0 ] || printf '%s\n' "$@"
         find "$STATE/interrupted" -mindepth 2 -maxdepth 2 -name files 2>/dev/null || :
     } >"$INCOMING/old-trees"
 }
 
-# settle_roll_back: restores and applies the previous files after a failed change. Saves the new files for debugging.
-settle_roll_back() {
+# roll_back_push: restores and applies the previous files after a failed change. Saves the new files for debugging.
+roll_back_push() {
     CHANGE_IN_PROGRESS=
     LEFT_UNHEALTHY=yes
-    settle_record_push failed
-    settle_log_error "$ROLE $BUNDLE: failed after $(seconds_since "$RUN_START_TIME") s:"
-    settle_print_step_error
+    append_to_push_history failed
+    log_push_error "$ROLE $BUNDLE: failed after $(seconds_since "$RUN_START_TIME") s:"
+    print_step_error
     cp "$REASON" "$REASON.refused"
     files_restore_previous "$BUNDLE"
     restore_boot_network
     # Save the rejected files only now, because the disk may have just enough space for the rollback.
     mv "$REASON.refused" "$REASON"
-    save_rejected_files || settle_log_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
-    settle_record_old_config_dirs "$INCOMING/files"
-    settle_step apply_previous_files
+    save_rejected_files || log_push_error "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
+    record_pre_push_config_dirs "$INCOMING/files"
+    run_push_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         LEFT_UNHEALTHY=
         files_close_journal
-        settle_log_error "The previous files were restored and applied. Fix the cause and run pulumi up again." \
+        log_push_error "The previous files were restored and applied. Fix the cause and run pulumi up again." \
             "The rejected files are in $STATE/refused/$BUNDLE on this server."
     else
-        settle_log_error "The previous files were restored, but this server is still unhealthy:"
-        settle_print_step_error
-        settle_log_error "Log in and repair the server (start with systemctl --failed), then run pulumi up again."
+        log_push_error "The previous files were restored, but this server is still unhealthy:"
+        print_step_error
+        log_push_error "Log in and repair the server (start with systemctl --failed), then run pulumi up again."
     fi
 }
 
-# settle_without_rollback: ends the push without a rollback. All files are installed, but the work that they
+# end_push_without_rollback: ends the push without a rollback. All files are installed, but the work that they
 # started outlasts the push's time limit. The next push resumes from there.
-settle_without_rollback() {
+end_push_without_rollback() {
     CHANGE_IN_PROGRESS=
     files_close_journal
     files_prune_obsolete_list
-    settle_log_error "$ROLE $BUNDLE: not finished after $(seconds_since "$RUN_START_TIME") s:"
-    settle_print_step_error
+    log_push_error "$ROLE $BUNDLE: not finished after $(seconds_since "$RUN_START_TIME") s:"
+    print_step_error
 }
 
-# settle_on_exit: EXIT trap that rolls back an unfinished change. After SIGKILL, the next push uses the journal.
-settle_on_exit() {
+# clean_up_push_on_exit: EXIT trap that rolls back an unfinished change. After SIGKILL, the next push uses the journal.
+clean_up_push_on_exit() {
     local code=$?
     set +e # run all of the cleanup, even if the rollback fails
     trap '' INT TERM
     if [ -n "$CHANGE_IN_PROGRESS" ]; then
         call_role_hook background_task >"$REASON"
-        [ ! -s "$REASON" ] || settle_without_rollback
+        [ ! -s "$REASON" ] || end_push_without_rollback
     fi
     if [ -n "$CHANGE_IN_PROGRESS" ]; then
         echo "the push was interrupted by its time limit or a signal" >"$REASON"
         (
             set -e
-            settle_roll_back
+            roll_back_push
             [ -z "$LEFT_UNHEALTHY" ]
         )
         # "( … ) || …" would disable `set -e` inside the subshell.

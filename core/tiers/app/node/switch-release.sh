@@ -14,7 +14,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 # start_linked_release IS_ROLLBACK: restarts the application. An unhealthy release gets no traffic, except in a
 # rollback (non-empty argument), where there is no other release to fall back to.
-# shellcheck disable=SC2317 # settle_step calls it
+# shellcheck disable=SC2317 # run_push_step calls it
 start_linked_release() {
     local is_healthy
     app_check_release
@@ -34,10 +34,10 @@ restart_all_workers() {
     local path
     for path in "$WORKER_UNIT_PREFIX"*.service; do
         [ -e "$path" ] || continue
-        settle_step worker_restart "${path##*/}"
+        run_push_step worker_restart "${path##*/}"
         if [ -n "$STEP_FAILED" ]; then
-            settle_log_error "a worker fails with $(readlink "$CURRENT_LINK"):"
-            settle_print_step_error
+            log_push_error "a worker fails with $(readlink "$CURRENT_LINK"):"
+            print_step_error
         fi
     done
 }
@@ -50,7 +50,7 @@ clean_up_switch() {
     trap '' INT TERM
     if [ -n "$SWITCH_IN_PROGRESS" ]; then
         link_release "$previous_release"
-        settle_step start_linked_release BACK
+        run_push_step start_linked_release BACK
     fi
     rm -rf "$INCOMING" "$HEALTH_BASELINE_FILE"
     exit "$code"
@@ -89,7 +89,7 @@ previous_release=$(readlink "$CURRENT_LINK")
 if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$HEALTH_BASELINE_FILE"; else app_record_baseline; fi
 SWITCH_IN_PROGRESS=yes
 link_release "$release"
-settle_step start_linked_release ""
+run_push_step start_linked_release ""
 if [ -z "$STEP_FAILED" ]; then
     SWITCH_IN_PROGRESS=
     restart_all_workers
@@ -97,15 +97,15 @@ if [ -z "$STEP_FAILED" ]; then
     log "switched from $previous_release to $release"
     exit 0
 fi
-settle_log_error "cannot switch to $release:"
-settle_print_step_error
+log_push_error "cannot switch to $release:"
+print_step_error
 SWITCH_IN_PROGRESS=
 link_release "$previous_release"
-settle_step start_linked_release BACK
+run_push_step start_linked_release BACK
 if [ -n "$STEP_FAILED" ]; then
-    settle_log_error "the previous release, $previous_release, also fails after the rollback:"
-    settle_print_step_error
+    log_push_error "the previous release, $previous_release, also fails after the rollback:"
+    print_step_error
 else
-    settle_log_error "rolled back to $previous_release, which is serving again"
+    log_push_error "rolled back to $previous_release, which is serving again"
 fi
 exit 1

@@ -136,7 +136,7 @@ is_writer() { [ "$(call_backup_hook find_writer)" = "$NODE" ]; }
 
 is_locked_out() { [ "$(call_backup_hook lockout_state)" = shut ]; }
 
-print_node_flags() {
+print_node_backup_roles() {
     ! is_writer || echo writer
     [ "$(find_backup_node)" != "$NODE" ] || echo taker
     list_locked_databases | sed "s/^/shut /; s/ $DEFAULT_DATABASE\$//"
@@ -187,7 +187,7 @@ else
 fi
 
 case "${1-} $#" in
-'part 1') print_node_flags ;;
+'part 1') print_node_backup_roles ;;
 'look 1') print_backup_status ;;
 'list 1')
     repository_is_reachable || fail "$(backup_destination): $REPOSITORY_ERROR"

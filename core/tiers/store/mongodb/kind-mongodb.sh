@@ -1,5 +1,5 @@
 #!/bin/sh
-# The store hooks for a MongoDB replica set. Sourced by role-store.sh.
+# Sets up, health-checks and steps down a member of a MongoDB replica set. Sourced by role-store.sh.
 set -eu
 
 MONGODB_KEY_FILE=/etc/mongodb-ha-cluster/keys # authenticates the replica set members to each other

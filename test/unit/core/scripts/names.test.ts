@@ -50,8 +50,12 @@ test("every variable that a function assigns is local or has an uppercase name",
 });
 
 /** Words that a function name may use instead of a word from its file's name. */
-const FILE_NAME_SYNONYMS: Record<string, string[]> = { galera: ["mariadb"], postgresql: ["pg", "patroni", "etcd"] };
-const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|settle_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
+const FILE_NAME_SYNONYMS: Record<string, string[]> = {
+  galera: ["mariadb"],
+  postgresql: ["pg", "patroni", "etcd"],
+  settle: ["push", "step"],
+};
+const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|run_push_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
 
 test("the name of a function called from another file contains a word from its own file's name", () => {
   const found = (name: string, pattern: RegExp): string[] =>

@@ -13,7 +13,7 @@ import { type Finding, LOST_DATABASE_HINT, DATABASE_OUTAGE_HINT } from "../../..
 import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import type { PreviewStep } from "../../../../clients/pulumi/previewSteps";
 import { planRepairs, buildRepairEnvironment } from "../../../../operations/verify/repair";
-import { repairInRounds, type TimedVerification } from "../../../../operations/verify/repairRounds";
+import { repairUntilVerified, type TimedVerification } from "../../../../operations/verify/repairRounds";
 import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
 import { createDeployedCluster, createHealthyObservations, NOW } from "./fixtures/cluster";
 
@@ -282,7 +282,7 @@ describe("repair rounds", () => {
 
   test("a failed repair is a failure even if the cluster looks healthy afterwards", async () => {
     const said: string[] = [];
-    const { last, failed } = await repairInRounds(timed([DRIFT]), {
+    const { last, failed } = await repairUntilVerified(timed([DRIFT]), {
       verify: () => Promise.resolve(timed([])),
       repair: () => Promise.reject(new Error("pulumi up ended with 255")),
       log: (text) => said.push(text),
@@ -292,7 +292,7 @@ describe("repair rounds", () => {
 
   test("a refused repair is a failure", async () => {
     const ahead = { check: "stack", severity: "warning", found: "" } as Finding;
-    const { failed } = await repairInRounds(timed([DRIFT, ahead]), {
+    const { failed } = await repairUntilVerified(timed([DRIFT, ahead]), {
       verify: () => Promise.reject(new Error("unexpected verification")),
       repair: () => Promise.reject(new Error("unexpected repair")),
       log: () => undefined,
@@ -304,7 +304,7 @@ describe("repair rounds", () => {
     const seen = createHealthyObservations(CLUSTER);
     setGaleraStatus(seen, DATABASES, UNSYNCED);
     const said: string[] = [];
-    const { failed } = await repairInRounds(timed([], CLUSTER, seen), {
+    const { failed } = await repairUntilVerified(timed([], CLUSTER, seen), {
       verify: () => Promise.reject(new Error("unexpected verification")),
       repair: () => Promise.reject(new Error("unexpected repair")),
       log: (text) => said.push(text),
@@ -319,7 +319,7 @@ describe("repair rounds", () => {
   test("continues until no findings are left", async () => {
     const left = [[DRIFT], []];
     let repairs = 0;
-    const { last, failed } = await repairInRounds(
+    const { last, failed } = await repairUntilVerified(
       timed([DRIFT]),
       {
         verify: () => Promise.resolve(timed(left.shift()!)),

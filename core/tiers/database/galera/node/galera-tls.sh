@@ -69,7 +69,7 @@ tls_reload() {
 # Deletes the certificates if TLS is off. Call it only after MariaDB has restarted without them.
 tls_remove_if_disabled() { [ -n "$(tls_deployed_certs_path)" ] || rm -rf $TLS_FOLDER "$TLS_OVERRIDE_FILE"; }
 
-# tls_lacks: prints how the TLS setup differs from what was pushed. Keep this name: on-demand/inspect.sh also calls it
+# tls_lacks: prints how the TLS setup differs from the deployed one. Keep this name: on-demand/inspect.sh also calls it
 # on servers with older scripts.
 tls_lacks() {
     if ! tls_is_up_to_date; then
