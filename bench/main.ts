@@ -9,6 +9,7 @@ import { measurePulumiPreview, type PreviewBenchmarkResult } from "./preview";
 import { DEPLOYMENT_BENCHMARK_CASES, type PulumiAndAnsibleTimings, PulumiVersusAnsibleBenchmark } from "./push/compare";
 import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "./report";
 import { MIN_CLUSTER_SIZE } from "./stack";
+import { toJson } from "./toJson";
 import { measurePulumiUpOverhead, type PulumiUpBenchmarkResult } from "./up/measure";
 
 const USAGE = `npm run bench -- [--runs N] [--json] [CASE...]

@@ -23,18 +23,14 @@ const healthCheck = z
         description: "The expected HTTP status",
         default: "200 to 399; without `path`, also 401, 403 and 404",
       }),
-      interval: wholeNumber("a number of seconds", 1, 30, 5)
-        .optional()
-        .register(docs, {
-          description: "Seconds from the end of one health check to the start of the next",
-          default: "`1`",
-        }),
-      timeout: wholeNumber("a number of seconds", 1, 30, 10)
-        .optional()
-        .register(docs, {
-          description: "Seconds to wait for the health check response, once connected",
-          default: "`4`",
-        }),
+      interval: wholeNumber("a number of seconds", 1, 30, 5).optional().register(docs, {
+        description: "Seconds from the end of one health check to the start of the next",
+        default: "`1`",
+      }),
+      timeout: wholeNumber("a number of seconds", 1, 30, 10).optional().register(docs, {
+        description: "Seconds to wait for the health check response, once connected",
+        default: "`4`",
+      }),
       rise: wholeNumber("a number of checks", 1, 5, 3).optional().register(docs, {
         description: "Consecutive successful checks that put a server back into rotation",
         default: "`2`",
