@@ -37,6 +37,9 @@ function machinePart(name: string, folder: string): SuitePart {
 /** The files of test/lab in order, by name: `4-failover.test.ts` is "failover". */
 const CLUSTER_FILES = new Map(testFiles("lab").map((path) => [basename(path, ".test.ts").slice(2), path]));
 
+/** These files of test/lab run in the long suite, to keep CI within its 90-minute limit. */
+const SLOW_OPERATIONS = ["recover", "replace"];
+
 function clusterPart(name: string, options: Partial<SuitePart>): SuitePart {
   return { ...nodePart(`cluster: ${name}`, [CLUSTER_FILES.get(name)!]), ...options };
 }
@@ -80,7 +83,7 @@ export function defaultSuite(): SuitePart[] {
 /** `npm run test:integration`: the toolchain, the server scripts on real machines, and operations on a running cluster. */
 export function integrationSuite(): SuitePart[] {
   const build = clusterPart("dual-stack", { prepare: removeLeftovers });
-  const elsewhere = ["dual-stack", "build", "ipv6-rollout", "failover", "existing"];
+  const elsewhere = ["dual-stack", "build", "ipv6-rollout", "failover", "existing", ...SLOW_OPERATIONS];
   const operations = [...CLUSTER_FILES.keys()].filter((name) => !elsewhere.includes(name));
   return [
     inBackground({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
@@ -112,6 +115,7 @@ export function longSuite(): SuitePart[] {
     nodePart("long: load", testFiles("load")),
     build,
     clusterPart("ipv6-rollout", { needs }),
+    ...SLOW_OPERATIONS.map((name) => clusterPart(name, { needs })),
     ...perFile("long", "long").map((part) => ({ ...part, needs })),
     clusterPart("destroy", { needs }),
     nodePart("long: postgresql", testFiles("postgresql")),
