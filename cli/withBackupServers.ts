@@ -10,9 +10,9 @@ export interface BackupServers {
   stackName: string;
   databaseNodes: BackupNodes;
   engine: string;
-  /** The names of the data stores, such as Redis, that have backups enabled. */
+  /** The names of the data stores that have backups enabled. */
   stores: string[];
-  /** Returns the nodes of a data store such as Redis, or the SQL database nodes if `store` is undefined. */
+  /** Returns the nodes of a data store, or the SQL database nodes if `store` is undefined. */
   findNodes: (store: string | undefined) => Promise<BackupNodes>;
 }
 
