@@ -37,7 +37,7 @@ export function expandBundle(text: string, texts: Readonly<Record<string, string
 }
 
 /**
- * Whether a file name is that of a server script. Scripts are written in sh, in Perl if they need a socket or a system
+ * Whether a file name is that of a server script. Scripts are `.sh` files, `.pl` files if they need a socket or a system
  * call (every Debian and Ubuntu has perl-base), or `.py` files if they need a library.
  */
 export function isScript(name: string): boolean {
