@@ -89,7 +89,8 @@ async function countPlaintextInTransfer(): Promise<number> {
   powerOff(0);
   await cluster.createServer(0);
   await cluster.waitForWriter([1, 2]);
-  const count = await countInTraffic(1, word, async () => assertDone(await cluster.push(0)));
+  // Capture on the joiner, because the donor depends on which node is the writer.
+  const count = await countInTraffic(0, word, async () => assertDone(await cluster.push(0)));
   assert.equal(await on(0, first), word);
   await cluster.waitForWriter();
   return count;
@@ -167,7 +168,8 @@ for (const runtime of Object.keys(RUNTIMES))
       assertDone(await app.push("app-server", "secrets", bundleFiles(files)));
     };
     const answer = async () => {
-      await on(2, "mariadb -e 'KILL USER app'");
+      // Close the application's pooled connections. Any node can be the writer.
+      for (const at of ALL_NODES) await on(at, "mariadb -e 'KILL USER app'");
       return cluster.runAsClient(`curl -s --max-time 30 -w ' %{http_code}' http://${node.internal}:${node.port}/`);
     };
     await trusts(3);
