@@ -5,6 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
+import { appShellIn } from "../lab/application";
 import { deleteBackupHost, createBackupHost } from "../lab/backupHost";
 import { cluster, runCliOrFail, INTERNAL_VIP, lab, openTestStack, stackFile, runCli } from "../lab/support";
 import { withoutFailedRequests } from "../lab/withoutFailedRequests";
@@ -80,9 +81,14 @@ describe("backups of a running cluster", () => {
 
   test("`backup now` and `backup check` succeed without a failed request", async (t) => {
     assert.equal(await row("before-the-backup", "PUT"), 201);
+    const writer = await appShellIn("dc1")(
+      "MYSQL_PWD=$DATABASE_PASSWORD mariadb -h $DATABASE_HOST -u $DATABASE_USER -Ne 'SELECT @@hostname'",
+    );
+    assert.ok(cluster.databases.includes(writer), writer);
+    const backupNode = cluster.databases.findLast((name) => name !== writer)!;
     await withoutFailedRequests(t, async () => {
       const taken = await haCluster("backup", "now");
-      id = /^backup (\w{8}): taken on test-db-dc3/m.exec(taken)![1]!;
+      id = new RegExp(`^backup (\\w{8}): taken on ${backupNode} `, "m").exec(taken)?.[1] ?? assert.fail(taken);
       const checked = await haCluster("backup", "check");
       t.diagnostic(taken + checked);
       assert.match(checked, new RegExp(`backup ${id}: restored into a scratch instance`));
