@@ -33,8 +33,9 @@ const port = (runtime: string): number => (runtime === "python" ? 80 : 8001 + NA
 const RESET_LARGE_UPLOADS = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority -20; }
 add rule inet cut in tcp dport 22 ct original bytes > 1000000 reject with tcp reset'`;
 
+/** Waits until the server has this status in every backend. Rails and Java have a second backend for WebSockets. */
 async function waitForBackendStatus(server: string, status: string): Promise<void> {
-  const look = `${SHOW_BACKENDS_COMMAND} | sed -n 's/^[^ ]* ${server} //p'`;
+  const look = `${SHOW_BACKENDS_COMMAND} | sed -n 's/^[^ ]* ${server} //p' | sort -u`;
   await until(
     `HAProxy to report ${server} as ${status}`,
     () => lab.sshOrThrow("test-lb-dc1", look),
