@@ -127,7 +127,7 @@ describe("changing the load balancers' addresses within the external network", (
     await testAddressMove(t, file, between(defaults, given));
   });
 
-  test("switching back to the default addresses does the same", (t) =>
+  test("switching back to the default addresses recreates no server and fails no request", (t) =>
     testAddressMove(t, stackFile(), between(given, defaults)));
 });
 

@@ -63,7 +63,7 @@ describe("two `pulumi up`s on the same stack", () => {
     await changed.up(["--expect-no-changes"]);
   });
 
-  test("an engine killed in mid-push leaves its lock; after `pulumi cancel` the next up converges", async () => {
+  test("a Pulumi engine killed during a push leaves its lock, and `up` succeeds after `pulumi cancel`", async () => {
     stack = await openTestStack(stackFile(), folder.path);
     // Once the push runs on the server, the engine has finished recording it. The last test covers a kill during a
     // state write.

@@ -50,7 +50,7 @@ describe("two isolated projects on one external network", () => {
     );
   }
 
-  test("up refuses all addresses of the other project at once and creates nothing; a preview does not probe them", async () => {
+  test("`up` reports every address that the other project uses and creates nothing; a preview does not probe them", async () => {
     const file = tenantStackFile()
       .set("external.vipRanges", ["203.0.113.240/29", "2001:db8:46:1ff::/64"])
       .set("vips.www.ipv4", VIPS.www.ipv4)

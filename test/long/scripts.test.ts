@@ -26,7 +26,9 @@ describe("upgrading the server scripts", () => {
   before(async () => {
     cpSync(ROOT, checkout, { recursive: true, filter: (path) => ![".git", "node_modules"].includes(basename(path)) });
     symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));
-    writeFileSync(join(checkout, "core/scripts/push/common.sh"), "# of every role\n", { flag: "a" });
+    writeFileSync(join(checkout, "core/scripts/push/common.sh"), "# Changes the scripts of every role.\n", {
+      flag: "a",
+    });
     first = await scripts();
   });
   after(() => folder.remove());
@@ -34,7 +36,11 @@ describe("upgrading the server scripts", () => {
   for (const [what, text, words] of [
     ["a syntax error", `${VALID_SCRIPT}fi\n`, /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh/],
     ["Windows line endings", VALID_SCRIPT.replaceAll("\n", "\r\n"), /check-haproxy\.sh has Windows line endings/],
-    ["exit 1", "#!/bin/sh\nexit 1\n", /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh fails/],
+    [
+      "a failing check",
+      "#!/bin/sh\nexit 1\n",
+      /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh fails/,
+    ],
   ] as const)
     test(`a script with ${what} is installed on no server`, async (t) => {
       await withoutFailedRequests(t, () => assert.rejects(upWith(text), words).then(() => ""));
