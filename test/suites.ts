@@ -17,16 +17,17 @@ function nodePart(name: string, paths: string[], concurrency = 1): SuitePart {
   return { name, command: [process.execPath, `--test-concurrency=${concurrency}`, ...paths], count: "node" };
 }
 
+/** Runs the test files in one process. They must restore any global state that they change. */
+function sharedProcessPart(name: string, paths: string[]): SuitePart {
+  return { ...nodePart(name, [join(__dirname, "runTogether.ts")]), env: { HA_CLUSTER_TEST_FILES: paths.join("\n") } };
+}
+
 function inBackground(part: SuitePart): SuitePart {
   return { ...part, runsInBackground: true };
 }
 
 /** Unit tests in these folders have no deadlines, so they can run at low priority. */
-function isPure(path: string): boolean {
-  return ["core/diff", "core/config", "core/plan", "core/render", "operations/rotation"].some(
-    (folder) => dirname(path) === join(__dirname, "unit", folder),
-  );
-}
+const PURE_FOLDERS = ["core/diff", "core/config", "core/plan", "core/render", "operations/rotation"];
 
 /** Tests that boot machines without the cloud, not including subfolders. They mostly wait, so three files run at a time. */
 function machinePart(name: string, folder: string): SuitePart {
@@ -47,12 +48,14 @@ function clusterPart(name: string, options: Partial<SuitePart>): SuitePart {
 /** `npm run test:unit`: needs neither root nor the lab. */
 export function unitSuite(): SuitePart[] {
   const bin = (name: string): string => join(ROOT, "node_modules", ".bin", name);
-  const files = testFiles("unit");
+  const filesIn = (folders: string[]): string[] => folders.flatMap((folder) => testFiles(join("unit", folder)));
+  const pure = filesIn(PURE_FOLDERS);
+  const shared = filesIn(["core", "operations"]).filter((path) => !pure.includes(path));
+  // These include the tests that mock Pulumi, whose runtime is global to the process.
+  const isolated = testFiles("unit").filter((path) => !pure.includes(path) && !shared.includes(path));
   return [
-    nodePart(
-      "unit",
-      files.filter((path) => !isPure(path)),
-    ),
+    sharedProcessPart("unit: scripts and operations", shared),
+    nodePart("unit: program and tools", isolated),
     inBackground({ name: "types", command: [bin("tsc"), "--project", ROOT], count: "exit" }),
     inBackground({ name: "lint", command: [bin("eslint"), "--max-warnings=0", ROOT], count: "exit" }),
     inBackground({
@@ -60,7 +63,7 @@ export function unitSuite(): SuitePart[] {
       command: [bin("prettier"), "--check", "--log-level=warn", join(ROOT, "**/*.ts")],
       count: "exit",
     }),
-    inBackground(nodePart("unit: pure", files.filter(isPure))),
+    inBackground(sharedProcessPart("unit: pure", pure)),
   ];
 }
 
@@ -110,13 +113,13 @@ export function longSuite(): SuitePart[] {
   const needs = build.name;
   return [
     { name: "lab: cloud", command: [LAB_TESTS, "cloud"], count: "pytest", prepare: removeLeftovers },
-    { ...nodePart("long: draws", propertyTests), env: { HA_CLUSTER_DRAWS: "10" } },
+    { ...nodePart("long: random cases", propertyTests), env: { HA_CLUSTER_CASE_FACTOR: "10" }, timeoutHours: 2 },
     { ...machinePart("machines: long", "node/long"), timeoutHours: 6 },
     nodePart("long: load", testFiles("load")),
     build,
     clusterPart("ipv6-rollout", { needs }),
     ...SLOW_OPERATIONS.map((name) => clusterPart(name, { needs })),
-    ...perFile("long", "long").map((part) => ({ ...part, needs })),
+    ...perFile("long", "long").map((part) => ({ ...part, needs, timeoutHours: 3 })),
     clusterPart("destroy", { needs }),
     nodePart("long: postgresql", testFiles("postgresql")),
     ...perFile("upgrade", "long: upgrade"),

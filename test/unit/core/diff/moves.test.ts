@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { scaledRunCount, fc } from "../../../support/randomCases";
+import { fc, sampleSlowCases, scaledRunCount } from "../../../support/randomCases";
 import { INITIAL_SETTINGS, planForSettings, type RolloutSettings } from "../../../support/rolloutSettings";
 import { type InterruptionTiming, SimulatedCluster } from "../../../support/rolloutSimulation";
 
@@ -219,17 +219,21 @@ describe("upgrading the server scripts", () => {
   );
 });
 
-/** Interrupts the change at every step, and tests that a following run converges on each of the next settings. */
+/**
+ * Interrupts the change, and tests that a following run converges on each of the next settings.
+ * `npm test` tries a sample of the steps, and the long suite tries every step.
+ */
 function testInterruptionAtEveryStep(what: string, to: RolloutSettings, ways: Record<string, RolloutSettings>): void {
   for (const [way, next] of Object.entries(ways)) {
     test(`${what}: after an interruption at any step, the next run converges without downtime (direction: ${way})`, () => {
-      for (const cut of [undefined, "late", "early"] as const) {
-        const whole = new SimulatedCluster(planForSettings(INITIAL_SETTINGS)).up(to)!;
-        for (let steps = 1; steps <= whole; steps++) {
-          const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
-          world.up(to, { steps, ...(cut && { cut }) });
-          assertConverges(world, next, `${cut ?? "ended"} in step ${steps}`);
-        }
+      const built = planForSettings(INITIAL_SETTINGS);
+      const interruptions = Array.from({ length: new SimulatedCluster(built).up(to)! }).flatMap((_, index) =>
+        ([undefined, "late", "early"] as const).map((cut) => ({ steps: index + 1, cut })),
+      );
+      for (const interruption of sampleSlowCases(interruptions)) {
+        const world = new SimulatedCluster(built);
+        world.up(to, interruption);
+        assertConverges(world, next, `${interruption.cut ?? "ended"} in step ${interruption.steps}`);
       }
     });
   }

@@ -11,7 +11,7 @@ import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan } from "../../../../core/plan/plan";
 import type { SecretVersion } from "../../../../core/plan/versions";
 import { SECRETS } from "../../../support/changes";
-import { fc } from "../../../support/randomCases";
+import { fc, scaledRunCount } from "../../../support/randomCases";
 import {
   dualStack,
   stackOnExistingHosts,
@@ -109,6 +109,7 @@ describe("rotating the database password", () => {
         for (const version of [1, 2, 3, last]) world.up(version, Infinity, true);
         assert.deepEqual([world.accepted, world.applications], [[last], [last, last, last]]);
       }),
+      { numRuns: scaledRunCount(25) },
     );
   });
 

@@ -1,0 +1,13 @@
+/*
+ * Runs the test files in HA_CLUSTER_TEST_FILES, one path per line, in a single process.
+ * `node --test` starts a process for each file, which takes longer than most unit test files take to run.
+ */
+import { createRequire } from "node:module";
+import { relative } from "node:path";
+import { describe } from "node:test";
+
+const load = createRequire(__filename);
+
+// Each file gets its own suite, so that its top-level hooks apply only to its own tests.
+for (const path of process.env.HA_CLUSTER_TEST_FILES!.split("\n"))
+  describe(relative(__dirname, path), () => void load(path));
