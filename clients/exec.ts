@@ -29,14 +29,14 @@ export interface ExecOptions {
 /** Runs a program until it exits. A non-zero exit code is returned, not thrown. */
 export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
-    const { gracefulShutdownMessage: orderly } = options;
-    if (orderly !== undefined) interruption.throwIfAborted();
+    const { gracefulShutdownMessage } = options;
+    if (gracefulShutdownMessage !== undefined) interruption.throwIfAborted();
     const child = spawn(file, args, {
       env: options.env ?? process.env,
       cwd: options.cwd,
-      detached: options.ownSession ?? (orderly !== undefined && areSignalHandlersInstalled()),
+      detached: options.ownSession ?? (gracefulShutdownMessage !== undefined && areSignalHandlersInstalled()),
     });
-    if (orderly !== undefined) forwardSignalsTo(child, orderly);
+    if (gracefulShutdownMessage !== undefined) forwardSignalsTo(child, gracefulShutdownMessage);
     const timer = setTimeout(() => child.kill("SIGKILL"), options.timeout ?? 600_000);
     let stdout = "";
     let stderr = "";

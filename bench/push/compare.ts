@@ -27,11 +27,11 @@ export const DEPLOYMENT_BENCHMARK_CASES: readonly DeploymentBenchmarkCase[] = [
   { name: "full push", variant: "full" },
   { name: "one line", variant: "line", ansible: ["--limit", "load_balancers"] },
   {
-    name: "one line, and Ansible is told in which file",
+    name: "one line, Ansible with --tags",
     variant: "line",
     ansible: ["--limit", "load_balancers", "--tags", "haproxy"],
   },
-  { name: "nothing to do", variant: "base" },
+  { name: "no change", variant: "base" },
 ];
 
 const PULUMI_PROJECT_FOLDER = join(ROOT, "bench", "push", "project");

@@ -104,12 +104,12 @@ export class Stack {
   }
 
   private get execOptions(): ExecOptions {
-    const orderly = `pulumi to finish its current operations, which can take minutes if a server is booting. A second Ctrl-C leaves untracked resources in the cloud; in that case, run: ha-cluster recover run --stack ${this.options.name}`;
+    const gracefulShutdownMessage = `pulumi to finish its current operations, which can take minutes if a server is booting. A second Ctrl-C leaves untracked resources in the cloud; in that case, run: ha-cluster recover run --stack ${this.options.name}`;
     return {
       cwd: this.options.checkout ?? findProjectFolder(),
       env: this.env,
       timeout: 1_200_000,
-      gracefulShutdownMessage: orderly,
+      gracefulShutdownMessage,
     };
   }
 

@@ -117,8 +117,8 @@ export class OpenStackMachines implements MachineSource {
     parent: pulumi.Resource,
   ): Machine {
     const isThisServer = ({ planned }: ServerPair): boolean => planned.id === node.id;
-    const { replaced, recreatedUnfinished: remade, postponed, kept, images, firstHostKeys } = this.change;
-    const held = this.change.protectedServers.includes(node.id);
+    const { replaced, recreatedUnfinished, postponed, kept, images, firstHostKeys } = this.change;
+    const isProtected = this.change.protectedServers.includes(node.id);
     const { image } = node;
     if (image === undefined) throw new Error(`${node.id} has no image`);
     const server = new NovaServer(
@@ -133,9 +133,10 @@ export class OpenStackMachines implements MachineSource {
         publicKey: this.secrets.clientKey().publicKey,
         serverGroup: this.serverGroups[node.role],
         ports,
-        held,
+        held: isProtected,
         // A server that `ha-cluster replace` recreates also gets the current settings of the stack file.
-        mayRecreate: [...replaced, ...remade].some(isThisServer) || (kept.some(isThisServer) && !held),
+        mayRecreate:
+          [...replaced, ...recreatedUnfinished].some(isThisServer) || (kept.some(isThisServer) && !isProtected),
         defersResize: postponed.some(isThisServer),
         before: before(ssh),
       },

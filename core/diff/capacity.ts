@@ -15,10 +15,10 @@ import type { ServerPair } from "./matched";
 /** Reads how many concurrent requests the application handles, from each configuration that the server may have. */
 export function parseRequestCapacities(node: PlannedAppServer, texts: readonly string[]): number[] {
   const paths = renderRuntimeFiles(node).map(({ path }) => path);
-  const { capacityPatterns: says, capacity } = getAppRuntime(node);
+  const { capacityPatterns, capacity } = getAppRuntime(node);
   return texts.map((text) => {
     const settings = paths.map((path) => fileInBundle(text, path)).join("");
-    const configured = says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
+    const configured = capacityPatterns.reduce((product, pattern) => product * Number(pattern.exec(settings)?.[1]), 1);
     // After an interrupted upgrade, the state holds only references to the old files. Only files with default settings
     // are stored by reference.
     return Number.isNaN(configured) && paths.every((path) => text.includes(path))

@@ -30,8 +30,8 @@ interface RunNote {
  */
 export function checkOverwrite(
   rollout: Pick<LastRollout, "number" | "by" | "note">,
-  me: Pick<RunAuthor, "who" | "committed">,
-  lacking: MissingGitHistory,
+  currentAuthor: Pick<RunAuthor, "who" | "committed">,
+  missingHistory: MissingGitHistory,
   notes: readonly string[],
   allowed: string | undefined,
 ): Problem[] {
@@ -43,7 +43,7 @@ export function checkOverwrite(
   const unknownRun = findRunMissingFromState(rollout, notes);
   // The operator's own next run may have been interrupted after it wrote the cloud note but before it updated the
   // state.
-  if (unknownRun && (unknownRun.who !== me.who || unknownRun.number > number + 1)) {
+  if (unknownRun && (unknownRun.who !== currentAuthor.who || unknownRun.number > number + 1)) {
     if (allowed === String(unknownRun.number)) return [];
     return [
       {
@@ -54,12 +54,16 @@ export function checkOverwrite(
     ];
   }
   if (allowed === String(number)) return [];
-  const isOwnRun = by.who === me.who;
+  const isOwnRun = by.who === currentAuthor.who;
   // After amending or rebasing their own deployed commit, the operator lacks that commit but has a newer one.
-  const rewritten = isOwnRun && (me.committed ?? 0) > (by.committed ?? 0);
+  const rewritten = isOwnRun && (currentAuthor.committed ?? 0) > (by.committed ?? 0);
   const parts: [path: string, lacks: boolean, hint: string][] = [
-    ["(checkout)", lacking.commit && !rewritten, "run `git pull`, or merge that commit"],
-    ["(stack file)", lacking.file && !isOwnRun, "ask that operator to commit their stack file, then run `git pull`"],
+    ["(checkout)", missingHistory.commit && !rewritten, "run `git pull`, or merge that commit"],
+    [
+      "(stack file)",
+      missingHistory.file && !isOwnRun,
+      "ask that operator to commit their stack file, then run `git pull`",
+    ],
   ];
   return parts.flatMap(([path, lacks, hint]) =>
     lacks

@@ -137,15 +137,15 @@ function findPossiblyPushedBundles(
       return arrived(each) || (before >= number && chain !== name);
     });
   const reached = new Set(steps.filter(arrived).map(({ id }) => id));
-  const brings = Object.fromEntries(
+  const newCertificates = Object.fromEntries(
     Object.entries(left).filter(
       ([id]) => !reached.has(id) && !(after[id] ?? "").split("; ").includes(interruptedRunTrigger(number - 1)),
     ),
   );
   for (const { id, text } of steps.filter((step, index) => mayHaveBegun(step, index) && !arrived(step)))
-    brings[id] = [...new Set([...(brings[id] ?? []), text])];
-  for (const id of made) if (bundles[id] === undefined) brings[id] = [];
-  return brings;
+    newCertificates[id] = [...new Set([...(newCertificates[id] ?? []), text])];
+  for (const id of made) if (bundles[id] === undefined) newCertificates[id] = [];
+  return newCertificates;
 }
 
 /**
@@ -217,9 +217,9 @@ export function orderStoreServers<Node extends PlannedServer>(
       ({ planned }) => getStoreNameOfServer(planned) === getStoreNameOfServer(node) && planned.role === "store",
     );
   const reached = all.filter((node) => !isNew(node) && isReachableAtStart(node, change));
-  const stays = ({ id }: Node): boolean => change.protectedServers.includes(id);
+  const isProtected = ({ id }: Node): boolean => change.protectedServers.includes(id);
   return [
-    [...reached.filter((node) => !stays(node)), ...reached.filter(stays)],
+    [...reached.filter((node) => !isProtected(node)), ...reached.filter(isProtected)],
     all.filter((node) => !reached.includes(node)),
   ];
 }

@@ -77,14 +77,14 @@ export function describeSecretChanges(
         ([name]) =>
           `${USERS_KEY}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
       ),
-    ...Object.entries(before.environments).flatMap(([group, marks]) => {
+    ...Object.entries(before.environments).flatMap(([group, fingerprints]) => {
       const values = environments[group] ?? {};
-      const names = [...new Set([...Object.keys(marks), ...Object.keys(values)])].sort();
+      const names = [...new Set([...Object.keys(fingerprints), ...Object.keys(values)])].sort();
       const changes = names.flatMap((name) => {
         const value = values[name];
         if (value === undefined) return [`${name} is removed`];
-        if (marks[name] === undefined) return [`${name} is new`];
-        return isUnchanged(fingerprintInput(group, name, value), marks[name]) ? [] : [`${name} is changed`];
+        if (fingerprints[name] === undefined) return [`${name} is new`];
+        return isUnchanged(fingerprintInput(group, name, value), fingerprints[name]) ? [] : [`${name} is changed`];
       });
       return changes.length === 0
         ? []

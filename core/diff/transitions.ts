@@ -108,18 +108,18 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
       .filter(({ planned }) => (planned.role === "load-balancer") === isBalancer)
       .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed)),
   ) as [string[], string[]];
-  const asked = parseBackendPorts(balancers);
+  const backendPorts = parseBackendPorts(balancers);
   return {
-    backendPorts: asked,
+    backendPorts,
     endpoints: findOldDatabaseEndpoints(backendBundles, plan),
     readers: findOldReadEndpoints(backendBundles, plan),
     gateways: findOldGateways(backendBundles, plan),
     ports: Object.fromEntries(
       kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const answered = parseListeningPorts(listPossiblyDeployedConfigs(current, deployed));
-        const [port] = answered;
-        return port === undefined || answered.includes(planned.port) ? [] : [[planned.internal, port]];
+        const listeningPorts = parseListeningPorts(listPossiblyDeployedConfigs(current, deployed));
+        const [port] = listeningPorts;
+        return port === undefined || listeningPorts.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
     ),
     connectionLimits: Object.fromEntries(
@@ -162,7 +162,7 @@ function planServerTransition(
   texts: readonly string[],
   plan: Plan,
   {
-    backendPorts: asked,
+    backendPorts,
     endpoints,
     readers,
     gateways,
@@ -199,7 +199,7 @@ function planServerTransition(
   }
   const gateway = findOldGateways(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
   if (node.role !== "app-server") return { previousPorts: [], why: gateway };
-  const previousPorts = findOldPorts(node, asked);
+  const previousPorts = findOldPorts(node, backendPorts);
   const why = [
     ...gateway,
     ...(previousPorts.length > 0 ? [`port ${previousPorts.join(" and ")} to ${node.port}`] : []),
@@ -268,13 +268,13 @@ function planTemporaryVrrpSettings(
 
 /** The backend ports in the pushed haproxy.cfg files, by server address. */
 function parseBackendPorts(bundles: readonly string[]): Map<string, Set<number>> {
-  const asked = new Map<string, Set<number>>();
+  const backendPorts = new Map<string, Set<number>>();
   for (const text of bundles) {
     for (const [, address, port] of text.matchAll(/^ +server \S+ ([0-9.]+):(\d+)/gm)) {
-      asked.set(address!, (asked.get(address!) ?? new Set<number>()).add(Number(port)));
+      backendPorts.set(address!, (backendPorts.get(address!) ?? new Set<number>()).add(Number(port)));
     }
   }
-  return asked;
+  return backendPorts;
 }
 
 /** Lists the TCP ports on which an application answers, whichever of these configurations its server has. */
@@ -287,8 +287,8 @@ function parseListeningPorts(bundles: readonly string[]): number[] {
   return first.filter((port) => others.every((each) => each.includes(port)));
 }
 
-function findOldPorts({ internal, port }: PlannedAppServer, asked: CurrentSettings["backendPorts"]): number[] {
-  return [...(asked.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
+function findOldPorts({ internal, port }: PlannedAppServer, backendPorts: CurrentSettings["backendPorts"]): number[] {
+  return [...(backendPorts.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
 }
 
 /** The distinct gateways of the servers behind the load balancers, except for the planned gateway. */

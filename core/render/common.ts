@@ -30,8 +30,8 @@ export function collectSharedTexts(samples: SampleAppFiles): AllScripts {
       HAPROXY_AGENT_UNIT_FILE,
     ],
   };
-  for (const [name, { commonFiles: common, heldPackages: held, services }] of Object.entries(DATABASE_ENGINES))
-    filesByOwner[`database/${name}`] = [...common, ...renderAutoUpgradeExclusions(held, services)];
+  for (const [name, { commonFiles: common, heldPackages, services }] of Object.entries(DATABASE_ENGINES))
+    filesByOwner[`database/${name}`] = [...common, ...renderAutoUpgradeExclusions(heldPackages, services)];
   for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
     filesByOwner[`app-server/${name}`] = [...files(capacity), ...renderSampleAppFiles(name, samples)];
   const owners: ServerRolesByScript = {};

@@ -274,8 +274,8 @@ function renderQuorumMemberFiles(plan: Plan, node: InternalServer, users?: strin
 function renderServerAutoUpgradeExclusions(plan: Plan, node: InternalServer): ConfigFile[] {
   if (node.role === "app-server") return renderAutoUpgradeExclusions(getAppRuntime(node).heldPackages);
   if (node.role !== "store") {
-    const { heldPackages: held, services, witness } = getDatabaseEngine(requireDatabaseCluster(plan));
-    return renderAutoUpgradeExclusions(held, node.role === "witness" ? [witness.service] : services);
+    const { heldPackages, services, witness } = getDatabaseEngine(requireDatabaseCluster(plan));
+    return renderAutoUpgradeExclusions(heldPackages, node.role === "witness" ? [witness.service] : services);
   }
   const { packages, daemons } = getStoreDefinition(node.store);
   return renderAutoUpgradeExclusions(

@@ -25,10 +25,10 @@ export function renderAutoUpgradeExclusions(
  * a regular expression, matched from the start of a package name.
  */
 function renderUnattendedUpgrades(packages: readonly string[]): string {
-  const held = ["^keepalived$", "^haproxy$", "^nftables$", ...packages];
+  const heldPackages = ["^keepalived$", "^haproxy$", "^nftables$", ...packages];
   return `// ha-cluster: npm run patch updates these, and reboots, one machine at a time.
 Unattended-Upgrade::Package-Blacklist {
-${held.map((expression) => `    "${expression}";\n`).join("")}};
+${heldPackages.map((expression) => `    "${expression}";\n`).join("")}};
 Unattended-Upgrade::Automatic-Reboot "false";
 `;
 }

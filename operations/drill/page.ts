@@ -25,7 +25,7 @@ export interface DrillReport {
 export function renderDrillReport(report: DrillReport): string {
   const { stack, date, servers, result, figures, guarantees, advertInterval } = report;
   const { record, finalHealth } = result;
-  const held = guarantees.every((pledge) => pledge.isMet);
+  const areGuaranteesMet = guarantees.every((guarantee) => guarantee.isMet);
   const roles = { before: record.active, after: finalHealth.active, affectedServers: record.affectedServers };
   return `<!doctype html>
 <html lang="en">
@@ -41,7 +41,7 @@ export function renderDrillReport(report: DrillReport): string {
 <main>
 <header>
 <p class="eyebrow">Failover drill · stack ${escapeMarkup(stack)} · <time>${escapeMarkup(date)}</time></p>
-<h1>${escapeMarkup(record.fault.name)} <span class="verdict ${held ? "held" : "broken"}">${held ? "all guarantees met" : "guarantees not met"}</span></h1>
+<h1>${escapeMarkup(record.fault.name)} <span class="verdict ${areGuaranteesMet ? "held" : "broken"}">${areGuaranteesMet ? "all guarantees met" : "guarantees not met"}</span></h1>
 <p class="lead">${escapeMarkup(formatAsSentence(record.fault.description))} VRRP advertisement interval: ${advertInterval} s.</p>
 </header>
 <section class="cards" aria-label="Key metrics">

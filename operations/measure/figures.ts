@@ -49,7 +49,7 @@ export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
   const vipsOfKind = (kind: DrillVip["kind"]): DrillVip[] => record.vips.filter((vip) => vip.kind === kind);
   const splitBrainMs = spans.filter(({ samples }) => record.vips.some((vip) => holdersOf(vip, samples).includes(",")));
   const [ipv4Vip, ipv6Vip] = [vipsOfKind("ipv4")[0], vipsOfKind("ipv6")[0]];
-  const apart = spans.filter(({ samples }) => {
+  const splitSpans = spans.filter(({ samples }) => {
     if (!ipv4Vip || !ipv6Vip) return false;
     const [holders4, holders6] = [holdersOf(ipv4Vip, samples), holdersOf(ipv6Vip, samples)];
     return holders4 !== "" && holders6 !== "" && holders4 !== holders6;
@@ -68,7 +68,7 @@ export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
     ...(internalVipPings.length === 0 ? {} : { internalVip: measureOutage(internalVipPings).longest }),
     ...(record.writes && { writes: computeWriteMetrics(record.writes, record.healed) }),
     splitBrainMs: sumDurations(splitBrainMs),
-    familiesSplitMs: sumDurations(apart),
+    familiesSplitMs: sumDurations(splitSpans),
     vipMoves: masters.filter((master, index) => index > 0 && master !== masters[index - 1]).length,
     heal: Math.round(Math.max(0, findLastFailureTime(record) - record.healed)),
   };

@@ -99,15 +99,15 @@ export async function runPatchRollout(
       const messages = [(error as Error).message, ...(why === undefined ? [] : [`the server is not serving: ${why}`])];
       return stopped(messages.join("\n"), server.name, why === undefined);
     }
-    const well = await waitForHealthyCluster(actions, timeouts);
-    if (well.problems.length > 0) {
+    const health = await waitForHealthyCluster(actions, timeouts);
+    if (health.problems.length > 0) {
       const messages = [
         `the cluster is still unhealthy ${timeouts.clusterHealthy} s after this server was patched:`,
-        ...well.problems,
+        ...health.problems,
       ];
       return stopped(messages.join("\n"), server.name, true);
     }
-    active = well.active;
+    active = health.active;
     done.push(server.name);
     actions.log(`${server.name}: patched, and the cluster is healthy`);
   }

@@ -35,12 +35,12 @@ export function listPlannedServerActions(
   for (const { op, urn, diffReasons = [] } of steps) {
     const role = getServerRoleFromUrn(urn);
     const resized = op === "update" && getUrnType(urn) === INSTANCE_TYPE && diffReasons.includes("flavorName");
-    const does = resized ? "resize" : classifyPreviewStep(op, getUrnType(urn));
-    if (role === undefined || does === undefined) continue;
+    const action = resized ? "resize" : classifyPreviewStep(op, getUrnType(urn));
+    if (role === undefined || action === undefined) continue;
     const id = getResourceMachineId({ urn, type: getUrnType(urn) });
     const name = machines.find((machine) => machine.id === id)?.name ?? id;
     const previous = byServer.get(id)?.action;
-    byServer.set(id, { name, role, action: previous === undefined ? does : combineServerActions(previous, does) });
+    byServer.set(id, { name, role, action: previous === undefined ? action : combineServerActions(previous, action) });
   }
   return [...byServer.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -59,7 +59,7 @@ function combineServerActions(
 ): PlannedServerAction["action"] {
   const both = new Set([a, b]);
   if (both.has("replace") || (both.has("delete") && both.has("make"))) return "replace";
-  return (["delete", "make", "resize", "push"] as const).find((does) => both.has(does))!;
+  return (["delete", "make", "resize", "push"] as const).find((action) => both.has(action))!;
 }
 
 /**

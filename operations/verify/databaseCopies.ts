@@ -17,12 +17,12 @@ export interface DatabaseReplicaState {
 /** Returns the state of every database server whose configuration has been deployed. */
 export function listDatabaseReplicaStates(
   { machines }: DeployedCluster,
-  looks: readonly InspectedServer[],
+  inspectedServers: readonly InspectedServer[],
 ): DatabaseReplicaState[] {
   return machines
     .filter(({ role, commands }) => role === "database" && commands.config !== undefined)
     .map(({ name, files }) => {
-      const status = looks.find(({ machine }) => machine.name === name)?.facts.database;
+      const status = inspectedServers.find(({ machine }) => machine.name === name)?.facts.database;
       const state = status && detectDeployedDatabaseEngine(files)?.engine.parseStatus(status);
       return {
         name,

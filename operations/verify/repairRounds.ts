@@ -59,10 +59,10 @@ export async function repairUntilVerified(
   return { last, failed: describeSkippedDatabases(last.verdict) !== undefined };
 }
 
-async function verifyUntilSettled(look: RepairActions["verify"], seconds: number): Promise<TimedVerification> {
+async function verifyUntilSettled(verify: RepairActions["verify"], seconds: number): Promise<TimedVerification> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
-    const result = await look();
+    const result = await verify();
     if (getVerifyExitCode(result.verdict.findings) !== 1 || Date.now() >= deadline) return result;
   }
 }

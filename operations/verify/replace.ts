@@ -141,8 +141,8 @@ function hasUnaccountedDatabaseMembers(copies: readonly DatabaseReplicaState[]):
 }
 
 /** Whether any load balancer sends requests to the server. Also true if the server is in no load-balanced backend. */
-function receivesRequests(name: string, looks: ClusterObservations["inspections"]): boolean {
-  const entries = looks
+function receivesRequests(name: string, inspectedServers: ClusterObservations["inspections"]): boolean {
+  const entries = inspectedServers
     .flatMap(({ facts }) => facts.backends)
     .filter(({ backend, server }) => server === name && !isWriterBackend(backend));
   return entries.length === 0 || entries.some(({ status }) => /^(UP|no check)/.test(status));

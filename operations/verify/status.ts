@@ -106,8 +106,8 @@ export function summarizeStatus(
   };
 }
 
-function chooseBalancerToQuery(looks: readonly InspectedServer[]): InspectedServer | undefined {
-  const candidates = looks.filter(({ facts }) => facts.backends.length > 0);
+function chooseBalancerToQuery(inspectedServers: readonly InspectedServer[]): InspectedServer | undefined {
+  const candidates = inspectedServers.filter(({ facts }) => facts.backends.length > 0);
   return candidates.find(isMaster) ?? candidates[0];
 }
 
@@ -132,9 +132,9 @@ function findDatabaseWriter(backends: BackendStatus[], backend?: string, recorde
   return (up?.find(({ name }) => name === recordedWriter) ?? up?.[0])?.name;
 }
 
-function describeDatabaseState(look: InspectedServer | undefined): string {
-  if (!look) return "unreachable";
-  const { machine, facts } = look;
+function describeDatabaseState(inspected: InspectedServer | undefined): string {
+  if (!inspected) return "unreachable";
+  const { machine, facts } = inspected;
   if (machine.role === "witness") return facts.storeProblems.join("; ") || "healthy";
   const state = detectDeployedDatabaseEngine(machine.files)?.engine.parseStatus(facts.database);
   if (!state) return "not responding";
@@ -142,9 +142,9 @@ function describeDatabaseState(look: InspectedServer | undefined): string {
 }
 
 /** Lists the newest backup of each database and data store, from the first node that can read the repository. */
-function listBackups(looks: readonly InspectedServer[]): BackupStatus[] {
+function listBackups(inspectedServers: readonly InspectedServer[]): BackupStatus[] {
   const backups = new Map<string, BackupStatus>();
-  for (const { machine, facts } of looks.filter((look) => look.facts.backup.size > 0)) {
+  for (const { machine, facts } of inspectedServers.filter((inspected) => inspected.facts.backup.size > 0)) {
     const tier = findStoreOfServer(machine)?.title ?? "database";
     const known = backups.get(tier);
     if (known && known.error === undefined) continue;

@@ -119,13 +119,14 @@ async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedClus
   // The load of the Pulumi previews can make SSH time out. Retry now that they have finished, before reporting a server
   // as unreachable.
   const hadSshTimeout = first.unreachable.some(({ reason }) => reason.includes("timed out during banner exchange"));
-  const seen = hadSshTimeout ? await inspectServers(fleet, provisioned) : first;
-  return { ...seen, urlProbes, drift, ...cloudFacts, pendingSteps };
+  const observations = hadSshTimeout ? await inspectServers(fleet, provisioned) : first;
+  return { ...observations, urlProbes, drift, ...cloudFacts, pendingSteps };
 }
 
 /** Returns the name of a load balancer that is not the VRRP master. */
-function findStandbyLoadBalancer(looks: readonly InspectedServer[]): string | undefined {
-  return looks.find((look) => look.machine.role === "load-balancer" && !isMaster(look))?.machine.name;
+function findStandbyLoadBalancer(inspectedServers: readonly InspectedServer[]): string | undefined {
+  return inspectedServers.find((inspected) => inspected.machine.role === "load-balancer" && !isMaster(inspected))
+    ?.machine.name;
 }
 
 async function queryCloudResources(
@@ -162,37 +163,42 @@ function findSniName(url: string, { machines }: DeployedCluster): string | undef
 }
 
 /** Runs all checks on the observations. Findings are sorted by check, then by location. Has no side effects. */
-export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObservations, now: Date): Finding[] {
+export function evaluateObservations(
+  deployed: DeployedCluster,
+  observations: ClusterObservations,
+  now: Date,
+): Finding[] {
   const { machines } = deployed;
-  const broken = findBrokenMachines(deployed, seen);
+  const broken = findBrokenMachines(deployed, observations);
   const fullyBroken = new Set([...broken].filter(([, each]) => each.explainsAllFindings).map(([name]) => name));
-  const ports = getListUnlessError(seen.ports);
+  const ports = getListUnlessError(observations.ports);
   const disconnected = new Set(ports ? listDisconnectedServers(machines, ports) : []);
-  const looks = seen.inspections.filter(
+  const inspectedServers = observations.inspections.filter(
     ({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name),
   );
-  const unreachable = seen.unreachable.filter(({ name }) => !fullyBroken.has(name) && !disconnected.has(name));
+  const unreachable = observations.unreachable.filter(({ name }) => !fullyBroken.has(name) && !disconnected.has(name));
   // Servers that were never configured are only checked for the files that they did receive.
-  const configured = looks.filter(({ machine }) => machine.commands.config !== undefined);
+  const configured = inspectedServers.filter(({ machine }) => machine.commands.config !== undefined);
   const balancers = configured.filter(({ machine }) => machine.role === "load-balancer");
   const allBalancersInspected = !machines.some(
     ({ name, role }) =>
       role === "load-balancer" && (disconnected.has(name) || unreachable.some((each) => each.name === name)),
   );
-  const copies = listDatabaseReplicaStates(deployed, looks);
+  const copies = listDatabaseReplicaStates(deployed, inspectedServers);
   const reportedUrns = new Set([
     ...(ports ? listUrnsWithPortFindings(machines, ports) : []),
     ...machines.flatMap(({ name, server }) =>
       broken.get(name)?.finding.what === SERVER_FINDING_SUBJECT ? (server?.urn ?? []) : [],
     ),
   ]);
-  const loss = seen.unknown instanceof WrongCloudError ? [createCloudMismatchFinding(seen.unknown.reason)] : [];
+  const loss =
+    observations.unknown instanceof WrongCloudError ? [createCloudMismatchFinding(observations.unknown.reason)] : [];
   const findings = [
     ...loss,
     ...[...broken.values()].map(({ finding }) => finding),
     ...unreachable.map(createUnreachableFinding),
     ...machines.filter(({ name }) => !fullyBroken.has(name)).flatMap(checkUnfinishedDeploymentSteps),
-    ...looks.flatMap(({ machine, facts }) => checkDeployedFiles(machine, facts)),
+    ...inspectedServers.flatMap(({ machine, facts }) => checkDeployedFiles(machine, facts)),
     ...configured.flatMap(({ machine, facts }) => [
       ...checkDaemons(machine, facts),
       ...checkStoreAndWitnessHealth(machine, facts),
@@ -211,23 +217,25 @@ export function evaluateObservations(deployed: DeployedCluster, seen: ClusterObs
     ...checkBalancersAgreeOnWriter(balancers),
     ...checkDrainedServers(balancers, machines),
     ...checkVrrp(configured, allBalancersInspected),
-    ...checkDatabases(configured, countAbsentDatabases(deployed, seen)),
+    ...checkDatabases(configured, countAbsentDatabases(deployed, observations)),
     ...checkBackups(configured),
     ...checkPackageVersionsMatch(configured),
-    ...checkOutdatedServerScripts(looks, deployed.scripts),
+    ...checkOutdatedServerScripts(inspectedServers, deployed.scripts),
     ...checkCertificates(machines, now),
-    ...checkUrlResponses(seen.urlProbes, machines),
+    ...checkUrlResponses(observations.urlProbes, machines),
     ...(deployed.urls === undefined ? [createMissingUrlsFinding()] : []),
-    ...checkOrReportError("cloud", "cloud", "resources", seen.drift, (steps) => checkCloudDrift(steps, reportedUrns)),
-    ...reportFailedCloudQueries(seen),
-    ...checkUnmanagedSecurityGroupRules(getListUnlessError(seen.rules) ?? [], deployed.cloud),
+    ...checkOrReportError("cloud", "cloud", "resources", observations.drift, (steps) =>
+      checkCloudDrift(steps, reportedUrns),
+    ),
+    ...reportFailedCloudQueries(observations),
+    ...checkUnmanagedSecurityGroupRules(getListUnlessError(observations.rules) ?? [], deployed.cloud),
     ...checkLeftoverCapacityTestServers(
-      getListUnlessError(seen.servers) ?? [],
+      getListUnlessError(observations.servers) ?? [],
       new Set(machines.map(({ name }) => name)),
     ),
     ...(ports ? checkNeutronPorts(machines, ports) : []),
-    ...checkOutdatedState(getListUnlessError(seen.unknown) ?? []),
-    ...checkOrReportError("stack", "stack", "stack file and program", seen.pendingSteps, (steps) =>
+    ...checkOutdatedState(getListUnlessError(observations.unknown) ?? []),
+    ...checkOrReportError("stack", "stack", "stack file and program", observations.pendingSteps, (steps) =>
       checkPendingChanges(ports ? steps.filter((step) => !isStepCreatingMissingPort(step, machines, ports)) : steps),
     ),
   ];
@@ -247,20 +255,23 @@ function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function getListUnlessError<T>(seen: T[] | Error | undefined): T[] | undefined {
-  return seen instanceof Error ? undefined : seen;
+function getListUnlessError<T>(observations: T[] | Error | undefined): T[] | undefined {
+  return observations instanceof Error ? undefined : observations;
 }
 
-function findBrokenMachines({ machines }: DeployedCluster, seen: ClusterObservations): Map<string, BrokenServer> {
+function findBrokenMachines(
+  { machines }: DeployedCluster,
+  observations: ClusterObservations,
+): Map<string, BrokenServer> {
   return new Map(
     machines.flatMap((machine) => {
-      const server = getListUnlessError(seen.servers)?.find(({ id }) => id === machine.server?.id);
-      const facts = seen.inspections.find((look) => look.machine.name === machine.name)?.facts;
+      const server = getListUnlessError(observations.servers)?.find(({ id }) => id === machine.server?.id);
+      const facts = observations.inspections.find((inspected) => inspected.machine.name === machine.name)?.facts;
       const broken = detectWholeServerFault(
         machine,
         server,
         facts,
-        seen.unreachable.find(({ name }) => name === machine.name)?.reason,
+        observations.unreachable.find(({ name }) => name === machine.name)?.reason,
       );
       return broken ? [[machine.name, broken] as const] : [];
     }),
@@ -309,8 +320,10 @@ function createMissingUrlsFinding(): Finding {
 /** Reports failed cloud queries, with one finding per distinct error. */
 function reportFailedCloudQueries({ rules, servers, ports, unknown }: ClusterObservations): Finding[] {
   const queries = Object.entries({ "rules made by hand": rules, servers, ports, state: unknown });
-  const errors = queries.flatMap(([what, seen]) =>
-    seen instanceof Error && !(seen instanceof WrongCloudError) ? [{ what, message: seen.message }] : [],
+  const errors = queries.flatMap(([what, observations]) =>
+    observations instanceof Error && !(observations instanceof WrongCloudError)
+      ? [{ what, message: observations.message }]
+      : [],
   );
   return [...new Set(errors.map(({ message }) => message))].flatMap((message) => {
     const what = errors.filter((each) => each.message === message).map((each) => each.what);
@@ -322,10 +335,10 @@ function checkOrReportError<T>(
   check: VerifyCheck,
   where: string,
   what: string,
-  seen: T | Error,
-  evaluate: (seen: T) => Finding[],
+  observations: T | Error,
+  evaluate: (observations: T) => Finding[],
 ): Finding[] {
-  if (!(seen instanceof Error)) return evaluate(seen);
+  if (!(observations instanceof Error)) return evaluate(observations);
   const expected = "the check can run";
   return [
     {
@@ -334,7 +347,7 @@ function checkOrReportError<T>(
       what,
       severity: "unknown",
       expected,
-      found: seen.message,
+      found: observations.message,
       hint: "fix this error, then run ha-cluster verify again",
     },
   ];

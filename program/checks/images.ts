@@ -26,9 +26,9 @@ export async function findImageId(name: string): Promise<{ id?: string; why?: st
  */
 export async function checkImageReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
   const { packages } = plan;
-  const { created, recreatedUnfinished: remade } = change;
+  const { created, recreatedUnfinished } = change;
   const replaced = [...change.replaced, ...serversToRepair(change)];
-  const joining = [...created, ...[...replaced, ...remade].map(({ planned }) => planned)];
+  const joining = [...created, ...[...replaced, ...recreatedUnfinished].map(({ planned }) => planned)];
   const problems = await Promise.all([
     ...joining
       .filter(({ role }) => role === "database" || role === "store")

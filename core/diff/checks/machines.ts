@@ -23,7 +23,7 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
     ...[...resized, ...replaced].map(({ current }) => current),
     ...leaving.filter(({ role, pushed }) => role !== "app-server" && pushed),
   ];
-  const names = stopped.filter(({ supportsDecommission: knowsFarewell }) => !knowsFarewell).map(({ id }) => id);
+  const names = stopped.filter(({ supportsDecommission }) => !supportsDecommission).map(({ id }) => id);
   if (names.length === 0) return [];
   return [
     {

@@ -147,6 +147,6 @@ function lastLine(name: string): string {
   return name.split("\n").at(-1)!;
 }
 
-export function formatIsoDate(moment: number): string {
-  return new Date(moment).toISOString().slice(0, 10);
+export function formatIsoDate(timestamp: number): string {
+  return new Date(timestamp).toISOString().slice(0, 10);
 }

@@ -180,8 +180,8 @@ export function* checkTimers(planned: Plan): Iterable<Problem> {
         timers: haproxy.timers,
       });
     }
-    for (const [where, passage] of listRouteTimeouts(haproxy))
-      yield* checkTimerRules(ROUTE_TIMEOUT_RULES, where, passage);
+    for (const [where, timeouts] of listRouteTimeouts(haproxy))
+      yield* checkTimerRules(ROUTE_TIMEOUT_RULES, where, timeouts);
   });
 }
 

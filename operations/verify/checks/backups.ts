@@ -15,8 +15,8 @@ const BACKUP_NOW_COMMAND = "ha-cluster backup now";
  * Checks that every database and data store server with backups enabled can take one, and that the newest backup is on
  * schedule. The status comes from the `backup.sh look` subcommand.
  */
-export function checkBackups(looks: readonly InspectedServer[]): Finding[] {
-  const withBackups = looks.filter(({ facts }) => facts.backup.size > 0);
+export function checkBackups(inspectedServers: readonly InspectedServer[]): Finding[] {
+  const withBackups = inspectedServers.filter(({ facts }) => facts.backup.size > 0);
   const stores = new Set(withBackups.map(({ machine }) => findStoreOfServer(machine)));
   return [...stores].flatMap((store) =>
     checkDatabaseOrStoreBackups(withBackups.filter(({ machine }) => findStoreOfServer(machine) === store)),
@@ -31,10 +31,10 @@ function checkDatabaseOrStoreBackups(withBackups: readonly InspectedServer[]): F
     ...withBackups.flatMap(checkNodeBackups),
     ...first("shut").map(createRestoreLockoutFinding),
     ...first("omits").flatMap(checkDataOmittedFromBackups),
-    ...first("newest").flatMap((look) =>
-      [...look.facts.backup.keys()]
+    ...first("newest").flatMap((inspected) =>
+      [...inspected.facts.backup.keys()]
         .filter((key) => key.startsWith("newest"))
-        .flatMap((key) => checkBackupAge(look, key)),
+        .flatMap((key) => checkBackupAge(inspected, key)),
     ),
     ...first("log").flatMap(checkLogUploadAge),
   ];
@@ -42,20 +42,20 @@ function checkDatabaseOrStoreBackups(withBackups: readonly InspectedServer[]): F
 
 function checkNodeBackups({ machine: { name: where }, facts: { backup } }: InspectedServer): Finding[] {
   const base = { check: "backups", where } as const;
-  const [timer = "unknown", trouble, failed] = ["timer", "trouble", "failed"].map((key) => backup.get(key));
+  const [timer = "unknown", problem, failed] = ["timer", "trouble", "failed"].map((key) => backup.get(key));
   const findings: Finding[] = [];
   if (timer !== "enabled")
     findings.push(
       createRedeployFinding("config", { ...base, what: "timer", expected: "active and enabled", found: timer }),
     );
-  if (trouble !== undefined) {
+  if (problem !== undefined) {
     const hint = `fix the repository, or the \`backup\` setting in the stack file (see docs/backups.md), then run ${BACKUP_NOW_COMMAND}`;
     findings.push({
       ...base,
       what: "repository",
       severity: "drift",
       expected: "accessible",
-      found: trouble,
+      found: problem,
       hint,
     });
   } else if (failed !== undefined) {

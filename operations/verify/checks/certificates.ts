@@ -56,8 +56,8 @@ function checkCertificate(file: PushedFile, now: Date): Finding[] {
     ? []
     : [finding("drift", "the certificate's own private key", "the key of a different certificate")];
   const faults = [...findChainDefects(chain, now)];
-  for (const { cause, isFatal: grave } of faults)
-    findings.push(finding(grave ? "drift" : "warning", "a certificate that clients accept", cause));
+  for (const { cause, isFatal } of faults)
+    findings.push(finding(isFatal ? "drift" : "warning", "a certificate that clients accept", cause));
   const days = Math.floor((earliestExpiry(chain) - now.getTime()) / DAY_MS);
   if (days >= 0 && days < EXPIRY_WARNING_DAYS) {
     const found = `expires on ${formatIsoDate(earliestExpiry(chain))}, in ${days} days`;

@@ -17,7 +17,7 @@ export function checkDrainedServers(
     const currentId = machines.find(({ name }) => name === server)?.server?.id ?? machine;
     const notDrainedOn = balancers
       .filter(({ facts }) => !facts.drained.some((each) => each.server === server))
-      .map((look) => look.machine.name);
+      .map((inspected) => inspected.machine.name);
     const base = { check: "backends", where: server, what: "rotation", expected: "in rotation" } as const;
     const readyHint = `${formatServerCommand("ready", server)} puts it back into rotation`;
     const found = describeDrainRecord(drained);

@@ -102,10 +102,10 @@ function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: NovaServer | und
 const MANAGED_FOLDERS = /^\/(opt|etc)\/ha-cluster\//;
 
 function hasLostAllDeployedFiles({ files }: DeployedMachine, facts: MachineFacts): boolean {
-  const seen = files.map(({ path }) => ({ path, file: facts.files.get(path) ?? { state: "absent" as const } }));
-  const own = seen.filter(({ path }) => MANAGED_FOLDERS.test(path));
+  const observations = files.map(({ path }) => ({ path, file: facts.files.get(path) ?? { state: "absent" as const } }));
+  const own = observations.filter(({ path }) => MANAGED_FOLDERS.test(path));
   if (own.length === 0 || own.some(({ file }) => file.state !== "absent")) return false;
-  return !seen.some(({ file }) => file.state === "present" && file.isUnchanged);
+  return !observations.some(({ file }) => file.state === "present" && file.isUnchanged);
 }
 
 function getUntrackedServerHint({ name, role }: DeployedMachine): string {

@@ -91,12 +91,12 @@ export const NOT_RESPONDING_SUFFIX = "does not answer";
  *
  * @param absent the number of nodes that are not synced and have a finding of their own
  */
-export function checkDatabases(looks: readonly InspectedServer[], absent: number): Finding[] {
-  const nodes = looks.flatMap(({ machine, facts }) => {
+export function checkDatabases(inspectedServers: readonly InspectedServer[], absent: number): Finding[] {
+  const nodes = inspectedServers.flatMap(({ machine, facts }) => {
     const deployed = detectDeployedDatabaseEngine(machine.files);
     return deployed ? checkDatabaseNode(machine.name, deployed, facts.database, absent) : [];
   });
-  return [...nodes, ...checkUnreplicatedTables(looks)];
+  return [...nodes, ...checkUnreplicatedTables(inspectedServers)];
 }
 
 function checkDatabaseNode(

@@ -121,8 +121,11 @@ export function listVersionCheckedPackages({
 }
 
 /** Checks that interchangeable servers have the same package versions. */
-export function checkPackageVersionsMatch(looks: readonly InspectedServer[]): Finding[] {
-  const compared = looks.map((look) => ({ ...look, packages: listVersionCheckedPackages(look.machine) }));
+export function checkPackageVersionsMatch(inspectedServers: readonly InspectedServer[]): Finding[] {
+  const compared = inspectedServers.map((inspected) => ({
+    ...inspected,
+    packages: listVersionCheckedPackages(inspected.machine),
+  }));
   return [...new Set(compared.flatMap(({ packages }) => packages))].flatMap((name) => {
     const versions = compared
       .filter(({ packages }) => packages.includes(name))
@@ -144,10 +147,10 @@ export function checkPackageVersionsMatch(looks: readonly InspectedServer[]): Fi
 
 /** Reports servers with outdated scripts, which an interrupted or refused upgrade leaves behind. */
 export function checkOutdatedServerScripts(
-  looks: readonly InspectedServer[],
+  inspectedServers: readonly InspectedServer[],
   newest: Record<Role, string[]> | undefined,
 ): Finding[] {
-  return looks.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
+  return inspectedServers.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
     newest === undefined || newest[role].includes(scripts ?? "")
       ? []
       : [

@@ -3,8 +3,8 @@ import type { Finding } from "../finding";
 import type { InspectedServer } from "./vrrp";
 
 /** One warning for each table whose rows are not replicated, with the row count of every node. */
-export function checkUnreplicatedTables(looks: readonly InspectedServer[]): Finding[] {
-  const copies = looks.flatMap(({ machine, facts }) => {
+export function checkUnreplicatedTables(inspectedServers: readonly InspectedServer[]): Finding[] {
+  const copies = inspectedServers.flatMap(({ machine, facts }) => {
     const tables = detectDeployedDatabaseEngine(machine.files)?.engine.parseStatus(facts.database)?.unreplicated ?? [];
     return tables.map((table) => ({ ...table, node: machine.name }));
   });

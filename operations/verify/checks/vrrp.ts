@@ -16,8 +16,8 @@ export interface InspectedServer {
  *
  * @param allInspected whether every load balancer was inspected. If not, the master may be an unreachable one.
  */
-export function checkVrrp(looks: readonly InspectedServer[], allInspected: boolean): Finding[] {
-  const balancers = looks.filter(({ machine }) => machine.role === "load-balancer");
+export function checkVrrp(inspectedServers: readonly InspectedServer[], allInspected: boolean): Finding[] {
+  const balancers = inspectedServers.filter(({ machine }) => machine.role === "load-balancer");
   const groups = unique(
     balancers.flatMap(({ facts }) => [...facts.markerFiles.keys()].filter((name) => isVrrpGroupStateFile(name))),
   );
@@ -60,7 +60,7 @@ function checkVips(balancers: readonly InspectedServer[], allInspected: boolean)
   return [...vips].flatMap((vip) => {
     const holders = balancers.filter(({ facts }) => holdsVip(facts.addresses, vip));
     const [device, address] = vip.split(" ");
-    const backupHolders = holders.filter((look) => !isMaster(look));
+    const backupHolders = holders.filter((inspected) => !isMaster(inspected));
     const findings = backupHolders.map(({ machine }) =>
       createRedeployFinding("config", {
         check: "vrrp",
