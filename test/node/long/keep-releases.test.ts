@@ -41,12 +41,12 @@ test("pruning keeps `keepReleases` releases and the running one, without a resta
 });
 
 test("the journal drops its oldest lines when an application logs three times the size limit", async () => {
-  // The lab image limits the journal to 32 MiB.
+  // The lab image limits the journal to 32 MiB. Long lines keep the test below journald's limit of 10,000 lines in 30 s.
   const loud = `import os
 def application(environ, start):
     if environ["PATH_INFO"] != "/healthz":
-        for _ in range(1000):
-            print(os.urandom(10000).hex())
+        for _ in range(500):
+            print(os.urandom(20000).hex())
         print("said", environ["PATH_INFO"], flush=True)
     start("200 OK", [])
     return [b"loud"]
