@@ -22,6 +22,8 @@ def ssh(name: str, command: list[str], project: str | None) -> None:
         *in_namespace(machine.ns), "ssh", "-i", str(settings.SSH_KEY), "-o", "IdentitiesOnly=yes",
         # the way ends in this machine's own namespace: there is nobody else to talk to
         "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "GlobalKnownHostsFile=/dev/null",
+        # The default key exchange, sntrup761, costs several times as much CPU as the rest of the login.
+        "-o", "KexAlgorithms=curve25519-sha256",
         "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10", "root@127.0.0.1", *command,
     ])
 
