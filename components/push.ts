@@ -4,7 +4,7 @@ import type { Role } from "../core/plan/servers";
 import type { ConfigFile } from "../core/base/file";
 import { bundleFiles } from "../core/render/bundle";
 import type { Machine } from "./machines/machine";
-import { uploadRelease, type ReleaseDelivery } from "./release";
+import { uploadRelease, type ReleaseUploadArgs } from "./release";
 import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, withTimeout, runOnCreateOnly, runRemote } from "./remote";
 import type { NodeScripts } from "./scripts";
 
@@ -25,7 +25,7 @@ export interface PushArgs {
    */
   bootstrapStep?: BootstrapStep;
   /** The release for an application server, if the stack file specifies one. */
-  delivery?: ReleaseDelivery;
+  delivery?: ReleaseUploadArgs;
 }
 
 export interface BootstrapStep {

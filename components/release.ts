@@ -10,7 +10,7 @@ import {
   runRemote,
 } from "./remote";
 
-export interface ReleaseDelivery {
+export interface ReleaseUploadArgs {
   release: Release;
   /** Whether the server already has the release. If so, nothing is copied, even if the connection to it changes. */
   isAlreadyUploaded: boolean;
@@ -42,7 +42,7 @@ const NO_OP_UPLOAD_STEPS: UploadSteps = {
  */
 export function uploadRelease(
   id: string,
-  { release, isAlreadyUploaded }: ReleaseDelivery,
+  { release, isAlreadyUploaded }: ReleaseUploadArgs,
   machine: Machine,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {

@@ -74,10 +74,11 @@ export function defaultSuite(): SuitePart[] {
     // First of the background parts, because these tests have deadlines and the lab is still idle.
     inBackground(nodePart("golden files by daemons", testFiles("golden"))),
     ...unitSuite(),
-    inBackground({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
     inBackground({ name: "lab: lint", command: [LAB_TESTS, "lint", join(ROOT, "core", "tiers")], count: "exit" }),
     inBackground({ name: "new Python and Go", command: [join(ROOT, "test", "check-new-code.sh")], count: "exit" }),
     build,
+    // In the foreground, so that both sequences of parts finish at about the same time.
+    { name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" },
     clusterPart("ipv6-rollout", { needs: build.name, needsIdleMachine: true }),
     clusterPart("failover", { needs: build.name, cleanUp: removeLeftovers }),
   ];

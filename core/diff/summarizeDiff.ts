@@ -195,7 +195,7 @@ function describeServerPasswordChange(
     password?.isDue === true &&
     restartsOnPasswordRotation(node, files)
   )
-    return `gets new certificates with the new password; at the end ${RESTART_RULES[node.role]!.message}`;
+    return `gets new TLS certificates, which rotate with the database password; after the rotation, ${RESTART_RULES[node.role]!.message}`;
   if (node.role === "app-server" && password?.isDue === true)
     return `gets the new database password; the application ${restartsOnPasswordRotation(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.isDue === true && getStoreDefinition(node.store).usesPasswords)

@@ -132,11 +132,11 @@ export async function createPointInTimeBackup(
   return parseNewSnapshotId(output);
 }
 
-const BACKUP_TAKEN_TOKEN = readShellConstant("core/tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
+const BACKUP_SUCCESS_MARKER = readShellConstant("core/tiers/backup/node/backup-take.sh", "BACKUP_SUCCESS_MARKER");
 
 /** Extracts the ID of the newly created restic snapshot from the output of `backup.sh`. */
 export function parseNewSnapshotId(output: string): string {
-  const [, id] = new RegExp(`\\b(\\w{8})${BACKUP_TAKEN_TOKEN}`).exec(output) ?? [];
+  const [, id] = new RegExp(`\\b(\\w{8})${BACKUP_SUCCESS_MARKER}`).exec(output) ?? [];
   if (id === undefined)
     throw new Error("The server did not report the id of the new backup. To find it, run: ha-cluster backup list");
   return id;

@@ -116,7 +116,7 @@ test("a push fails with each peer's reason if no peer provides a release and the
 });
 
 test("the permission to serve the sample survives a failed push, and is used only once", async () => {
-  assert.match(await allowSampleApp(first), /may serve the sample application for its first deployment/);
+  assert.match(await allowSampleApp(first), /the sample application is allowed on this server/);
   await first.output(`systemd-run -q --unit=squatter python3 -m http.server -b ${FIRST.internal} ${PORT}`);
   await until(
     "the conflicting process to listen",

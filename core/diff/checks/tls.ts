@@ -59,7 +59,7 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
         hint: "restore the old address and step down to `database.tls: offered`. Then change the address, and step up again",
       },
     ];
-  // A rotation in progress is allowed, because it cannot finish without all databases.
+  // Only the start of a password rotation needs all database servers. Refusing a run in mid-rotation would block their repair.
   if (!rotatesPassword || (deployed.rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
   const unavailable = plan.databases
     .map(({ id }) => id)

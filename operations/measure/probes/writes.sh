@@ -6,10 +6,10 @@
 # if it was not acknowledged. The last line is "kept NUMBER...", unless the numbers cannot be read back.
 #
 # The tier's on-demand/writes.sh is prepended. Its functions connect to VIP:VIP_PORT and stop after TIMEOUT_SECONDS:
-#   writes_begin        creates an empty test table, or the store's equivalent
-#   writes_one NUMBER   writes NUMBER, and succeeds if the write was acknowledged
-#   writes_read_back    prints the stored numbers
-#   writes_end          deletes the test table
+#   writes_create_table  creates an empty test table, or the store's equivalent
+#   writes_one NUMBER    writes NUMBER, and succeeds if the write was acknowledged
+#   writes_read_back     prints the stored numbers
+#   writes_drop_table    deletes the test table
 set -eu
 
 # shellcheck disable=SC2034 # used by the tier's functions
@@ -35,11 +35,11 @@ read_back_and_clean_up() {
     trap '' TERM
     wait
     if kept=$(retry_during_failover writes_read_back); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
-    retry_during_failover writes_end
+    retry_during_failover writes_drop_table
 }
 
 : >>"$OUTPUT"
-writes_begin
+writes_create_table
 trap read_back_and_clean_up EXIT
 trap 'exit 0' TERM
 number=0

@@ -7,7 +7,7 @@ DATASET_ID=    # distinguishes this cluster's data from other clusters'; set by 
 PRUNE_DUE_MARKER=$STATE/backup/forget-due # exists if a backup was taken since expired backups were last pruned
 # Protocol token for operations/backup/pointInTime.ts, which also reads the output of older scripts. It follows the
 # snapshot id and must never change.
-BACKUP_TAKEN_TOKEN=': taken'
+BACKUP_SUCCESS_MARKER=': taken'
 
 backup_require_dataset_id() {
     DATASET_ID=$(call_backup_hook dataset_id lasting)
@@ -96,7 +96,7 @@ take_backup() {
     backup_upload "$DUMP_FILE" "ha-cluster,why=$1" dump_for_backup "$1" || fail_backup "$1"
     rm -f "$FAILED_ATTEMPTS_FILE"
     case $1 in schedule | operator) [ -e "$PRUNE_DUE_MARKER" ] || : >"$PRUNE_DUE_MARKER" ;; esac
-    log "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMP_LABEL$DATABASE"
+    log "backup $SNAPSHOT$BACKUP_SUCCESS_MARKER on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMP_LABEL$DATABASE"
     omitted=$(call_backup_hook list_omitted | paste -s -d ' ')
     [ -z "$omitted" ] || log "WARNING: $OMITTED_MESSAGE: $omitted"
 }

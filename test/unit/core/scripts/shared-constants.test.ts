@@ -121,7 +121,7 @@ test("the id of a new backup is read from the line that the server prints", asyn
   const variables = "SNAPSHOT=0123abcd began=0 DUMP_LABEL= DATABASE=app; : >restic";
   const { stdout } = await shell(
     ["backup-take.sh"],
-    `${variables}\n${lineUsing("backup-take.sh", "BACKUP_TAKEN_TOKEN")}`,
+    `${variables}\n${lineUsing("backup-take.sh", "BACKUP_SUCCESS_MARKER")}`,
   );
   assert.equal(parseNewSnapshotId(stdout), "0123abcd");
 });

@@ -127,10 +127,10 @@ describe("a drill's test writes", () => {
     const [script, seen] = [join(folder.path, "tier"), join(folder.path, "seen")];
     writeFileSync(
       script,
-      `writes_begin() { : >data; }
+      `writes_create_table() { : >data; }
 writes_one() { case $1 in 2) false ;; 3) true ;; *) echo "$1" >>data ;; esac; }
 writes_read_back() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
-writes_end() { rm data; }\n`,
+writes_drop_table() { rm data; }\n`,
     );
     writeFileSync(seen, "");
     const { text, args } = buildWriteProbe({ ...tierOf("database"), script });

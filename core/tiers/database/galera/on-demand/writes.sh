@@ -8,10 +8,10 @@ writes_sql() {
         ${TLS:+--ssl-ca=/etc/mysql/ha-cluster-tls/ca.pem --ssl-verify-server-cert} --batch --skip-column-names --execute "$1" "$DATABASE"
 }
 
-writes_begin() { writes_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (number INT PRIMARY KEY) ENGINE = InnoDB'; }
+writes_create_table() { writes_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (number INT PRIMARY KEY) ENGINE = InnoDB'; }
 
 writes_one() { writes_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
 
 writes_read_back() { writes_sql 'SET wsrep_sync_wait = 1; SELECT number FROM ha_cluster_drill'; }
 
-writes_end() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }
+writes_drop_table() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }

@@ -11,10 +11,10 @@ export PGPASSWORD PGUSER PGDATABASE
 
 writes_sql() { timeout "$TIMEOUT_SECONDS" psql -XwqAt -h "$VIP" -p "$VIP_PORT" -c "$1"; }
 
-writes_begin() { writes_end && writes_sql 'CREATE TABLE ha_cluster_drill (number int PRIMARY KEY)'; }
+writes_create_table() { writes_drop_table && writes_sql 'CREATE TABLE ha_cluster_drill (number int PRIMARY KEY)'; }
 
 writes_one() { writes_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
 
 writes_read_back() { writes_sql 'SELECT number FROM ha_cluster_drill'; }
 
-writes_end() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }
+writes_drop_table() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }

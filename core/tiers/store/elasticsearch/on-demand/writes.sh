@@ -11,8 +11,8 @@ writes_request() {
 }
 
 # The index has a copy on every server, so that each write involves the server that the drill disrupts.
-writes_begin() {
-    writes_end && writes_request PUT '?wait_for_active_shards=all' \
+writes_create_table() {
+    writes_drop_table && writes_request PUT '?wait_for_active_shards=all' \
         '{"settings": {"number_of_shards": 1, "number_of_replicas": 2, "max_result_window": 100000}, "aliases": {"ha_cluster_drill_open": {}}}'
 }
 
@@ -25,4 +25,4 @@ writes_read_back() {
     echo "$found" | grep -o '"_id":"[0-9]*' | cut -d '"' -f 4
 }
 
-writes_end() { writes_request DELETE '?ignore_unavailable=true'; }
+writes_drop_table() { writes_request DELETE '?ignore_unavailable=true'; }

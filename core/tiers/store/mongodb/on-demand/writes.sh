@@ -11,10 +11,10 @@ writes_request() {
         python3 -Bc "import os, pymongo; numbers = pymongo.MongoClient(os.environ['URL']).app.ha_cluster_drill; $1; os._exit(0)"
 }
 
-writes_begin() { writes_request 'numbers.drop(); numbers.database.create_collection(numbers.name)'; }
+writes_create_table() { writes_request 'numbers.drop(); numbers.database.create_collection(numbers.name)'; }
 
 writes_one() { writes_request "numbers.insert_one({'_id': $1})"; }
 
 writes_read_back() { writes_request "print(*numbers.distinct('_id'), flush=True)"; }
 
-writes_end() { writes_request 'numbers.drop()'; }
+writes_drop_table() { writes_request 'numbers.drop()'; }
