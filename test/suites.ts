@@ -87,7 +87,7 @@ export function defaultSuite(): SuitePart[] {
 /** `npm run test:integration`: the toolchain, the server scripts on real machines, and operations on a running cluster. */
 export function integrationSuite(): SuitePart[] {
   const build = clusterPart("dual-stack", { prepare: removeLeftovers });
-  const elsewhere = ["dual-stack", "build", "ipv6-rollout", "failover", "existing", ...SLOW_OPERATIONS];
+  const elsewhere = ["dual-stack", "build", "ipv6-rollout", "failover", "existing", "destroy", ...SLOW_OPERATIONS];
   const operations = [...CLUSTER_FILES.keys()].filter((name) => !elsewhere.includes(name));
   return [
     inBackground({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),

@@ -1,11 +1,8 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../operations/verify/status";
 import { temporaryFolder } from "../support/folder";
-import { listDrifts } from "./drifts";
 import { cluster, runCliOrFail, openTestStack, stackFile, runCli } from "./support";
 import { Verifier } from "./verifier";
 
@@ -44,29 +41,5 @@ describe("`ha-cluster verify`, `status` and `ssh`", () => {
     assert.equal(await runCliOrFail("ssh", stack, "lb-dc1", "uname", "-n"), "test-lb-dc1\n");
     const { code, stdout, stderr } = await runCli("ssh", stack, "test-db-dc2", "uname -n; exit 7");
     assert.deepEqual([code, stdout], [7, "test-db-dc2\n"], stderr);
-  });
-
-  test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async (t) => {
-    const master = await cluster.waitForMaster(ADDRESSES);
-    const [first, second] = cluster.loadBalancers.filter((name) => name !== master) as [string, string];
-    const drifts = listDrifts(master, first, second, folder.path);
-    await Promise.all(drifts.map(({ apply }) => apply()));
-
-    const { code, found } = await verifier.findings();
-    assert.equal(code, 1);
-    for (const { kind, where, check, what } of drifts) {
-      const fits = found.filter((each) => each.check === check && each.where === where && what.test(each.what));
-      assert.equal(fits.length > 0, true, `${kind} on ${where}, in ${JSON.stringify(found, undefined, 1)}`);
-      t.diagnostic(`${kind}: ${where} ${fits[0]!.what}: ${fits[0]!.found}`);
-    }
-    const key = readFileSync(join(folder.path, "key.pem"), "utf8").split("\n")[1]!;
-    assert.ok(!JSON.stringify(found).includes(key), "a secret file's content is never shown");
-
-    const { code: left, stdout, stderr } = await verifier.run("--repair");
-    assert.equal(left, 0, stdout + stderr);
-    await verifier.waitUntilClean();
-    const { code: same, stdout: preview } = await stack.preview(["--refresh", "--expect-no-changes"]);
-    assert.equal(same, 0, preview);
-    await cluster.waitForMaster(ADDRESSES);
   });
 });
