@@ -99,7 +99,7 @@ describe("database.tls", () => {
         createPlan(specOf(stackWithTls(step, password))),
       ];
       const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
-      assert.equal(told.filter((line) => /new certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
+      assert.equal(told.filter((line) => /new TLS certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
   });
 
