@@ -29,9 +29,12 @@ function inBackground(part: SuitePart): SuitePart {
 /** Unit tests in these folders have no deadlines, so they can run at low priority. */
 const PURE_FOLDERS = ["core/diff", "core/config", "core/plan", "core/render", "operations/rotation"];
 
+/** This test raises the CPU priority of its client and load balancers, which would starve tests that run in parallel. */
+const HANDOVER_TEST = join(__dirname, "node", "handover.test.ts");
+
 /** Tests that boot machines without the cloud, not including subfolders. They mostly wait, so three files run at a time. */
 function machinePart(name: string, folder: string): SuitePart {
-  const paths = testFiles(folder).filter((path) => dirname(path) === join(__dirname, folder));
+  const paths = testFiles(folder).filter((path) => dirname(path) === join(__dirname, folder) && path !== HANDOVER_TEST);
   return nodePart(name, paths, 3);
 }
 
@@ -94,6 +97,7 @@ export function integrationSuite(): SuitePart[] {
     inBackground({ name: "lab: unit", command: [LAB_TESTS, "unit"], count: "pytest" }),
     inBackground(nodePart("engine: bad stacks", testFiles("engine"))),
     inBackground(nodePart("package", testFiles("package"))),
+    nodePart("machines: handover", [HANDOVER_TEST]),
     machinePart("machines: pushes", "node"),
     // These slow each other down, and use longer timers than the other machine tests for that reason.
     machinePart("machines: engines", "node/engines"),

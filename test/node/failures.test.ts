@@ -183,7 +183,7 @@ test("if the rollback also fails, the server stays in maintenance mode until a p
 async function powerOffDuringPush(ready: () => Promise<boolean>): Promise<void> {
   await bringVipsToLb1();
   const pushing = lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "half"));
-  await until("the push to reach the point for the power failure", ready, Boolean, { intervalMs: 10 });
+  await until("the push to reach the point for the power failure", ready, Boolean, { seconds: 90, intervalMs: 50 });
   lb1.powerOff();
   assert.notEqual((await pushing).code, 0, "the push finished before the power failure");
 }

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type ExternalClient, assertRefused } from "./load-balancers";
 import type { Machine } from "./machine";
+
+/** Without a pause, curl would take most of a core from the tests that run in parallel. */
+const PAUSE_MS = 100;
 
 /** A completed request. Times are in milliseconds since the epoch. */
 export interface CompletedRequest {
@@ -49,6 +53,7 @@ export class RequestLoop {
         const answer = await this.client().get(url, 10);
         all.push({ url, began, ended: Date.now(), answer });
       }
+      await sleep(PAUSE_MS);
     }
     return all;
   }
