@@ -1,10 +1,6 @@
-import { mkdirSync } from "node:fs";
-import { join } from "node:path";
+import { removeLeftovers } from "../test/lab/leftovers";
+import { openTestStack, stackFile } from "../test/lab/support";
 import { temporaryFolder } from "../test/support/folder";
-import { Lab } from "../clients/lab/lab";
-import { LAB_PASSPHRASE, ROOT } from "../clients/lab/paths";
-import { StackFile } from "../harness/stackFile";
-import { Stack } from "../clients/pulumi/stack";
 import { type MinMedianMax, computeMinMedianMax } from "./report";
 import { scaleStackFile } from "./stack";
 
@@ -14,21 +10,15 @@ export interface PreviewBenchmarkResult {
   seconds: MinMedianMax;
 }
 
-/** Times `pulumi preview` of an undeployed cluster, with the real engine, providers and Keystone. Creates nothing. */
+/**
+ * Times `pulumi preview` of an undeployed cluster, with the real engine, providers and cloud. Empties the lab's test
+ * project and uses its addresses, because the dev stack is deployed for the other benchmarks.
+ */
 export async function measurePulumiPreview(servers: number, runs: number): Promise<PreviewBenchmarkResult> {
   const folder = temporaryFolder();
   try {
-    const state = join(folder.path, "state");
-    mkdirSync(state);
-    const stack = await Stack.open({
-      name: "dev",
-      configFile: scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
-        join(folder.path, "Pulumi.bench.yaml"),
-      ),
-      state,
-      passphrase: LAB_PASSPHRASE,
-      environment: await new Lab("dev").environment(),
-    });
+    await removeLeftovers();
+    const stack = await openTestStack(scaleStackFile(stackFile(), servers), folder.path);
     const seconds: number[] = [];
     let resources = 0;
     for (let k = 0; k < runs; k++) {

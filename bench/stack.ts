@@ -12,7 +12,7 @@ const DATACENTERS = ["dc1", "dc2", "dc3"];
 const MAX_SERVERS_PER_DATACENTER = 20;
 
 /**
- * Scales the dev stack file to the given number of servers, with one service per application server group. The internal
+ * Scales a stack file to the given number of servers, with one service per application server group. The internal
  * network comes from 198.18.0.0/15, which is reserved for benchmarks (RFC 2544, section C.2.2). No real cluster is
  * built from this file.
  *
