@@ -47,27 +47,31 @@ async function main(): Promise<number> {
     return values.help ? 0 : 2;
   }
   const results: BenchmarkResults = { facts: await describeBenchmarkEnvironment() };
-  if (isSelected("plan"))
-    results.plan = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePlanAndRenderTime(servers, runs));
-  if (isSelected("preview"))
-    results.preview = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePulumiPreview(servers, runs));
-  if (isSelected("up"))
-    results.up = await mapWithProgress([MIN_CLUSTER_SIZE, 60], (servers) => measurePulumiUpOverhead(servers, runs));
-  if (isSelected("build")) results.build = await mapWithProgress([MIN_CLUSTER_SIZE, 60], measureClusterCreation);
-  if (pushes.length > 0) {
-    const benchmark = await PulumiVersusAnsibleBenchmark.open("dev", join(ROOT, "Pulumi.dev.yaml"));
-    try {
-      results.facts.ansible = await benchmark.ansibleVersion();
-      results.push = await mapWithProgress(pushes, (pushCase) => benchmark.run(pushCase, runs));
-    } finally {
-      await benchmark.close();
+  try {
+    if (isSelected("plan"))
+      results.plan = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePlanAndRenderTime(servers, runs));
+    if (isSelected("preview"))
+      results.preview = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePulumiPreview(servers, runs));
+    if (isSelected("up"))
+      results.up = await mapWithProgress([MIN_CLUSTER_SIZE, 60], (servers) => measurePulumiUpOverhead(servers, runs));
+    if (isSelected("build")) results.build = await mapWithProgress([MIN_CLUSTER_SIZE, 60], measureClusterCreation);
+    if (pushes.length > 0) {
+      const benchmark = await PulumiVersusAnsibleBenchmark.open("dev", join(ROOT, "Pulumi.dev.yaml"));
+      try {
+        results.facts.ansible = await benchmark.ansibleVersion();
+        results.push = await mapWithProgress(pushes, (pushCase) => benchmark.run(pushCase, runs));
+      } finally {
+        await benchmark.close();
+      }
     }
+  } finally {
+    // Also after an error, because the finished cases may have taken many minutes.
+    if (Object.keys(results).length > 1) console.log(values.json ? toJson(results, 2) : formatResults(results));
   }
   if (Object.keys(results).length === 1) {
     console.error(`No benchmark matches ${positionals.join(" or ")}.\n${USAGE}`);
     return 2;
   }
-  console.log(values.json ? toJson(results, 2) : formatResults(results));
   return 0;
 }
 

@@ -5,9 +5,10 @@ import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../../core/render/bundle";
 export type ConfigVariant = "base" | "full" | "line";
 
 /** Files of space-separated fields that cannot contain comments. Repeating a line changes them without any effect. */
-const COMMENTLESS_FILES = /^\/etc\/ha-cluster\/(addresses|vips|listeners|probes|relay-peers)$/;
+const COMMENTLESS_FILES =
+  /^\/etc\/ha-cluster\/(addresses|vips|listeners|probes|relay-peers|networks|neighbours|health)$/;
 
-const BENCHMARK_COMMENT = "# benchmark: as before, but for this line";
+const BENCHMARK_COMMENT = "# added by the benchmark";
 
 /**
  * Returns the file as changed by the variant. `full` adds a harmless line to every file, so that each has to be

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { describe, test } from "node:test";
 import { applyConfigVariant, applyVariantToBundle } from "../../bench/push/variant";
 import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "../../bench/report";
@@ -11,7 +12,8 @@ import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
 import { bundleFiles } from "../../core/render/bundle";
-import { renderLoadBalancerFiles } from "../../core/render/files";
+import { renderLoadBalancerFiles, renderServerFiles } from "../../core/render/files";
+import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { temporaryFolder } from "../support/folder";
 
 function planWithServerCount(servers: number): Plan {
@@ -70,6 +72,27 @@ describe("benchmark variants of the configuration files", () => {
     const [before, after] = [files, varied].map((each) => text(each, changed[0]!).split("\n"));
     assert.equal(before!.filter((line, index) => line !== after![index]).length, 1);
   });
+});
+
+describe("the benchmark's Ansible playbook", () => {
+  const plan = planWithServerCount(MIN_CLUSTER_SIZE);
+  const readWithImports = (name: string): string =>
+    readFileSync(join(ROOT, "bench", "push", "playbook", name), "utf8").replace(
+      /import_tasks: (\S+)/g,
+      (_, imported: string) => readWithImports(imported),
+    );
+  const plays = { "load-balancers": plan.loadBalancers, databases: plan.databases, "app-servers": plan.appServers };
+
+  for (const [play, [server]] of Object.entries(plays))
+    test(`installs every file that pulumi up installs on ${play}`, () => {
+      const playbook = readWithImports(`${play}.yml`);
+      const missing = renderServerFiles(plan, server!, readNodeFiles().samples)
+        .map(({ path }) => path)
+        // The inventory lists the files in these folders.
+        .filter((path) => !/^\/etc\/(ha-cluster|systemd\/system)\//.test(path))
+        .filter((path) => !playbook.includes(basename(path)));
+      assert.deepEqual(missing, []);
+    });
 });
 
 describe("the benchmark report", () => {

@@ -12,6 +12,8 @@
 
     - ansible.builtin.import_tasks: tasks/network.yml
 
+    - ansible.builtin.import_tasks: tasks/system.yml
+
     - ansible.builtin.import_tasks: tasks/units.yml
 
     - name: Environment
@@ -21,7 +23,14 @@
         mode: "0644"
       notify: restart
 
-    - name: Neighbours
+    - name: Gunicorn configuration
+      ansible.builtin.copy:
+        src: "{{ tree }}/etc/gunicorn.conf.py"
+        dest: /etc/gunicorn.conf.py
+        mode: "0644"
+      notify: restart
+
+    - name: Health checks and peer addresses
       ansible.builtin.copy:
         src: "{{ tree }}/etc/ha-cluster/{{ item }}"
         dest: "/etc/ha-cluster/{{ item }}"
@@ -38,6 +47,8 @@
 
   handlers:
     - ansible.builtin.import_tasks: handlers/network.yml
+
+    - ansible.builtin.import_tasks: handlers/system.yml
 
     - name: Check that the new release loads
       ansible.builtin.shell: "{{ lookup('ansible.builtin.file', 'scripts/release-loads.sh') }}"

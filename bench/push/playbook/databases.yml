@@ -12,6 +12,8 @@
 
     - ansible.builtin.import_tasks: tasks/network.yml
 
+    - ansible.builtin.import_tasks: tasks/system.yml
+
     - name: MariaDB and Galera
       ansible.builtin.copy:
         src: "{{ tree }}/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf"
@@ -28,7 +30,7 @@
         validate: mariadbd --defaults-file=%s --user=mysql --help --verbose
       loop: [61-ha-cluster-at-once.cnf, 62-ha-cluster-as-before.cnf]
 
-    - name: Facts about the node
+    - name: Settings for the Galera scripts
       ansible.builtin.copy:
         src: "{{ tree }}/etc/ha-cluster/galera"
         dest: /etc/ha-cluster/galera
@@ -39,6 +41,8 @@
 
   handlers:
     - ansible.builtin.import_tasks: handlers/network.yml
+
+    - ansible.builtin.import_tasks: handlers/system.yml
 
     - name: Restart MariaDB
       ansible.builtin.shell: "{{ lookup('ansible.builtin.file', 'scripts/restart-mariadb.sh') }}"
@@ -51,7 +55,7 @@
         state: restarted
       listen: units
 
-    - name: Make the application's account
+    - name: Create the application's account
       ansible.builtin.shell: "{{ lookup('ansible.builtin.file', 'scripts/make-account.sh') }}"
       no_log: true
       listen: account

@@ -23,12 +23,7 @@
 
     - ansible.builtin.import_tasks: tasks/network.yml
 
-    - name: Kernel settings
-      ansible.builtin.copy:
-        src: "{{ tree }}/etc/sysctl.d/50-ha-cluster.conf"
-        dest: /etc/sysctl.d/50-ha-cluster.conf
-        mode: "0644"
-      notify: kernel settings
+    - ansible.builtin.import_tasks: tasks/system.yml
 
     - name: Tables of VIPs, listeners and probes
       ansible.builtin.copy:
@@ -82,9 +77,7 @@
 
     - ansible.builtin.import_tasks: handlers/network.yml
 
-    - name: Load the kernel settings
-      ansible.builtin.command: sysctl -q -p /etc/sysctl.d/50-ha-cluster.conf
-      listen: kernel settings
+    - ansible.builtin.import_tasks: handlers/system.yml
 
     - name: Set the relay up
       ansible.builtin.command: /opt/ha-cluster/relay.sh up
