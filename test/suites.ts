@@ -29,7 +29,7 @@ function inBackground(part: SuitePart): SuitePart {
 /** Unit tests in these folders have no deadlines, so they can run at low priority. */
 const PURE_FOLDERS = ["core/diff", "core/config", "core/plan", "core/render", "operations/rotation"];
 
-/** This test raises the CPU priority of its client and load balancers, which would starve tests that run in parallel. */
+/** The VIP handover test runs alone, because it raises its CPU priority and would cause timeouts in parallel tests. */
 const HANDOVER_TEST = join(__dirname, "node", "handover.test.ts");
 
 /** Tests that boot machines without the cloud, not including subfolders. They mostly wait, so three files run at a time. */
