@@ -4,7 +4,10 @@ import { extractShellFunctionCall } from "../core/base/shell";
  * A shell command that prints a server's addresses as `INTERFACE ADDRESS/LENGTH` lines. It does not rely on the
  * installed scripts, which may be outdated or damaged.
  */
-export const SHOW_ADDRESSES_COMMAND = extractShellFunctionCall("core/scripts/keepalived/vips.sh", "addresses_held");
+export const SHOW_ADDRESSES_COMMAND = extractShellFunctionCall(
+  "core/scripts/keepalived/vips.sh",
+  "list_assigned_addresses",
+);
 
 /**
  * Whether a server holds a VIP.

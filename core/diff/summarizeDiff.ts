@@ -48,7 +48,7 @@ const RECREATION_NOTICES: Record<Role, string> = {
 };
 
 /**
- * Files whose change makes a load balancer hand over first. Must match balancer_apply in
+ * Files whose change makes a load balancer hand over first. Must match apply_load_balancer_config in
  * core/scripts/balancer/role-load-balancer.sh.
  */
 const FILES_REQUIRING_VIP_HANDOVER =

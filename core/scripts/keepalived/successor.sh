@@ -9,14 +9,14 @@ VIP_GRACE_TIMER_PID= # the background process that enforces VIP_GRACE_SECONDS
 TIE_BREAKER_PIDS=    # the running break-tie.pl processes
 
 # Starts the VIP grace period and the VRRP tie breakers. Call this before handing the VIPs to another load balancer.
-prepare_for_successor() {
+prepare_vip_handover() {
     start_vip_grace_period
-    start_tie_breakers
+    start_vrrp_tie_breakers
 }
 
 # Starts break-tie.pl, which only pre-existing hosts need. Load balancers that ha-cluster created have distinct VRRP
 # priorities, and repeat their gratuitous ARP every second.
-start_tie_breakers() {
+start_vrrp_tie_breakers() {
     local interface
     has_saved_original_files || return 0
     : >"$INCOMING/ties"
@@ -26,7 +26,7 @@ start_tie_breakers() {
     done
 }
 
-successor_report_ties() {
+report_vrrp_ties() {
     local both
     [ -n "$TIE_BREAKER_PIDS" ] || return 0
     # shellcheck disable=SC2086 # one word per process
@@ -54,15 +54,15 @@ start_vip_grace_period() {
 }
 
 # Stops accepting VIP traffic once the new master holds all VIPs, because from then on both servers reply to ARP.
-successor_end_grace_period() {
+end_vip_grace_period() {
     [ -n "$VIP_GRACE_TIMER_PID" ] || return 0
-    holds_any_vip || wait_for 10 successor_has_all_vips || :
-    successor_remove_grace_routes
+    holds_any_vip || wait_for 10 does_new_master_hold_all_vips || :
+    remove_vip_grace_routes
     kill -s TERM -- "-$VIP_GRACE_TIMER_PID" 2>/dev/null || :
     VIP_GRACE_TIMER_PID=
 }
 
-successor_remove_grace_routes() {
+remove_vip_grace_routes() {
     local family
     for family in -4 -6; do
         while ip $family rule del pref $VIP_GRACE_TABLE 2>/dev/null; do :; done
@@ -71,7 +71,7 @@ successor_remove_grace_routes() {
 }
 
 # The port is arbitrary, because the probe only has to show that some server holds the address.
-successor_has_all_vips() {
+does_new_master_hold_all_vips() {
     local interface vip
     ! while read -r interface vip; do probe_vip "$interface" "$vip" 9 & done <"$INCOMING/lingering" | grep absent >/dev/null
 }
@@ -82,7 +82,7 @@ successor_has_all_vips() {
 #
 # A failure aborts the push only if this server has just handed over, which preserves one load balancer with the old
 # configuration. A repeated push then only logs a warning.
-probe_successor() {
+probe_new_master() {
     local message
     if [ -n "$ROLLING_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_any_vip; then return 0; fi
     if wait_for 10 has_no_unresponsive_vip; then

@@ -4,11 +4,12 @@ set -eu
 
 VIPS=/etc/ha-cluster/vips # the configured VIPs, as lines "INTERFACE ADDRESS/LENGTH"
 
-# addresses_held [SELECTOR…]: prints "INTERFACE ADDRESS/LENGTH" lines. clients/vipHolders.ts embeds this one-liner.
-addresses_held() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
+# list_assigned_addresses [SELECTOR…]: prints "INTERFACE ADDRESS/LENGTH" lines.
+# clients/vipHolders.ts embeds this one-liner.
+list_assigned_addresses() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
 
 # has_vip INTERFACE ADDRESS/LENGTH: whether the address is assigned to that interface.
-has_vip() { [ -n "$(addresses_held dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
+has_vip() { [ -n "$(list_assigned_addresses dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
 
 holds_all_vips() {
     local interface address

@@ -19,7 +19,7 @@ resume_service_on_failure() {
     [ $code -ne 0 ] || return 0
     call_role_hook resume_service
     rm -f "$STOPPED"
-    cancel_leaving
+    cancel_drain
 }
 
 mkdir -p "$RUN" "$STATE"
@@ -27,7 +27,7 @@ if [ -z "${LOCK_IS_HELD-}" ]; then # patch.sh already holds the lock when it cal
     lock_server
 fi
 ROLE=${1-}
-is_role || {
+is_known_role || {
     echo "usage: farewell.sh ROLE" >&2
     exit 2
 }

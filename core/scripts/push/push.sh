@@ -98,17 +98,17 @@ validate_and_prepare() {
 # apply_previous_files: applies the restored files, and restores the previous package versions; see list_packages.
 apply_previous_files() {
     ROLLING_BACK=yes
-    running_apply
+    apply_installed_files
 }
 
 install_and_apply() {
     install_files "$BUNDLE" "$INCOMING/list" "$INCOMING/files" "$INCOMING/changes"
-    is_initial_secrets_push || running_apply
+    is_initial_secrets_push || apply_installed_files
 }
 
 [ $# -eq 2 ] || [ $# -eq 3 ] || usage
 ROLE=$1 BUNDLE=$2 WHO=${3:-} ROLLING_BACK=
-is_role || usage
+is_known_role || usage
 case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
 RUN_START_TIME=$(uptime_centiseconds)
 
@@ -117,7 +117,7 @@ trap clean_up_push_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 packages_allow_daemon_starts
-cancel_leaving
+cancel_drain
 recover_interrupted_push
 
 run_push_step receive_bundle
@@ -144,7 +144,7 @@ fi
 run_push_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
 [ -z "$STEP_FAILED" ] || reject_push "a disk is full"
 if [ "$BUNDLE" = files ]; then
-    run_push_step running_write_unapplied_files "$INCOMING/unapplied"
+    run_push_step write_unapplied_file_list "$INCOMING/unapplied"
     [ -z "$STEP_FAILED" ] || reject_push "the state of this server could not be determined"
 fi
 if ! is_initial_secrets_push; then

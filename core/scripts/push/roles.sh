@@ -41,7 +41,7 @@ call_role_hook() {
 
 role_hook_name() { echo "$ROLE" | sed "s/-/_/g; s/\$/_$1/"; }
 
-is_role() { command -v "$(role_hook_name apply)" >/dev/null; }
+is_known_role() { command -v "$(role_hook_name apply)" >/dev/null; }
 
 . "$HERE/files.sh"
 . "$HERE/packages.sh"

@@ -6,10 +6,10 @@
 # if it was not acknowledged. The last line is "kept NUMBER...", unless the numbers cannot be read back.
 #
 # The tier's on-demand/writes.sh is prepended. Its functions connect to VIP:VIP_PORT and stop after TIMEOUT_SECONDS:
-#   writes_create_table  creates an empty test table, or the store's equivalent
-#   writes_one NUMBER    writes NUMBER, and succeeds if the write was acknowledged
-#   writes_read_back     prints the stored numbers
-#   writes_drop_table    deletes the test table
+#   create_drill_table  creates an empty test table, or the store's equivalent
+#   write_drill_record NUMBER    writes NUMBER, and succeeds if the write was acknowledged
+#   list_drill_records     prints the stored numbers
+#   drop_drill_table    deletes the test table
 set -eu
 
 # shellcheck disable=SC2034 # used by the tier's functions
@@ -18,7 +18,7 @@ OUTPUT=$1 END_TIME=$(($(date +%s) + $2)) INTERVAL=$3 VIP=$4 VIP_PORT=$5 TIMEOUT_
 measure_write() {
     # shellcheck disable=SC2034 # used by the tier's functions
     TIMEOUT_SECONDS=2 sent_at=$(date +%s%3N) duration_ms=-
-    if writes_one "$1" >/dev/null 2>&1; then duration_ms=$(($(date +%s%3N) - sent_at)); fi
+    if write_drill_record "$1" >/dev/null 2>&1; then duration_ms=$(($(date +%s%3N) - sent_at)); fi
     echo "$sent_at $1 $duration_ms" >>"$OUTPUT"
 }
 
@@ -34,12 +34,12 @@ retry_during_failover() {
 read_back_and_clean_up() {
     trap '' TERM
     wait
-    if kept=$(retry_during_failover writes_read_back); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
-    retry_during_failover writes_drop_table
+    if kept=$(retry_during_failover list_drill_records); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
+    retry_during_failover drop_drill_table
 }
 
 : >>"$OUTPUT"
-writes_create_table
+create_drill_table
 trap read_back_and_clean_up EXIT
 trap 'exit 0' TERM
 number=0

@@ -47,10 +47,10 @@ app_server_pre_release() {
 
 app_server_restore_original_state() {
     systemctl daemon-reload
-    leaving_accept_connections
+    accept_new_connections
     rm -rf "${APP_ROOT:?}"
     [ ! -e "$ORIGINAL/folder" ] || xargs rm -rf <"$ORIGINAL/folder"
-    originals_purge_new_packages
+    purge_added_packages
 }
 
 # app_disable_default_service PACKAGE: disables the package's default service, which would otherwise start at the next

@@ -30,7 +30,7 @@ last_write_time() {
     replication_info "$1" | grep -qx slave_priority:0 && query_as_peer "$1" CONFIG GET proc-title-template | sed -n 's/.* last-write //p' | grep -vx 0
 }
 
-is_as_recent_as_a_peer() {
+has_data_as_recent_as_a_peer() {
     local own_time peer peer_time
     own_time=$(last_write_time "$NODE") || return 1
     for peer in $PEERS; do
@@ -53,7 +53,7 @@ try_to_resolve_role() {
         return 1
         ;;
     esac
-    is_as_recent_as_a_peer
+    has_data_as_recent_as_a_peer
 }
 
 until try_to_resolve_role && rm -f empty alone && sync . && reconfigure_server 'CONFIG SET replica-priority 100'; do sleep 0.3; done &

@@ -88,7 +88,7 @@ test("the reason of a refused user change is shown, and other database output is
     const refusal = scripts[script]!.split("\n").find((line) => line.includes("${USERS_REASON_PREFIX}"))!;
     const { stderr } = await shell(
       ["database-users.sh"],
-      `users_pending_changes() { echo remove login ann reports; }; pg_owner_of() { echo owner; }
+      `users_pending_changes() { echo remove login ann reports; }; pg_owner_role_name() { echo owner; }
 stub_users_remove() { echo 'IDENTIFIED BY hunter2'; ${refusal}; }
 users_reconcile stub`,
     );

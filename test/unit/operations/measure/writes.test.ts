@@ -49,7 +49,8 @@ describe("choosing the tier and writer for a drill", () => {
         ["elasticsearch.all", 9200, 9, true, 13],
       ],
     );
-    for (const tier of tiers) assert.match(buildWriteProbe(tier).text, /^writes_one\(\)[^]*^measure_write\(\)/m);
+    for (const tier of tiers)
+      assert.match(buildWriteProbe(tier).text, /^write_drill_record\(\)[^]*^measure_write\(\)/m);
   });
 
   test("warns only for tiers that may lose acknowledged writes", () => {
@@ -127,10 +128,10 @@ describe("a drill's test writes", () => {
     const [script, seen] = [join(folder.path, "tier"), join(folder.path, "seen")];
     writeFileSync(
       script,
-      `writes_create_table() { : >data; }
-writes_one() { case $1 in 2) false ;; 3) true ;; *) echo "$1" >>data ;; esac; }
-writes_read_back() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
-writes_drop_table() { rm data; }\n`,
+      `create_drill_table() { : >data; }
+write_drill_record() { case $1 in 2) false ;; 3) true ;; *) echo "$1" >>data ;; esac; }
+list_drill_records() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
+drop_drill_table() { rm data; }\n`,
     );
     writeFileSync(seen, "");
     const { text, args } = buildWriteProbe({ ...tierOf("database"), script });

@@ -197,7 +197,7 @@ if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$OWN_POSITION" != n
 elif [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; then
     WAIT_STARTED_AT=$(uptime_centiseconds)
     until can_rejoin_after_crash; do
-        if majority_try_bootstrap; then _WSREP_NEW_CLUSTER=yes && break; fi
+        if try_bootstrap_with_majority; then _WSREP_NEW_CLUSTER=yes && break; fi
         sleep 1
     done
 fi

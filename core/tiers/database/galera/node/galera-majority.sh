@@ -66,9 +66,9 @@ have_peers_cleared_writer() {
     [ -n "$RETURNED_PEERS" ]
 }
 
-# majority_try_bootstrap: prepares this start of MariaDB to bootstrap without the missing nodes. Returns 1 if that is
-# not safe yet.
-majority_try_bootstrap() {
+# try_bootstrap_with_majority: prepares this start of MariaDB to bootstrap without the missing nodes.
+# Returns 1 if that is not safe yet.
+try_bootstrap_with_majority() {
     local reason missing_peers writer_cleared
     [ $(($(uptime_centiseconds) - WAIT_STARTED_AT)) -ge $((MISSING_NODE_WAIT_SECONDS * 100)) ] || return 1
     history_recover_position

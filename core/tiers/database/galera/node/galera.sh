@@ -183,7 +183,7 @@ mariadb_is_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 
 galera_drain_clients() {
     (umask 022 && mkdir -p "$RUN" && : >"$LEAVING_MARK")
     sleep $GALERA_MARK_DOWN_SECONDS
-    wait_for 8 leaving_is_drained 3306 || :
+    wait_for 8 are_ports_drained 3306 || :
 }
 
 mariadb_is_unsynced() { ! mariadb_is_synced; }

@@ -90,7 +90,7 @@ postgresql_has_database() { [ -n "$(postgresql_admin_query "SELECT 1 FROM pg_dat
 
 postgresql_drop_database() { postgresql_admin_query "DROP DATABASE IF EXISTS \"$1\" WITH (FORCE)"; }
 
-postgresql_database_owner() { pg_owner_of "$1"; }
+postgresql_database_owner() { pg_owner_role_name "$1"; }
 
 # The database being restored is created with a connection limit of 0, which locks out everyone except superusers.
 # The previous lockout was dropped together with the old database.

@@ -19,7 +19,7 @@ postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
 # `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
 postgresql_validate() {
-    ! validate_is_staged "$PATRONI_CONFIG" ||
+    ! is_file_staged "$PATRONI_CONFIG" ||
         validate_with_command patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
@@ -35,7 +35,7 @@ pg_is_active_member() {
 }
 
 postgresql_apply() {
-    elected_apply_monitor
+    apply_connectivity_monitor
     if ! is_managed_file "$PATRONI_CONFIG"; then
         pg_roll_back_first_push
         return
@@ -108,7 +108,7 @@ pg_wait_until_healthy() {
 $(recent_logs etcd)
 $(recent_logs patroni)"
         if [ $(($(uptime_centiseconds) - RUN_START_TIME)) -ge $((PG_JOIN_SECONDS * 100)) ]; then
-            pg_print_still_copying >&2
+            pg_print_copy_in_progress >&2
             exit "$EXIT_STILL_RUNNING"
         fi
     done
@@ -124,7 +124,7 @@ pg_reinit_stale_standby() {
     run_patronictl reinit --force "$(pg_fact CLUSTER)" "$(pg_fact NAME)" >/dev/null || :
 }
 
-pg_print_still_copying() { echo "This database is still copying data from the primary in the background. Run pulumi up again to wait for it."; }
+pg_print_copy_in_progress() { echo "This database is still copying data from the primary in the background. Run pulumi up again to wait for it."; }
 
 # Removes the etcd members that are no longer in the stack file. They would otherwise count as failed members.
 pg_remove_former_members() {
@@ -159,7 +159,7 @@ postgresql_unapplied_files() {
         [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
         echo "$PG_SETTINGS_FILE"
     fi
-    elected_unapplied_files
+    list_unapplied_monitor_files
     pg_print_if_unapplied patroni "$PATRONI_CONFIG"
     pg_print_if_unapplied patroni $PATRONI_UNIT
     pg_print_if_unapplied etcd $ETCD_UNIT
@@ -168,8 +168,8 @@ postgresql_unapplied_files() {
 # pg_print_if_unapplied UNIT FILE: prints FILE if it has changed since the daemon started.
 pg_print_if_unapplied() {
     local started_at
-    started_at=$(running_since "$(unit_property "$1" MainPID)")
-    [ -z "$started_at" ] || ! changed_while_running "$started_at" "$2" || echo "$2"
+    started_at=$(process_start_seconds "$(unit_property "$1" MainPID)")
+    [ -z "$started_at" ] || ! has_file_changed_since "$started_at" "$2" || echo "$2"
 }
 
 postgresql_health_problem() { pg_node_problems "$(pg_fact NODE)"; }
@@ -188,4 +188,4 @@ postgresql_step_down() { ! patroni_find_node sync >/dev/null || pg_switch_over 1
 
 postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 
-postgresql_background_task() { ! pgrep -x pg_basebackup >/dev/null || pg_print_still_copying; }
+postgresql_background_task() { ! pgrep -x pg_basebackup >/dev/null || pg_print_copy_in_progress; }

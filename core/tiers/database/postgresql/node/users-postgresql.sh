@@ -9,7 +9,7 @@ set -eu
 
 PG_ROLE_MEMBERS_SQL='pg_auth_members JOIN pg_roles u ON u.oid = member JOIN pg_roles r ON r.oid = roleid'
 
-pg_owner_of() { if [ "$1" = "$(pg_fact DATABASE)" ]; then pg_fact DATABASE_USER; else echo "$1_owner"; fi; }
+pg_owner_role_name() { if [ "$1" = "$(pg_fact DATABASE)" ]; then pg_fact DATABASE_USER; else echo "$1_owner"; fi; }
 
 pg_create_role_sql() { printf '%s\n' "SELECT 'CREATE ROLE \"$1\"' WHERE to_regrole('\"$1\"') IS NULL \\gexec"; }
 
@@ -29,7 +29,7 @@ SQL
 
 postgresql_users_actual_state() (
     app_database=$(pg_fact DATABASE)
-    name="CASE r.rolname WHEN '$(pg_owner_of "$app_database")' THEN '$app_database' ELSE substring(r.rolname FROM '^(\\w+)_owner\$') END"
+    name="CASE r.rolname WHEN '$(pg_owner_role_name "$app_database")' THEN '$app_database' ELSE substring(r.rolname FROM '^(\\w+)_owner\$') END"
     actual=$(pg_users_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
         SELECT 'user', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users';
         SELECT 'login', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND u.rolcanlogin;
@@ -49,15 +49,15 @@ postgresql_users_add() {
     case $1 in
     database) pg_users_sql "$(pg_create_role_sql "$2_owner")
         CREATE DATABASE \"$2\" OWNER $2_owner TEMPLATE template0;" ;;
-    readable) pg_users_sql "$(pg_grant_read_sql "$(pg_owner_of "$2")" "$2_reader")" "$2" ;;
+    readable) pg_users_sql "$(pg_grant_read_sql "$(pg_owner_role_name "$2")" "$2_reader")" "$2" ;;
     user) pg_users_sql "$(pg_create_role_sql ha_cluster_users && pg_create_role_sql "$2")
         GRANT ha_cluster_users TO \"$2\";" ;;
     password) pg_users_sql "ALTER ROLE \"$2\" PASSWORD '$(users_password "$2")';" ;;
     reads) pg_users_sql "GRANT $3_reader TO \"$2\";" ;;
     writes)
         [ -z "$(pg_users_sql "SELECT 1 FROM pg_class WHERE relowner = '\"$2\"'::regrole LIMIT 1;" "$3")" ] ||
-            fail "${USERS_REASON_PREFIX}this user would act as $(pg_owner_of "$3") and lose access to its own tables. In that database, run: REASSIGN OWNED BY $2 TO $(pg_owner_of "$3")"
-        pg_users_sql "BEGIN; GRANT $(pg_owner_of "$3") TO \"$2\"; ALTER ROLE \"$2\" IN DATABASE \"$3\" SET role = $(pg_owner_of "$3"); COMMIT;"
+            fail "${USERS_REASON_PREFIX}this user would act as $(pg_owner_role_name "$3") and lose access to its own tables. In that database, run: REASSIGN OWNED BY $2 TO $(pg_owner_role_name "$3")"
+        pg_users_sql "BEGIN; GRANT $(pg_owner_role_name "$3") TO \"$2\"; ALTER ROLE \"$2\" IN DATABASE \"$3\" SET role = $(pg_owner_role_name "$3"); COMMIT;"
         ;;
     login) pg_users_sql "ALTER ROLE \"$2\" LOGIN;" ;;
     esac
@@ -83,7 +83,7 @@ postgresql_users_remove() {
     login) pg_users_sql "ALTER ROLE \"$2\" NOLOGIN;" ;;
     reads) pg_users_sql "REVOKE \"$3_reader\" FROM \"$2\";" ;;
     *) pg_users_sql "SELECT 'ALTER ROLE \"$2\" IN DATABASE \"$3\" RESET role' FROM pg_database WHERE datname = '$3' \\gexec
-        REVOKE \"$(pg_owner_of "$3")\" FROM \"$2\";" ;;
+        REVOKE \"$(pg_owner_role_name "$3")\" FROM \"$2\";" ;;
     esac
 }
 

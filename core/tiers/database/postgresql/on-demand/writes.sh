@@ -9,12 +9,12 @@ PGPASSWORD=$(setting /etc/ha-cluster/secrets/database DATABASE_PASSWORD)
 PGUSER=$(pg_login "$PGPASSWORD") PGDATABASE=$(pg_fact DATABASE)
 export PGPASSWORD PGUSER PGDATABASE
 
-writes_sql() { timeout "$TIMEOUT_SECONDS" psql -XwqAt -h "$VIP" -p "$VIP_PORT" -c "$1"; }
+run_drill_sql() { timeout "$TIMEOUT_SECONDS" psql -XwqAt -h "$VIP" -p "$VIP_PORT" -c "$1"; }
 
-writes_create_table() { writes_drop_table && writes_sql 'CREATE TABLE ha_cluster_drill (number int PRIMARY KEY)'; }
+create_drill_table() { drop_drill_table && run_drill_sql 'CREATE TABLE ha_cluster_drill (number int PRIMARY KEY)'; }
 
-writes_one() { writes_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
+write_drill_record() { run_drill_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
 
-writes_read_back() { writes_sql 'SELECT number FROM ha_cluster_drill'; }
+list_drill_records() { run_drill_sql 'SELECT number FROM ha_cluster_drill'; }
 
-writes_drop_table() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }
+drop_drill_table() { run_drill_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }

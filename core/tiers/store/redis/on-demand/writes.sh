@@ -4,12 +4,12 @@
 . /etc/ha-cluster/secrets/store
 
 # Without -e, redis-cli exits with 0 even if Redis returns an error.
-writes_request() { REDISCLI_AUTH=$CLIENT_PASSWORD timeout "$TIMEOUT_SECONDS" redis-cli -e -h "$VIP" -p "$VIP_PORT" "$@"; }
+send_drill_request() { REDISCLI_AUTH=$CLIENT_PASSWORD timeout "$TIMEOUT_SECONDS" redis-cli -e -h "$VIP" -p "$VIP_PORT" "$@"; }
 
-writes_create_table() { writes_drop_table; }
+create_drill_table() { drop_drill_table; }
 
-writes_one() { writes_request SADD ha_cluster_drill "$1"; }
+write_drill_record() { send_drill_request SADD ha_cluster_drill "$1"; }
 
-writes_read_back() { writes_request SMEMBERS ha_cluster_drill; }
+list_drill_records() { send_drill_request SMEMBERS ha_cluster_drill; }
 
-writes_drop_table() { writes_request DEL ha_cluster_drill; }
+drop_drill_table() { send_drill_request DEL ha_cluster_drill; }
