@@ -7,6 +7,8 @@ export interface FailoverGuarantee {
   seconds: number;
   /** Whether every acknowledged write survives the failover. */
   keepsAcknowledgedWrites: boolean;
+  /** The milliseconds between two test writes of a drill, if the client starts too slowly for the default interval. */
+  writeIntervalMs?: number;
   /** The seconds after which an elected writer steps down if its peers can reach it but clients cannot; see core/tiers/elected. */
   stepDownSeconds?: number;
   /** Closes connections to an unreachable peer on `port` after `seconds`. Used instead of `stepDownSeconds`. */

@@ -1,7 +1,7 @@
 import { basePriority } from "../../core/plan/vrrp";
 import type { DrillMetrics } from "./figures";
 import type { DrillResult } from "./runTrial";
-import { WRITE_INTERVAL_MS } from "./writes";
+import { getWriteIntervalMs } from "./writes";
 
 export interface Guarantee {
   text: string;
@@ -70,7 +70,7 @@ export function checkFailoverGuarantees(
     const { longest, lost } = figures.writes;
     guarantees.unshift({
       text: `Writes resume within ${seconds} s`,
-      isMet: longest <= seconds * 1000 + 2 * WRITE_INTERVAL_MS,
+      isMet: longest <= seconds * 1000 + 2 * getWriteIntervalMs(record.writes.guarantee),
       speed: true,
     });
     if (keepsAcknowledgedWrites)

@@ -25,8 +25,12 @@ export interface DrilledDataService {
   guarantee: FailoverGuarantee;
 }
 
-/** The interval between test writes. Each write starts a new client process. */
-export const WRITE_INTERVAL_MS = 200;
+const DEFAULT_WRITE_INTERVAL_MS = 200;
+
+/** Returns the interval between test writes. Each write starts a new client process. */
+export function getWriteIntervalMs(guarantee: FailoverGuarantee): number {
+  return guarantee.writeIntervalMs ?? DEFAULT_WRITE_INTERVAL_MS;
+}
 
 /** Finds the database or data store to drill. Throws if the stack lacks it, or if disrupting its primary is unsafe. */
 export function resolveDrilledDataService(plan: Plan, name: string): DrilledDataService {
@@ -121,10 +125,10 @@ export async function findWriterServer(
 }
 
 /** Returns the script that sends test writes during a drill, with its interval, address and port arguments. */
-export function buildWriteProbe({ script, address, port }: DrilledDataService): {
+export function buildWriteProbe({ script, address, port, guarantee }: DrilledDataService): {
   text: string;
   args: (string | number)[];
 } {
   const text = readScripts([script, join(__dirname, "probes", "writes.sh")]).join("");
-  return { text, args: [WRITE_INTERVAL_MS / 1000, address, port] };
+  return { text, args: [getWriteIntervalMs(guarantee) / 1000, address, port] };
 }

@@ -6,10 +6,10 @@
 # if it was not acknowledged. The last line is "kept NUMBER...", unless the numbers cannot be read back.
 #
 # The tier's on-demand/writes.sh is prepended. Its functions connect to VIP:VIP_PORT and stop after TIMEOUT_SECONDS:
-#   create_drill_table  creates an empty test table, or the store's equivalent
-#   write_drill_record NUMBER    writes NUMBER, and succeeds if the write was acknowledged
-#   list_drill_records     prints the stored numbers
-#   drop_drill_table    deletes the test table
+#   create_drill_table         creates an empty test table, or the store's equivalent
+#   write_drill_record NUMBER  writes NUMBER, and succeeds if the write was acknowledged
+#   list_drill_records         prints the stored numbers
+#   drop_drill_table           deletes the test table
 set -eu
 
 # shellcheck disable=SC2034 # used by the tier's functions

@@ -78,6 +78,8 @@ export const mongodb: Store<typeof keys> = {
   failover: ({ downAfter }) => ({
     seconds: downAfter / 400 + 3,
     keepsAcknowledgedWrites: true,
+    // Each test write imports pymongo. Five imports a second can overload a small server, so that every write times out.
+    writeIntervalMs: 1000,
     stepDownSeconds: downAfter / 2000,
   }),
   packages: [vendor.package, "python3-pymongo"],

@@ -51,6 +51,10 @@ describe("choosing the tier and writer for a drill", () => {
     );
     for (const tier of tiers)
       assert.match(buildWriteProbe(tier).text, /^write_drill_record\(\)[^]*^measure_write\(\)/m);
+    assert.deepEqual(
+      tiers.map((tier) => buildWriteProbe(tier).args[0]),
+      [0.2, 0.2, 0.2, 1, 0.2],
+    );
   });
 
   test("warns only for tiers that may lose acknowledged writes", () => {
