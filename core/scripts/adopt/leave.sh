@@ -22,7 +22,7 @@ mkdir -p "$STATE"
 lock_server
 mkdir -p "$INCOMING"
 if has_saved_original_files; then
-    ROLE=$(read_host_role "$ORIGINAL/facts")
+    ROLE=$(originals_read_role "$ORIGINAL/facts")
     trap clean_up_on_exit EXIT
     call_role_hook pre_release
     restore_original_files

@@ -18,8 +18,8 @@ HOST_MANAGED_MARKER=$ORIGINAL/taken-over
 
 has_saved_original_files() { [ -e "$ORIGINAL/complete" ]; }
 
-# read_host_role FACTS: prints the host's role in the stack.
-read_host_role() {
+# originals_read_role FACTS: prints the host's role in the stack.
+originals_read_role() {
     local configured
     configured=$(setting "$1" ROLE)
     echo "${configured:-load-balancer}"
@@ -61,9 +61,9 @@ restore_original_files() {
     done
 }
 
-# record_added_packages APT_ARGUMENT...: records the packages that this apt-get command would add, so that
+# originals_record_new_packages APT_ARGUMENT...: records the packages that this apt-get command would add, so that
 # leave.sh can purge them. Upgrades do not match, because apt prints them as "Inst NAME [OLD] (NEW ...)".
-record_added_packages() {
+originals_record_new_packages() {
     has_saved_original_files || return 0
     cut -d : -f 1 /etc/passwd >>"$ORIGINAL/users"
     LC_ALL=C apt-get -s "$@" | sed -n 's/^Inst \([^ ]*\) (.*/\1/p' >>"$ORIGINAL/installed"
@@ -74,7 +74,7 @@ record_added_packages() {
 is_original_package() { has_saved_original_files && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
 # Purges the packages that pushes added. dpkg keeps any that another package now depends on, directly or indirectly.
-purge_added_packages() {
+originals_purge_new_packages() {
     local remaining
     [ -s "$ORIGINAL/installed" ] || return 0
     : >"$APT_LOG"

@@ -67,7 +67,7 @@ load_balancer_restore_original_state() {
     restore_original_balancer_units
     remove_added_addresses
     keep_original_daemon_packages
-    purge_added_packages
+    originals_purge_new_packages
     # keepalived 2.3 creates this file at startup, so removing the package leaves it behind.
     if ! is_original_package keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
         rm -f /etc/iproute2/rt_addrprotos.d/keepalived.conf

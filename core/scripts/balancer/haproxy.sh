@@ -119,7 +119,7 @@ $(recent_logs haproxy)"
 # one silently keeps running. So check the master's counters of reloads and failures.
 haproxy_reload() {
     if ! original_daemon_supports HAPROXY_MASTER; then
-        reload_legacy_haproxy
+        reload_original_legacy_haproxy
         return
     fi
     wait_for 10 read_reload_count || fail "the haproxy master process does not respond on $HAPROXY_MASTER. Run: systemctl restart haproxy"

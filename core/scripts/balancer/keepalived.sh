@@ -16,7 +16,7 @@ RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 # If no other load balancer takes over, the push continues anyway, because the reload is short.
 keepalived_hand_over_vips() {
     if [ -e "$MAINTENANCE_MARKER" ] || [ ! -e "$RUN/master" ] || ! holds_any_vip; then return 0; fi
-    prepare_vip_handover
+    prepare_for_successor
     echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
     stat -c %y "$MAINTENANCE_MARKER" >"$MAINTENANCE_MTIME_FILE"
     # The drain must be announced to the peers before the VIPs move. check-maintenance.sh waits for that.
@@ -36,8 +36,8 @@ keepalived_wait_for_new_master() {
     else
         log "handover: the VIPs did not move within 12 s ($1); continuing while this server holds them"
     fi
-    end_vip_grace_period
-    report_vrrp_ties
+    successor_end_grace_period
+    report_successor_vrrp_ties
 }
 
 # Removes the maintenance marker that the push set, which restores this server's full VRRP priority.

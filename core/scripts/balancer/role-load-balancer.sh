@@ -48,7 +48,7 @@ load_balancer_validate() {
 # valid. `haproxy -dW` treats warnings as errors.
 validate_haproxy() {
     local strict_flag
-    is_file_staged /etc/haproxy/haproxy.cfg || return 0
+    validate_is_staged /etc/haproxy/haproxy.cfg || return 0
     # Use an empty state file, because even `haproxy -c` warns about each server that is listed as down or drained.
     echo 1 >"$VIEW/servers"
     sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
@@ -59,7 +59,7 @@ validate_haproxy() {
 }
 
 validate_keepalived() {
-    is_file_staged /etc/keepalived/keepalived.conf || return 0
+    validate_is_staged /etc/keepalived/keepalived.conf || return 0
     if original_daemon_supports KEEPALIVED_TEST; then
         validate_without_warnings keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
@@ -98,8 +98,8 @@ disable_nonlocal_bind() {
 apply_load_balancer_config() {
     local probe_pid
     install -d -m 0755 "$RUN"
-    if is_switching_config_owner; then
-        switch_config_owner
+    if is_switching_original_config; then
+        switch_original_config
         return
     fi
     # The HAProxy probes can run in parallel with the VIP handover, which does not affect their results.
@@ -122,7 +122,7 @@ apply_load_balancer_config() {
 $(recent_logs haproxy)"
     if is_managed_file "$HAPROXY_CONFIG"; then
         probe_check_listeners
-        probe_new_master
+        probe_successor
         haproxy_drain_removed_servers
     fi
 }
@@ -140,7 +140,7 @@ is_relay_working() {
 }
 
 is_haproxy_up_to_date() {
-    is_running haproxy && haproxy_is_listening && ! has_file_changed_since "$(process_start_seconds "$(haproxy_worker_pid)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
+    is_running haproxy && haproxy_is_listening && ! changed_while_running "$(running_process_start_time "$(haproxy_worker_pid)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
 }
 
 # A reload does not replace keepalived's processes, so take the time of the last reload from systemd.
@@ -148,7 +148,7 @@ is_keepalived_up_to_date() {
     local reloaded
     is_running keepalived || return 1
     reloaded=$(unit_property keepalived StateChangeTimestampMonotonic)
-    ! has_file_changed_since "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
+    ! changed_while_running "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
     ! is_master || wait_for 3 holds_all_vips
 }
 
@@ -192,6 +192,6 @@ load_balancer_resume_service() {
 }
 
 load_balancer_post_push() {
-    ! has_saved_original_files || remove_vip_grace_routes
+    ! has_saved_original_files || successor_remove_grace_routes
     if [ -z "$LEFT_UNHEALTHY" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
 }

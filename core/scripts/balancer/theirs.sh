@@ -4,9 +4,9 @@
 set -eu
 
 # Succeeds if the daemons still run the host's original configuration, or are being rolled back to it.
-is_switching_config_owner() { has_saved_original_files && { [ ! -e "$HOST_MANAGED_MARKER" ] || ! is_managed_file "$KEEPALIVED_CONFIG"; }; }
+is_switching_original_config() { has_saved_original_files && { [ ! -e "$HOST_MANAGED_MARKER" ] || ! is_managed_file "$KEEPALIVED_CONFIG"; }; }
 
-switch_config_owner() {
+switch_original_config() {
     reload_unit_files
     if is_managed_file "$KEEPALIVED_CONFIG"; then take_over_daemons; else roll_back_takeover; fi
 }
@@ -26,7 +26,7 @@ $(recent_logs haproxy)"
 $(recent_logs keepalived)"
     wait_for 20 keepalived_is_ready || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(recent_logs keepalived)"
-    probe_new_master
+    probe_successor
     : >"$HOST_MANAGED_MARKER"
     log "taken over: $(keepalived_group_states)"
 }
@@ -37,7 +37,7 @@ hand_over_from_original_keepalived() {
     local original_config
     original_config=$ORIGINAL/root$KEEPALIVED_CONFIG
     if [ ! -e "$original_config" ] || ! systemctl -q is-active keepalived || ! holds_any_vip; then return 0; fi
-    prepare_vip_handover
+    prepare_for_successor
     cp -a "$original_config" "$INCOMING/lowered"
     lower_vrrp_priorities <"$original_config" >"$INCOMING/lowered"
     install_file_atomically "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
@@ -64,7 +64,7 @@ roll_back_takeover() {
 }
 
 # HAProxy before 2.0 has no master socket, so confirm the reload by a new worker PID on the stats socket.
-reload_legacy_haproxy() {
+reload_original_legacy_haproxy() {
     local before
     before=$(haproxy_worker_pid)
     systemctl reload haproxy || fail "haproxy failed to reload:

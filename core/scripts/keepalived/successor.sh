@@ -9,7 +9,7 @@ VIP_GRACE_TIMER_PID= # the background process that enforces VIP_GRACE_SECONDS
 TIE_BREAKER_PIDS=    # the running break-tie.pl processes
 
 # Starts the VIP grace period and the VRRP tie breakers. Call this before handing the VIPs to another load balancer.
-prepare_vip_handover() {
+prepare_for_successor() {
     start_vip_grace_period
     start_vrrp_tie_breakers
 }
@@ -26,7 +26,7 @@ start_vrrp_tie_breakers() {
     done
 }
 
-report_vrrp_ties() {
+report_successor_vrrp_ties() {
     local both
     [ -n "$TIE_BREAKER_PIDS" ] || return 0
     # shellcheck disable=SC2086 # one word per process
@@ -54,15 +54,15 @@ start_vip_grace_period() {
 }
 
 # Stops accepting VIP traffic once the new master holds all VIPs, because from then on both servers reply to ARP.
-end_vip_grace_period() {
+successor_end_grace_period() {
     [ -n "$VIP_GRACE_TIMER_PID" ] || return 0
     holds_any_vip || wait_for 10 does_new_master_hold_all_vips || :
-    remove_vip_grace_routes
+    successor_remove_grace_routes
     kill -s TERM -- "-$VIP_GRACE_TIMER_PID" 2>/dev/null || :
     VIP_GRACE_TIMER_PID=
 }
 
-remove_vip_grace_routes() {
+successor_remove_grace_routes() {
     local family
     for family in -4 -6; do
         while ip $family rule del pref $VIP_GRACE_TABLE 2>/dev/null; do :; done
@@ -82,7 +82,7 @@ does_new_master_hold_all_vips() {
 #
 # A failure aborts the push only if this server has just handed over, which preserves one load balancer with the old
 # configuration. A repeated push then only logs a warning.
-probe_new_master() {
+probe_successor() {
     local message
     if [ -n "$ROLLING_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_any_vip; then return 0; fi
     if wait_for 10 has_no_unresponsive_vip; then

@@ -19,9 +19,9 @@ LEAVING_MARK=/run/ha-cluster/leaving
 STOPPED=/run/ha-cluster/stopped  # exists once the current leave_service hook has stopped the daemon
 DRAIN_NFT_TABLE=ha_cluster_leaving # the nftables table that rejects new connections to the application
 
-# reject_new_connections PORT…: makes the load balancers drain this server, then rejects new connections.
+# leaving_reject_connections PORT…: makes the load balancers drain this server, then rejects new connections.
 # A load balancer that has not noticed the drain retries on another server. Established connections continue.
-reject_new_connections() {
+leaving_reject_connections() {
     mkdir -p "${LEAVING_MARK%/*}"
     if [ ! -e "$LEAVING_MARK" ]; then
         : >"$LEAVING_MARK"
@@ -39,21 +39,21 @@ table inet $DRAIN_NFT_TABLE {
 NFT
 }
 
-accept_new_connections() {
+leaving_accept_connections() {
     rm -f "$LEAVING_MARK"
     nft delete table inet $DRAIN_NFT_TABLE 2>/dev/null || :
 }
 
-count_open_connections() {
+leaving_count_connections() {
     local port
     for port in "$@"; do ss -tn state established "sport = :$port" not src 127.0.0.0/8 | sed 1d; done | wc -l
 }
 
-are_ports_drained() { [ "$(count_open_connections "$@")" -eq 0 ]; }
+are_ports_drained() { [ "$(leaving_count_connections "$@")" -eq 0 ]; }
 
 # Returns the server to service if it was drained but never stopped.
-cancel_drain() {
+cancel_leaving() {
     [ -e "$LEAVING_MARK" ] || return 0
-    accept_new_connections
+    leaving_accept_connections
     log "This server was drained for a shutdown, and is now back in service."
 }

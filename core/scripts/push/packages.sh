@@ -125,10 +125,10 @@ install_packages() {
     started=$(uptime_centiseconds)
     call_role_hook check_repositories
     : >"$APT_LOG"
-    update_apt_lists || fail_with_apt_log "install $(echo "$missing" | paste -s -d ' ')"
+    update_apt_lists || fail_with_package_log "install $(echo "$missing" | paste -s -d ' ')"
     # shellcheck disable=SC2046 # one word per package
     set -- $(echo "$missing" | add_pinned_versions "$versions_file")
-    apt_without_daemon_starts install --allow-downgrades --no-install-recommends "$@" || fail_with_apt_log "install $*"
+    apt_without_daemon_starts install --allow-downgrades --no-install-recommends "$@" || fail_with_package_log "install $*"
     log "installed $* ($(seconds_since "$started") s)"
 }
 
@@ -137,7 +137,7 @@ apt_without_daemon_starts() {
     local succeeded
     packages_block_daemon_starts
     succeeded=yes
-    { repair_broken_packages && record_added_packages "$@" && packages_run_apt "$@"; } || succeeded=no
+    { repair_broken_packages && originals_record_new_packages "$@" && packages_run_apt "$@"; } || succeeded=no
     packages_allow_daemon_starts
     [ $succeeded = yes ]
 }
@@ -164,7 +164,7 @@ repair_broken_packages() {
     packages_retry_while_locked dpkg --configure -a || :
 }
 
-fail_with_apt_log() {
+fail_with_package_log() {
     tail -n 12 "$APT_LOG" | sed 's/^/    /' >&2
     fail "cannot $1: fix apt on this server (apt-get update; apt-get $1), then run ${RETRY_COMMAND:-pulumi up} again$(
         network_has_name_server || echo "
@@ -192,7 +192,7 @@ fetch_packages() {
     while read -r package version; do set -- "$@" "$package=$version"; done <"$INCOMING/packages"
     : >"$APT_LOG"
     if ! { update_apt_lists && packages_run_apt install --download-only --allow-downgrades --no-install-recommends "$@"; }; then
-        fail_with_apt_log "install $*"
+        fail_with_package_log "install $*"
     fi
     mkdir -p "$OLD_PACKAGES"
     while read -r package _; do
@@ -231,7 +231,7 @@ change_package() {
     grep -qs "^$1 " "$REPLACED" || echo "$1 $old" >>"$REPLACED"
     saved_deb=$(find_saved_package "$1" "$2")
     : >"$APT_LOG"
-    apt_without_daemon_starts install --allow-downgrades --no-install-recommends "${saved_deb:-$1=$2}" || fail_with_apt_log "install $1=$2"
+    apt_without_daemon_starts install --allow-downgrades --no-install-recommends "${saved_deb:-$1=$2}" || fail_with_package_log "install $1=$2"
     systemctl daemon-reload # Debian's packages do this themselves, but a vendor's may not
     log "$1: $old replaced by $2"
 }

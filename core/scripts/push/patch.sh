@@ -38,10 +38,10 @@ lock_and_prepare() {
 
 # start_services: applies the installed files that are not in effect, like a push without changes, and checks health.
 start_services() {
-    cancel_drain
-    write_unapplied_file_list "$INCOMING/paths"
+    cancel_leaving
+    running_write_unapplied_files "$INCOMING/paths"
     record_pre_push_config_dirs
-    apply_installed_files
+    update_running_daemons
     require_healthy
 }
 
@@ -80,7 +80,7 @@ return_to_service() {
 patch_server() {
     local start_time reboot_reasons
     start_time=$(uptime_centiseconds)
-    if ! { updates_fetch_lists && updates_write_pins && updates_run_apt upgrade --with-new-pkgs --download-only; }; then fail_with_apt_log upgrade; fi
+    if ! { updates_fetch_lists && updates_write_pins && updates_run_apt upgrade --with-new-pkgs --download-only; }; then fail_with_package_log upgrade; fi
     stop_daemons
     PATCH_FAILED=
     run_push_step updates_install

@@ -98,12 +98,12 @@ validate_and_prepare() {
 # apply_previous_files: applies the restored files, and restores the previous package versions; see list_packages.
 apply_previous_files() {
     ROLLING_BACK=yes
-    apply_installed_files
+    update_running_daemons
 }
 
 install_and_apply() {
     install_files "$BUNDLE" "$INCOMING/list" "$INCOMING/files" "$INCOMING/changes"
-    is_initial_secrets_push || apply_installed_files
+    is_initial_secrets_push || update_running_daemons
 }
 
 [ $# -eq 2 ] || [ $# -eq 3 ] || usage
@@ -117,7 +117,7 @@ trap clean_up_push_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 packages_allow_daemon_starts
-cancel_drain
+cancel_leaving
 recover_interrupted_push
 
 run_push_step receive_bundle
@@ -144,7 +144,7 @@ fi
 run_push_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
 [ -z "$STEP_FAILED" ] || reject_push "a disk is full"
 if [ "$BUNDLE" = files ]; then
-    run_push_step write_unapplied_file_list "$INCOMING/unapplied"
+    run_push_step running_write_unapplied_files "$INCOMING/unapplied"
     [ -z "$STEP_FAILED" ] || reject_push "the state of this server could not be determined"
 fi
 if ! is_initial_secrets_push; then

@@ -73,7 +73,7 @@ list_unapplied_units() {
     done <"$STATE/owned/files"
 }
 
-apply_installed_files() {
+update_running_daemons() {
     logins_apply
     call_role_hook apply
 }
@@ -88,8 +88,8 @@ keep_running_at_boot() {
     fi
 }
 
-# apply_systemd_unit UNIT: starts, restarts or removes a unit that is safe to restart, such as a socket or a timer.
-apply_systemd_unit() {
+# update_running_unit UNIT: starts, restarts or removes a unit that is safe to restart, such as a socket or a timer.
+update_running_unit() {
     local action
     if ! is_managed_file "/etc/systemd/system/$1"; then
         # `systemctl disable` does not work once the unit file is deleted.
@@ -104,13 +104,13 @@ apply_systemd_unit() {
 $(recent_logs "$1")"
 }
 
-# process_start_seconds PID: prints the process's start time in seconds after boot. This is field 22 in proc(5),
+# running_process_start_time PID: prints the process's start time in seconds after boot. This is field 22 in proc(5),
 # which follows a process name that may contain any character.
-process_start_seconds() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf "%.2f\n", $20 / 100 }'; }
+running_process_start_time() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf "%.2f\n", $20 / 100 }'; }
 
-# has_file_changed_since SECONDS FILE…: whether a file changed later than SECONDS after boot. Uses the ctime, which is
+# changed_while_running SECONDS FILE…: whether a file changed later than SECONDS after boot. Uses the ctime, which is
 # also updated when an older file is renamed into place.
-has_file_changed_since() {
+changed_while_running() {
     local uptime now since
     read -r uptime _ </proc/uptime
     now=$(date +%s.%N) since=$1
@@ -126,14 +126,14 @@ has_file_changed_since() {
 # repair_running_state: reapplies installed files that are not in effect. Used when a push changes no file.
 repair_running_state() {
     local path
-    run_push_step write_unapplied_file_list "$INCOMING/paths"
+    run_push_step running_write_unapplied_files "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
     log "$ROLE $BUNDLE: these files are up to date, but not in effect on this server:"
     while read -r path; do log "  $path"; done <"$INCOMING/paths"
     record_pre_push_config_dirs
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
     run_push_step validate_and_prepare
-    [ -n "$STEP_FAILED" ] || run_push_step apply_installed_files
+    [ -n "$STEP_FAILED" ] || run_push_step update_running_daemons
     # shellcheck disable=SC2034 # used by push.sh
     PUSH_OUTCOME='configuration reapplied'
     if [ "$STEP_FAILED" = "$EXIT_STILL_RUNNING" ]; then
@@ -145,4 +145,4 @@ repair_running_state() {
     fi
 }
 
-write_unapplied_file_list() { list_unapplied_files | sort -u >"$1"; }
+running_write_unapplied_files() { list_unapplied_files | sort -u >"$1"; }

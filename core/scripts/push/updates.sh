@@ -2,7 +2,7 @@
 # Lists and installs package updates, and determines whether the server needs a reboot. Sourced by patch.sh.
 set -eu
 
-# shellcheck disable=SC2034 # used by fail_with_apt_log
+# shellcheck disable=SC2034 # used by fail_with_package_log
 RETRY_COMMAND='ha-cluster patch'
 APT_PINS_FILE=$INCOMING/preferences # apt_preferences(5) file that holds back the packages pinned in the stack file
 
@@ -29,7 +29,7 @@ updates_install() {
     succeeded=yes
     { repair_broken_packages && updates_run_apt upgrade --with-new-pkgs; } || succeeded=no
     packages_allow_daemon_starts
-    [ $succeeded = yes ] || fail_with_apt_log upgrade
+    [ $succeeded = yes ] || fail_with_package_log upgrade
     # apt-get keeps all downloads by default. Don't wait for its lock here, because the daemons are stopped.
     apt-get clean 2>/dev/null || :
 }
@@ -39,13 +39,13 @@ updates_print_pending() {
     trap 'rm -rf "$UPDATES_TEMP_DIR"' EXIT
     APT_LOG=$UPDATES_TEMP_DIR/apt.log APT_PINS_FILE=$UPDATES_TEMP_DIR/preferences
     : >"$APT_LOG"
-    updates_fetch_lists || fail_with_apt_log upgrade
+    updates_fetch_lists || fail_with_package_log upgrade
     updates_write_pins
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |
         awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "half", $2, $1 }'
     LC_ALL=C apt-get -s -o "Dir::Etc::preferences=$APT_PINS_FILE" upgrade --with-new-pkgs >"$UPDATES_TEMP_DIR/simulated" 2>"$APT_LOG" ||
-        fail_with_apt_log upgrade
+        fail_with_package_log upgrade
     # Inst NAME [OLD] (NEW ARCHIVE, … [ARCHITECTURE]); a new package has no [OLD].
     sed -n 's/^Inst //p' "$UPDATES_TEMP_DIR/simulated" | awk '
         {

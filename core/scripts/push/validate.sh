@@ -53,8 +53,8 @@ rewrite_paths() {
     ' {} +
 }
 
-# is_file_staged PATH: whether the file exists in the staging directory.
-is_file_staged() { [ -e "$VIEW$1" ]; }
+# validate_is_staged PATH: whether the file exists in the staging directory.
+validate_is_staged() { [ -e "$VIEW$1" ]; }
 
 # validate_with_command NAME COMMAND…: refuses the push if COMMAND fails, and prints its output with the real paths restored.
 validate_with_command() {
@@ -62,16 +62,16 @@ validate_with_command() {
     shift
     exit_code=0
     "$@" >"$INCOMING/judgement" 2>&1 </dev/null || exit_code=$?
-    [ $exit_code -eq 0 ] || fail_validation "$name rejected the new files (exit code $exit_code)"
+    [ $exit_code -eq 0 ] || validate_refuse "$name rejected the new files (exit code $exit_code)"
 }
 
 # validate_without_warnings NAME COMMAND…: like validate_with_command, but also refuses the push if COMMAND prints a warning.
 validate_without_warnings() {
     validate_with_command "$@"
-    [ ! -s "$INCOMING/judgement" ] || fail_validation "$1 reported warnings for the new files"
+    [ ! -s "$INCOMING/judgement" ] || validate_refuse "$1 reported warnings for the new files"
 }
 
-fail_validation() {
+validate_refuse() {
     echo "$1:" >&2
     sed "/^\[NOTICE\]/d; s|$VIEW||g; s/^/    /" "$INCOMING/judgement" >&2
     exit 1
@@ -80,8 +80,8 @@ fail_validation() {
 # "nft -c" takes the live ruleset into account, so rules that pass here will also load.
 # The relay's rules refer to a network device that does not exist before the first push.
 validate_nftables() {
-    ! is_file_staged /etc/nftables.conf || validate_with_command nft nft -c -f "$VIEW/etc/nftables.conf"
-    if is_file_staged "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_with_command nft nft -c -f "$VIEW$RELAY_RULES"; fi
+    ! validate_is_staged /etc/nftables.conf || validate_with_command nft nft -c -f "$VIEW/etc/nftables.conf"
+    if validate_is_staged "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_with_command nft nft -c -f "$VIEW$RELAY_RULES"; fi
 }
 
 validate_interfaces() {
@@ -90,7 +90,7 @@ validate_interfaces() {
         [ -d "/sys/class/net/$interface" ] ||
             fail "this server has no interface $interface; it has: $(ls /sys/class/net). Set \`interfaces\` in the stack file."
     done <"$VIEW$ADDRESSES"
-    if is_file_staged /etc/network/interfaces && command -v ifquery >/dev/null; then
+    if validate_is_staged /etc/network/interfaces && command -v ifquery >/dev/null; then
         validate_with_command ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
     fi
 }
@@ -115,7 +115,7 @@ validate_units() {
 validate_bundle() {
     build_staging_directory "$1" "$2"
     validate_interfaces
-    validate_name_servers
+    validate_boot_name_servers
     validate_nftables
     validate_logins
     call_role_hook validate

@@ -67,8 +67,8 @@ has_competing_network_manager() { is_managed_file $INTERFACES && is_networkd_in_
 boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_saved_original_files || echo ifupdown; }
 
 # Refuses to replace working name servers with name servers that do not respond.
-validate_name_servers() {
-    is_file_staged $RESOLV_CONF || return 0
+validate_boot_name_servers() {
+    validate_is_staged $RESOLV_CONF || return 0
     ! wait_for 6 any_name_server_responds "$VIEW$RESOLV_CONF" '[0-9]*' || return 0
     ! any_name_server_responds $RESOLV_CONF '[03]' || fail "none of the name servers in the stack file responds to this server, but a current one does. Check \`nameservers\`:
 $(sed 's/^/    /' "$VIEW$RESOLV_CONF")"

@@ -15,9 +15,9 @@ list_authorized_keys_files() {
 validate_logins() {
     local config_file overridden_paths
     for config_file in $SSHD_KEYS_CONFIG $SSHD_LIMITS; do
-        ! is_file_staged "$config_file" || validate_with_command sshd check_sshd_config "$VIEW$config_file"
+        ! validate_is_staged "$config_file" || validate_with_command sshd check_sshd_config "$VIEW$config_file"
     done
-    is_file_staged $SSHD_KEYS_CONFIG || return 0
+    validate_is_staged $SSHD_KEYS_CONFIG || return 0
     sed -n 's/^AuthorizedKeysFile //p' "$VIEW$SSHD_KEYS_CONFIG" | tr ' ' '\n' >"$INCOMING/keys"
     overridden_paths=$(list_authorized_keys_files | grep -vxF -e none -f "$INCOMING/keys") || return 0
     fail "sshd reads keys from $(echo "$overridden_paths" | paste -s -d ' ') on this server, and this push would disable them. Remove AuthorizedKeysFile from the image's sshd configuration, or remove ssh.authorizedKeys from the stack file."

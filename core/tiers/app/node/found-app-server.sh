@@ -47,10 +47,10 @@ app_server_pre_release() {
 
 app_server_restore_original_state() {
     systemctl daemon-reload
-    accept_new_connections
+    leaving_accept_connections
     rm -rf "${APP_ROOT:?}"
     [ ! -e "$ORIGINAL/folder" ] || xargs rm -rf <"$ORIGINAL/folder"
-    purge_added_packages
+    originals_purge_new_packages
 }
 
 # app_disable_default_service PACKAGE: disables the package's default service, which would otherwise start at the next

@@ -58,7 +58,7 @@ app_server_daemons() {
     for path in $APP_AGENT_UNIT "$WORKER_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
-app_server_validate() { ! is_file_staged $APP_UNIT || "$(app_runtime)_validate"; }
+app_server_validate() { ! validate_is_staged $APP_UNIT || "$(app_runtime)_validate"; }
 
 # While ROLLBACK_RELEASE_FILE exists, an interrupted deployment may have left its release running. The health check
 # results from before that deployment then remain the baseline.
@@ -77,8 +77,8 @@ app_server_apply() {
     reload_unit_files
     app_stop_removed_agent
     network_apply
-    apply_systemd_unit app-release.socket
-    apply_systemd_unit app-agent.service
+    update_running_unit app-release.socket
+    update_running_unit app-agent.service
     ! is_managed_file $APP_AGENT_UNIT || wait_for 20 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
 $(recent_logs app-agent)"
     if ! is_managed_file $APP_UNIT; then
@@ -105,7 +105,7 @@ $(recent_logs app-agent)"
     app_wait_until_healthy || is_healthy=
     # Accept connections even if the health check failed: the application may recover, and a leftover firewall rule
     # would be hard to diagnose. The exception is a failing new release or a regression, which is rolled back first.
-    if [ -n "$is_healthy" ] || [ -z "$RELEASE_SWITCHED$APP_REGRESSED" ] || [ -n "$ROLLING_BACK" ]; then accept_new_connections; fi
+    if [ -n "$is_healthy" ] || [ -z "$RELEASE_SWITCHED$APP_REGRESSED" ] || [ -n "$ROLLING_BACK" ]; then leaving_accept_connections; fi
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     log "app: healthy on $(app_address)"
@@ -144,7 +144,7 @@ app_server_unapplied_files() {
 app_is_healthy_and_current() {
     # shellcheck disable=SC2046 # one word per path
     is_running app && app_is_healthy &&
-        ! has_file_changed_since "$(process_start_seconds "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
+        ! changed_while_running "$(running_process_start_time "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
 }
 
 app_server_health_problem() { app_is_healthy || echo "the application fails its health check: $APP_CHECK_SUMMARY"; }
@@ -152,9 +152,9 @@ app_server_health_problem() { app_is_healthy || echo "the application fails its 
 app_server_leave_service() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
-    reject_new_connections "$port"
+    leaving_reject_connections "$port"
     app_wait_until_down
-    wait_for "$DRAIN_SECONDS" are_ports_drained "$port" || log "drain timed out; connections still open: $(count_open_connections "$port")"
+    wait_for "$DRAIN_SECONDS" are_ports_drained "$port" || log "drain timed out; connections still open: $(leaving_count_connections "$port")"
     : >"$STOPPED"
     systemctl stop app
 }
@@ -210,12 +210,12 @@ app_restart() {
     if systemctl -q is-active app; then
         # shellcheck disable=SC2046 # one word per port
         set -- $(app_ports)
-        reject_new_connections "$@"
-        wait_for "$DRAIN_SECONDS" are_ports_drained "$@" || log "drain timed out; the restart closes these connections: $(count_open_connections "$@")"
+        leaving_reject_connections "$@"
+        wait_for "$DRAIN_SECONDS" are_ports_drained "$@" || log "drain timed out; the restart closes these connections: $(leaving_count_connections "$@")"
     fi
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
-        accept_new_connections
+        leaving_accept_connections
         fail "the application failed to start:
 $(recent_logs app)"
     }

@@ -22,7 +22,7 @@ start_linked_release() {
     [ -z "$1" ] || rm -f "$HEALTH_BASELINE_FILE"
     is_healthy=yes
     app_wait_until_healthy || is_healthy=
-    if [ -n "$is_healthy$1" ]; then accept_new_connections; fi
+    if [ -n "$is_healthy$1" ]; then leaving_accept_connections; fi
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     # The next server may only be drained after load balancers send requests here again.

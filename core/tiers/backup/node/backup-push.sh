@@ -51,7 +51,7 @@ backup_apply() {
         systemctl reset-failed 'ha-cluster-backup.*'
         return
     fi
-    apply_systemd_unit "$BACKUP_TIMER"
+    update_running_unit "$BACKUP_TIMER"
     if [ -z "$ROLLING_BACK" ] && file_changed "$BACKUP_SETTINGS" && ! repository_ensure_exists; then
         log "backups: WARNING: cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     fi

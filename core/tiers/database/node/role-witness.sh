@@ -94,7 +94,7 @@ witness_unapplied_files() {
         return
     fi
     for path in $(witness_restart_files); do
-        ! has_file_changed_since "$(process_start_seconds "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
+        ! changed_while_running "$(running_process_start_time "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
     done
 }
 

@@ -5,6 +5,6 @@ set -eu
 
 CONNECTIVITY_MONITOR_UNIT=/etc/systemd/system/ha-cluster-elected.service
 
-apply_connectivity_monitor() { apply_systemd_unit "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
+elected_apply_monitor() { update_running_unit "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
 
-list_unapplied_monitor_files() { ! is_managed_file $CONNECTIVITY_MONITOR_UNIT || is_running "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }
+elected_unapplied_files() { ! is_managed_file $CONNECTIVITY_MONITOR_UNIT || is_running "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }

@@ -172,7 +172,7 @@ store_apply() {
     local daemon
     reload_unit_files
     network_apply
-    apply_connectivity_monitor
+    elected_apply_monitor
     if ! is_managed_file $STORE_FACTS; then
         store_systemctl stop 2>/dev/null || :
         store_systemctl -q disable 2>/dev/null || :
@@ -227,14 +227,14 @@ store_unapplied_files() {
     local daemon path
     is_managed_file $STORE_FACTS || return 0
     backup_unapplied_files
-    list_unapplied_monitor_files
+    elected_unapplied_files
     for daemon in $(store_daemons); do
         if ! is_running "$daemon"; then
             echo $STORE_FACTS
             return
         fi
         for path in $(store_setting RESTARTS_FOR); do
-            ! has_file_changed_since "$(process_start_seconds "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
+            ! changed_while_running "$(running_process_start_time "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
     if ! store_is_loading_data && ! wait_for 5 store_is_healthy; then

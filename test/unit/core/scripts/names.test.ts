@@ -54,6 +54,7 @@ const FILE_NAME_SYNONYMS: Record<string, string[]> = {
   galera: ["mariadb"],
   postgresql: ["pg", "patroni", "etcd"],
   settle: ["push", "step"],
+  theirs: ["original"],
 };
 const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|run_push_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
 

@@ -13,7 +13,7 @@ test("a process's start time keeps its 0.01 s precision after a long uptime", ()
   const fields = ["S", ...Array<string>(18).fill("0"), "123456789", "0"]; // ticks since boot: two weeks
   writeFileSync(join(folder.path, "stat"), `700 (a) name) ${fields.join(" ")}\n`);
   const running = join(ROOT, "core", "scripts", "push", "running.sh");
-  const { stdout } = spawnSync("sh", ["-ec", `. ${running}; process_start_seconds ..${folder.path}`], {
+  const { stdout } = spawnSync("sh", ["-ec", `. ${running}; running_process_start_time ..${folder.path}`], {
     encoding: "utf8",
   });
   assert.equal(stdout, "1234567.89\n");

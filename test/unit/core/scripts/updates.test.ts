@@ -17,7 +17,7 @@ function update(upgraded: boolean): string[] {
   const script = `INCOMING=/nowhere; . ${join(ROOT, "core", "scripts", "push", "updates.sh")}
     for name in packages_block_role_daemons repair_broken_packages packages_allow_daemon_starts; do eval "$name() { :; }"; done
     packages_run_apt() { echo "$*"; ${upgraded}; }
-    fail_with_apt_log() { echo failed; exit 1; }
+    fail_with_package_log() { echo failed; exit 1; }
     updates_install`;
   const { status, stdout } = spawnSync("sh", ["-euc", script], { encoding: "utf8", env: { PATH } });
   assert.equal(status, upgraded ? 0 : 1);

@@ -26,10 +26,10 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 galera_validate() {
     local options
     for options in "$GALERA_CONFIG" "$GALERA_DYNAMIC_CONFIG"; do
-        is_file_staged "$options" || continue
+        validate_is_staged "$options" || continue
         validate_with_command mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
         sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
-        [ ! -s "$INCOMING/judgement" ] || fail_validation "mariadbd reports errors in the new configuration"
+        [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd reports errors in the new configuration"
     done
 }
 
@@ -83,7 +83,7 @@ apply_dynamic_settings() {
 are_dynamic_settings_applied() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_DYNAMIC_CONFIG" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
 
 apply_status_service() {
-    apply_systemd_unit galera-status.socket
+    update_running_unit galera-status.socket
     is_managed_file $STATUS_SOCKET || return 0
     wait_for 20 is_status_service_ok || fail "The Galera status service on port $STATUS_PORT does not report this node as synced: $GALERA_STATUS_RESPONSE
 $(recent_logs 'galera-status*')"
@@ -111,7 +111,7 @@ galera_unapplied_files() {
     is_managed_file "$GALERA_CONFIG" || return 0
     if ! is_running mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor || [ -e "$DISK_FULL_MARKER" ]; then
         echo "$GALERA_NODE_FILE"
-    elif has_file_changed_since "$(process_start_seconds "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
+    elif changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
     [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date || echo "$GALERA_NODE_FILE"

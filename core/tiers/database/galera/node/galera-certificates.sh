@@ -29,7 +29,7 @@ tls_apply
 tls_is_up_to_date || fail "Cannot load the certificates while MariaDB is $(mariadb_state). Wait until it is running (see journalctl -u mariadb), then run pulumi up again."
 
 # On a reload, Galera 26.4.23 adds the new CAs but keeps the old ones. Until a restart, the old key could still join.
-if [ ! -e "$TLS_OVERRIDE_FILE" ] && is_running mariadb && has_file_changed_since "$(process_start_seconds "$(unit_property mariadb MainPID)")" "$TLS_LOADED_FILE"; then
+if [ ! -e "$TLS_OVERRIDE_FILE" ] && is_running mariadb && changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$TLS_LOADED_FILE"; then
     galera_check_restart "Cannot restart MariaDB to drop the old certificates"
     restart_mariadb
 fi

@@ -19,7 +19,7 @@ postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
 # `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
 postgresql_validate() {
-    ! is_file_staged "$PATRONI_CONFIG" ||
+    ! validate_is_staged "$PATRONI_CONFIG" ||
         validate_with_command patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
@@ -35,7 +35,7 @@ pg_is_active_member() {
 }
 
 postgresql_apply() {
-    apply_connectivity_monitor
+    elected_apply_monitor
     if ! is_managed_file "$PATRONI_CONFIG"; then
         pg_roll_back_first_push
         return
@@ -159,7 +159,7 @@ postgresql_unapplied_files() {
         [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
         echo "$PG_SETTINGS_FILE"
     fi
-    list_unapplied_monitor_files
+    elected_unapplied_files
     pg_print_if_unapplied patroni "$PATRONI_CONFIG"
     pg_print_if_unapplied patroni $PATRONI_UNIT
     pg_print_if_unapplied etcd $ETCD_UNIT
@@ -168,8 +168,8 @@ postgresql_unapplied_files() {
 # pg_print_if_unapplied UNIT FILE: prints FILE if it has changed since the daemon started.
 pg_print_if_unapplied() {
     local started_at
-    started_at=$(process_start_seconds "$(unit_property "$1" MainPID)")
-    [ -z "$started_at" ] || ! has_file_changed_since "$started_at" "$2" || echo "$2"
+    started_at=$(running_process_start_time "$(unit_property "$1" MainPID)")
+    [ -z "$started_at" ] || ! changed_while_running "$started_at" "$2" || echo "$2"
 }
 
 postgresql_health_problem() { pg_node_problems "$(pg_fact NODE)"; }
