@@ -7,7 +7,7 @@ export interface FailoverGuarantee {
   seconds: number;
   /** Whether every acknowledged write survives the failover. */
   keepsAcknowledgedWrites: boolean;
-  /** The milliseconds between two test writes of a drill, if the client starts too slowly for the default interval. */
+  /** The milliseconds between the test writes of a drill. Default: 200. Raise it if the database client is slow to start. */
   writeIntervalMs?: number;
   /** The seconds after which an elected writer steps down if its peers can reach it but clients cannot; see core/tiers/elected. */
   stepDownSeconds?: number;

@@ -66,7 +66,7 @@ have_peers_cleared_writer() {
     [ -n "$RETURNED_PEERS" ]
 }
 
-# try_bootstrap_with_majority: prepares this start of MariaDB to bootstrap without the missing nodes.
+# try_bootstrap_with_majority: prepares MariaDB to bootstrap Galera at this start, although some nodes are still down.
 # Returns 1 if that is not safe yet.
 try_bootstrap_with_majority() {
     local reason missing_peers writer_cleared
