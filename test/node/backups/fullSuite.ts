@@ -105,21 +105,30 @@ export function registerFullBackupSuite(engine: string): void {
           "ALTER SYSTEM SET max_standby_streaming_delay = 0; SELECT pg_reload_conf();",
         ),
       );
-      const pendingBackup = node.run("now");
-      await standby.output(
-        `timeout 30 sh -c 'until pgrep -f "^postgres: .*[C]OPY"; do :; done' && pkill -STOP -x pg_dump`,
-      );
-      try {
-        assert.equal(await backupSite.query("ALTER TABLE orders ALTER price SET DEFAULT 0"), "");
-        const queryLocks = () =>
-          standby.run(dialect.adminClient, "SELECT mode FROM pg_locks WHERE relation IS NOT NULL");
-        await until("the standby to request an exclusive table lock", queryLocks, ({ stdout }) =>
-          stdout.includes("AccessExclusiveLock"),
+      const waitForStandbyLock = (what: string, condition: string) =>
+        until(
+          what,
+          () => standby.run(dialect.adminClient, `SELECT COUNT(*) FROM pg_locks WHERE ${condition}`),
+          ({ stdout }) => Number(stdout) > 0,
+          { seconds: 60 },
         );
+      // pg_dump locks tables in creation order, so it holds its lock on `orders` while it waits for `newest`.
+      assert.equal(await backupSite.query("CREATE TABLE newest (id INT PRIMARY KEY)"), "");
+      const blocker = backupSite.query(`BEGIN; TRUNCATE newest; ${dialect.longQuery}`);
+      await waitForStandbyLock(
+        "the standby to replay the lock",
+        "locktype = 'relation' AND mode = 'AccessExclusiveLock'",
+      );
+      const pendingBackup = node.run("now");
+      try {
+        await waitForStandbyLock("pg_dump to wait for the lock", "NOT granted");
+        assert.equal(await backupSite.query("ALTER TABLE orders ALTER price SET DEFAULT 0"), "");
+        assert.match((await pendingBackup).stderr, /the next attempts read from the writer/);
       } finally {
-        await standby.output("pkill -CONT -x pg_dump");
+        await backupSite.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
+        await blocker;
+        await backupSite.query("DROP TABLE newest");
       }
-      assert.match((await pendingBackup).stderr, /the next attempts read from the writer/);
       await runBackupCommand(node, `check ${await takeBackup()}`);
     });
 
