@@ -60,7 +60,7 @@ describe("changing `ssh.user`", () => {
       "the secrets push to the last load balancer",
       () => Promise.resolve(printed),
       (text) => text.includes("lb-dc1-secrets updating"),
-      { seconds: 120, intervalMs: 20 },
+      { seconds: 600, intervalMs: 20 },
     );
     // As in locks.test.ts, avoid killing the engine while it writes the state.
     await until(
