@@ -125,7 +125,8 @@ export function registerFullBackupSuite(engine: string): void {
         assert.equal(await backupSite.query("ALTER TABLE orders ALTER price SET DEFAULT 0"), "");
         assert.match((await pendingBackup).stderr, /the next attempts read from the writer/);
       } finally {
-        await backupSite.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
+        const terminate = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
+        assertDone(await backupSite.machine(await findWriter()).run(dialect.adminClient, terminate));
         await blocker;
         await backupSite.query("DROP TABLE newest");
       }
