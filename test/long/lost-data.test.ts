@@ -125,7 +125,7 @@ describe("Galera is not bootstrapped automatically when that could lose data", (
     const args = ["up", "--yes", "--skip-preview", "--refresh", "--stack", STACK_NAME];
     const { code, stdout, stderr } = await stack.pulumi([...args, "--config-file", stack.options.configFile!]);
     assert.notEqual(code, 0);
-    assert.match(stdout + stderr, /docs\/recover-a-database\.md.*, "No database runs"/);
+    assert.match(stdout + stderr, /docs\/recover-a-database\.md.*, "Galera is down"/);
     for (const name of SURVIVORS) assert.doesNotMatch(await position(name), /^active/m, name);
 
     await bootstrapFromNewestNode();

@@ -318,7 +318,7 @@ test("after staggered power failures, a push explains why two nodes wait, and th
   assert.notEqual(result.code, 0);
   assert.match(
     result.stderr,
-    /has been in the state 'activating' .*Start the missing server.*recover-a-database\.md of ha-cluster, "No database runs"/s,
+    /has been in the state 'activating' .*Start the missing server.*recover-a-database\.md of ha-cluster, "Galera is down"/s,
   );
 
   await databases[2]!.powerOn();

@@ -115,7 +115,7 @@ export const servicesSchema = z
             }),
             tunnel: seconds(7200).optional().register(docs, {
               description:
-                "Seconds that a WebSocket or plain TCP connection may be idle in both directions. A [handover](fail-over.md#hand-over-on-purpose) closes such connections after ten minutes",
+                "Seconds that a WebSocket or plain TCP connection may be idle in both directions. A [handover](fail-over.md#planned-handover) closes such connections after ten minutes",
               default: "`3600`",
             }),
             queue: seconds(120).optional().register(docs, {

@@ -53,7 +53,7 @@ export const backupSchema = z
       }),
     logDays: wholeNumber("a number of days", 0, 14, 7).default(0).register(docs, {
       description:
-        "The number of days for which [point-in-time recovery](backups.md#to-a-moment) is possible. 0 turns off log archiving",
+        "The number of days for which [point-in-time recovery](backups.md#point-in-time-recovery) is possible. 0 turns off log archiving",
     }),
   })
   .register(fields, {

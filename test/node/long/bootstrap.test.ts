@@ -42,7 +42,7 @@ async function recreateBootstrapNode(): Promise<Machine> {
 }
 
 const LIST_BOOTSTRAP_MARKER = "ls /var/lib/ha-cluster/may-found 2>/dev/null || :";
-const DOCS_REFERENCE = /See docs\/recover-a-database\.md of ha-cluster, "No database runs"/;
+const DOCS_REFERENCE = /See docs\/recover-a-database\.md of ha-cluster, "Galera is down"/;
 
 test("only a server with permission bootstraps the cluster, and only once", async () => {
   const [first, second, isBootstrapNode] = databases;

@@ -73,7 +73,7 @@ logs_archive() {
     [ ! -s "$LOG_CHAIN_FILE" ] || end_broken_log_chain
     logs_upload
     [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(cut -d ' ' -f 3 "$LOG_CHAIN_FILE")" -lt "$(backup_last_due_time)" ] || return 0
-    [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"To a moment\"). To retry now, run: ha-cluster backup now"
+    [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"Point-in-time recovery\"). To retry now, run: ha-cluster backup now"
     echo >>"$BASE_ATTEMPTS_FILE"
     new_run=$(current_run_id)
     start_position=$(call_backup_hook log_position)

@@ -46,7 +46,7 @@ export const postgresql: DatabaseEngine = {
     watchdog: {
       schema: booleanSchema().register(docs, {
         description:
-          "Whether a [watchdog](postgresql.md#a-watchdog) resets the primary's server when Patroni hangs or is killed",
+          "Whether a [watchdog](postgresql.md#watchdog) resets the primary's server when Patroni hangs or is killed",
         default: "`false`",
         limits: "PostgreSQL only",
       }),

@@ -24,7 +24,7 @@ VERSION_TABLE_PREFIX=/var/lib/mysql/mysql/ha_cluster_version_ # empty tables tha
 OLDEST_MARIADB_VERSION=10.11
 GALERA_PORT=4567
 STATUS_PORT=9200
-DOCS_GALERA_DOWN='docs/recover-a-database.md of ha-cluster, "No database runs"'
+DOCS_GALERA_DOWN='docs/recover-a-database.md of ha-cluster, "Galera is down"'
 DOCS_START_REFUSED='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
 NEWER_IMAGE_HINT='Recreate this server with the image of the newer nodes. See docs/galera.md of ha-cluster, "Upgrade to Debian 13".'
 

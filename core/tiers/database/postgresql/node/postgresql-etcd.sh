@@ -30,7 +30,7 @@ join_cluster() {
     if find_etcd_quorum_peer; then
         if [ -z "$OWN_MEMBERSHIP" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_as_learner; fi
     elif [ ! -d $ETCD_DATA/member/wal ] && [ ! -e "$PG_BOOTSTRAP_PERMIT" ]; then
-        fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Two are lost\" in docs/postgresql.md."
+        fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Two servers are lost\" in docs/postgresql.md."
     elif [ "$NODE" = "$(pg_fact WITNESS)" ]; then
         is_listed_by_peer || fail "Cannot start etcd on this witness until a running database server lists it as a member."
     fi
