@@ -29,7 +29,7 @@ export interface ExecOptions {
 /** Runs a program until it exits. A non-zero exit code is returned, not thrown. */
 export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
-    const { gracefulShutdownMessage } = options;
+    const { gracefulShutdownMessage, timeout = 600_000 } = options;
     if (gracefulShutdownMessage !== undefined) interruption.throwIfAborted();
     const child = spawn(file, args, {
       env: options.env ?? process.env,
@@ -37,7 +37,8 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
       detached: options.ownSession ?? (gracefulShutdownMessage !== undefined && areSignalHandlersInstalled()),
     });
     if (gracefulShutdownMessage !== undefined) forwardSignalsTo(child, gracefulShutdownMessage);
-    const timer = setTimeout(() => child.kill("SIGKILL"), options.timeout ?? 600_000);
+    let hasTimedOut = false;
+    const timer = setTimeout(() => (hasTimedOut = child.kill("SIGKILL")), timeout);
     let stdout = "";
     let stderr = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -51,7 +52,8 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
     child.on("error", reject);
     child.on("close", (code, signal) => {
       clearTimeout(timer);
-      resolve({ code: code ?? 128, stdout, stderr: signal ? `${stderr}\nkilled by ${signal}` : stderr });
+      const cause = hasTimedOut ? `timed out after ${timeout / 1000} s` : `killed by ${signal}`;
+      resolve({ code: code ?? 128, stdout, stderr: signal ? `${stderr}\n${cause}` : stderr });
     });
     // Ignore a broken pipe. If the program exits without reading all its input, its exit code shows whether it failed.
     child.stdin.on("error", () => undefined);

@@ -8,3 +8,12 @@ test("without signal handlers, a child with gracefulShutdownMessage stays in the
   const group = (stat: string): string => stat.split(" ")[4]!;
   assert.equal(group(stdout), group(readFileSync("/proc/self/stat", "utf8")));
 });
+
+test("a timeout is reported as a timeout, and any other signal by its name", async () => {
+  assert.deepEqual(await exec("sleep", ["60"], { timeout: 100 }), {
+    code: 128,
+    stdout: "",
+    stderr: "\ntimed out after 0.1 s",
+  });
+  assert.equal((await exec("sh", ["-c", "kill -KILL $$"])).stderr, "\nkilled by SIGKILL");
+});
