@@ -69,7 +69,8 @@ test("pushes to three servers form a Galera cluster", async () => {
   for (const machine of databases) assertDone(await machine.push("database", "secrets", databaseSecrets(PASSWORD)));
   const started = assertDone(await databases[0]!.push("database", "files", databaseFiles(211)));
   assert.match(started.stdout, /bootstrapped the cluster/);
-  // Join one at a time, as a deployment does. Parallel joins can cost the donor its quorum (long/galera-slow-transfer.test.ts).
+  // Add the Galera nodes one at a time, as `pulumi up` does. If two join at once, the node that sends them its data
+  // can lose quorum (see test/node/long/galera-slow-transfer.test.ts).
   for (const index of [1, 2]) {
     const joined = await databases[index]!.push("database", "files", databaseFiles(DATABASE_OCTETS[index]!));
     assert.match(assertDone(joined).stdout, /joined and synced after [0-9.]+ s, [23] nodes/);

@@ -112,7 +112,8 @@ export function registerFullBackupSuite(engine: string): void {
           ({ stdout }) => Number(stdout) > 0,
           { seconds: 60 },
         );
-      // pg_dump locks tables in creation order, so it holds its lock on `orders` while it waits for `newest`.
+      // Pause pg_dump by locking the table `newest` in another session. pg_dump locks tables in creation order, so it
+      // already holds a lock on the older table `orders`. Altering `orders` then makes the standby cancel the dump.
       assert.equal(await backupSite.query("CREATE TABLE newest (id INT PRIMARY KEY)"), "");
       const blocker = backupSite.query(`BEGIN; TRUNCATE newest; ${dialect.longQuery}`);
       await waitForStandbyLock(
