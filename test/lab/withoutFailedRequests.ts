@@ -8,9 +8,10 @@ import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
 import type { LabCluster } from "../../harness/cluster";
 import { cluster } from "./support";
+import { LOAD } from "./underLoad";
 
-/** Low enough that a busy machine causes no failures. `npm run bench:rollouts` uses a higher rate. */
-const PER_SECOND = 10;
+/** Requests per second to each URL. The cap keeps a busy machine from causing failures; HA_CLUSTER_RATE can go lower. */
+const PER_SECOND = Math.min(10, LOAD.perSecond);
 
 /**
  * Runs a change under continuous HTTP and HTTPS requests over IPv4 and IPv6, and asserts that none fails.
