@@ -2,7 +2,7 @@ import type { Command } from "commander";
 
 /** A subcommand of `ha-cluster`. Each file in cli/commands/ exports one as `subcommand`. */
 export interface Subcommand<Options = never> {
-  /** Adds the description, arguments and options. */
+  /** Adds the subcommand's description, arguments and options to the Commander command. */
   define: (command: Command) => unknown;
   /** The meaning of each exit code, for the help. Invalid usage always exits with 2. */
   exitCodes: Record<number, string>;

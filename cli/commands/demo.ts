@@ -22,7 +22,7 @@ async function runDemo(): Promise<number> {
       2,
     );
   const demo = spawn("npm", ["run", "--silent", "demo"], { cwd: PACKAGE_ROOT, stdio: "inherit" });
-  // The demo receives each signal and reports its own shutdown.
+  // Print nothing on Ctrl-C: signals are forwarded to the demo process, which reports its own shutdown.
   setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
   forwardSignalsTo(demo, "the demo");
   const [code] = (await once(demo, "exit")) as [number | null];

@@ -187,7 +187,10 @@ function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>)
   return createOpenStackPowerControl(resolveCloudAccess(provider, process.env));
 }
 
-/** Where the test client runs: behind the `--from` prefix, in the lab's client network, or on this machine. */
+/**
+ * Chooses where the drill's load generator runs: through the `--from` command, in the lab's client network, or on this
+ * machine.
+ */
 function chooseTestClientLauncher(prefix: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {
   const [program, ...args] = (prefix ?? "").split(/\s+/).filter((word) => word !== "");
   if (program !== undefined) return { via: (...command) => [program, [...args, ...command]] };

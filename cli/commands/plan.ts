@@ -99,7 +99,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     console.error(`Not compared with the deployed state: ${deployed}`);
     if (options.pin && !options.fileOnly)
       return printAndReturnExitCode(
-        `Cannot pin ${file}: the slots of the deployed servers are unknown. If the stack was never deployed, add --file-only.`,
+        `Cannot write the servers' address slots to ${file}: the slots of the deployed servers are unknown. If the stack was never deployed, add --file-only.`,
         1,
       );
   } else if (plan.source === "existing") {
@@ -133,7 +133,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   if (changes && !options.json) console.log(`# ${changes.join("\n# ")}`);
   if (options.pin) {
     writeFileSync(file, pinSlots(parseDocument(readFileSync(file, "utf8")), spec).toString({ lineWidth: 0 }));
-    console.error(`Wrote every server's slot to ${file}.`);
+    console.error(`Wrote every server's address slot to ${file}.`);
     return 0;
   }
   const { firewall, loadBalancers } = plan;
@@ -152,7 +152,7 @@ function printProblems(problems: Problem[], file: string): number {
   return printAndReturnExitCode(formatProblems(problems, file), 1);
 }
 
-/** Returns the deployed state, or the reason why it cannot be read. A file can be planned before its stack exists. */
+/** Returns the deployed state, or the reason why it cannot be read. The Pulumi stack may not exist yet. */
 async function tryReadState(name: string): Promise<Deployed | string> {
   try {
     return await (await Stack.existing({ name })).deployed();

@@ -63,7 +63,7 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   const stack = await openSelectedStack(options);
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(stack.options.name), 2);
-  // With its own session, ssh survives Ctrl-C, so a change that has started reaches every load balancer.
+  // Run ssh in its own process session to survive Ctrl-C, so that a drain or undrain reaches every load balancer.
   const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     const actions = createRotationActions(fleet, deployed, (text) => console.log(text));

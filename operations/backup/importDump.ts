@@ -156,7 +156,7 @@ async function uploadAndTestDump(
     for (const [change, count] of adapter.changes) print(`  ${change} (${count})`);
   }
   print(`Uploading ${file} to ${writer.name}`);
-  // After a read error the gzip stream has no trailer, so the server discards it.
+  // If reading the dump fails, the gzip stream ends without a trailer, so the server discards the upload.
   const input = Readable.from(read(), { objectMode: false });
   const { code, stderr } = await writer.run(`import try ${id}`, {
     input: pipeline(input, createGzip({ level: 1 }), () => undefined),

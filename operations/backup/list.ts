@@ -16,7 +16,7 @@ export interface ResticSnapshot {
   data: string;
   /** The reason for the snapshot, such as `schedule` or `operator`. */
   why: string;
-  /** The database that was backed up. Not meaningful for log segments. */
+  /** The database that was backed up. Not meaningful for transaction log segments. */
   database: string;
   tags: Partial<Record<string, string>>;
 }

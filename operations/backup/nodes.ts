@@ -38,8 +38,8 @@ export function listStoresWithBackups(machines: readonly BackupServer[]): string
 }
 
 /**
- * Queries the backup role of every database server, or of every server of `store`. If a server's usual jump host is
- * down, another load balancer is used.
+ * Queries which servers accept writes and which take backups, for the database or for the data store `store`. If a
+ * server's usual jump host is down, another load balancer is used.
  *
  * @throws if backups are not configured
  */

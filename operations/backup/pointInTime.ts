@@ -23,8 +23,8 @@ export function parseLogChains(json: string): TransactionLogChain[] {
   return all
     .filter(({ why }) => why === "base")
     .flatMap(({ id: base, cluster, data }) => {
-      // A node that is interrupted before recording an upload sends the segment again. The next segment continues from
-      // the latest copy.
+      // A node that is interrupted before recording an upload sends that transaction log segment again. Use the latest
+      // copy, because the next segment continues from there.
       const sent = new Map(all.filter(({ tags }) => tags.base === base).map((each) => [Number(each.tags.part), each]));
       const parts: TransactionLogChain["parts"] = [];
       for (let next = sent.get(1); next; next = sent.get(parts.length + 1))
@@ -89,7 +89,8 @@ export function formatReplayArguments({ base, parts }: TransactionLogChain, targ
 }
 
 /**
- * Creates a backup of the data as of the given time by replaying the log. The running databases are not changed.
+ * Creates a backup of the data as of the given time by replaying the transaction log. The running databases are not
+ * changed.
  *
  * @param sourceDataId the data set ID of the source cluster, if that is not this cluster
  * @returns the ID of the new backup
@@ -120,7 +121,7 @@ export async function createPointInTimeBackup(
       describeRecoveryWindows(chains).join("\n") ||
       "none. Logs are kept according to `backup.logDays` (docs/backups.md).";
     throw new Error(
-      `No log covers ${formatEpochSeconds(targetTime)} for data set ${dataId}. To use the log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
+      `No log covers ${formatEpochSeconds(targetTime)} for data set ${dataId}. To use the transaction log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
     );
   }
   log(`replaying the transaction log of cluster ${chain.cluster} on ${backupNode.name}`);

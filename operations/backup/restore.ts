@@ -6,8 +6,8 @@ import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackup
 const EXIT_DATA_UNCHANGED = 3;
 
 /**
- * Error texts that mean the disk is too full for a test restore. Older scripts and one data store print "no room"
- * instead of the error code.
+ * Error texts that mean the disk is too full for a test restore. Some server scripts print "no room" instead of the
+ * error code.
  */
 const DISK_FULL_MARKERS = [
   readShellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"),
@@ -67,7 +67,7 @@ export async function restoreFromBackup(
   try {
     await runBackupCommand(writer, "shut");
     const disconnects = nodes.reachable.map((node) => runBackupCommand(node, "disconnect"));
-    // Wait for every node, so that none is still locking out applications when an error reopens access.
+    // Let every node finish disconnecting applications before throwing, because the error handler lets them back in.
     await Promise.allSettled(disconnects);
     await Promise.all(disconnects);
   } catch (error) {

@@ -93,7 +93,7 @@ function renderTrafficChart(
   height: number,
   scale: TimeScale,
 ): string {
-  // Use fewer columns when there are few attempts, because an empty column would look like an outage.
+  // Draw fewer chart columns when there are few requests, because an empty column would look like an outage.
   const columns = Array.from({ length: Math.min(200, Math.ceil(attempts.length / 2)) }, () => ({ ok: 0, failed: 0 }));
   const width = (scale.to - scale.from) / columns.length;
   for (const { at, ok } of attempts) {

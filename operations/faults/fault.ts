@@ -24,8 +24,9 @@ export interface Fault {
   /** A description for the operator, as a lowercase clause such as "the active load balancer loses power". */
   description: string;
   /**
-   * Selects the guarantees to check. `planned`: no request may fail. `crash`: VRRP must detect the failure. `writer`:
-   * the database or store must fail over. `other`: the length of the outage is not guaranteed.
+   * The fault's category, which selects the failover guarantees that the drill checks. `planned`: no request may fail.
+   * `crash`: VRRP must detect the failure. `writer`: the database or store must fail over. `other`: the length of the
+   * outage is not guaranteed.
    */
   kind: "planned" | "crash" | "writer" | "other";
   /** Set if the fault needs the cloud API in addition to SSH. */

@@ -30,8 +30,9 @@ export function defineScriptedFault({ scripts, ...fault }: ScriptedFaultDefiniti
       const machines = [...scriptsByServer.keys()];
       const revert = memoizeAsync(() => revertFault(fleet, machines, Date.now() / 1000 + seconds + 60));
       try {
-        // Preparing can take seconds on a busy server, so choose the start time afterwards. All servers must be
-        // scheduled before then, because the fault on one server can block SSH access to the next.
+        // Installing the fault's scripts can take seconds, so choose the fault's start time afterwards. The fault must
+        // be scheduled on all servers before that time, because the fault on one server can block SSH access to the
+        // next.
         await settleAllOrThrow(
           [...scriptsByServer].map(([machine, each]) =>
             fleet.runOrThrow(machine, renderFaultSetupScript(each, seconds)),
@@ -50,7 +51,7 @@ export function defineScriptedFault({ scripts, ...fault }: ScriptedFaultDefiniti
 
 async function scheduleFault(fleet: Fleet, machine: string, at: number): Promise<void> {
   const { code, stderr } = await fleet.run(machine, renderFaultStartScript(at), { seconds: 20 });
-  // The fault may already have cut the SSH connection. Whether it started is checked when it is reverted.
+  // The injected fault may already have cut the SSH connection. revertFault() later checks that the fault started.
   if (code === 0 || (code === SSH_FAILURE_EXIT_CODE && Date.now() / 1000 >= at)) return;
   throw new Error(`the fault could not be started on ${machine}: ${stderr.trim()}`);
 }

@@ -58,8 +58,8 @@ export async function checkClusterHealth(fleet: Fleet, vips: readonly DrillVip[]
 }
 
 /**
- * Health-checks each database, data store or witness server over SSH. HAProxy only tracks the primary, so a drill could
- * otherwise take down the last working replica.
+ * Health-checks each database, data store or witness server over SSH. HAProxy only tracks the primary, so without this
+ * check a drill could take down the last working replica.
  */
 async function checkClusterMembers(fleet: Fleet, role: Role): Promise<string[]> {
   const problems = fleet.listServers(role).map(async (name) => {

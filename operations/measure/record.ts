@@ -20,7 +20,7 @@ export interface DrillRecord extends FaultTimes {
   balancerSamples: BalancerSamples[];
   /** When the drill stopped measuring, in milliseconds since the epoch. */
   endedAt: number;
-  /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
+  /** The longest delay of the traffic generator behind its schedule. Measured outages may be off by this much. */
   maxSendDelayMs: number;
 }
 

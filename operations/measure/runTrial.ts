@@ -16,7 +16,7 @@ export interface DrillSetup {
   targets: TrafficTarget[];
   /** Wraps the traffic generator's command to run it on another host. By default it runs locally. */
   via?: TrafficOptions["via"];
-  /** New connections per second to each target (default 50). This limits the resolution of the measured gaps. */
+  /** New connections per second to each target (default 50). This limits the resolution of the measured outages. */
   perSecond?: number;
   /** The addresses that an internal server pings: an external one, and the gateway. */
   pings: string[];
@@ -43,13 +43,13 @@ export class UnhealthyClusterError extends Error {
   }
 }
 
-/** How long the cluster may take to recover, and how long it is observed afterwards. */
+/** How long a drill waits for the cluster to recover after the fault is reverted. */
 const RECOVERY_TIMEOUT_SECONDS = 90;
 const OBSERVE_AFTER_RECOVERY_SECONDS = 5;
 
 /**
- * Returns the duration of the fault (default 10 s). Writer faults last longer than the guaranteed failover time,
- * because a writer that returned sooner would not test the failover.
+ * Returns the duration of the fault (default 10 s). A fault on a database or data store primary outlasts the guaranteed
+ * failover time, because a primary that returned sooner would not test the failover.
  */
 export function faultDurationSeconds({ hold = 10, tier }: Pick<DrillSetup, "hold" | "tier">): number {
   return tier ? Math.max(hold, Math.ceil(tier.guarantee.seconds) + 4) : hold;
@@ -125,7 +125,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
   }
 }
 
-/** Returns the time of a server's last sample before it stopped reporting during the fault. */
+/** Returns when a load balancer last recorded its state before the fault powered it off or paused it. */
 function findLastSampleBeforeOutage(
   balancerSamples: readonly BalancerSamples[],
   machine: string,
@@ -171,7 +171,7 @@ async function waitForRecovery(
   );
   await watch.restartProbeIfStopped(active, seconds);
   const last = await waitUntilHealthy(fleet, vips);
-  // A second VIP move or a stale neighbour cache entry takes a few seconds to show.
+  // Keep measuring after recovery: a second failover or a stale ARP/NDP entry takes a few seconds to affect requests.
   await sleepUnlessAborted(OBSERVE_AFTER_RECOVERY_SECONDS);
   return last.problems.length > 0 ? last : checkClusterHealth(fleet, vips);
 }
@@ -188,7 +188,7 @@ async function waitUntilHealthy(fleet: Fleet, vips: readonly DrillVip[]): Promis
   return last;
 }
 
-/** Chooses an internal server outside the affected datacenters, so that it and its jump host stay reachable. */
+/** Chooses the server that sends the drill's pings, in a datacenter that the fault leaves reachable over SSH. */
 function choosePingSource(fleet: Fleet, affected: readonly string[]): string | undefined {
   const datacenters = new Set(affected.map((name) => datacenterOf(fleet, name)));
   return [...fleet.listServers("app-server"), ...fleet.listServers("database")].find(

@@ -12,7 +12,7 @@ export interface BalancerSpan extends TimeSpan {
   sample: BalancerSample | undefined;
 }
 
-/** Converts the samples of a load balancer into contiguous spans that cover `from` to `to`. */
+/** Converts a load balancer's recorded states into consecutive periods of unchanged state, from `from` to `to`. */
 export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: number, to: number): BalancerSpan[] {
   const spans: BalancerSpan[] = [];
   const addSpan = (begin: number, end: number, sample: BalancerSample | undefined): void => {
@@ -25,7 +25,7 @@ export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: nu
   addSpan(from, samples[0]?.at ?? to, undefined);
   for (const [index, sample] of samples.entries()) {
     const next = samples[index + 1]?.at ?? to;
-    // Samples arrive five times a second. If the next one is overdue, assume that the server stopped at this one.
+    // A load balancer records its state five times a second. Treat a long pause between records as server downtime.
     const end = next - sample.at > SAMPLE_TIMEOUT_MS ? sample.at : next;
     addSpan(sample.at, end, sample);
     addSpan(end, next, undefined);
@@ -33,7 +33,7 @@ export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: nu
   return spans;
 }
 
-/** Combines the samples of all load balancers into spans during which none of them changed state. */
+/** Combines the recorded states of all load balancers into periods during which none of them changed state. */
 export function mergeBalancerSpans(
   record: Pick<DrillRecord, "balancerSamples">,
   from: number,

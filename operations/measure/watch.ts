@@ -42,7 +42,7 @@ function loadPerlProbe(name: string, ...args: ProbeScript["args"]): ProbeScript 
 
 /**
  * Monitors a cluster from inside during a drill. Each load balancer records the VIPs it holds, and an internal server
- * pings through the gateway. The probes write to local files, which are collected at the end.
+ * pings through the gateway. These monitoring scripts write to local files, which are collected at the end.
  */
 export class DrillMonitor {
   private clockOffsetsMs = new Map<string, number>();
@@ -80,7 +80,7 @@ export class DrillMonitor {
     if (code !== 0) await this.startProbe(name, loadPerlProbe("holders.pl", SAMPLE_INTERVAL_MS), seconds, true);
   }
 
-  /** Stops all probes and returns their results. */
+  /** Stops the drill's monitoring scripts on all servers and returns their measurements. */
   async stop(): Promise<Pick<DrillRecord, "balancerSamples" | "pings" | "writes">> {
     const { writeProbe } = this;
     const balancers = this.fleet.listServers("load-balancer");
@@ -155,7 +155,7 @@ rm -rf ${PROBE_DIRECTORY}`;
       measurements.push({ took: roundTrip, offset: remoteTime - (sent + roundTrip / 2) });
     }
     const best = measurements.reduce((one, other) => (other.took < one.took ? other : one));
-    // Ignore an offset that network latency alone could explain.
+    // Ignore a clock offset that network latency alone could explain.
     return Math.abs(best.offset) <= best.took / 2 ? 0 : best.offset;
   }
 }

@@ -77,7 +77,8 @@ async function checkClusterHealthForPatching(fleet: Fleet, deployed: DeployedClu
   );
   const active = masters.length === 1 ? masters[0]!.machine.name : undefined;
   return {
-    // Backend warnings count as problems, because a drained server cannot cover for the one being patched.
+    // Warnings about HAProxy backends block patching too, because a drained server cannot cover for the one being
+    // patched.
     problems: findings
       .filter(
         ({ check, severity }) =>

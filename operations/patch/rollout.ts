@@ -34,7 +34,7 @@ export interface PatchOutcome {
   upToDate: string[];
   /** The servers that were not patched because the run stopped early. */
   remaining: string[];
-  /** Set if the run stopped early: the reason and, if a server caused it, that server and whether it is serving. */
+  /** Why patching stopped early, if it did. Includes the server that failed, if any, and whether it still serves. */
   stopped?: { server?: string; why: string; isServing?: boolean };
 }
 

@@ -38,7 +38,7 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
       `does not have the address ${host.internal}`,
       "set the host's `internal` in the stack file to its actual address",
     );
-  // If ha-cluster already manages this host, the files and listening ports are its own and are not conflicts.
+  // If ha-cluster already manages this host, existing files and listening ports come from an earlier deployment.
   if (facts.isAlreadyManaged) return findings;
   for (const conflict of [...facts.conflictingNames, ...facts.varCachePaths.filter((path) => path === host.folder)])
     problem(

@@ -67,7 +67,7 @@ function checkHostSettings(host: ExpectedLoadBalancer, facts: HostFacts): HostFi
   if (facts.nonlocalBind)
     warning(
       "has net.ipv4.ip_nonlocal_bind set",
-      "haproxy uses transparent binds and does not need it; remove the setting after the takeover",
+      "haproxy uses transparent binds and does not need it; remove this sysctl after the first pulumi up",
     );
   if (facts.autoUpgradedDaemons.length > 0)
     warning(
@@ -80,7 +80,7 @@ function checkHostSettings(host: ExpectedLoadBalancer, facts: HostFacts): HostFi
       `has interfaces with different MTUs: ${Object.entries(facts.mtu)
         .map(([name, mtu]) => `${name} ${mtu}`)
         .join(", ")}`,
-      "use the same MTU on both, or large responses will hang where ICMP is filtered",
+      "use the same MTU on both interfaces, or large responses will hang where ICMP is filtered",
     );
   return findings;
 }
@@ -218,13 +218,13 @@ function isLinkLocalSource(source: string): boolean {
 }
 
 /**
- * Reports test packets that did not arrive. A lost packet from a VIP is only reported if the path works from the host's
- * own address.
+ * Reports VRRP test packets that did not arrive. A lost packet from a VIP is only reported if the path works from the
+ * host's own address.
  */
 function checkLostVrrpPackets(inspections: readonly HostInspection[], sent: readonly VrrpTestPacket[]): HostFinding[] {
   const captures = new Map(inspections.map((inspection) => [inspection.host.name, inspection.vrrpCapture]));
-  // A firewall may accept VRRP only from the hosts' own addresses, so a packet from a VIP only has to reach the
-  // interface.
+  // A firewall may accept VRRP only from the hosts' own addresses, so a test packet sent from a VIP counts as received
+  // once it reaches the network interface.
   const arrived = ({ to, vip, tag }: VrrpTestPacket): boolean =>
     captures.get(to.name)?.[vip ? "receivedTags" : "tagsPassedByFirewall"].has(tag) ?? false;
   const testable = sent.filter(

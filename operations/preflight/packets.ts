@@ -8,13 +8,16 @@ export interface VrrpTestPacket {
   to: ExpectedLoadBalancer;
   source: string;
   target: string;
-  /** The network path, as shown in messages. */
+  /** The network and IP family that the test packet travels over, as shown in messages. */
   path: "external IPv4" | "external IPv6" | "internal";
   /** Whether the packet's source address is a VIP, to test that the hypervisor's anti-spoofing filter allows it. */
   vip: boolean;
 }
 
-/** Plans one packet for every ordered pair of hosts, network path and source: the host's own address and each VIP. */
+/**
+ * Plans one VRRP test packet for every ordered pair of hosts, network path and source: the host's own address and each
+ * VIP.
+ */
 export function planTestPackets({ hosts, vips }: HostRequirements): VrrpTestPacket[] {
   const sent: Omit<VrrpTestPacket, "tag">[] = [];
   for (const from of hosts) {

@@ -68,8 +68,8 @@ export async function recoverDatabase(
   if (failedQuery) throw refuse(`${failedQuery.name} is reachable, but cannot report the state of its data`);
   const isNamed = ({ id, name }: RecoveryServer): boolean =>
     actions.lostServers.includes(id) || actions.lostServers.includes(name);
-  // If the database engine requires lost nodes to be deleted, the quorum witness must not rejoin with its old state
-  // either.
+  // Some database engines forbid lost nodes to rejoin with their old state. That also applies to the quorum witness, so
+  // connect to the witness to stop it during the recovery.
   const witness = without.lost === "deleted" ? await connectToWitness(machines, actions) : undefined;
   const unreachableWitnesses = witness?.firstResult.code === SSH_FAILURE_EXIT_CODE ? [witness] : [];
   const invalidName = actions.lostServers.find(

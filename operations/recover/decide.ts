@@ -23,7 +23,7 @@ export function createEmptyRecoveryPlan(): StateRecoveryPlan {
 /**
  * Searches OpenStack for resources whose creation was interrupted, or whose ID in the Pulumi state no longer exists.
  *
- * @param plannedCreates further resources to look for: those that a preview of the next run would create
+ * @param plannedCreates further resources to look for: those that the next `pulumi up` would create
  */
 export function reconcileStateWithCloud(
   deployment: ExportedDeployment,
@@ -83,7 +83,8 @@ export function assertStateMatchesCloud(deployment: ExportedDeployment, cloud: C
       isPendingDelete !== true && id !== undefined && RESOURCE_MATCHERS[type]?.ids(cloud) !== undefined,
   );
   const lost = findMissingResources(deployment, cloud);
-  // Require more than three missing resources: a new cluster has only a few, which may all have been deleted by hand.
+  // Assume the wrong cloud only if more than three resources are missing: a new cluster's first few resources may all
+  // have been deleted by hand.
   if (lost.length === all.length && lost.filter(({ urn }) => !deleted.has(urn)).length > 3)
     throw new WrongCloudError(
       `none of the ${all.length} resources in the Pulumi state exist in this cloud. Check OS_CLOUD, the region and the project. If they are correct and everything was deleted, empty the state with: pulumi destroy`,

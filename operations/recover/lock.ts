@@ -40,7 +40,7 @@ export function checkLockHolder(
   local = inspectLocalProcesses(),
 ): LockHolderStatus {
   if (host !== local.host) return "unseen";
-  // A process in a container has a different PID there, and PIDs are reused, so compare all PIDs and the start time.
+  // Match the lock's owner by its PID in any namespace (for containers) and by start time (because PIDs are reused).
   const samePid = local.engines.filter(({ numbers }) => numbers.includes(pid));
   if (samePid.some(({ startedAt }) => !(startedAt > Date.parse(since) / 1000 + CLOCK_TOLERANCE_SECONDS)))
     return "works";

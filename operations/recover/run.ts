@@ -67,8 +67,8 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
   });
   if (!hasCloudResources(initial.deployment)) {
     await removeStaleLock(stack, initial, options);
-    // Check for remote Command resources, which indicate a stack of pre-existing hosts. The state need not be empty
-    // otherwise, because an interrupted recovery may already have created the OpenStack provider.
+    // Recognize a stack of pre-existing hosts by its remote Command resources. A non-empty Pulumi state is not enough
+    // evidence, because an interrupted recovery may already have added the OpenStack provider.
     const hasConfiguredHosts = (initial.deployment.resources ?? []).some(({ type }) => type === REMOTE_COMMAND_TYPE);
     if (hasConfiguredHosts || !options.lost || !(await createCloudProvider(stack)))
       return { needsOperator: false, wasStateOutdated: false };
@@ -80,7 +80,7 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
   assertStateMatchesCloud(initial.deployment, cloud);
   const { deployment, decision } = importCloudResourcesIntoState(initial.deployment, cloud);
   for (const line of describeRecoveryPlan(decision)) log(line);
-  // Stop before importing, because an import discards the state's pending operations.
+  // If several cloud objects match a resource, stop now: `pulumi stack import` would discard the pending operations.
   if (decision.ambiguous.length > 0) return { needsOperator: true, wasStateOutdated: false };
   await importState(stack, { ...initial, deployment }, options);
   await refreshImportedResources(stack, session, log, decision.missing);
@@ -153,7 +153,7 @@ async function importState(
   if (retryError !== undefined) throw new Error(retryError.trim());
 }
 
-/** Removes a stale lock from a stack without cloud resources. Pending operations on hosts are kept for the next run. */
+/** Removes a stale Pulumi lock from a stack without cloud resources, keeping the state's pending operations. */
 async function removeStaleLock(stack: Stack, initial: ExportedState, options: RecoverOptions): Promise<void> {
   const [root] = initial.deployment.resources ?? [];
   if (root === undefined) {

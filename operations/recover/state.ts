@@ -137,7 +137,7 @@ function removePulumiDefaultsKeys(value: unknown): unknown {
   );
 }
 
-/** Drops dependencies on resources that are not in the state, which Pulumi would reject. The next run restores them. */
+/** Drops dependencies on resources that are not in the state, which Pulumi would reject. `pulumi up` restores them. */
 function withoutDanglingDependencies(resource: ExportedResource, known: ReadonlySet<string>): ExportedResource {
   const { dependencies, propertyDependencies } = resource;
   const keepKnown = (urns: readonly string[]): string[] => urns.filter((urn) => known.has(urn));

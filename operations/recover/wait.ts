@@ -31,8 +31,8 @@ async function waitForNova(
 }
 
 /**
- * Waits for Nova to finish the server deletions that an interrupted run started, and returns the inventory. A server
- * that Nova cannot delete stays in the state, so that the next run retries.
+ * Waits for Nova to finish the server deletions that an interrupted Pulumi run started, and returns the project's
+ * resources. A server that Nova cannot delete stays in the Pulumi state, so that the next `pulumi up` retries.
  */
 export async function waitForPendingDeletes(
   session: CloudSession,

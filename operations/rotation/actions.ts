@@ -4,7 +4,7 @@ import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import type { RotationActions } from "./drain";
 
-/** The time limit for one `rotation.sh` call. Must exceed the script's wait for a running configuration push. */
+/** The time limit for one `rotation.sh` call. Must exceed the script's wait for a deployment in progress. */
 const ROTATION_TIMEOUT_SECONDS = 150;
 
 /** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */

@@ -266,7 +266,7 @@ async function pollUntilResolved(
   return remaining;
 }
 
-/** Merges the drain records of all reachable load balancers into one record per server. */
+/** Merges the reachable load balancers' lists of drained servers, with one entry per server. */
 export function collectDrainRecords(states: RotationStates): DrainRecord[] {
   return [
     ...new Map(
@@ -288,7 +288,7 @@ export async function syncRotationAfterReplace(
     for (const { server, since, who, machine } of all) {
       const [failures] = await runOnBalancers([name], `drain ${server} ${since} ${who} ${machine} force`, actions);
       actions.log(
-        `${name}: ${failures?.[1] ?? `copied the drain record of ${server} (${describeDrainRecord({ since, who })})`}`,
+        `${name}: ${failures?.[1] ?? `drained ${server}, as on the other load balancers (${describeDrainRecord({ since, who })})`}`,
       );
     }
   const staleRecord = all.find(({ server }) => server === name);

@@ -9,7 +9,7 @@ export function formatServerCommand(action: "drain" | "ready" | "status", ...ser
   return ["ha-cluster server", action, ...servers].join(" ");
 }
 
-/** Returns the load balancers that responded, with their rotation state. */
+/** Returns the load balancers that responded, each with the states of its backend servers. */
 export function listReachableBalancers(
   statesByBalancer: RotationStates,
 ): (readonly [balancer: string, rotation: RotationState])[] {

@@ -26,6 +26,6 @@ export type RequestResultRow = [target: number, at: number, late: number, millis
 /** The request results that the load generator prints as one line of JSON. */
 export interface RequestResultBatch {
   rows: RequestResultRow[];
-  /** The CPU time that the client has used so far, in seconds. */
+  /** The CPU time that the load generator process has used so far, in seconds. */
   cpu: number;
 }

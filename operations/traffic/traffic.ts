@@ -45,7 +45,7 @@ const LOAD_GENERATOR_ARGUMENTS = IS_INSTALLED_PACKAGE
  */
 export class Traffic {
   readonly attempts: RequestAttempt[] = [];
-  /** The CPU time that the client has used so far, in seconds. */
+  /** The CPU time that the load generator process has used so far, in seconds. */
   cpu = 0;
   /** The number of successful requests since the last failure, for each target URL. */
   private readonly consecutiveSuccesses: number[];
@@ -71,7 +71,7 @@ export class Traffic {
       timeout,
     };
     const [file, args] = via(process.execPath, ...LOAD_GENERATOR_ARGUMENTS, JSON.stringify(clientConfig));
-    // The client exits when its stdin closes, so it never outlives this process, even after a kill.
+    // The load generator exits when its stdin closes, so it never outlives this process, even after a kill.
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],
       cwd: join(__dirname, "..", ".."),
@@ -104,12 +104,12 @@ export class Traffic {
     return this.consecutiveSuccesses.every((streak) => streak >= count);
   }
 
-  /** The load generator's longest delay in sending a request, in milliseconds. Any longer outage is the cluster's. */
+  /** The load generator's longest delay in sending a request, in milliseconds. Outage times may be off by this much. */
   get lag(): number {
     return this.attempts.reduce((worst, { sendDelayMs }) => Math.max(worst, sendDelayMs), 0);
   }
 
-  /** Stops the client after its open requests finish. Returns all attempts, sorted by due time. */
+  /** Stops the load generator after its open requests finish. Returns all request results, sorted by scheduled time. */
   async stop(): Promise<RequestAttempt[]> {
     if (!this.stopped) this.child.stdin.end();
     this.stopped = true;

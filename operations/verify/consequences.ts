@@ -62,9 +62,7 @@ function combineServerActions(
   return (["delete", "make", "resize", "push"] as const).find((action) => both.has(action))!;
 }
 
-/**
- * Describes the planned effects: which servers are stopped, deleted or recreated, and which databases are redeployed.
- */
+/** Describes which servers `pulumi up` will stop, delete or recreate, and which databases it will redeploy. */
 export function describePlannedServerActions(
   consequences: readonly PlannedServerAction[],
   findings: readonly Finding[],

@@ -22,17 +22,17 @@ export interface RepairPlan {
   inMaintenance: string[];
   /** Arguments for `pulumi up`. Undefined if no Pulumi run is needed. */
   up?: string[];
-  /** The servers whose Neutron ports must be reattached. Load balancers come first, as the others' SSH jump hosts. */
+  /** The servers whose Neutron ports must be reattached. Load balancers come first: they are the SSH jump hosts. */
   attach: string[];
 }
 
 /**
  * Plans one `pulumi up` that repairs both cloud resources and servers. Replacing a Command resource reruns its
- * deployment step in the program's usual order: load balancers one at a time after a handover, and servers that are not
- * serving first. It has no other effect, because these Commands have no `delete` script.
+ * deployment step in the program's usual order: load balancers one at a time after handing over their VIPs, and servers
+ * that are not serving first. It has no other effect, because these Commands have no `delete` script.
  *
- * If a server lacks a port, all redeployments wait for the next round. They would fail on that server and on those that
- * use it as a jump host.
+ * If a server lacks a Neutron port, all redeployments wait for the next repair pass. They would fail on that server and
+ * on those that use it as a jump host.
  */
 export function planRepairs(findings: readonly Finding[], { machines }: DeployedCluster): RepairPlan {
   const rules: string[] = [];
@@ -138,7 +138,8 @@ export interface RepairOptions extends ExecOptions {
 }
 
 /**
- * Runs one repair round. It first previews `pulumi up` with the same arguments and checks that the effects are safe.
+ * Runs one pass of `ha-cluster verify --repair`. It first previews `pulumi up` with the same arguments and checks that
+ * the effects are safe.
  *
  * @throws before any change if the repair is unsafe, or with Pulumi's error if `up` fails. Completed repairs are kept.
  */

@@ -86,7 +86,7 @@ export function checkReplacementSafety(
       hasUnaccountedDatabaseMembers(others)
     )
       return `${target.name} is running but unreachable over SSH, so it cannot leave the cluster cleanly, and ${others[0]!.name} would lose quorum. Restore SSH access first. With --skip-decommission, writes stop until you choose which node's data to keep (see docs/recover-a-database.md)`;
-    // If two nodes are lost, one of them has to be replaced first. Removing a node that is not serving does no harm.
+    // Allow replacing one of two failed database nodes, unless the target may still count towards the quorum.
     if (
       unsynced.length > 0 &&
       !skipDecommission &&
@@ -158,7 +158,7 @@ function getRedundancyGroupKey({ id, role }: DeployedMachine, { machines }: Depl
   const datacenters = machines
     .filter((each) => each.role === "load-balancer")
     .map((each) => each.id.slice("lb-".length));
-  // Try the longest name first, because one name may end with another, as "north-east" ends with "east".
+  // Try the longest datacenter name first, because one name may end with another, as "north-east" ends with "east".
   const own = datacenters.sort((a, b) => b.length - a.length).find((name) => new RegExp(`-${name}-\\d+$`).test(id));
   return own === undefined ? id : id.slice(0, id.lastIndexOf(`-${own}-`));
 }
@@ -180,7 +180,7 @@ function findJumpHost(
 }
 
 /**
- * Previews the replacement and describes its effects.
+ * Runs a Pulumi preview of recreating the server, and returns the planned changes as lines to print.
  *
  * @throws if other servers would be created, deleted or resized too
  */
@@ -216,7 +216,7 @@ export async function previewReplacement(
   ];
 }
 
-/** Whether two runs use the same stack file and commit, with no uncommitted changes. */
+/** Whether two `pulumi up` runs use the same stack file and commit, with no uncommitted changes. */
 function isSameRevision(now: RunAuthor, then: RunAuthor): boolean {
   return now.file === then.file && now.commit === then.commit && now.changed !== true && then.changed !== true;
 }

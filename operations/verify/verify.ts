@@ -177,7 +177,7 @@ export function evaluateObservations(
     ({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name),
   );
   const unreachable = observations.unreachable.filter(({ name }) => !fullyBroken.has(name) && !disconnected.has(name));
-  // Servers that were never configured are only checked for the files that they did receive.
+  // If a server's configuration was never deployed, check only its deployed files, not its daemons or network.
   const configured = inspectedServers.filter(({ machine }) => machine.commands.config !== undefined);
   const balancers = configured.filter(({ machine }) => machine.role === "load-balancer");
   const allBalancersInspected = !machines.some(

@@ -6,7 +6,7 @@ import { findStoreOfServer } from "../../../core/tiers/store/stores";
 /** How many hours a backup may be overdue before it is reported, which leaves time to finish or retry it. */
 const BACKUP_GRACE_HOURS = 2;
 
-/** The transaction log is uploaded every ten minutes, except while a backup is running. */
+/** Warn if the last transaction log upload is older than this. Uploads run every ten minutes, except during backups. */
 const MAX_LOG_AGE_MINUTES = 60;
 
 const BACKUP_NOW_COMMAND = "ha-cluster backup now";

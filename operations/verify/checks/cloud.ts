@@ -78,7 +78,7 @@ export function checkLeftoverCapacityTestServers(
       what: `server ${name}`,
       severity: "drift",
       expected: "deleted",
-      found: "a zone capacity probe left behind by a killed `pulumi up`",
+      found: "a temporary server for testing zone capacity, left behind by a killed `pulumi up`",
       hint: `openstack server delete ${id}`,
     }));
 }
@@ -133,10 +133,10 @@ export function checkOutdatedState(lines: readonly string[]): Finding[] {
 export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
   if (steps.length === 0) return [];
   const base = { check: "stack", where: "stack", severity: "warning" } as const;
-  // Ignore the script uploads. A new script version also shows in the Command that installs the scripts.
+  // Ignore the preview steps that upload server scripts: changed scripts also change the step that installs them.
   const pushes = steps.filter(({ urn }) => getUrnType(urn) !== COPY_TO_REMOTE_TYPE);
   if (pushes.length > 0 && pushes.every(isUnchangedRedeploy)) {
-    const found = `interrupted, and it is unknown which servers it reached; the next run redeploys the same files (${pushes.length} steps)`;
+    const found = `interrupted, and it is unknown which servers it reached; the next pulumi up redeploys the same files (${pushes.length} steps)`;
     return [{ ...base, what: LAST_RUN_FINDING_SUBJECT, expected: "finished", found, hint: "pulumi up" }];
   }
   const names = steps.map(({ urn }) => getUrnName(urn)).sort();

@@ -104,7 +104,7 @@ function createInterruptedPushFinding(where: string, bundle: string): Finding {
     where,
     what: `push of ${bundle}`,
     expected: "finished",
-    found: "killed partway; the next deployment rolls it back first",
+    found: "killed partway; the next deployment first rolls back the partly installed files",
   });
 }
 

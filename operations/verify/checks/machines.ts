@@ -14,7 +14,7 @@ import type { NovaServer } from "../../../clients/openstack/nova";
 /** A server that is missing, in Nova's ERROR status, never configured, or rebuilt with an empty disk. */
 export interface BrokenServer {
   finding: Finding;
-  /** Whether this fault explains everything else that is wrong with the server, so that other findings are omitted. */
+  /** Whether this fault causes all of the server's other problems, so that the verify report omits them. */
   explainsAllFindings: boolean;
 }
 
@@ -84,8 +84,8 @@ export function detectWholeServerFault(
 }
 
 /**
- * Whether Nova relaunched the server after the last deployment. The initial host key from its user data is then trusted
- * again. Only Nova's data counts as evidence, because anyone who has read that key could present it.
+ * Whether Nova relaunched the server after the last deployment. If so, the initial SSH host key from its user data is
+ * trusted again. Presenting that key does not prove a rebuild, because anyone who read the user data has the key.
  */
 function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: NovaServer | undefined, sshError: string): boolean {
   return (

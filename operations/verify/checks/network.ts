@@ -81,7 +81,7 @@ function checkNonlocalBind(
   return findings;
 }
 
-/** Replaces the automatic repair with a manual hint, because deployments never change files that they do not manage. */
+/** Replaces a finding's automatic repair with manual instructions, for a file that ha-cluster does not manage. */
 function withManualFix({ check, where, what, severity, expected, found }: Finding, hint: string): Finding {
   return { check, where, what, severity, expected, found, hint };
 }

@@ -26,7 +26,7 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
       expected: "UP",
       found: status,
       hint: /^(DRAIN(?! 0%)|MAINT)/.test(status)
-        ? `the state was set manually in haproxy; to undo that, run ${formatServerCommand("ready", server)}`
+        ? `the server was taken out of rotation manually in haproxy; to undo that, run ${formatServerCommand("ready", server)}`
         : `fix any findings for ${server} first, then check systemctl --failed on it`,
     }));
 }
@@ -121,7 +121,7 @@ function checkDatabaseNode(
   )
     return findings;
   const clusterPorts = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
-  // This node is healthy, so redeploying it would not help.
+  // Offer no automatic repair for the wrong cluster size: the database node that reports it is itself healthy.
   return [
     ...findings,
     {

@@ -54,7 +54,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
       severity: "drift",
       expected: `within ${MAX_CLOCK_OFFSET_SECONDS} s of the local clock`,
       found: `at least ${offset}`,
-      hint: "check timedatectl on both machines, then run systemctl restart systemd-timesyncd (or chrony) on the one that is wrong",
+      hint: "check timedatectl on both machines, then run systemctl restart systemd-timesyncd (or chrony) on the machine whose clock is wrong",
     });
   }
   // A container uses its host's clock.

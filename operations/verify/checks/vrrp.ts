@@ -11,8 +11,8 @@ export interface InspectedServer {
 }
 
 /**
- * Checks that there is one VRRP master, that it alone holds all VIPs including the gateway, and that no maintenance
- * marker is left.
+ * Checks that there is one VRRP master, that it alone holds all VIPs including the gateway, and that no load balancer
+ * is still in maintenance mode.
  *
  * @param allInspected whether every load balancer was inspected. If not, the master may be an unreachable one.
  */
@@ -105,7 +105,7 @@ function checkMaintenanceMarker(machine: DeployedMachine, facts: MachineFacts): 
       where: machine.name,
       what: "/run/ha-cluster/maintenance",
       severity: "drift",
-      expected: "no maintenance marker, unless maintenance is in progress",
+      expected: "not in maintenance mode, unless maintenance is in progress",
       found: "marked for maintenance, so it gives up its VIPs",
       hint: `rm /run/ha-cluster/maintenance on ${machine.name}, or ${REPAIR_COMMAND}`,
       repair: { kind: "unmark" },

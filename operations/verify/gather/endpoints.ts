@@ -58,8 +58,8 @@ export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Pro
 }
 
 /**
- * Probes a URL from a load balancer. It must hold no VIPs, because a request to a local address does not test the
- * network path.
+ * Requests a URL from a load balancer. That load balancer must hold no VIPs, because a request to a local address does
+ * not test the network path.
  */
 export async function probeUrlFromBalancer(
   fleet: Fleet,

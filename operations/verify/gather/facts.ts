@@ -30,7 +30,7 @@ export interface MachineFacts {
   inodes: FilesystemCapacity[];
   /** The current values of the checked sysctls, by name. A name with a wildcard maps to all its distinct values. */
   sysctls: Map<string, string>;
-  /** Addresses as `DEVICE ADDRESS/LENGTH`, and default routes as `DEVICE GATEWAY`. */
+  /** The server's IP addresses as `DEVICE ADDRESS/LENGTH`, and its default routes as `DEVICE GATEWAY`. */
   addresses: Set<string>;
   routes: Set<string>;
   /** The diff between the rules in /etc/nftables.conf and the loaded rules. */
