@@ -5,8 +5,8 @@ set -eu
 KEEPALIVED_CONFIG=/etc/keepalived/keepalived.conf
 KEEPALIVED_DROPIN='/etc/systemd/system/keepalived.service.d/*'
 MAINTENANCE_MARKER=$RUN/maintenance
-PUSH_MAINTENANCE_TOKEN='set by a push' # written to the maintenance marker; an operator's marker is empty and is kept
-MAINTENANCE_MTIME_FILE=$RUN/handover   # the marker's mtime when the push wrote it, to detect an operator's `touch`
+PUSH_MAINTENANCE_TOKEN='set by a push' # a push writes this to MAINTENANCE_MARKER; an operator leaves that file empty
+MAINTENANCE_MTIME_FILE=$RUN/handover   # saved mtime of MAINTENANCE_MARKER, to detect an operator's `touch`
 VIPS_HANDED_OVER=''                         # "yes" once another load balancer has taken over the VIPs
 RELAY_SETTINGS=/etc/ha-cluster/relay
 RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
@@ -19,7 +19,7 @@ keepalived_hand_over_vips() {
     prepare_for_successor
     echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
     stat -c %y "$MAINTENANCE_MARKER" >"$MAINTENANCE_MTIME_FILE"
-    # The drain must be announced to the peers before the VIPs move. check-maintenance.sh waits for that.
+    # Notify the other load balancers of the connection drain. check-maintenance.sh delays the VIP move until then.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
         log "handover: the drain service failed to start, so open connections will break. See: systemctl status ha-cluster-drain"
     keepalived_wait_for_new_master 'the other load balancers are unavailable'
@@ -52,7 +52,7 @@ keepalived_end_handover() {
     rm -f "$MAINTENANCE_MTIME_FILE"
 }
 
-# Keeps the maintenance marker, so that this server holds the VIPs only as a last resort until a push succeeds.
+# Keeps this server's VRRP priority low until a configuration push succeeds, so it holds the VIPs only as a last resort.
 keepalived_stay_in_maintenance() {
     [ -d "$RUN" ] || return 0
     [ -e "$MAINTENANCE_MARKER" ] || echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"

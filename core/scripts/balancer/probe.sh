@@ -5,7 +5,7 @@ set -eu
 
 PROBE_ROUTING_TABLE=6803 # the routing table number, also used as the preference of its rules
 PROBES=/etc/ha-cluster/probes # the HAProxy listeners to probe, as lines "ADDRESS PORT http|https|tcp [CERTIFICATE]"
-PROBE_TIMEOUT_SECONDS=10 # timeout per probe; HAProxy retries its backend servers for this long
+PROBE_TIMEOUT_SECONDS=10 # timeout per test request; HAProxy retries its backend servers for this long
 PROBE_CONCURRENCY=16
 PROBE_TIMED_OUT='none: no answer within' # how `ask.pl status` reports a timeout
 OPENSSL=$(command -v openssl || :)
@@ -113,8 +113,8 @@ first_certificate() {
 # Probes HAProxy's listeners before a configuration change, and saves the results for comparison.
 probe_record_baseline() { probe_all_listeners >"$INCOMING/probe-before"; }
 
-# Repeats the probes after a change. A timeout or gateway error (502 to 504) fails the push only if the listener
-# responded before. Any other HTTP status passes, and any other connection error fails.
+# Probes HAProxy's listeners again after a configuration change. A timeout or gateway error (502 to 504) fails the push
+# only if the listener responded before. Any other HTTP status passes, and any other connection error fails.
 probe_check_listeners() {
     local started address port kind answer family failures
     [ -e $PROBES ] || return 0

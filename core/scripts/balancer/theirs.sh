@@ -1,6 +1,6 @@
 #!/bin/sh
-# Switches a pre-existing load balancer to ha-cluster's configuration, and rolls back if that fails. In function names,
-# "their" means the host's original daemons and configuration. Sourced by push.sh.
+# Switches a pre-existing load balancer to ha-cluster's configuration, and rolls back if that fails.
+# Sourced by push.sh.
 set -eu
 
 # Succeeds if the daemons still run the host's original configuration, or are being rolled back to it.
@@ -31,7 +31,7 @@ $(recent_logs keepalived)"
     log "taken over: $(keepalived_group_states)"
 }
 
-# The original keepalived configuration ignores the maintenance marker, so reload it with the lowest priority instead.
+# The original keepalived configuration ignores the maintenance marker file, so reload it with the lowest VRRP priority.
 # That moves the VIPs without downtime, whereas stopping keepalived would leave a gap of more than half a second.
 hand_over_from_original_keepalived() {
     local original_config

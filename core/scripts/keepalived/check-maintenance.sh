@@ -1,6 +1,6 @@
 #!/bin/sh
-# A keepalived vrrp_script. Exits with 1 while this server should hand over its VIPs. The marker is set by a push, or by
-# an operator with `touch /run/ha-cluster/maintenance`.
+# A keepalived vrrp_script. Exits with 1 while this server should hand over its VIPs. The maintenance file is created by
+# a configuration push, or by an operator with `touch /run/ha-cluster/maintenance`.
 #
 # The script first starts the drain, and fails only once that is announced to the peers (see drain.sh), a second or two
 # later. After five seconds it fails regardless of the drain.

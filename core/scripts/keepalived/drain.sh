@@ -28,14 +28,14 @@ run_drain() {
     trap 'rm -f $DRAINING_MARKER; kill $ANNOUNCER_PID' EXIT
     trap 'exit 0' INT TERM
     sleep 0.5 # long enough to announce the drain to the other load balancers two or three times
-    kill -0 $ANNOUNCER_PID # if the announcer has died, it has already logged the cause
+    kill -0 $ANNOUNCER_PID # if announce-drain.pl has exited, it has already logged the cause
     : >$DRAINING_MARKER
     started=$(uptime_centiseconds) vips_left_at=
     while [ $(($(uptime_centiseconds) - started)) -lt $((MAX_DRAIN_SECONDS * 100)) ]; do
         if holds_any_vip; then
             [ -z "$vips_left_at" ] || reset_stranded_connections
             vips_left_at=
-            # The VIPs never moved, or have returned.
+            # This server holds the VIPs, so the drain ends unless a VIP handover is still requested.
             [ -e "$RUN/maintenance" ] || return 0
         else
             [ -n "$vips_left_at" ] || end_keep_alive_unless_pushing

@@ -8,7 +8,8 @@ VIP_GRACE_SECONDS=30 # the longest time to keep accepting traffic for released V
 VIP_GRACE_TIMER_PID= # the background process that enforces VIP_GRACE_SECONDS
 TIE_BREAKER_PIDS=    # the running break-tie.pl processes
 
-# Starts the VIP grace period and the VRRP tie breakers. Call this before handing the VIPs to another load balancer.
+# Prepares to hand the VIPs to another load balancer: keeps accepting VIP traffic for a short time, and watches for two
+# standbys that become VRRP master at once.
 prepare_for_successor() {
     start_vip_grace_period
     start_vrrp_tie_breakers
@@ -70,7 +71,7 @@ successor_remove_grace_routes() {
     done
 }
 
-# The port is arbitrary, because the probe only has to show that some server holds the address.
+# The port is arbitrary, because the connection attempt only has to show that some server holds the address.
 does_new_master_hold_all_vips() {
     local interface vip
     ! while read -r interface vip; do probe_vip "$interface" "$vip" 9 & done <"$INCOMING/lingering" | grep absent >/dev/null

@@ -20,12 +20,12 @@ OBSOLETE_SECRETS=$STATE/leaving
 # "INTERFACE via GATEWAY"). A rollback, especially of the first push, must not remove them. Deleted with the journal.
 PREEXISTING_NETWORK=$STATE/found
 
-# Rollback data of a package upgrade, deleted with the journal; see packages.sh.
+# Rollback data of a package upgrade, deleted when the configuration push has finished or rolled back; see packages.sh.
 REPLACED=$STATE/replaced-packages # one line "NAME VERSION" per package that the push replaces
 OLD_PACKAGES=$STATE/old-packages  # the .deb files of the replaced packages, because repositories drop old versions
 
-# is_managed_file PATH: whether a bundle installed the file. Ignores the BUNDLE.new list that an interrupted push can leave.
-# Never returns 2 (grep's status for a missing file), which wait_for would treat as a permanent failure.
+# is_managed_file PATH: whether ha-cluster installed the file. Ignores the BUNDLE.new list that an interrupted push can
+# leave. Never returns 2 (grep's status for a missing file), which wait_for would treat as a permanent failure.
 is_managed_file() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
 
 # is_same_file FILE LIVE: whether both files have the same content, mode and owner.
@@ -181,7 +181,8 @@ files_record_owned() {
 files_restore_previous() {
     local previous path
     previous=$STATE/previous/$1
-    # Handles a power failure between the two renames in files_save_current, with an earlier journal still open.
+    # Handles a power failure between the two renames in files_save_current, while an earlier configuration push was
+    # still unfinished.
     [ -d "$previous" ] || mv "$previous.old" "$previous"
     while read -r path; do rm -f "$path"; done <"$previous/absent"
     find "$previous/root" ! -type d -printf '/%P\n' >"$previous/paths"

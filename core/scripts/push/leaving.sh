@@ -16,7 +16,7 @@ AGENT_POLL_SECONDS=1.3 # time for every load balancer to run one HAProxy agent c
 # While this file exists, a database's status service reports "unavailable", and an application's agent reports "0%".
 LEAVING_MARK=/run/ha-cluster/leaving
 # shellcheck disable=SC2034 # used by the role scripts
-STOPPED=/run/ha-cluster/stopped  # exists once the current leave_service hook has stopped the daemon
+STOPPED=/run/ha-cluster/stopped  # exists once the daemon is stopped to take this server out of service
 DRAIN_NFT_TABLE=ha_cluster_leaving # the nftables table that rejects new connections to the application
 
 # leaving_reject_connections PORT…: makes the load balancers drain this server, then rejects new connections.

@@ -202,8 +202,9 @@ fetch_packages() {
     done <"$INCOMING/packages"
 }
 
-# list_packages: writes to $INCOMING/packages the versions to install: the bundle's pins or, in a rollback, the previous
-# versions. A secrets push ignores pins, because they may predate a security fix and be gone from the repository.
+# list_packages: writes to $INCOMING/packages the package versions to install: the pinned ones or, in a rollback, the
+# previous versions. A secrets push ignores pins, because they may predate a security fix and be gone from the
+# repository.
 list_packages() {
     local package version
     : >"$INCOMING/versions"

@@ -17,7 +17,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/updates.sh"
 
 EXIT_CODE_FILE=$RUN/patch-ended # exit code of the last patch run since boot
-# Protocol token for patch/rollout.ts, which also reads the output of older scripts. The value must never change.
+# Protocol token: this text tells patch/rollout.ts that the server is rebooting. Older scripts print it too, so it must
+# never change.
 REBOOT_TOKEN='reboots now'
 
 usage() {
@@ -51,7 +52,8 @@ require_healthy() {
     [ -z "$problem" ] || fail "$problem"
 }
 
-# Leaves service and stops the role's daemons, so that they later start with the updated programs and libraries.
+# Takes this server out of service and stops its daemons, so that they later start with the updated programs and
+# libraries.
 stop_daemons() {
     OUT_OF_SERVICE=yes # set first: a signal is only handled after the next command has stopped the service
     LOCK_IS_HELD=yes "$HERE/farewell.sh" "$ROLE" || {

@@ -10,7 +10,7 @@
 # again only starts or reloads daemons that are stopped or out of date. Runs as root; see bundle.sh for the format.
 set -eu
 umask 077
-# An address change can drop the SSH connection, and the push must still finish.
+# Changing an IP address can drop the SSH connection, and this script must still finish.
 trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)

@@ -3,15 +3,15 @@
 # the middle of a change. The caller (such as push.sh or patch.sh) must set HERE and source common.sh first.
 set -eu
 
-# call_role_hook HOOK [ARGUMENT…]: calls the hook of this server's role, such as load_balancer_apply for "apply".
+# call_role_hook HOOK [ARGUMENT…]: calls the hook of this server's role, such as load_balancer_apply for "apply_config".
 # Does nothing if the role does not define the hook. A hook that checks something refuses by exiting non-zero.
 #
 # Required hooks:
 #   packages                Prints the packages that the role needs, one per line.
 #   daemons                 Prints the role's services, one per line. Package updates must not start them.
 #   pre_install             Runs the last checks and preparations before any live file changes.
-#   apply                   Applies the changed files and checks that the server is healthy.
-#   unapplied_files         Prints the installed files that are not in effect, which apply must treat as changed.
+#   apply_config            Applies the changed files and checks that the server is healthy.
+#   unapplied_files         Prints the installed files that are not in effect, which apply_config treats as changed.
 #   health_problem          Prints why the server is unhealthy, or nothing if it is healthy.
 #   leave_service           Checks that the other servers can keep the service up, then stops serving.
 #   resume_service          Returns to service after leave_service failed or was interrupted.
@@ -19,8 +19,8 @@ set -eu
 # Optional hooks:
 #   check_repositories      Checks that the vendor's apt repository is readable, before any package is installed.
 #   version_key PACKAGE     Prints the stack file key that pins the package's version.
-#   validate                Checks the new files in $VIEW with the role's own daemons.
-#   forbidden_sysctls       Prints the kernel settings that were set outside ha-cluster and that apply reverts.
+#   validate_config         Checks the new files in $VIEW with the role's own daemons.
+#   forbidden_sysctls       Prints the kernel settings that were set outside ha-cluster and that a push reverts.
 #   background_task         Prints any work that continues after an interrupted push. Output prevents the rollback.
 #   step_down               Hands over the writer role if this server holds it, and stays in service.
 #   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.

@@ -3,7 +3,7 @@
 # firewall rule or a manually added address. Sourced by push.sh and patch.sh.
 set -eu
 
-# list_unapplied_files: prints the installed files that are not in effect, so that the apply hook treats them as changed.
+# list_unapplied_files: prints the installed files that are not in effect, so that a push treats them as changed.
 # Only files that a bundle already owns are checked, because new files are applied anyway.
 list_unapplied_files() {
     list_unapplied_network_files

@@ -3,7 +3,7 @@
 set -eu
 
 PUSH_HISTORY=$STATE/pushes # the last 200 pushes, as "TIME BUNDLE changed|failed by AUTHOR: FILE…"
-REASON=/run/ha-cluster-push/reason # stderr of the last step; stored in /run because the disk may be full
+REASON=/run/ha-cluster-push/reason # stderr of the last run_push_step; stored in /run because the disk may be full
 RECOVERY_PENDING= # "yes" while daemons may still be using the files of an interrupted push
 CHANGE_IN_PROGRESS= # "yes" from the first change to a live file until the push finishes or starts to roll back
 # shellcheck disable=SC2034 # used by push.sh
@@ -121,7 +121,8 @@ end_push_without_rollback() {
     print_step_error
 }
 
-# clean_up_push_on_exit: EXIT trap that rolls back an unfinished change. After SIGKILL, the next push uses the journal.
+# clean_up_push_on_exit: EXIT trap that rolls back an unfinished change. After SIGKILL, the next configuration push
+# rolls it back instead.
 clean_up_push_on_exit() {
     local code=$?
     set +e # run all of the cleanup, even if the rollback fails

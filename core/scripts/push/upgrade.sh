@@ -12,7 +12,7 @@ set -eu
 NEW_DIR=$(cd "$(dirname "$0")" && pwd)
 LIVE_DIR=${NEW_DIR%.new}
 PREVIOUS_DIR=$LIVE_DIR.former # holds the previous scripts until the new ones pass their checks
-UNVERIFIED_MARKER=.unproved # exists among the new scripts until they pass their checks
+UNVERIFIED_MARKER=.unproved # a file in the new scripts' directory, deleted once they pass their checks
 KEEPALIVED_CONFIG=${KEEPALIVED_CONFIG:-/etc/keepalived/keepalived.conf}
 CHECK_TIMEOUT_SECONDS=2 # the same timeout that keepalived uses for a check; see SCRIPT_TIMERS
 HEALTH_CHECK_SECONDS=30
@@ -30,7 +30,7 @@ compute_version() { (cd "$1" && sha256sum -- *) | LC_ALL=C sort -k 2 | sha256sum
 # swap_directories A B: swaps atomically if possible. The working directory follows the new scripts through renames.
 swap_directories() { perl ./exchange.pl "$1" "$2" || swap_file_by_file "$1" "$2"; }
 
-# Fallback for kernels and file systems without an atomic swap. If it is interrupted, the next upgrade repairs that.
+# Fallback for kernels and file systems without an atomic swap. The next script upgrade repairs an interrupted swap.
 swap_file_by_file() {
     local name
     (ls -A "$1" && ls -A "$2") | sort -u | while read -r name; do

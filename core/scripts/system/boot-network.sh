@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes ifupdown configure the network at boot, on every server whose bundle contains /etc/network/interfaces.
+# Makes ifupdown configure the network at boot, on every server where ha-cluster manages /etc/network/interfaces.
 # In Debian's cloud images, cloud-init configures netplan and systemd-networkd since Debian 12, and ifupdown in earlier
 # releases. Sourced by roles.sh.
 set -eu
@@ -15,7 +15,8 @@ NETWORKD_UNITS='systemd-networkd.socket systemd-networkd.service systemd-network
 NETWORKD_MARKER=$STATE/networkd # exists if a push disabled networkd; contains the name servers in use at that time
 NETWORKD_DROPIN=/run/systemd/system/systemd-networkd.service.d/ha-cluster.conf
 
-# add_boot_network_files LIST TREE: if the bundle has /etc/network/interfaces, adds the files that ifupdown needs.
+# add_boot_network_files LIST TREE: if the new files include /etc/network/interfaces, adds the files that ifupdown
+# needs.
 add_boot_network_files() {
     is_file_in_list $INTERFACES "$1" || return 0
     # cloud-init's file for the same interfaces would make ifup fail, so stop cloud-init from recreating it.
@@ -81,7 +82,7 @@ any_name_server_responds() {
     sed -n 's/^nameserver //p' "$1" >"$INCOMING/asked"
     while read -r server; do
         code=$("$HERE/ask.sh" dns "$server" 2) || continue
-        # shellcheck disable=SC2254 # a pattern on purpose
+        # shellcheck disable=SC2254 # glob matching is intended
         case $code in $2) return 0 ;; esac
     done <"$INCOMING/asked"
     return 1

@@ -11,7 +11,8 @@ list_authorized_keys_files() {
     /usr/sbin/sshd -T -C user=root,host=elsewhere,addr=192.0.2.1 | sed -n 's/^authorizedkeysfile //p' | tr ' ' '\n'
 }
 
-# Also refuses a push that would lock anyone out, because ha-cluster's AuthorizedKeysFile overrides all others.
+# Validates the new sshd configuration. Also refuses one that would disable existing SSH keys, because ha-cluster's
+# AuthorizedKeysFile overrides all others.
 validate_logins() {
     local config_file overridden_paths
     for config_file in $SSHD_KEYS_CONFIG $SSHD_LIMITS; do

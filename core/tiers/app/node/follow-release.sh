@@ -47,8 +47,8 @@ $(tail -n 30 "$output_file" | sed 's/^/    /')"
 # Requires a protocol response, because a load balancer accepts connections even if it has no database to forward to.
 is_database_responding() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)" 5; }
 
-# Reverts an unfinished switch, then links the configured release if it is new. Sets RELEASE_SWITCHED to yes if the
-# link changed.
+# Reverts an unfinished release switch, then points /srv/app/current to the configured release if it is new. Sets
+# RELEASE_SWITCHED to yes if the link changed.
 release_switch_to_configured() {
     local wanted
     # shellcheck disable=SC2034 # for role-app-server.sh

@@ -29,7 +29,8 @@ $(app_failure_logs)"
     [ -n "$1" ] || app_wait_until_up
 }
 
-# A failing worker is reported but does not undo the switch: the stack file may define workers for a newer release.
+# A failing background worker is reported but does not undo the release switch: the stack file may define workers for a
+# newer release.
 restart_all_workers() {
     local path
     for path in "$WORKER_UNIT_PREFIX"*.service; do
@@ -42,7 +43,7 @@ restart_all_workers() {
     done
 }
 
-# Rolls back an unfinished switch and removes temporary files. Runs on every exit except SIGKILL.
+# Rolls back an unfinished release switch and removes temporary files. Runs on every exit except SIGKILL.
 # shellcheck disable=SC2317 # trap calls it
 clean_up_switch() {
     local code=$?

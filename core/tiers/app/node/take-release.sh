@@ -31,7 +31,7 @@ release_stage_initial() {
         require_incoming_release
         return 0
     fi
-    # The release that was uploaded for this push, if any.
+    # The application release that was uploaded for this deployment, if any.
     uploaded=$(read_incoming_release)
     [ -d "$APP_ROOT/${uploaded:-none}" ] || uploaded=
     if [ -e "$SAMPLE_ALLOWED_MARKER" ]; then
@@ -124,11 +124,11 @@ unpack_release() {
     find $DOWNLOAD_STAGING_DIR -type f -perm /6000 -exec chmod ug-s {} + && sync -f $DOWNLOAD_STAGING_DIR
 }
 
-# Links the staged initial release, unless an operator has linked a release in the meantime.
+# Points /srv/app/current to this server's first release, unless an operator has created that link in the meantime.
 release_link_initial() {
     local path
     if release_is_linked; then return 0; fi
-    # Keep the link during a rollback, because there is no earlier release to return to.
+    # Keep the /srv/app/current link during a rollback, because there is no earlier release to return to.
     if [ -n "$ROLLING_BACK" ] && file_exists $CURRENT_LINK; then return 0; fi
     [ -s "$INCOMING/release" ] || fail "this server has no release: $CURRENT_LINK is missing"
     release_discard_pending

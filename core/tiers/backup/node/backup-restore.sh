@@ -31,8 +31,8 @@ restore_scratch_stop() {
     rm -rf $SCRATCH
 }
 
-# watch_scratch_disk: stops the scratch instance before it fills the disk, and writes the error to WORK/short. The
-# space that a dump needs is not known in advance.
+# watch_scratch_disk: stops the temporary database instance before it fills the disk, and writes the error to
+# WORK/short. The space that a dump needs is not known in advance.
 watch_scratch_disk() {
     while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_disk_kib)" -ge $RESERVED_DISK_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0

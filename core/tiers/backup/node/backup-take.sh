@@ -62,8 +62,8 @@ backup_upload() {
     return 1
 }
 
-# restic saves a snapshot as soon as its input ends. If the command fails, restic is therefore killed before the pipe
-# is closed.
+# restic saves a snapshot as soon as its input ends. If the dump command fails, restic is therefore killed before the
+# pipe is closed.
 try_snapshot_upload() {
     local restic_pid
     rm -f "$WORK/dump" && mkfifo "$WORK/dump"
@@ -160,7 +160,8 @@ take_all_backups() {
     [ -n "$retry_delayed" ] || rm -f "$LAST_FAILURE"
 }
 
-# take_scheduled_backups: never creates the repository, because that would hide the loss of all backups.
+# take_scheduled_backups: takes the backups that are due. Never creates the restic repository, because that would hide
+# the loss of all backups.
 take_scheduled_backups() {
     repository_is_readable || fail "Cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     take_all_backups schedule

@@ -36,7 +36,7 @@
 #   NODE, NODES              the address of this server, and those of all servers of its tier
 #   DEFAULT_DATABASE         the application's database
 #   TARGET_NOUN              "database" or "store", for messages
-#   DUMP_LABEL                   the text that precedes the database name in the report of a new backup
+#   DUMP_LABEL               the text that precedes the database name in the report of a new backup
 #   OMITTED_MESSAGE          introduces the list of objects that a dump omits
 #   VERIFIED_MESSAGE         reports what load_and_verify has confirmed
 #   list_databases           prints the names of all databases
@@ -151,7 +151,7 @@ print_backup_status() {
     echo "hours $(backup_setting EVERY_HOURS)"
     [ ! -e "$LAST_FAILURE" ] || echo "failed $(backup_summarize_error <"$LAST_FAILURE")"
     list_locked_databases | paste -s -d ' ' | sed -n 's/^./shut &/p'
-    # Other checks report a database that does not respond.
+    # Stop here if the database does not respond; another check of `ha-cluster verify` reports that.
     DATASET_ID=$(call_backup_hook dataset_id)
     [ -n "$DATASET_ID" ] || return 0
     echo "omits $(for database in $(list_databases); do select_database "$database" && call_backup_hook list_omitted | sed "s/^/${DATABASE_SUFFIX:+$database.}/"; done | paste -s -d ' ')"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # The backup code that all SQL engines share. Sourced by backup-ENGINE.sh, which defines a function ENGINE_HOOK for each
 # hook that backup.sh lists, and for these:
-#   load DB           runs the dump on standard input in the database
+#   load_dump DB      runs the dump on standard input in the database
 #   has_database DB   whether the database exists
 #   checksum_tables   runs table-sums.pl with the patterns for the engine's dump format
 # shellcheck disable=SC2034 # used by backup.sh

@@ -12,7 +12,7 @@ for each in "$HERE"/engine-*.sh; do
     . "$each"
 done
 
-# detect_database_engine: prints the engine whose facts file (/etc/ha-cluster/NAME) exists. It searches the incoming
+# detect_database_engine: prints the engine whose settings file (/etc/ha-cluster/NAME) exists. It searches the incoming
 # files, then the installed files, then the files from before this push. Prints nothing on a new server.
 detect_database_engine() {
     local tree each
@@ -76,7 +76,8 @@ database_unapplied_files() {
     backup_unapplied_files
 }
 
-# upgrade.sh calls this hook in the new scripts before they replace the installed ones.
+# Prints why this database server is unhealthy. upgrade.sh also runs this check to test new scripts before installing
+# them.
 database_health_problem() {
     print_engine_mismatch
     call_engine_hook health_problem

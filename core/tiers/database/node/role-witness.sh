@@ -42,7 +42,7 @@ witness_daemons() { setting "$(witness_settings_path)" SERVICE; }
 witness_restart_files() {
     local certificates
     echo "/etc/systemd/system/$(witness_daemons).service"
-    # Ignore removed certificates: the secrets bundle deletes them before the unit file stops using them.
+    # Ignore removed certificates: the push of secret files deletes them before the unit file stops using them.
     certificates=$(setting "$(witness_settings_path)" CERTIFICATES)
     [ ! -e "$certificates" ] || echo "$certificates"
 }

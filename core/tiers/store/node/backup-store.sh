@@ -34,7 +34,8 @@ call_backup_hook() {
     if command -v "store_backup_$1" >/dev/null; then "store_backup_$1" "${2-}"; else run_backup_python "$@"; fi
 }
 
-# Runs a command of backup-NAME.py. The scratch instance is reachable only inside its own network namespace.
+# Runs a command of backup-NAME.py. The temporary instance that tests a restore is reachable only inside its own network
+# namespace.
 run_backup_python() {
     set -- env "LAST_LINE=$DUMP_TRAILER" "SCRATCH=$SCRATCH" "IN_SCRATCH=$IN_SCRATCH" "BESIDE=$COPY_BACKUP_ID" "$HERE"/backup-"$ENGINE".py "$@"
     [ -z "$IN_SCRATCH" ] || set -- nsenter --net --target "$(unit_property "$SCRATCH_UNIT" MainPID)" "$@"

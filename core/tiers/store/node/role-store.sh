@@ -240,7 +240,7 @@ store_unapplied_files() {
     if ! store_is_loading_data && ! wait_for 5 store_is_healthy; then
         store_setting RESTARTS_FOR | xargs -n 1
     elif [ ! -e "$STORE_DEPLOYED_MARKER" ] || ! store_is_healthy || store_rejects_login; then
-        echo $STORE_FACTS # makes the push wait for the server without restarting it
+        echo $STORE_FACTS # makes the push wait until the store is healthy, without restarting it
     fi
 }
 

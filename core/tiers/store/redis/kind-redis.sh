@@ -127,8 +127,8 @@ redis_apply_passwords() { redis_configure passwords; }
 
 redis_is_writer() { redis_info "$(store_setting NODE)" | grep -qx role:master; }
 
-# Hands over by stopping the writer, which pauses writes and waits for the replicas to catch up (shutdown-timeout, since
-# Redis 7). With SENTINEL FAILOVER alone, it would keep accepting writes that are then lost.
+# Hands the writer role to a replica by stopping Redis, which pauses writes and waits for the replicas to catch up
+# (shutdown-timeout, since Redis 7). With SENTINEL FAILOVER alone, it would keep accepting writes that are then lost.
 # The local Sentinel keeps running, to vote in the election.
 redis_hand_over() {
     redis_is_writer || return 0

@@ -9,7 +9,8 @@ set -eu
 # Part of the backup format, so it must not change.
 TRIGGERS_SECTION_MARKER='-- ha-cluster: triggers and events'
 
-# run_mariadb_client PROGRAM ARGUMENT…: runs a MariaDB client as root, on the live or the scratch instance.
+# run_mariadb_client PROGRAM ARGUMENT…: runs a MariaDB client as root, on the live database or on the temporary instance
+# that tests a restore.
 run_mariadb_client() {
     local program socket
     program=$1 socket=/run/mysqld/mysqld.sock

@@ -52,7 +52,8 @@ check_and_prepare_bootstrap() {
         history_choose_start_action nothing
         [ "$START_ACTION" = bootstrap ] || fail "$WAIT_REASON"
     fi
-    # A stopped peer runs this guard at its next start. A peer that is already waiting would join without any check.
+    # A stopped peer runs this script at its next start. A peer whose MariaDB is already waiting for a cluster would
+    # join without any check of its data.
     for peer in $(galera_filter_peers "$PEER_HAS_OTHER_UUID || $PEER_HAS_NEWER_DATA" "${OWN_POSITION%:*}" "${OWN_POSITION#*:}"); do
         [ "$("$HERE/ask.sh" tcp "$peer" $GALERA_PORT 2)" = closed ] ||
             refuse_start "$peer is waiting for a cluster, and would lose its data by joining this one. Stop MariaDB on that node first"
@@ -162,8 +163,9 @@ have_enough_peers_responded() {
     [ -n "$(galera_filter_peers 'mode == "primary"')" ] || [ -z "$(galera_filter_peers 'mode == "silent"')" ]
 }
 
-# have_peers_newer_membership: whether the peers formed a later view without this node before they lost power too. Galera restores
-# that view only while no other node is present, so starting this node would block their recovery indefinitely.
+# have_peers_newer_membership: whether the peers formed a later Galera membership view without this node before they
+# lost power too. Galera restores that view only while no other node is present, so starting this node would block their
+# recovery indefinitely.
 have_peers_newer_membership() {
     { history_last_membership_view && history_peer_membership_views 'mode == "waiting"'; } | awk '
         NR == 1 { bootstrap_time = $1; number = $2; self = $3; next }
@@ -173,7 +175,7 @@ have_peers_newer_membership() {
     '
 }
 
-# can_rejoin_after_crash: whether a cluster is running, or Galera can restore the last view with this node.
+# can_rejoin_after_crash: whether a cluster is running, or Galera can restore its last membership view with this node.
 # Restoring a view needs all of its members.
 can_rejoin_after_crash() {
     local reachable_count

@@ -58,8 +58,8 @@ galera_peers() {
 }
 
 # history_has_zero_uuid: whether the UUID in grastate.dat is all zeros. Galera zeroes it during an ALTER TABLE, during
-# a full state transfer, and after it finds the data inconsistent. Without the guard, MariaDB would then bootstrap a
-# new cluster as if it had no data.
+# a full state transfer, and after it finds the data inconsistent. Without galera-guard.sh, MariaDB would then bootstrap
+# a new cluster as if it had no data.
 history_has_zero_uuid() { grep -qs '^uuid: *[0-]*$' $GRASTATE; }
 
 # history_position_on_disk: prints "UUID:SEQNO" of the local data, or "nothing". SEQNO can be "unknown": grastate.dat
@@ -83,8 +83,8 @@ history_position_on_disk() {
 # galera_run_recovery: prints "UUID:SEQNO" from the data of a stopped MariaDB, as mariadb.service does.
 galera_run_recovery() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
 
-# history_recover_position: recovers a position that grastate.dat lacks, and saves it where the status service can
-# read it too. galera-guard.sh deletes the saved position at the next start.
+# history_recover_position: recovers a replication position (UUID:SEQNO) that grastate.dat lacks, and saves it where the
+# status service can read it too. galera-guard.sh deletes the saved position at the next start.
 history_recover_position() {
     local position
     case $(history_position_on_disk) in
@@ -131,8 +131,8 @@ history_peer_bootstraps() {
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_BOOTSTRAPS"; done | tr ' ' '\n' | sort -u
 }
 
-# history_find_divergence SEQNO: reads the bootstrap records of two sides from standard input. Prints the lowest
-# seqno of a record that occurs only once, if it is below SEQNO.
+# history_find_divergence SEQNO: reads the bootstrap records of this node and its peers from standard input. Prints the
+# lowest seqno of a record that occurs only once, if it is below SEQNO.
 history_find_divergence() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit + 0 { print $1; exit }'; }
 
 # history_last_membership_view: prints "BOOTSTRAP_TIME VIEW_NUMBER OWN_ID MEMBER_ID…": the time of the last bootstrap, then the

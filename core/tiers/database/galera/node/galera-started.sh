@@ -20,7 +20,7 @@ SQL
 # because changing the configuration file would restart every running node.
 shorten_eviction_delay() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
 
-# galera-guard.sh may have changed the donor list for this start.
+# galera-guard.sh may have changed the list of state transfer donors for this start of MariaDB.
 restore_sst_donor_list() { sed -n 's/^wsrep_sst_donor = .*/SET GLOBAL &;/p' $GALERA_DYNAMIC_CONFIG | galera_sql || :; }
 
 trap 'shorten_eviction_delay; restore_sst_donor_list' EXIT

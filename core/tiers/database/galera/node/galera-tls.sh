@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs MariaDB's TLS certificates. They are copied from the secrets bundle, which arrives before the mysql user
+# Installs MariaDB's TLS certificates. They are copied from the pushed secret files, which arrive before the mysql user
 # exists. Sourced after galera.sh.
 set -eu
 

@@ -177,9 +177,9 @@ mariadb_is_active_or_stopped() { [ "$(mariadb_state)" = active ] || mariadb_is_s
 
 mariadb_is_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 1 ;; esac }
 
-# Fails the health check, so that the load balancers close this node's sessions and use the next node. Otherwise
-# MariaDB would accept connections during its shutdown and return errors. The fixed sleep is needed even with no open
-# connections, because some applications connect once per request.
+# Makes this node fail its health check, so that the load balancers close this node's sessions and use the next node.
+# Otherwise MariaDB would accept connections during its shutdown and return errors. The fixed sleep is needed even with
+# no open connections, because some applications connect once per request.
 galera_drain_clients() {
     (umask 022 && mkdir -p "$RUN" && : >"$LEAVING_MARK")
     sleep $GALERA_MARK_DOWN_SECONDS

@@ -6,7 +6,7 @@ set -eu
 MANAGED_USERS_SQL="mysql.global_priv JOIN mysql.roles_mapping USING (User, Host) WHERE Host = '%' AND Role = 'ha_cluster_users'"
 IS_LOCKED_SQL="Priv RLIKE 'account_locked.: *true'"
 
-# galera_users_sql STATEMENTS: runs them once this node has applied all acknowledged writes. Uses standard input, to
+# galera_users_sql STATEMENTS: runs the SQL once this node has applied all acknowledged writes. Uses standard input, to
 # keep passwords off the command line.
 galera_users_sql() {
     printf '%s\n' "SET SESSION wsrep_sync_wait = 1, sql_mode = 'NO_BACKSLASH_ESCAPES'; $1" |
@@ -33,7 +33,8 @@ galera_users_has_password() {
     [ "$(galera_users_sql "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '$1' AND Host = '%' AND INSTR(Priv, PASSWORD('$2'))" 2>/dev/null)" != 0 ]
 }
 
-# galera_create_user_sql USER: sets an invalid password hash, because a new account would otherwise need no password.
+# galera_create_user_sql USER: prints SQL that creates a locked user. Its password hash is invalid, because a new
+# account would otherwise need no password.
 galera_create_user_sql() {
     echo "CREATE USER IF NOT EXISTS '$1'@'%' IDENTIFIED VIA mysql_native_password USING 'invalid' ACCOUNT LOCK;" \
         "CREATE ROLE IF NOT EXISTS ha_cluster_users; GRANT ha_cluster_users TO '$1'@'%'"

@@ -9,7 +9,8 @@ set -eu
 DUMP_FROM_WRITER_MARKER=$STATE/backup/from-writer
 DUMP_HOST=$NODE
 
-# run_postgres_client PROGRAM ARGUMENT…: runs a client as the superuser, on the live or the scratch instance.
+# run_postgres_client PROGRAM ARGUMENT…: runs a client as the superuser, on the live database or on the temporary
+# instance that tests a restore.
 run_postgres_client() {
     local program host
     program=$1 host=$DUMP_HOST
@@ -108,7 +109,7 @@ postgresql_start_scratch() {
         wait_for 60 postgresql_is_scratch_ready && postgresql_admin_query "CREATE ROLE $OWNER"
 }
 
-# postgresql_scratch_run OPTION…: starts the scratch instance with additional server options.
+# postgresql_scratch_run OPTION…: starts the temporary PostgreSQL instance with additional server options.
 # shellcheck disable=SC2120 # logs-postgresql.sh passes options
 postgresql_scratch_run() {
     restore_scratch_run postgres "$(pg_bin_dir)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \

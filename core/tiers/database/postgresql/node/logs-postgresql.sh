@@ -20,7 +20,8 @@ postgresql_stream_base_backup() {
     run_postgres_client pg_basebackup --username replicator --pgdata - --format tar --wal-method none --checkpoint fast --no-manifest </dev/null
 }
 
-# Commits a marker, because recovery detects that it has reached the target time only when it sees a later commit.
+# Commits an empty WAL message, because recovery detects that it has reached the target time only when it sees a later
+# commit.
 postgresql_sync_log() (
     unix_time=$(echo "SELECT floor(extract(epoch FROM now())) FROM pg_logical_emit_message(true, 'ha-cluster', '')" | pg_sql "$(postgresql_find_writer)" 30) &&
         postgresql_catch_up &&

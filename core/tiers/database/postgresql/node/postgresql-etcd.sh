@@ -1,6 +1,6 @@
 #!/bin/sh
 # postgresql-etcd.sh join|vote [FACTS]: etcd.service runs "join" before and "vote" after every start, as root.
-# A witness passes the path of its own facts file as FACTS.
+# A witness passes the path of its own settings file as FACTS.
 #
 # A node that is not an etcd member adds itself, first as a learner. A voting member that is not running yet would cost
 # a single-member cluster its quorum. A node bootstraps a new cluster only if postgresql-founding.sh has permitted it.

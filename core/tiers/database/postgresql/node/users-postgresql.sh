@@ -63,7 +63,8 @@ postgresql_users_add() {
     esac
 }
 
-# pg_grant_read_sql OWNER READER: avoids pg_read_all_data, which would expose all databases and the password hashes.
+# pg_grant_read_sql OWNER READER: prints SQL that lets READER read OWNER's objects. Avoids pg_read_all_data, which would
+# expose all databases and the password hashes.
 pg_grant_read_sql() {
     pg_create_role_sql "$2"
     cat <<SQL
