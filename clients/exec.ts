@@ -14,14 +14,14 @@ export interface ExecOptions {
   input?: string | Readable;
   /** Milliseconds until the process is killed. Default: 10 minutes. */
   timeout?: number;
-  /** Receives the output as it is printed, to show progress. */
+  /** Receives the child process's output as it is printed, to show progress. */
   echo?: (text: string, stream: "stdout" | "stderr") => void;
   /** Run the process in its own session, so that Ctrl-C in the terminal reaches only the caller. */
   ownSession?: boolean;
   /**
-   * For a program that must shut down gracefully, the text to print after "waiting for" on an interrupt. If signal
-   * handlers are installed (interruption.ts), such a program runs in its own session and receives forwarded signals.
-   * The program is not started if a signal has already arrived.
+   * Marks a child process that must shut down gracefully. On Ctrl-C, this text is printed after "waiting for". If
+   * signal handlers are installed (interruption.ts), the child runs in its own session and receives forwarded signals.
+   * The child is not started if a signal has already arrived.
    */
   gracefulShutdownMessage?: string;
 }

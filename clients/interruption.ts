@@ -9,10 +9,10 @@ export class InterruptedError extends Error {
   }
 }
 
-/** A command's own signal handlers, for work in progress that Pulumi does not track. */
+/** A CLI command's custom signal handlers, for work in progress that Pulumi does not track. */
 export interface InterruptHandlers {
   onFirstSignal: () => void;
-  /** Called for the second and every later signal. */
+  /** Called for every SIGINT, SIGTERM or SIGHUP after the first. */
   onRepeatedSignal: () => void;
 }
 

@@ -5,7 +5,10 @@ import { join } from "node:path";
 const HOUR_MS = 3600 * 1000;
 const MAX_TEMP_FOLDER_AGE_MS = 24 * HOUR_MS;
 
-/** The temporary folders to remove at exit. They share one exit listener, because Node.js warns above ten. */
+/**
+ * The temporary folders to remove at exit. They share one exit listener, because Node.js warns about more than ten
+ * listeners.
+ */
 const createdFolders: string[] = [];
 
 /**

@@ -4,12 +4,12 @@ import { dirname, extname, join } from "node:path";
 /** The root of ha-cluster's own files: the checkout, or the compiled tree of the installed package. */
 export const PACKAGE_ROOT = join(__dirname, "..");
 
-/** Whether this is the compiled package. A checkout runs the TypeScript sources. */
+/** Whether ha-cluster runs from its compiled npm package instead of the TypeScript sources. */
 export const IS_INSTALLED_PACKAGE = extname(__filename) === ".js";
 
 /**
- * The Pulumi project that commands act on. A checkout is its own project. The installed package uses the nearest folder
- * with a Pulumi.yaml, starting at the current folder, as Pulumi does.
+ * Returns the folder of the Pulumi project that CLI commands act on. In a git checkout of ha-cluster, that is the
+ * checkout itself. The installed package searches upward from the current folder for a Pulumi.yaml, as Pulumi does.
  */
 export function findProjectFolder(): string {
   if (!IS_INSTALLED_PACKAGE) return PACKAGE_ROOT;

@@ -58,8 +58,8 @@ export class Cluster extends pulumi.ComponentResource {
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const { plan, nodeFiles, releases = {} } = args;
-    // The state holds the text of the scripts only here, and only a hash of each server's copy. A preview therefore
-    // shows each changed line once, and `ha-cluster verify` can read what belongs on a server.
+    // The Pulumi state holds the text of the server scripts only in these inputs, and only a hash per server. A preview
+    // therefore shows each changed line once, and `ha-cluster verify` can read the expected scripts.
     const inputs = {
       ...createScriptManifest(nodeFiles, SERVER_SCRIPTS_DIR),
       ...(Object.keys(releases).length > 0 && { releases: toRecordedReleases(releases) }),
@@ -120,22 +120,26 @@ export class Cluster extends pulumi.ComponentResource {
       { protect, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
       parent,
     );
-    // Logging in after an interrupted run requires the old keys, so the stack outputs keep them until the servers have
-    // removed them.
+    // During an SSH key rotation, the stack outputs keep the old keys until the servers have removed them, because
+    // logging in after an interrupted `pulumi up` requires the old keys.
     const keysRotated = pulumi.all(removesOldKeys(change) ? keyRemovals.map(({ urn }) => urn) : []);
     this.clientKey = keysRotated.apply(() => machines.clientKey);
     this.knownHosts = keysRotated.apply(() => machines.knownHosts);
     const texts = extractSharedTexts(inputs.texts);
-    // The rollout record is an output, because Pulumi saves outputs immediately and a preview does not show them.
+    // Store this deployment's planned steps as an output: Pulumi saves outputs immediately, and previews hide them.
     const rollout = mapRecordBundles(args.begun, (text) => compactBundle(text, texts));
     this.registerOutputs({ rollout, publicKey: args.publicKey ?? secrets.clientKey(1).publicKey });
   }
 
-  /** Declares the steps that existing servers need before any of them receives its final configuration. */
+  /**
+   * Declares the steps that run on deployed servers before any gets its final configuration: draining removed servers,
+   * adding new passwords, and installing temporary configuration files.
+   */
   private prepareExistingServers(context: ClusterContext, machines: OpenStackMachines): Dependencies {
     const connect: ConnectToDeployedServer = ({ id, user }, route) => machines.connectionTo(id, route, user);
     const decommissioned = decommissionDepartingServers(context.change, connect, { parent: this });
-    // The security groups must allow the enlarged network before any server in it contacts a gateway.
+    // When the internal network grows, the security groups must allow the new range before servers in that range
+    // contact their gateway.
     const networkChanges = context.change.outdatedPrefixLength.length > 0 ? machines.shared : [];
     const accepted = acceptOldAndNewPasswords(context, connect, { parent: this }, [
       ...decommissioned,

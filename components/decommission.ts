@@ -32,7 +32,7 @@ export function prepareServerForStop(
         ...loginSteps,
       ]),
     ];
-  // A refresh in this run may also cause the server to be stopped. It must then not stop at the same time as others.
+  // `pulumi up --refresh` may also stop an unchanged server, so keep the rollout order: servers must not stop together.
   return kept.some(isThisServer) ? [...dependencies, ...loginSteps] : loginSteps;
 }
 
@@ -45,8 +45,8 @@ export type ConnectToDeployedServer = (
 /**
  * Takes departing load balancers, databases and store servers out of service before the other servers drop them from
  * their configuration. Pulumi deletes them only after it has updated all others, and a load balancer that receives no
- * VRRP advertisements takes the VIPs. A lost server is deleted without this step: by then the other databases have
- * passed their health checks without it.
+ * VRRP advertisements takes the VIPs. A server that the operator declared permanently lost is deleted without draining:
+ * by then the other databases have passed their health checks without it.
  */
 export function decommissionDepartingServers(
   {
@@ -63,7 +63,7 @@ export function decommissionDepartingServers(
     server.role === "load-balancer" && server.pushed && server.sshAddress !== undefined;
   const leaving = all.filter(({ id }) => !unreachable.includes(id));
   const balancers = leaving.filter(isReachableBalancer);
-  // If a whole store is removed, no server remains to take over.
+  // Drain a data store server only if another server of the same store remains to take over its work.
   const hasPeers = (server: DeployedServer): boolean =>
     server.role === "store" &&
     kept.some(({ planned }) => planned.role === "store" && planned.store === getStoreNameOfServer(server));

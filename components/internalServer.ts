@@ -20,14 +20,14 @@ export interface InternalServerArgs<Node> {
   gate: Dependencies;
 }
 
-/** Declares a server that is only on the internal network, and the push of its configuration. */
+/** Declares a server that is only on the internal network, and the commands that install its configuration. */
 export function declareInternalServer(
   parent: pulumi.Resource,
   { context, node, jump, gate: dependencies }: InternalServerArgs<InternalServer>,
   extraSteps: Pick<PushArgs, "bootstrapStep" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
-  // The jump host must be finished first. When its firewall is loaded for the first time, connections that conntrack
-  // has not seen start are dropped and hang. The load balancer is also the gateway to the package repositories.
+  // Wait until the load balancer that serves as SSH jump host is configured. Loading its firewall for the first time
+  // hangs open connections that conntrack does not know. It is also the gateway to the package repositories.
   const prerequisites = [...dependencies, ...(jump ? [jump.done] : [])];
   const before = (ssh: SshConnection): pulumi.Resource[] =>
     prepareServerForStop(node, ssh, context, { parent }, prerequisites);

@@ -16,15 +16,18 @@ export interface LoadBalancerArgs {
   gate: Dependencies;
 }
 
-/** A server with keepalived and HAProxy that is attached to both networks. It is also the jump host of its datacenter. */
+/** A server with keepalived and HAProxy on the external and internal networks. Also its datacenter's SSH jump host. */
 export class LoadBalancer extends pulumi.ComponentResource {
   readonly datacenter: string;
   readonly ssh: SshConnection;
-  /** Completes when this load balancer serves the planned configuration, with relaxed health checks if `finishTransition` is set. */
+  /**
+   * Completes when this load balancer serves the planned configuration. If `finishTransition` is set, HAProxy still
+   * uses temporary, more lenient health checks at that point.
+   */
   readonly done: pulumi.Resource;
   /**
-   * Declares the push of the final configuration, after `dependencies`. Set only while health checks are relaxed
-   * because an application release and its health check change together.
+   * Declares the command that replaces HAProxy's temporary, lenient health checks with the final configuration. Set
+   * only when an application release and its health check change in the same `pulumi up`.
    */
   readonly finishTransition?: (dependencies: Dependencies) => pulumi.Resource;
 

@@ -23,8 +23,8 @@ export function drainServer(
 }
 
 /**
- * Authorizes a new SSH user on a server, logging in as the previous one. It does not depend on the server resource,
- * because it must run before that is stopped or replaced.
+ * Authorizes a new SSH user on a server, logging in as the previous user. The command does not depend on the Nova
+ * instance resource, because it must run before the instance is stopped or replaced.
  *
  * @param args.publicKey one line of authorized_keys(5)
  * @param args.stdin the text of login.sh
@@ -79,12 +79,12 @@ export function removeOtherHostKeys(
   return runOnce(`${name}-old-host-key`, { ...step, script: hostKeyCommand("alone", kind) }, opts, dependencies);
 }
 
-/** Prepends the private key that host-key.sh is to install to the script's text. */
+/** Prepends a shell variable with the new private SSH host key to the text of host-key.sh. */
 export function prependHostKeyToScript({ privateKey }: KeyPair, script: string): string {
   return `key='${privateKey.trim()}'\n${script}`;
 }
 
-/** The command that runs host-key.sh. From $SSH_CONNECTION the script takes the address at which it checks sshd's host keys. */
+/** Builds the command that runs host-key.sh. $SSH_CONNECTION gives the script the address at which to test sshd. */
 export function hostKeyCommand(mode: "beside" | "alone", kind: KeyKind): string {
   return `timeout -k 10 60 sh -s -- ${mode} ${kind} $SSH_CONNECTION`;
 }

@@ -22,7 +22,7 @@ import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
  * First step of a password rotation: makes the databases and stores accept both the old and the new password, before
  * applications receive the new one.
  *
- * @returns the resources that each server's push must wait for
+ * @returns the resources that must complete before any server's configuration is installed
  */
 export function acceptOldAndNewPasswords(
   context: ClusterContext,
@@ -32,7 +32,7 @@ export function acceptOldAndNewPasswords(
 ): Dependencies {
   const { password } = context.change;
   const target = findPasswordRotationTarget(context.change);
-  // If a rotation is due, a database server is available for it: the checks have refused the run otherwise.
+  // `target` is always set when a password must be rotated: earlier checks fail if no database server is available.
   if (!password || !target) return dependencies;
   const { database, jumpHost: balancer } = target;
   const host = { host: database.addresses.internal![0]!, jump: connect(balancer, { host: balancer.sshAddress! }) };
@@ -73,7 +73,7 @@ export function revokeOldPasswords(
     opts,
     dependencies,
   );
-  // The per-server updates wait for the password change, because they may restart the database that performs it.
+  // Change the database password first, because updating a server's certificates may restart its database.
   const perServer = updatePerServerCredentials("password", context, opts, [...dependencies, done], ({ planned }) =>
     machines.connectionTo(planned.id, { host: planned.internal, jump }),
   );

@@ -5,8 +5,8 @@ import * as pulumi from "@pulumi/pulumi";
  * This resource depends on all others, so `pulumi destroy` fails before anything is deleted, with or without a preview.
  * Protecting the servers instead would fail too late, after other resources are gone.
  *
- * It is registered only after all servers have joined, so an interrupted first build can still be destroyed. For the
- * same reason, its output records that a rollout has completed; see core/diff/rollout.ts.
+ * This resource is registered only after all servers are configured, so an interrupted first deployment can still be
+ * destroyed. For the same reason, its output records that a rollout has completed; see core/diff/rollout.ts.
  */
 export class Protection extends pulumi.ComponentResource {
   constructor(

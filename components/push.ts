@@ -29,13 +29,16 @@ export interface PushArgs {
 }
 
 export interface BootstrapStep {
-  /** The name of the Command resource. It does not depend on which server bootstraps. */
+  /** The Pulumi name of the bootstrap command. The name is the same whichever server runs the command. */
   name: string;
-  /** The script on the server that permits the bootstrap. */
+  /** The script that allows the server to initialize a new database cluster, application group or data store. */
   script: string;
-  /** The text that is echoed instead if the bootstrap has already happened. Stored in the state. */
+  /** The message to print instead of running `script` if `isBootstrapped` is true. Stored in the Pulumi state. */
   skipMessage: string;
-  /** Whether the bootstrap has already happened, even if the Pulumi state has no record of it. */
+  /**
+   * Whether the database cluster, application group or data store is already initialized, even if the Pulumi state has
+   * no record of that.
+   */
   isBootstrapped: boolean;
 }
 
@@ -57,7 +60,7 @@ export function pushToServer(
 }
 
 export interface PreparedConfigPush {
-  /** The steps that precede any push of the configuration. */
+  /** The commands, such as uploading secrets, that must complete before configuration files are installed. */
   prerequisites: pulumi.Resource[];
   /** Declares the command that installs the configuration files, after `prerequisites` and `dependencies`. */
   pushConfig: (dependencies: pulumi.Resource[]) => pulumi.Resource;
@@ -114,8 +117,8 @@ function installScripts(
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const { ssh } = args.machine;
-  // Connections are encrypted in the state, so the command's comment records the login. It must come last, where
-  // earlier ha-cluster versions also look for it. See core/diff/parseServer.ts.
+  // SSH connections are encrypted in the Pulumi state, so record the SSH user in a shell comment for
+  // core/diff/parseServer.ts. That comment must end the command, where older ha-cluster versions look for it.
   const comment = `${formatRerunComment(args.change.preliminaryPushTriggers.scripts[name])} # as ${ssh.login ?? ssh.user}`;
   const source = args.scripts.file(comment);
   const copied = copyToServer(`${name}-copy`, { source, to: SCRIPTS_UPLOAD_PATH }, args.machine, {
@@ -129,10 +132,9 @@ function installScripts(
 }
 
 /**
- * Permits one server to bootstrap the database cluster, or to serve the sample application, during the first build
- * only. Once a server of the tier is configured, no change of server or inputs runs this again. A recreated first
- * server therefore joins like any other. It neither starts an empty cluster that would overwrite the others' data, nor
- * serves the sample while they serve a release.
+ * Allows one server to initialize a new database cluster, data store or application group. Once any member is
+ * configured, the command never runs again, so a recreated first server joins its peers. Otherwise that server could
+ * start an empty cluster that overwrites their data, or serve the sample application instead of their release.
  */
 function permitBootstrap(
   machine: Machine,
@@ -161,14 +163,15 @@ function adoptExistingHost(
   if (adoption === undefined) return undefined;
   const sudo = sudoPrefix(ssh);
   const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${formatRerunComment(args.change.preliminaryPushTriggers.adoption[name])}`;
-  // A release of the host that was interrupted at its very end has already removed the script.
+  // leave.sh deletes itself last, so it may be missing when an interrupted `pulumi destroy` is repeated.
   const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
   return runRemote(`${name}-adoption`, { script, stdin: adoption, onDelete: releaseCommand }, args.machine, opts);
 }
 
 /**
- * Formats an event as a shell comment. Appending the comment changes a command's text, so Pulumi runs the command
- * again. For example, a drained server must repeat its health check even if it was never stopped.
+ * Formats the reason for a rerun, such as a resize, as a shell comment. Appending the comment changes a command's text,
+ * so Pulumi runs the command again. For example, a drained server must repeat its health check even if it was never
+ * stopped.
  */
 function formatRerunComment(event: string | undefined): string {
   return event === undefined ? "" : ` # after: ${event}`;

@@ -12,7 +12,7 @@ import {
 
 export interface ReleaseUploadArgs {
   release: Release;
-  /** Whether the server already has the release. If so, nothing is copied, even if the connection to it changes. */
+  /** Whether the server already has the application release. If so, even new SSH settings cause no upload. */
   isAlreadyUploaded: boolean;
 }
 
@@ -26,7 +26,7 @@ interface UploadSteps {
   unpack: pulumi.Input<string>;
 }
 
-/** Placeholders for a server that already has the release. Pulumi ignores changes to these inputs. */
+/** No-op upload steps for a server that already has the application release. Pulumi ignores changes to them. */
 const NO_OP_UPLOAD_STEPS: UploadSteps = {
   checkDiskSpace: "true",
   source: new pulumi.asset.FileAsset(__filename),
@@ -34,8 +34,8 @@ const NO_OP_UPLOAD_STEPS: UploadSteps = {
 };
 
 /**
- * Uploads and unpacks a release next to the running one. The configuration push activates it. The state holds only its
- * hash.
+ * Uploads and unpacks an application release next to the running release. Installing the server's configuration
+ * activates the new release later. The Pulumi state holds only the archive's hash.
  *
  * @returns undefined if the release is not on this machine; a new server then fetches it from another server of its
  * group

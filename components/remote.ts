@@ -16,7 +16,7 @@ export interface OneTimeStep {
   ssh: SshConnection;
   /** The reason for running the command, appended as a shell comment. A new text makes Pulumi rerun the command. */
   label: string;
-  /** Whether the command is to run in this update. If not, Pulumi ignores changes to its inputs. */
+  /** Whether the command is to run in this `pulumi up`. If not, Pulumi ignores changes to its inputs. */
   isDue: boolean;
 }
 
@@ -44,7 +44,7 @@ export function runRemote(
       create: script,
       update: script,
       ...(stdin !== undefined && { stdin }),
-      // A changed trigger replaces the resource, which is only right for a new server. All other changes are updates.
+      // Only the server ID is a trigger, because a changed trigger makes Pulumi replace the Command, not update it.
       ...(deleteScript === undefined ? { triggers: [id] } : { delete: deleteScript }),
       logging,
       addPreviousOutputInEnv: false,
@@ -53,7 +53,7 @@ export function runRemote(
   );
 }
 
-/** Copies a file into the login user's home directory. The state holds only its hash. */
+/** Copies a file into the login user's home directory. The Pulumi state holds only the file's hash. */
 export function copyToServer(
   name: string,
   { source, to }: { source: pulumi.Input<pulumi.asset.FileAsset>; to: string },
@@ -132,13 +132,12 @@ export function withTimeout(script: string): string {
 }
 
 /**
- * Numbers of connection attempts, about 4 s apart. The first command waits for a server that may still be booting; the
- * others only ride out a brief failure. A wrong host key is retried like any other error, so it takes this long to be
- * reported.
+ * How often to try an SSH connection, about 4 s apart: `booting` for a server that may still be starting, `up` for a
+ * running server. A wrong host key is retried too, so it is reported only after the last attempt.
  */
 export const CONNECT_ATTEMPTS = { booting: 30, up: 5 };
 
-/** Marks the connection as one secret. Secrets nested inside it would be encrypted twice. */
+/** Marks the whole SSH connection as one Pulumi secret. Marking its fields too would encrypt them twice. */
 function secretConnection(
   ssh: SshConnection,
   dialErrorLimit: number,

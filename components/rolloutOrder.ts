@@ -41,11 +41,11 @@ export interface ServerFactories<Balancer, Database, Store, App> {
  *
  * Deployed servers come before new ones, so that firewalls, peers and backends already include a new server when it
  * starts. A load balancer that its peers do not know would take the VIPs and reach no database. For the same reason,
- * servers that an interrupted run has drained come last among the deployed ones. A server that moves to another zone
- * goes once that zone has capacity for it.
+ * servers that an interrupted run has drained come last among the deployed ones. A server that moves to another zone is
+ * recreated once that zone has capacity for it.
  *
- * If {@link mustUpdateRolesSerially} is true, different roles do not change in parallel either, so that a server in a newly added part
- * of the internal network can reach all others.
+ * If {@link mustUpdateRolesSerially} is true, server roles are updated one after another, so that a server in a newly
+ * added part of the internal network can reach all others.
  *
  * New application servers serve no traffic yet. After the first of each group is healthy, the datacenters proceed in
  * parallel.
@@ -89,7 +89,8 @@ export function declareInRolloutOrder<
     sortAppServersForRollout(plan.appServers, change),
     ({ host }) => host !== undefined,
   );
-  // In a health check transition, no application server switches until every load balancer has relaxed its checks.
+  // When an application release and its health check change together, application servers wait until every load
+  // balancer has the temporary, lenient health check.
   const relaxesChecks = mustRelaxHealthChecks(change.healthTransition);
   const addHosts = (after: Dependencies): void => {
     for (const node of hosts)
@@ -127,8 +128,7 @@ export function declareInRolloutOrder<
   };
 
   addBalancers(oldBalancers, []);
-  // A database in the datacenter of a new load balancer is reached through it, so that load balancer cannot wait for
-  // the database.
+  // A new load balancer is the SSH jump host for its datacenter's database server, so it must be deployed first.
   const [reached, unreachable] = partitionByReachability(plan.databases, change);
   const [storesReached, storesUnreached] = orderStoreServers(plan.stores, change);
   const isWitnessEarly = !isSequential && shouldUpdateWitnessFirst(plan, change);
@@ -136,8 +136,8 @@ export function declareInRolloutOrder<
   addStores(storesReached);
   addBalancers(newBalancers, [...dependOnLastServer(databases), ...dependOnLastServer(stores)]);
   addDatabases(unreachable);
-  // Once the witness is deployed, the next run treats its datacenter as existing. The store servers must be configured
-  // for that datacenter by then.
+  // Update the data store servers before the quorum witness. Once the witness is deployed, a later `pulumi up` assumes
+  // that they are already configured for the witness's datacenter.
   if (plan.witness && !isWitnessEarly)
     databases.push(
       factories.database(plan.witness, jumpHostOf(jumps, plan.witness), [
@@ -146,7 +146,7 @@ export function declareInRolloutOrder<
       ]),
     );
   addStores(storesUnreached);
-  // Applications receive a store's settings only once it is healthy, and a database user only once it exists.
+  // Update application servers only after the data stores are healthy and the database users exist.
   const users = plan.database?.access ? dependOnLastServer(databases) : [];
   const relaxed = relaxesChecks ? dependOnLastServer(balancers) : [];
   if (relaxesChecks) addHosts(relaxed);

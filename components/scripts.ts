@@ -15,7 +15,7 @@ import {
   computeScriptsVersion,
 } from "../core/render/scripts";
 
-/** The directory in which a server records its pushes; see core/scripts/push/common.sh. */
+/** The directory in which a server records its configuration deployments; see core/scripts/push/common.sh. */
 const PUSH_STATE_DIRECTORY = "/var/lib/ha-cluster";
 
 /** The scripts that are installed on all servers with the same role and the same runtime, database engine or store. */
@@ -44,7 +44,10 @@ export class NodeScripts {
     this.text = renderScriptInstaller(scripts, SERVER_SCRIPTS_DIR, PUSH_STATE_DIRECTORY);
   }
 
-  /** Shortens a file bundle: file contents that are already installed with the scripts become references. */
+  /**
+   * Shortens a server's concatenated configuration files: contents that are already installed with the scripts are
+   * replaced by their names.
+   */
   abridgeBundle(bundle: string): string {
     return compactBundle(bundle, this.texts);
   }
@@ -52,8 +55,8 @@ export class NodeScripts {
   /**
    * Returns a self-extracting file with all scripts, which exists until the program exits.
    *
-   * @param comment names the login and the last event that forces a push. Pulumi copies the file again only if its
-   * content changes.
+   * @param comment a shell comment with the SSH user and the latest reason to reinstall the scripts. Pulumi copies the
+   * file again only if its content changes.
    */
   file(comment: string): pulumi.asset.FileAsset {
     return new pulumi.asset.FileAsset(this.paths.get(comment) ?? this.write(comment));

@@ -11,7 +11,7 @@ export class StoreServer extends pulumi.ComponentResource {
     super("ha-cluster:index:StoreServer", name, {}, opts);
     const { plan, change } = args.context;
     const { store, isBootstrapNode, internal } = args.node;
-    // Servers that were adopted from the cloud after the state was lost may already hold data.
+    // Servers that were imported from OpenStack after the Pulumi state was lost may already hold data.
     const withData = [
       ...change.configuredServers,
       ...change.unfinished.flatMap(({ current }) => (current.adopted ? current.id : [])),

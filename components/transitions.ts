@@ -9,9 +9,9 @@ import { renderTransitionFiles } from "../core/diff/transitions";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
- * balancers go first, so that the servers behind them can then switch.
+ * balancers go first, so that the servers behind them can then switch to the new settings.
  *
- * @returns the resources that each server's regular push must wait for
+ * @returns the resources that must complete before any server gets its final configuration
  */
 export function pushTransitionalConfigs(
   { plan, change, machines, nodeFiles }: ClusterContext,
@@ -42,7 +42,10 @@ export function pushTransitionalConfigs(
   return previous;
 }
 
-/** Waits for the keep-alive timeout. Until then, old HAProxy processes forward requests on existing connections to the old port. */
+/**
+ * After a backend port changes, waits for HAProxy's keep-alive timeout. Until then, old HAProxy processes still forward
+ * requests to the old port.
+ */
 export function waitForOldConnections(
   { change }: ClusterContext,
   ssh: SshConnection | undefined,

@@ -4,7 +4,7 @@ import { declareInternalServer, type InternalServerArgs } from "./internalServer
 
 /** The quorum member that provides the third vote for two database nodes. */
 export class Witness extends pulumi.ComponentResource {
-  /** Completes when the database nodes count its vote. */
+  /** Completes when the witness has joined the database quorum. */
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: InternalServerArgs<WitnessServer>, opts?: pulumi.ComponentResourceOptions) {

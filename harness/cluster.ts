@@ -12,7 +12,7 @@ export interface LabClusterOptions {
   project: string;
   vips: AddressByFamily[];
   internalVip: string;
-  /** The addresses of the test client in the project's external network. */
+  /** The addresses of the test client in the OpenStack project's external network. */
   client: AddressByFamily;
   /** The names of the cluster's datacenters. Defaults to `dc1`, `dc2` and `dc3`. */
   datacenters?: readonly string[];

@@ -31,7 +31,7 @@ export async function requestFromClient(lab: Lab, url: string, options: HttpOpti
   return parseCurlOutput(stdout);
 }
 
-/** Sends one request with curl from the lab host, which acts as the provider's router. */
+/** Sends one request with curl from the machine that runs the lab cloud and routes its external network. */
 export async function requestFromHost(url: string, options: HttpOptions = {}): Promise<CurlResponse> {
   const { code, stdout, stderr } = await exec("curl", curlArguments(url, options));
   if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);

@@ -31,9 +31,7 @@ export interface RolloutTrafficOptions {
   path?: string;
   /** Text that every response must contain. Defaults to the name of an application server. */
   contains?: (family: IpFamily) => string;
-  /**
-   * The total new connections per second and IP family. Any beyond `perSecond` per target go to `/healthz` over HTTP.
-   */
+  /** The total rate of new connections for each IP family. Extra HTTP requests to `/healthz` fill up to this rate. */
   totalPerSecond?: number;
   /** The URLs to send test traffic to, instead of those derived from the other options. */
   targets?: readonly TrafficTarget[];
@@ -71,7 +69,10 @@ export function deployUnderTraffic(
   return runUnderTraffic(cluster, options, () => stack.up());
 }
 
-/** Runs any change under continuous client traffic, and returns what clients and load balancers observed. */
+/**
+ * Runs an operation on the cluster under continuous client traffic, and returns what clients and load balancers
+ * observed.
+ */
 export async function runUnderTraffic(
   cluster: LabCluster,
   options: RolloutTrafficOptions,
@@ -104,7 +105,7 @@ export async function waitForSteadyTraffic(traffic: Traffic, perSecond: number):
   const count = 2 * perSecond;
   const sent = traffic.attempts.length + count * traffic.targets.length;
   const isSteady = (): boolean => traffic.attempts.length >= sent && traffic.isSteady(count);
-  await until("two seconds without a failure", () => Promise.resolve(isSteady()), Boolean, { seconds: 60 });
+  await until("2 s without a failed request", () => Promise.resolve(isSteady()), Boolean, { seconds: 60 });
 }
 
 /** The request timeout, long enough that a request whose SYN was lost twice (1 s + 2 s) counts as slow, not failed. */

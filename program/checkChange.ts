@@ -20,7 +20,7 @@ import { failOnProblems, failUnlessPreview, logWarnings } from "./report";
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
 export interface CheckedDiff {
   change: Change;
-  /** The server deletions and replacements that the operator allows. `prepareCloud` recomputes the change with them. */
+  /** The server deletions and replacements that the operator allows. */
   intent: OperatorIntent;
   cloud: CloudFacts;
   newAddresses: NewAddress[];
@@ -45,7 +45,8 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
     ...(isStateLost ? [] : checkDiff(plan, intent, secrets, deployed, changeWithFaults, cloud)),
     ...(options.isTargetedRun ? [] : checkPasswordRotation(change)),
     ...imageAndZoneProblems,
-    // A recovery run expects addresses to be taken: it looks for the resources that an interrupted run created.
+    // Skip the cloud checks during `ha-cluster recover`: resources left by the interrupted run still hold the
+    // addresses.
     ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, changeWithFaults, openCloudSession)),
   ]);
   if (!options.isReadOnly) await runChecksOnServers(stack, change);
@@ -57,7 +58,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
       [...history.problems, ...(await checkCloudUserRole(plan, newAddresses, openCloudSession))],
       options,
     );
-  // In `up`, prepareCloud runs this check once it has probed the zones.
+  // In `pulumi up`, prepareCloud() checks the availability zones' capacity instead, after creating test servers.
   if (options.isReadOnly) failOnProblems(firstProblemPerPath(checkZoneCapacity(change, cloud)));
 
   logWarnings(await warnIrreversibleUpgrade(plan, change));

@@ -6,7 +6,7 @@ import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 export interface RunOptions {
   isPreview: boolean;
   isRecoveryRun: boolean;
-  /** True for a preview or a recovery run: the program itself changes nothing and connects to no server. */
+  /** True for `pulumi preview` and `ha-cluster recover`: this program changes nothing and connects to no server. */
   isReadOnly: boolean;
   isTargetedRun: boolean;
   lostServers: string[];

@@ -19,8 +19,8 @@ export interface PreparedDiff extends CheckedDiff {
 }
 
 /**
- * Sends the only write requests that are not Pulumi resources: probes for free addresses and zone capacity, additional
- * addresses on the load balancers' ports, and the record of this run. Does nothing in a read-only run.
+ * Makes the OpenStack changes that are not Pulumi resources: tests for free IP addresses and zone capacity, adds new
+ * addresses to the load balancers' ports, and records this deployment in Nova. Does nothing in a read-only run.
  *
  * @returns the diff, with server moves ordered by the capacity that was found
  */

@@ -15,7 +15,7 @@ interface LabResource {
   name: string;
 }
 
-/** A client for one project of the lab, the embedded OpenStack cloud. */
+/** A client for one OpenStack project in the lab, the local cloud that tests and the demo run on. */
 export class Lab {
   /**
    * @param project the OpenStack project: `dev`, `test`, or one created by a test. {@link environment} supports only
@@ -112,7 +112,7 @@ export class Lab {
     );
   }
 
-  /** Runs the `before` commands, ignoring failures, then lists the resources that remain to be deleted. */
+  /** Runs the OpenStack commands in `before`, ignoring failures, then lists the resources still to be deleted. */
   private async listRemainingResources(before: readonly string[], namePrefix?: string): Promise<LabResource[]> {
     const allProjectsFlag = (kind: string): string =>
       namePrefix !== undefined && kind.startsWith("server") ? " --all-projects" : "";
@@ -139,7 +139,7 @@ export class Lab {
   }
 }
 
-/** Returns the spawn() arguments that run a command in the lab's client namespace. */
+/** Returns the spawn() arguments that run a command in the network namespace that simulates internet clients. */
 export function buildLabClientCommand(...command: string[]): [file: string, args: string[]] {
   return [LAB_SCRIPT, ["client", ...command]];
 }

@@ -18,8 +18,8 @@ export interface NovaServer {
 export const CAPACITY_PROBE_METADATA_KEY = "ha-cluster-room";
 
 /**
- * Describes the servers that `up` creates to probe a zone's capacity: their metadata, the API path that lists them, and
- * a filter.
+ * Identifies the temporary servers that `pulumi up` creates to test a zone's free capacity. Returns their Nova
+ * metadata, the API path that lists them, and a predicate that recognizes them.
  */
 export function describeCapacityProbes(clusterName: string) {
   return {

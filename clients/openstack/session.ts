@@ -11,7 +11,7 @@ export interface CloudAccess {
   interface: string;
 }
 
-/** An authenticated OpenStack session. Services are addressed by their type in the catalog. */
+/** An authenticated OpenStack session. Requests name a service by its Keystone catalog type, such as `compute`. */
 export class CloudSession {
   private constructor(
     private readonly access: CloudAccess,

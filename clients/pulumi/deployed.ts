@@ -76,8 +76,8 @@ export interface DeployedMachine {
 export interface DeployedCluster {
   machines: DeployedMachine[];
   /**
-   * The versions of the server scripts in the last `pulumi up`, one per runtime, database engine or store, whether or
-   * not every server received them. Undefined if an older ha-cluster recorded none.
+   * For each server role, the script versions that the last `pulumi up` tried to install: one per application runtime,
+   * database engine or data store. Undefined if an older ha-cluster recorded none.
    */
   scripts?: Record<Role, string[]>;
   /** The cluster's public URLs. Undefined if the first `pulumi up` stopped before saving its stack outputs. */
@@ -161,11 +161,14 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
   };
 }
 
-/** The server scripts that the last `pulumi up` deployed for one server role, as file bundles. */
+/**
+ * The server scripts that the last `pulumi up` deployed for one server role. A bundle is several files concatenated
+ * into one text.
+ */
 interface RoleScriptBundles {
-  /** The file bundle with the scripts of each runtime, database engine or store, keyed by script version. */
+  /** The concatenated scripts of each application runtime, database engine or data store, by script version. */
   bundlesByVersion: Map<string, string>;
-  /** One file bundle with the role's scripts for all runtimes, database engines and stores. */
+  /** All of the server role's scripts, concatenated into one text. */
   allScriptsBundle: string;
 }
 
@@ -256,7 +259,7 @@ function didCommandRunOnInstance(
   return server === undefined || instance?.id === undefined || server === instance.id;
 }
 
-/** Returns the host name in the cloud, which may differ from the name in a plan that was not applied. */
+/** Returns the server's host name in OpenStack, which may differ from the name in a plan that was not applied. */
 function findHostname(id: string, { instance, ports }: MachineResources): string | undefined {
   const name = asString(instance?.outputs?.name) ?? asString(instance?.inputs?.name);
   if (name !== undefined) return name;

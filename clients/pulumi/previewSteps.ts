@@ -16,7 +16,7 @@ interface PreviewResourceState {
   outputs?: Record<string, unknown>;
 }
 
-/** Lists the differences between the cloud and the state, using a refresh preview. It changes nothing. */
+/** Lists the differences between the cloud and the Pulumi state, using a read-only refresh preview. */
 export function readDrift(stack: Stack): Promise<PreviewStep[]> {
   return readPreviewSteps(stack, ["refresh", "--preview-only"]);
 }

@@ -13,7 +13,7 @@ export interface StackOptions {
   checkout?: string;
   /** The stack file. Default: `Pulumi.<name>.yaml` in the checkout. */
   configFile?: string;
-  /** A folder to store the state in. Default: the user's Pulumi backend. */
+  /** A folder to store the Pulumi state in. Default: the user's Pulumi backend. */
   state?: string;
   /** The secrets passphrase. Default: taken from the user's environment. */
   passphrase?: string;
@@ -22,8 +22,8 @@ export interface StackOptions {
 }
 
 /**
- * The timeout of `up` in milliseconds. It is long because a killed run leaves a lock and untracked resources, and the
- * user can interrupt it anyway.
+ * The timeout of `pulumi up`. It is long because killing Pulumi leaves a stack lock and untracked cloud resources, and
+ * the user can press Ctrl-C anyway.
  */
 const PULUMI_UP_TIMEOUT_MS = 24 * 3_600_000;
 
@@ -56,7 +56,7 @@ export class Stack {
     return exec("pulumi", [...args, "--non-interactive"], { ...this.execOptions, ...options });
   }
 
-  /** Runs `pulumi up`. The stack outputs are suppressed, because they would push the cause out of an error message. */
+  /** Runs `pulumi up` without printing stack outputs, because an error quotes only the last lines of output. */
   up(args: readonly string[] = [], options: ExecOptions = {}): Promise<string> {
     return this.runOrThrow(["up", "--yes", "--skip-preview", "--suppress-outputs", ...this.stackArguments(), ...args], {
       timeout: PULUMI_UP_TIMEOUT_MS,

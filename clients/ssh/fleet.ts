@@ -21,9 +21,9 @@ export interface ScriptOptions {
   input?: ExecOptions["input"];
   /** The timeout in seconds. Default: 60. */
   seconds?: number;
-  /** Receives the output as it is printed. */
+  /** Receives the remote script's output as it is printed. */
   echo?: ExecOptions["echo"];
-  /** The load balancer to use as the jump host instead of the usual one. */
+  /** The load balancer to use as the SSH jump host instead of the server's default jump host. */
   jumpHost?: string;
 }
 

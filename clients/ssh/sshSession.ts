@@ -15,7 +15,7 @@ export interface SshTarget {
   server: string;
   /** The remote command. Empty for a login shell. */
   command: readonly string[];
-  /** The load balancers that can serve as the jump host if the usual one is down. */
+  /** The load balancers that can serve as the SSH jump host if the server's default jump host is down. */
   jumpHosts: readonly string[];
   forceTty?: boolean;
 }
@@ -31,7 +31,7 @@ export async function runSshSession(reach: SshAccess, target: SshTarget): Promis
   const socket = join(folder, "agent");
   const agent = spawn("ssh-agent", ["-D", "-a", socket], { stdio: ["ignore", "pipe", "inherit"] });
   try {
-    // The agent prints its settings as soon as it listens.
+    // Wait for ssh-agent's first output, which shows that its socket is ready.
     await Promise.race([once(agent.stdout, "data"), waitForExit(agent)]);
     const env = { ...process.env, SSH_AUTH_SOCK: socket };
     await execOrThrow("ssh-add", ["-t", String(KEY_LIFETIME_SECONDS), "-"], { env, input: reach.sshPrivateKey });

@@ -27,14 +27,14 @@ export interface Machine {
   ssh: SshConnection;
   /** The standard input of adopt.sh, which prepares a pre-existing host to be managed. Absent for a cloud server. */
   adoption?: string;
-  /** The fingerprint of the first-boot host key, if the server may still be using it. */
+  /** The fingerprint of the temporary SSH host key from cloud-init, if the server may still be using that key. */
   firstHostKey?: pulumi.Output<string | undefined>;
 }
 
 /** Given the connection to a server, declares the steps that must complete before the server is stopped. */
 export type BeforeServerStopHook = (ssh: SshConnection) => pulumi.Resource[];
 
-/** Provides the servers of a stack. */
+/** Supplies a cluster's servers, by creating them in OpenStack or by connecting to pre-existing hosts. */
 export interface MachineSource {
   /** The private SSH key, marked secret. */
   readonly clientKey: pulumi.Output<string>;

@@ -39,7 +39,7 @@ export class OpenStackMachines implements MachineSource {
     private readonly secrets: DerivedSecrets,
     parent: pulumi.Resource,
   ) {
-    // If an address is taken, a first run fails before the other resources are created.
+    // A first deployment creates the load balancers' external ports early, to fail fast if an IP address is in use.
     const addressed = pulumi.output(change.isFirstDeployment ? waitForResourceCreation(this.externalPorts) : undefined);
     this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
@@ -69,7 +69,8 @@ export class OpenStackMachines implements MachineSource {
             : []),
         ],
         allowedAddresses: node.externalPairs,
-        // addPortAddresses has added the new addresses. The old ones are released when the rollout reaches this server.
+        // addPortAddresses() has already added the new IP addresses to this Neutron port. Pulumi's update removes the
+        // old addresses, so it waits until the rollout reaches this load balancer.
         waitsFor: changesLoadBalancerAddresses(this.change.transitions[node.id]) ? dependencies : [],
       },
       this.internalPort("lb-internal", node, node.internalPairs),
@@ -87,7 +88,10 @@ export class OpenStackMachines implements MachineSource {
     return this.declareServer(node, [this.internalPort(firewallZoneOf(node), node, [])], ssh, before, parent);
   }
 
-  /** @param login the server's current login, if it differs from the stack file; see core/diff/logins.ts */
+  /**
+   * @param login the server's current SSH user and key versions, if they differ from the stack file; see
+   * core/diff/logins.ts
+   */
   connectionTo(
     id: string,
     route: Pick<SshConnection, "host" | "jump">,
@@ -145,7 +149,8 @@ export class OpenStackMachines implements MachineSource {
     const { serverId, metadata } = server;
     if (node.role === "load-balancer") this.externalPorts.push(server.ports[0]!);
     if (this.run.inPart || pulumi.runtime.isDryRun()) return { id: serverId, ssh };
-    // Compare Nova ids, because --replace and --refresh create servers that the Change does not list.
+    // Detect a recreated server by its Nova ID: `pulumi up --replace` and `--refresh` recreate servers that
+    // `this.change` does not list.
     const deployedId = [...kept, ...this.change.unfinished].find(isThisServer)?.current.machine;
     const firstHostKey = pulumi
       .all([serverId, metadata])
@@ -199,8 +204,8 @@ function knownHostsLines(plan: CloudPlan, secrets: DerivedSecrets): string[] {
 }
 
 /**
- * Returns the commands that set up the internal network until the first push. Nova knows only the server's own subnet,
- * so without them the server could reach neither the other subnets nor its gateway.
+ * Returns the commands that set up the internal network until the server's configuration is first installed. Nova knows
+ * only the server's own subnet, so without them the server could reach neither the other subnets nor its gateway.
  */
 function firstBootNetworkCommands(plan: CloudPlan, node: Server): string | undefined {
   const { cidr, vip } = plan.internal;

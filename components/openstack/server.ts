@@ -16,14 +16,14 @@ interface NovaServerArgs {
   plan: CloudPlan;
   server: Server;
   image: { imageName: string } | { imageId: string };
-  /** The first-boot host key. It identifies the server until it gets its permanent key, so every connection can be verified. */
+  /** The temporary SSH host key that cloud-init installs, so that even the first connection can be verified. */
   hostKey: KeyPair;
   /** The SSH user, who logs in with `publicKey`. */
   user: string;
   publicKey: string;
   /** The ID of the Nova anti-affinity server group. Undefined for the only server of its role. */
   serverGroup: pulumi.Input<string> | undefined;
-  /** Commands that complete the network setup before the first push. Undefined if Nova's network data is sufficient. */
+  /** Shell commands that complete the network setup at first boot. Undefined if Nova's network data is sufficient. */
   firstNetwork: string | undefined;
   /** The server's Neutron ports, in the order of its network interfaces. */
   ports: PortArgs[];
@@ -58,7 +58,7 @@ const CREATION_TIME_INPUTS = [...IMAGE_INPUTS, "userData", "metadata", "keyPair"
 export class NovaServer extends pulumi.ComponentResource {
   /** The server's id in Nova. */
   readonly serverId: pulumi.Output<string>;
-  /** The metadata that Nova reports. Undefined if a targeted run has not created the server. */
+  /** The metadata that Nova reports. Undefined if `pulumi up --target` has not created the server. */
   readonly metadata: pulumi.Output<Record<string, unknown> | undefined>;
   /** The server's Neutron ports, in the order of `args.ports`. */
   readonly ports: pulumi.Resource[];
@@ -94,7 +94,8 @@ export class NovaServer extends pulumi.ComponentResource {
         configDrive: true,
         powerState: "active",
         userData: pulumi.secret(renderUserData(args)),
-        // Repeated in the metadata because the user data is encrypted in the state; see core/diff/parseServer.ts.
+        // The metadata repeats the SSH settings of the user data, which is encrypted in the Pulumi state.
+        // core/diff/parseServer.ts reads them.
         metadata: {
           sshUser: formatSshUserAndKeyVersions(args.plan),
           [CUSTOMER_METADATA_KEY]: clusterOwnerLabel(args.plan),
@@ -112,10 +113,10 @@ export class NovaServer extends pulumi.ComponentResource {
           ...(args.held && !args.mayRecreate ? ["networks"] : []),
           ...(args.defersResize ? ["flavorName"] : []),
         ],
-        // Otherwise the provider rebuilds the server in place, which empties its disk but keeps its id, so nothing
-        // would be pushed again.
+        // Replace the server when its image changes. The provider would otherwise rebuild it in place, which empties
+        // the disk but keeps the Nova ID, so Pulumi would not reinstall the configuration.
         ...(args.mayRecreate ? { replaceOnChanges: IMAGE_INPUTS } : {}),
-        // The address belongs to the port, so the old server must be deleted before the new one can use it.
+        // The new server reuses the Neutron port and its IP address, so the old server must be deleted first.
         deleteBeforeReplace: true,
         dependsOn: args.before,
       },
@@ -129,7 +130,7 @@ export class NovaServer extends pulumi.ComponentResource {
 
 /**
  * Renders the cloud-config for cloud-init (JSON is valid YAML). It holds only the first-boot host key, the network
- * setup that Nova lacks, and the login user. Everything else is pushed, so that it shows in a preview.
+ * setup that Nova lacks, and the login user. Everything else is installed over SSH, so that it shows in a preview.
  *
  * cloud-init blocks root's key unless `disable_root` is false. Nova key pairs are not used, because only the cloud user
  * who created one can see it.

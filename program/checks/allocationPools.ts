@@ -4,8 +4,8 @@ import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
 
 /**
- * Warns about VIP ranges that overlap a Neutron allocation pool. It is only a warning, because ports reserve the VIPs
- * in use. Returns nothing if Neutron cannot be queried, which another check reports.
+ * Warns about VIP ranges that overlap a Neutron allocation pool. It is only a warning, because Neutron ports reserve
+ * the VIPs in use. Returns nothing if Neutron cannot be queried, which another check reports.
  */
 export async function warnAllocationPoolOverlap({ source, external }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];

@@ -159,7 +159,7 @@ async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }:
       {
         path: "external.network",
         cause: `${name} is not the network that the load balancers are attached to; changing it would replace all of them at once`,
-        hint: "use the name of their current network, or create a new stack for the new network",
+        hint: "use the name of the load balancers' current network, or create a new stack for the new network",
       },
     ];
   const subnets = [
@@ -212,7 +212,7 @@ async function checkFlavor(
     }`;
     return { path, cause: `flavor ${wanted} was not found in this cloud: ${newDisk}`, hint };
   }
-  // If the old flavor was retired, its disk size is unknown and Nova decides.
+  // If the old flavor no longer exists, its disk size is unknown, so leave the size check to Nova.
   if (!onDisk || typeof currentDisk === "string" || newDisk >= currentDisk) return undefined;
   return {
     path,

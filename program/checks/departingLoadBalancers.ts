@@ -32,7 +32,7 @@ export async function checkDepartingLoadBalancers(
             {
               path,
               cause: `is declared lost, but ${hostname} is running (${address}). It would take the VIPs once the other load balancers drop it`,
-              hint: `remove ${id} from ${RUN_ENV_VARIABLES.lostServers}, or, if it is too broken to hand over, first run \`openstack server stop ${hostname}\``,
+              hint: `remove ${id} from ${RUN_ENV_VARIABLES.lostServers}, or, if the load balancer is too broken to hand over the VIPs, first run \`openstack server stop ${hostname}\``,
             },
           ];
     if (portState === "open") return [];
@@ -41,7 +41,7 @@ export async function checkDepartingLoadBalancers(
       {
         path,
         cause: `was removed from the stack file, but ${hostname} does not answer (${address}), so the datacenter's servers cannot be decommissioned`,
-        hint: `make it reachable again. If it is permanently lost and the other databases are synced (\`ha-cluster verify\`), run \`${RUN_ENV_VARIABLES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
+        hint: `restore SSH access to the load balancer. If the datacenter is permanently lost and the other databases are synced (\`ha-cluster verify\`), run \`${RUN_ENV_VARIABLES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
       },
     ];
   });

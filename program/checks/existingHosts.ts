@@ -12,7 +12,7 @@ import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig";
 import { VRRP_PASSWORD_FILE } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 
-/** Settings read over SSH from a pre-existing host. Empty if the host is unreachable, which the deployment reports. */
+/** Settings read over SSH from a pre-existing host. The settings are missing if the host is unreachable. */
 export interface ExistingHostFacts {
   name: string;
   refusesSftp: boolean;
@@ -80,7 +80,7 @@ export function checkExistingHosts(
           {
             path: "vrrp.password",
             cause: `differs from the password on ${formatNameList(mismatched.map(({ name }) => name))}. All VRRP instances use it, so during the rollout the load balancers would ignore each other and two would hold the VIPs`,
-            hint: "first change it on all hosts at the same time; see docs/rotate-secrets.md",
+            hint: "first change the VRRP password on all hosts at the same time; see docs/rotate-secrets.md",
           },
         ]),
   ];

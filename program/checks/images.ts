@@ -93,11 +93,11 @@ async function checkJoiningServerImage(node: PlannedServer, plan: Plan, change: 
   const upgrade = await findDatabaseUpgrade(node, plan, change);
   const checkPeer = async (peer: DeployedServer): Promise<Problem | undefined> => {
     if (!upgrade?.older.includes(peer)) return checkSameOsRelease(node, peer);
-    // Replacing a lost server must not start an upgrade by accident.
+    // Replacing a lost server must not start a database version upgrade by accident.
     if (upgrade.begun || change.mayReplace.includes(node.id)) return undefined;
     return {
       path: configKeyForImage(node),
-      cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first to get it`,
+      cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first database server to be upgraded`,
       hint: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
     };
   };

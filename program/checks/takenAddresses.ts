@@ -10,8 +10,8 @@ export interface NewAddress {
   path: string;
   address: string;
   /**
-   * The Nova id of the server that is to get the address, if it exists. An interrupted run may already have assigned
-   * it.
+   * The Nova ID of the load balancer that is to get the IP address, if that server exists. After an interrupted `pulumi
+   * up`, the server may already have the address.
    */
   machine?: string;
 }

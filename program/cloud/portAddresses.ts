@@ -15,7 +15,7 @@ interface AddressChange {
   node: PlannedLoadBalancer;
   /** The id of the load balancer's Neutron port on the external network. */
   portId: string;
-  /** The load balancer's IP addresses in the Pulumi state. It is reached at one of them until it is reconfigured. */
+  /** The load balancer's IP addresses in the Pulumi state. SSH uses one of them until the server is reconfigured. */
   deployedAddresses: string[];
   /** Earlier addresses that the server may still have, in addition to the deployed and planned ones. */
   formerAddresses: string[];
@@ -104,7 +104,7 @@ async function addAddressesToPort(
   const addedIps = [
     ...new Set([...planned, ...deployedAddresses.filter((each) => findSubnetId(each, subnets) !== undefined)]),
   ].filter((each) => !keptIps.some(({ ip_address }) => ip_address === each));
-  // A range replaces the pairs that it covers, because Neutron limits the number of pairs.
+  // Drop the allowed address pairs that a planned CIDR range covers, because Neutron limits the pairs per port.
   const pairs = port.allowed_address_pairs.filter(
     ({ ip_address: pair }) => !node.externalPairs.some((each) => each !== pair && rangeContains(each, pair)),
   );

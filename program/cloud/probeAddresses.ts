@@ -34,9 +34,9 @@ export async function checkCloudUserRole(
 }
 
 /**
- * Finds out whether Neutron would allocate the new addresses, which another project's invisible ports may hold. The
- * answer also shows whether this user may choose addresses and set allowed address pairs. Sends a port creation that is
- * meant to fail, so a preview must not call it.
+ * Tests whether Neutron would allocate the new IP addresses, which ports of another project may hold. Also tests
+ * whether this user may choose addresses and set allowed address pairs. The test is a request to create a port that is
+ * meant to fail, so `pulumi preview` must not call this function.
  *
  * @param openSession logs in to the cloud; only called if an address is new
  */
@@ -55,7 +55,7 @@ export async function probeAddresses(
       const [{ path, address, machine }, rejection] = [each, await probe([each])];
       if (rejection === undefined) return [];
       const { why, status } = rejection;
-      // An existing server needs no new port, so other reasons to refuse one, such as a full quota, do not apply.
+      // An existing server needs no new Neutron port, so ignore errors such as a full port quota.
       if (machine !== undefined && !ADDRESS_IN_USE_PATTERN.test(why)) return [];
       if (!ADDRESS_IN_USE_PATTERN.test(why))
         return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, hint: hintForHttpStatus(status) }];
@@ -108,7 +108,7 @@ async function probePortCreation(
   const created = (await response.json()) as { port: { id: string } };
   await session.call("network", `v2.0/ports/${created.port.id}`, "DELETE").catch((error: unknown) => {
     throw new pulumi.RunError(
-      `Cannot delete the port that probed the new addresses, and it still holds them (${providerErrorMessage(error)}). Run: openstack port delete ${created.port.id}`,
+      `Cannot delete the temporary Neutron port that tested the new IP addresses, so they remain allocated (${providerErrorMessage(error)}). Run: openstack port delete ${created.port.id}`,
     );
   });
   return undefined;

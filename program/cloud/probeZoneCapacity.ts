@@ -12,7 +12,10 @@ import { describeCapacityProbes, type NovaServer } from "../../clients/openstack
 /** The first Nova microversion that accepts `networks: "none"`. */
 const NO_NETWORK_MICROVERSION = "2.37";
 
-/** How long to wait for a capacity probe server, allowing for a hypervisor that has to fetch the image first. */
+/**
+ * How long to wait for the temporary server that tests a zone's capacity. Its hypervisor may have to fetch the image
+ * first.
+ */
 const PROBE_TIMEOUT_MS = 600_000;
 
 /** Matches Nova's fault when the scheduler, or the hypervisor that it chose, has no capacity. */
@@ -20,10 +23,10 @@ const NO_CAPACITY_FAULT = /no valid host|affinity/i;
 
 /**
  * Finds out whether the target zones have capacity for the servers that are to move. Tenants cannot list hypervisors,
- * so this creates a probe server like the moving one, in the same server group but without a port. All probes are
- * deleted together at the end, because one hypervisor may have to hold servers of several roles. It runs before any
- * other change and touches no other server. Probes left by an interrupted run are deleted first; `ha-cluster verify`
- * also reports them.
+ * so this creates a temporary server (a probe) like the moving one, in the same server group but without a port. All
+ * probes are deleted together at the end, because one hypervisor may have to hold servers of several roles. It runs
+ * before any other change and touches no other server. Probes left by an interrupted run are deleted first; `ha-cluster
+ * verify` also reports them.
  *
  * @param changeWith computes the change from the results so far
  * @param openSession logs in to the cloud; only called if a probe is needed
@@ -37,7 +40,7 @@ export async function probeZoneCapacity(
 ): Promise<{ zoneCapacity: ZoneCapacity; problems: Problem[] }> {
   const capacity: Record<string, boolean> = {};
   const stopped = new AbortController();
-  // Ctrl-C also reaches this process, and would leave the probe server behind.
+  // Handle Ctrl-C, so that the temporary test servers are deleted before this process exits.
   const stop = (): void => {
     stopped.abort();
   };
@@ -52,7 +55,7 @@ export async function probeZoneCapacity(
       if (step === undefined) break;
       const { role, image, flavor } = step.planned;
       const group = serverGroups[role];
-      if (group === undefined) throw new Error(`the state has no server group for role ${role}`);
+      if (group === undefined) throw new Error(`the Pulumi state has no server group for role ${role}`);
       const { id: flavorId } = await openstack.compute.getFlavor({ name: flavor! });
       prober ??= await CapacityProber.start(await openSession(), clusterName, pause, stopped.signal);
       capacity[zoneCapacityKey(step.planned)] = await prober.hasCapacityFor(step, {
@@ -94,8 +97,8 @@ class CapacityProber {
   }
 
   /**
-   * Creates a probe server and returns whether it started. Earlier probes keep using capacity until
-   * {@link deleteProbes}.
+   * Creates a temporary server in the target zone and returns whether it started. The server keeps using the zone's
+   * capacity until {@link deleteProbes}.
    */
   async hasCapacityFor({ planned }: ZoneMove, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
     const server = {
@@ -125,14 +128,14 @@ class CapacityProber {
       }
       const reason = server.fault?.message ?? "no reason given";
       if (NO_CAPACITY_FAULT.test(reason)) return false;
-      throw new Error(`the probe server is in state ERROR: ${reason}`);
+      throw new Error(`the capacity test server is in state ERROR: ${reason}`);
     }
-    throw new Error(`the probe server did not start within ${PROBE_TIMEOUT_MS / 60_000} minutes`);
+    throw new Error(`the capacity test server did not start within ${PROBE_TIMEOUT_MS / 60_000} minutes`);
   }
 
   /**
-   * Deletes all probe servers, including any whose creation was never confirmed, and waits until their capacity is
-   * released.
+   * Deletes all temporary servers that tested a zone's capacity, including any whose creation was never confirmed, and
+   * waits until their capacity is released.
    */
   async deleteProbes(): Promise<void> {
     const { path, are: isProbe } = describeCapacityProbes(this.clusterName);

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 
-/** Matches the provider's error when it cannot reach the cloud or log in. */
+/** Matches the Pulumi OpenStack provider's error when it cannot reach the cloud or log in. */
 const CLIENT_CREATION_ERROR = /^Error creating OpenStack .*?client: (.+)$/;
 
 /**

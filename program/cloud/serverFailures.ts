@@ -19,7 +19,7 @@ function describeServerFault(node: PlannedServer, { fault }: NovaServer): Proble
     ? {
         path: configKeyForFlavor(node),
         cause,
-        hint: `the zone has no capacity for it: use a smaller flavor, change ${configKeyForAvailabilityZone(node)}, or contact the provider; ${nextStep}`,
+        hint: `the zone has no capacity for this server: use a smaller flavor, change ${configKeyForAvailabilityZone(node)}, or contact the provider; ${nextStep}`,
       }
     : { path: configKeyForServer(node), cause, hint: `report this error to the provider; ${nextStep}` };
 }

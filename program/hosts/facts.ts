@@ -22,10 +22,7 @@ export interface HostFacts {
   includesInterfacesDirectory: boolean;
   nonlocalBind: boolean;
   ipv6Disabled: boolean;
-  /**
-   * Interfaces that accept IPv6 router advertisements. `raRouteInterfaces` lists those whose default route comes from
-   * one.
-   */
+  /** The network interfaces that accept IPv6 router advertisements. */
   acceptRaInterfaces: string[];
   raRouteInterfaces: string[];
   /** Daemons that unattended-upgrades may restart. */

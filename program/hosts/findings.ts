@@ -12,7 +12,7 @@ export interface HostFinding {
   hint: string;
 }
 
-/** The message for a host without SFTP. It also applies to a deployed host whose sshd configuration has changed. */
+/** The error for a host whose sshd offers no SFTP, used by both `ha-cluster preflight` and `pulumi up`. */
 export const SFTP_UNAVAILABLE_MESSAGE = {
   cause: "sshd does not offer sftp, which is needed to copy the scripts",
   hint: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
@@ -56,7 +56,7 @@ export function checkHostPrerequisites(
     if (mib < needed.mib)
       add("problem", `only ${mib} MiB are free on ${folder}`, `free some space: at least ${needed.mib} MiB`);
   for (const folder of facts.readOnlyFolders)
-    add("problem", `${folder} is not writable`, "remount it read-write, and check the disk and its free inodes");
+    add("problem", `${folder} is not writable`, "remount the file system read-write; check the disk and free inodes");
   return findings;
 }
 

@@ -31,9 +31,10 @@ export function findLostRules(plan: Plan, { name, config }: TakeoverHost): LostR
 }
 
 /**
- * Compares the hosts' configuration with the plan and with `machines.acceptLostRules`.
+ * Finds hand-written HAProxy and keepalived rules that the generated configuration would drop, unless
+ * `machines.acceptLostRules` lists their digest.
  *
- * Each host has its own digest, so the acceptance stays valid for the remaining hosts when a run is interrupted.
+ * Each host has its own digest, so that setting stays valid for the remaining hosts when a run is interrupted.
  */
 export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): UnacceptedRuleLoss | undefined {
   const accepted = plan.source === "existing" ? plan.acceptLostRules : [];

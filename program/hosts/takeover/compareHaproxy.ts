@@ -31,7 +31,7 @@ const SUPERSEDED_DIRECTIVE_PATTERNS = [
   /^(mode (http|tcp)$|retries |(con|cli|srv)timeout )/,
   /^timeout (connect|queue|check|http-request|http-keep-alive|client-fin|server-fin) /,
   /^option (httplog|tcplog|dontlognull|redispatch|httpclose|http-server-close|http-keep-alive|http-use-htx)$/,
-  // Every HTTP service sets these headers.
+  // The generated configuration sets the X-Forwarded-* and X-Real-IP headers for every HTTP service.
   /^option forwardfor$/,
   /^http-request (set|add)-header (X-Real-IP|X-Forwarded-For) %(\[src\]|ci)$/i,
   /^http-request (set|add)-header X-Forwarded-Proto (https if \{ ssl_fc \}|http (if ! ?|unless )\{ ssl_fc \})$/i,
@@ -73,7 +73,7 @@ interface HaproxyConfigComparison {
  */
 export function findLostHaproxyRules(config: HostConfig, planned: HaproxyPlan, vips: readonly string[]): LostRule[] {
   const existing = parseHaproxy(config.haproxy);
-  // Without a proxy HAProxy serves nothing. This covers the stock file of every release.
+  // A configuration without a frontend, backend or listen section, such as the package's default, has nothing to lose.
   if (!existing.some(({ kind }) => PROXY_SECTION_KINDS.includes(kind))) return [];
   const generated = parseHaproxy(splitConfigLines("", renderHaproxy(planned)));
   const comparison = { existing, generated, planned, vips, stockFiles: config.unmodifiedPackageFiles };
@@ -132,7 +132,8 @@ function isProxyDirectivePreserved(
   if (keyword === "server") return isBackendServerPreserved(directive, proxy, backends);
   if (keyword === "default-server" && text.replace(HEALTH_CHECK_OPTIONS_PATTERN, "") === keyword) return true;
   if (keyword === "timeout" && ["client", "server", "tunnel"].includes(argument)) {
-    // A shorter timeout ends connections that work today. In TCP mode `timeout tunnel` supersedes the other two.
+    // The planned timeout must be at least as long, or it would close connections that work today. In TCP mode,
+    // `timeout tunnel` supersedes `timeout client` and `timeout server`.
     const [kind, targets] =
       argument === "client" ? ["frontend", listeners.map(({ frontend }) => frontend)] : ["backend", backends];
     return targets.every(({ name, mode }) => {
@@ -208,8 +209,8 @@ function findReplacementListeners(proxy: HaproxySection, comparison: HaproxyConf
 }
 
 /**
- * The planned backends that get the requests of an existing proxy. Names differ, so backends are matched by their
- * servers.
+ * Finds the planned backends that take over the requests of a hand-written HAProxy section. Names differ, so backends
+ * are matched by their servers.
  */
 function findReplacementBackends(proxy: HaproxySection, comparison: HaproxyConfigComparison): Backend[] {
   const { backends } = comparison.planned;
@@ -305,7 +306,7 @@ function parseDurationMs(time = ""): number {
   return Number(number) === 0 ? Infinity : Number(number) * MILLISECONDS_PER_UNIT[unit]!;
 }
 
-/** Like `every`, but false for an empty list: a directive without a planned counterpart is lost. */
+/** Like `Array.every`, but false for an empty list. */
 function isNonEmptyAndEvery<T>(items: readonly T[], predicate: (item: T) => boolean): boolean {
   return items.length > 0 && items.every(predicate);
 }

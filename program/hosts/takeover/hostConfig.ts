@@ -44,7 +44,7 @@ export interface LostRule extends ConfigLine {
 export async function readHostConfig(fleet: Fleet, host: string): Promise<HostConfig | { error: string }> {
   const { code, stdout, stderr } = await fleet.run(host, readScript(READ_CONFIG_SCRIPT_PATH));
   const config = code === 0 ? parseHostConfig(stdout) : undefined;
-  return config ?? { error: stderr.trim() || `the output is incomplete (exit code ${code})` };
+  return config ?? { error: stderr.trim() || `the host's configuration dump is incomplete (exit code ${code})` };
 }
 
 /** Parses the output of core/scripts/preflight/load-balancer-config.sh. Returns undefined if it is truncated. */

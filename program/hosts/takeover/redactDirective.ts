@@ -11,7 +11,7 @@ const SECRET_PREFIX_PATTERNS = [
   /^(http-request (set|add|replace)-(header|value) (?!host |x-forwarded-|x-real-ip )\S+|reqi?(add|rep) [^:\s]*)/,
   /\b(f?hdr\w*\((?!host\))|cook\w*\(|urlp\w*\(|url_param\()[^)]*\)/,
   /\?\w+=|\\r\\n/,
-  // Arguments of scripts.
+  // The arguments of notify and health check scripts may contain secrets.
   /\b(notify\w*|script|misc_path|quorum_up|quorum_down|command) [^\s]+(?= )/,
 ].map(({ source }) => new RegExp(source, "i"));
 
