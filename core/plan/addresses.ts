@@ -69,7 +69,7 @@ function serverPositionAtOffset(
 }
 
 /**
- * The index that determines an application server's IP address, computed from the address blocks (`slots`) of its
+ * Computes an application server's position in the internal IP address range from the address blocks (`slots`) of its
  * group. `index` counts the group's servers in one datacenter from 0.
  */
 export function appServerAddressRow({ slots }: Pick<AppServers, "slots">, index: number): number {
@@ -109,8 +109,8 @@ function parseInternalSubnets({ cidr, builtAs }: Spec["internal"]): Network[] {
 }
 
 /**
- * The usable address at this offset, counted across the subnets. Neutron assigns neither the first nor the last address
- * of a subnet.
+ * Returns the usable IP address at `offset`, counted across the internal network's subnets. Neutron assigns neither the
+ * first nor the last address of a subnet.
  */
 function nthUsableAddress(internal: Spec["internal"], offset: bigint): Ip {
   let remaining = offset;

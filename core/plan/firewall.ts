@@ -57,7 +57,7 @@ export interface Firewall {
   flows: Record<FirewallZone, FirewallRule[]>;
   /** The rules of the cloud's security groups. A gateway's port must also allow the traffic that it forwards. */
   cloudFlows: Record<FirewallZone, FirewallRule[]>;
-  /** The network whose packets the load balancers forward and masquerade. */
+  /** The CIDR of the internal network, whose packets the load balancers forward and masquerade. */
   masquerade: string;
   /**
    * The database ports that only certain local users may connect to. Set for database engines whose nodes trust every
@@ -163,7 +163,8 @@ type RuleSources = Pick<FirewallRule, "from" | "fromZone">;
 
 function planExternalFirewallRules(spec: Spec, servers: ServersByRole): FirewallRule[] {
   const families = spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const);
-  // If a port may send from a whole range, a rule that names its security group would allow that whole range.
+  // If a Neutron port's allowed address pairs include a range, a rule with the port's security group as its source
+  // would admit that whole range.
   const sourceZone = planVipAddressPairs(spec).some((pair) => pair.includes("/"))
     ? {}
     : { fromZone: "lb-external" as const };

@@ -26,8 +26,8 @@ export interface HaproxyPeers {
 }
 
 /**
- * The Prometheus exporter. It listens on the internal `address`, and on the `external` addresses for the networks in
- * `from` only.
+ * Where haproxy's Prometheus exporter listens: on the internal `address`, and on the `external` addresses, which accept
+ * only clients from the networks in `from`.
  */
 export interface MetricsListener {
   address: string;
@@ -60,7 +60,7 @@ export interface Frontend {
   rules: RoutingRule[];
 }
 
-/** Limits on concurrent connections. */
+/** The limits on concurrent client connections to one haproxy frontend. */
 export interface ConnectionLimits {
   /** The maximum number of concurrent connections from all clients together. Further connections wait. */
   total: number;
@@ -133,8 +133,8 @@ export interface Backend {
 }
 
 /**
- * An HTTP check of a separate status service. Intervals are in seconds; `fastInter` applies after the first unexpected
- * response.
+ * An HTTP health check that haproxy sends to a database node's status port. Intervals are in seconds; `fastInter`
+ * applies after the first unexpected response.
  */
 export interface StatusCheck {
   kind: "status";
@@ -147,7 +147,10 @@ export interface StatusCheck {
   fall?: number;
 }
 
-/** A `tcp-check` in the server's own protocol. One successful check marks the server up. */
+/**
+ * A haproxy `tcp-check` that speaks a data store's protocol, such as Redis commands. One successful check marks the
+ * server up.
+ */
 export interface ProtocolCheck {
   kind: "dialogue";
   steps: TcpCheckStep[];

@@ -2,7 +2,9 @@ import { X509Certificate } from "node:crypto";
 import type { HealthCheck, HttpService, Spec } from "../config/spec";
 import { HTTP_CHECK_DEFAULTS } from "./timers";
 
-/** A health check with its defaults applied. Without `status` and `accepts`, haproxy accepts 200 to 399. */
+/**
+ * A service's HTTP health check with its defaults applied. Without `status` and `accepts`, haproxy accepts 200 to 399.
+ */
 export interface HttpCheck extends Required<Omit<HealthCheck, "status">>, Pick<HealthCheck, "status"> {
   kind: "http";
   /**
@@ -15,7 +17,7 @@ export interface HttpCheck extends Required<Omit<HealthCheck, "status">>, Pick<H
 /** A regular expression for the HTTP status codes that pass the health check. */
 export function healthyStatusPattern({ accepts, status }: HttpCheck): string {
   if (accepts === "any") return "^[1-5]";
-  // An application without a health endpoint still proves that it is running by these statuses.
+  // Accept 401, 403 and 404 too: they show that an application without a health endpoint is running.
   if (accepts === "default") return "^([23]|40[134])";
   return status === undefined ? "^[23]" : `^${status}`;
 }

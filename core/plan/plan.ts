@@ -75,7 +75,9 @@ interface BasePlan {
    * store bootstraps it.
    */
   stores: PlannedStoreServer[];
-  /** The application servers in rollout order. The first server of each group is its bootstrap node. */
+  /**
+   * The application servers in rollout order. The first server of a new group may start with the sample application.
+   */
   appServers: PlannedAppServer[];
   /** The allowed incoming traffic. Both the security groups and each server's nftables rules are generated from it. */
   firewall: Firewall;

@@ -239,7 +239,7 @@ function planStoreBackend({ name, settings }: Spec["stores"][number], { stores }
   };
 }
 
-/** A server's `maxconn`. Further requests wait in haproxy's queue. */
+/** Plans a backend server's `maxconn`. Further requests wait in haproxy's queue. */
 function planServerConnectionLimit(
   spec: Spec,
   service: Service,

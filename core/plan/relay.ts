@@ -2,7 +2,10 @@ import { parseIp } from "../config/ip";
 import type { Bind, HaproxyPlan } from "./haproxy";
 import type { LoadBalancer } from "./servers";
 
-/** UDP ports on the load balancers' internal addresses, for the VXLAN tunnel (RFC 7348) and for drain announcements. */
+/**
+ * UDP ports on the load balancers' internal addresses, for the VXLAN tunnel (RFC 7348) and for the packets with which a
+ * load balancer announces that it is draining connections.
+ */
 export const RELAY_VXLAN_PORT = 4789;
 export const DRAIN_PORT = 8405;
 

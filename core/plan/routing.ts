@@ -12,7 +12,7 @@ export interface RequestMatch {
   path?: string;
 }
 
-/** Lists the conditions that select a service. A request must satisfy one of them. */
+/** Lists the host and path conditions that route a request to a service. A request must satisfy one of them. */
 export function listRequestMatches({ hosts, paths }: Pick<HttpService, "hosts" | "paths">): RequestMatch[] {
   const names = hosts.filter((host) => !host.startsWith("*"));
   const byHost: RequestMatch[] = [

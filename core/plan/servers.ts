@@ -5,7 +5,10 @@ import type { RequestCapacity } from "../tiers/app/capacity";
 export const ROLES = ["load-balancer", "database", "witness", "store", "app-server"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Maps each component type to its role. The type appears in the URN of every resource that belongs to a server. */
+/**
+ * Maps each Pulumi component type to its server role. The type appears in the URN of every resource that belongs to a
+ * server.
+ */
 export const ROLE_BY_COMPONENT_TYPE: Readonly<Record<string, Role>> = {
   "ha-cluster:index:LoadBalancer": "load-balancer",
   "ha-cluster:index:DatabaseServer": "database",

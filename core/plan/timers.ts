@@ -19,7 +19,7 @@ export interface HaproxyTimers {
   rise: number;
   /** The number of connection retries. The last one goes to another server (`option redispatch`). */
   retries: number;
-  /** How long the old process may keep running after a reload. */
+  /** How long the old haproxy process may keep running after a reload. */
   hardStopAfter: number;
 }
 

@@ -22,12 +22,12 @@ export interface VrrpInstance {
   /** The interval between VRRP advertisements, in seconds. */
   advertInterval: number;
   sourceIp: string;
-  /** How adverts are sent. Unicast and multicast instances do not receive each other's adverts. */
+  /** How VRRP adverts are sent. Unicast and multicast instances do not receive each other's adverts. */
   transport: "unicast" | "multicast";
   /** The addresses of the unicast peers. */
   peers: string[];
   /**
-   * The peers whose adverts are accepted only from the local link. A routed advert is dropped, whatever its source
+   * The peers whose VRRP adverts are accepted only from the local link. A routed advert is dropped, whatever its source
    * address.
    */
   onLinkPeers: string[];
@@ -68,11 +68,11 @@ export interface TrackScript {
 }
 
 /**
- * The weights of the track scripts. `sticky` raises the master's priority, so that a returning load balancer does not
- * take the VIPs back. `haproxy` and `network` outweigh it; a handover by weight has no gap, unlike one through the
- * FAULT state. `maintenance` outweighs the priority of any other keepalived, including an unmanaged one (keepalived
- * keeps the sum above 0). `draining` applies only to backups, and ranks them below all healthy load balancers but above
- * failing ones.
+ * The VRRP priority weights of keepalived's track scripts. `sticky` raises the master's priority, so that a returning
+ * load balancer does not take the VIPs back. `haproxy` and `network` outweigh `sticky`; moving the VIPs by priority
+ * causes no outage, unlike moving them through the FAULT state. `maintenance` outweighs the priority of any other
+ * keepalived, including an unmanaged one (keepalived keeps the sum above 0). `draining` applies only to backups, and
+ * ranks them below all healthy load balancers but above failing ones.
  */
 const TRACK_SCRIPT_WEIGHTS = { sticky: 50, haproxy: -80, network: -80, maintenance: -200, draining: -42 };
 
@@ -142,10 +142,10 @@ function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: Loa
 }
 
 /**
- * The internal instance uses VRRPv3 on cloud servers, because a v3 backup adopts the master's interval (RFC 5798
- * section 6.4.2). During a rollout, a v2 backup drops adverts with a different interval, version or password. It would
- * become a second master, unless another instance of its sync group still receives the master's adverts. Existing hosts
- * keep the version of their hand-written configuration.
+ * Plans the VRRP instance of the internal VIP. It uses VRRPv3 on cloud servers, because a v3 backup adopts the master's
+ * interval (RFC 5798 section 6.4.2). During a rollout, a v2 backup drops adverts with a different interval, version or
+ * password. It would become a second master, unless another instance of its sync group still receives the master's
+ * adverts. Existing hosts keep the version of their hand-written configuration.
  */
 function planInternalVrrpInstance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
   const device = spec.interfaces.internal;
@@ -189,8 +189,8 @@ function commonIpv4Settings(
 }
 
 /**
- * The IPv6 instance always uses unicast. Without an explicit source, keepalived would use a link-local address that the
- * peers do not expect.
+ * Plans the VRRP instance of the IPv6 VIPs, which always uses unicast. Without an explicit source, keepalived would use
+ * a link-local address that the peers do not expect.
  */
 function planExternalIpv6Instance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
   const device = spec.interfaces.external;

@@ -5,7 +5,7 @@ import { getStoreDefinition } from "../tiers/store/stores";
 import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
 
 /**
- * Plans the connectivity watchdog that speeds up failover on a database or data store server. Returns at most one, and
+ * Plans the connectivity monitor that speeds up failover on a database or data store server. Returns at most one, and
  * none if the load balancers choose the node that receives writes.
  */
 export function planFailoverWatchdogs(
@@ -18,7 +18,7 @@ export function planFailoverWatchdogs(
       ? [getStoreDefinition(node.store).failover?.(node.settings), node.peers]
       : [getDatabaseEngine(cluster).failover(cluster.settings), cluster.nodes.map(({ address }) => address)];
   const peers = members.filter((each) => each !== node.internal);
-  // With only two members, the remaining one may have no quorum.
+  // Close connections to a dead peer only in a cluster of three servers: with two, the survivor may have no quorum.
   if (failover?.closesDeadConnections && peers.length > 1)
     return [{ action: "hang up", peers, ...failover.closesDeadConnections }];
   if (failover?.stepDownSeconds === undefined) return [];

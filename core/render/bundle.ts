@@ -52,7 +52,7 @@ export function extractSharedTexts(scripts: string): Record<string, string> {
   return Object.fromEntries(Object.entries(parseBundleFileContents(scripts)).filter(([name]) => !isScript(name)));
 }
 
-/** Maps file names to contents, for a bundle whose files are all in one directory. */
+/** Parses the output of {@link bundleFiles} into file contents by base name. All files must be in one directory. */
 export function parseBundleFileContents(text: string): Record<string, string> {
   return Object.fromEntries(
     splitBundleSections(text).flatMap(([header, body]) => {
@@ -62,7 +62,9 @@ export function parseBundleFileContents(text: string): Record<string, string> {
   );
 }
 
-/** Splits a bundle into the header and content of each file. The last entry is the end marker. */
+/**
+ * Splits the output of {@link bundleFiles} into each file's header and content. The last entry is the `==> end` line.
+ */
 function splitBundleSections(text: string): [header: string, body: string][] {
   return text.split(/^(?===> )/m).map((section) => {
     const end = section.indexOf("\n");
@@ -78,7 +80,7 @@ function renderBundleSection(file: ConfigFile): string {
     );
   if (text.split("\n").some((line) => line.startsWith(BUNDLE_HEADER_PREFIX))) {
     throw new Error(
-      `${file.path} has a line that starts with "${BUNDLE_HEADER_PREFIX}", which separates the files of a bundle`,
+      `${file.path} has a line that starts with "${BUNDLE_HEADER_PREFIX}", which is reserved for separating the files uploaded to a server`,
     );
   }
   return `${BUNDLE_HEADER_PREFIX}${file.path} ${file.mode} root:${file.group ?? "root"}\n${text}`;

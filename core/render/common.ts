@@ -13,9 +13,9 @@ import { DATABASE_ENGINES } from "../tiers/database/engines";
 import { HAPROXY_AGENT_UNIT_FILE } from "../tiers/app/agent";
 
 /**
- * The file contents that are the same in every cluster, each named after its digest. They are shipped with the scripts,
- * so the state stores them once instead of twice per server; see {@link compactBundle}. A changed text gets a new name,
- * which triggers a push to the servers that use it.
+ * Collects the configuration file contents that are the same in every cluster, each named after its digest. They are
+ * uploaded with the server scripts, so the Pulumi state stores them once instead of twice per server; see
+ * {@link compactBundle}. A changed text gets a new name, which triggers a push to the servers that use it.
  */
 export function collectSharedTexts(samples: SampleAppFiles): AllScripts {
   const filesByOwner: Record<string, ConfigFile[]> = {

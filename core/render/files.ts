@@ -264,7 +264,8 @@ function renderInternalServerFiles(plan: Plan, node: InternalServer, extras?: Nf
 /**
  * Renders the network, firewall and other system files of a database node or quorum witness.
  *
- * @param users the trusted users that exist on this server, if it lacks some: nft rejects an unknown user name
+ * @param users the Unix users that may connect to database peers, if this server has only some of the usual ones: nft
+ * rejects an unknown user name
  */
 function renderQuorumMemberFiles(plan: Plan, node: InternalServer, users?: string[]): ConfigFile[] {
   const { reserved } = plan.firewall;

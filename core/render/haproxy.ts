@@ -98,9 +98,9 @@ function formatHaproxyDuration(seconds: number): string {
 }
 
 /**
- * `http-server-close`: by default, haproxy reuses idle connections to applications. If the application closes one just
- * as a request is sent (some do after 2 s), the request gets no response and the client's keep-alive connection is
- * closed.
+ * Renders a `frontend` section. `http-server-close`: by default, haproxy reuses idle connections to applications. If
+ * the application closes one just as a request is sent (some do after 2 s), the request gets no response and the
+ * client's keep-alive connection is closed.
  *
  * `idle-close-on-response`: after a reload, an idle connection is closed with its next response, not while the client
  * may be sending a request.
@@ -163,8 +163,8 @@ function renderDestinationCondition(
 const HOST_HEADER_EXPRESSION = "hdr(host),field(1,:),regsub([.]$,)";
 
 /**
- * Selects the service by the first matching rule. `Host` may include a port. A slash is appended to the path, so that
- * /api does not match /apis.
+ * Renders the haproxy rules that assign a request to the first service whose host and path match. `Host` may include a
+ * port. A slash is appended to the path, so that /api does not match /apis.
  */
 function renderServiceSelection(
   all: RoutingRule[],
@@ -187,9 +187,9 @@ function renderServiceSelection(
 }
 
 /**
- * `transparent` lets haproxy bind a VIP that is currently on another server (IP_TRANSPARENT, ip(7)), without the sysctl
- * ip_nonlocal_bind. IPv6 addresses have no brackets, because haproxy 1.6 rejects them and every version accepts this
- * form.
+ * Renders a `bind` line. `transparent` lets haproxy bind a VIP that is currently on another server (IP_TRANSPARENT,
+ * ip(7)), without the sysctl ip_nonlocal_bind. IPv6 addresses have no brackets, because haproxy 1.6 rejects them and
+ * every version accepts this form.
  */
 function renderBind(
   { address, port, certificate, otherCertificates = [], certificateList }: Bind,
@@ -289,7 +289,7 @@ function renderServerCheckOptions({ check, agent }: Backend): string {
   return ` port ${check.port} inter ${formatHaproxyDuration(check.inter)} fastinter ${formatHaproxyDuration(check.fastInter)}${fall} ${closeSessions}`;
 }
 
-/** Ensures that applications receive only the client identity that haproxy sets; see {@link ClientHeaders}. */
+/** Renders the rules that keep clients from spoofing headers such as X-Forwarded-For; see {@link ClientHeaders}. */
 function renderClientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
   const hasTrustedProxies = trustedProxies.length > 0;
   const [unlessForwarded, unlessTrusted] = hasTrustedProxies

@@ -83,8 +83,8 @@ ${renderExcludedAddresses(vrrp.excludedAddresses)}}
 }
 
 /**
- * Adverts are sent with a TTL of 255, which every router decrements (RFC 5798 section 5.1.1.3). By default, keepalived
- * checks the TTL only for multicast.
+ * Renders a VRRP instance's unicast or multicast settings. Adverts are sent with a TTL of 255, which every router
+ * decrements (RFC 5798 section 5.1.1.3). By default, keepalived checks the TTL only for multicast.
  */
 function renderAdvertTransport(
   { sourceIp, transport, peers, onLinkPeers }: VrrpInstance,

@@ -133,8 +133,8 @@ ${BASE_SYSCTLS}`;
 /**
  * The kernel settings of an application server. A client that waits for a response sends nothing, so by default it
  * detects a dead load balancer only after two hours (tcp(7)). The setting affects sockets with SO_KEEPALIVE, which
- * common database drivers set. It is no shorter than the request timeout: after a handover, a probe also resets
- * outbound connections whose response would still have arrived through the former gateway.
+ * common database drivers set. The keepalive time is no shorter than the request timeout: after the VIPs move, a
+ * keepalive probe also resets outbound connections whose response would still have arrived through the former gateway.
  */
 export const APP_SERVER_SYSCTLS = `${BASE_SYSCTLS}# The load balancer that has taken over answers a probe with a reset.
 net.ipv4.tcp_keepalive_time = 60

@@ -99,8 +99,8 @@ const DROP_ROUTED_ADVERTS = `        # Drop VRRP advertisements from outside the
 `;
 
 /**
- * Counts and drops unicast adverts from unknown senders. Multicast adverts are not counted, because other clusters on
- * the provider's network use them.
+ * Counts and drops unicast VRRP adverts from unknown senders. Multicast adverts are not counted, because other clusters
+ * on the provider's network use them.
  */
 const DROP_UNKNOWN_ADVERTS = `        meta l4proto vrrp meta pkttype host counter drop
 `;

@@ -7,8 +7,8 @@ import { renderSystemdSandbox } from "../base/confinement";
 const RELAY_VXLAN_DEVICE = "ha-relay";
 
 /**
- * Packet marks. `deliver`: deliver locally, even while the VIP is elsewhere. `relay`: forward to the peers. `answer`: a
- * peer's reply, to be forwarded to its client.
+ * The nftables packet marks for forwarding connections between load balancers. `deliver`: deliver locally, even while
+ * the VIP is elsewhere. `relay`: forward to the peers. `answer`: a peer's reply, to be forwarded to its client.
  */
 const PACKET_MARKS = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68610003" };
 
@@ -141,9 +141,10 @@ function renderPacketTooBigRule(family: "ip" | "ip6", message: string, binds: re
 }
 
 /**
- * Linux adds an IPv6 address at once, but its local route later in a worker (addrconf_dad_work), which is slow on a
- * busy server. A neighbour solicitation in that gap is sent from the VIP. Without this rule, the reply is dropped and
- * the kernel retries only after a second (RFC 4861, RETRANS_TIMER).
+ * Renders the nftables rule that accepts neighbour advertisements sent to a new IPv6 VIP. Linux adds an IPv6 address at
+ * once, but its local route later in a worker (addrconf_dad_work), which is slow on a busy server. A neighbour
+ * solicitation in that gap is sent from the VIP. Without this rule, the reply is dropped and the kernel retries only
+ * after a second (RFC 4861, RETRANS_TIMER).
  */
 function renderNeighbourAdvertRule(binds: readonly Bind[]): string {
   if (binds.length === 0) return "";

@@ -44,7 +44,7 @@ export function listSoftwareWithScripts({ owners }: AllScripts, role: Role): str
  * `undefined` entry stands for every server of the role.
  */
 function parseSoftwareForRole(owners: string | undefined, role: Role): (string | undefined)[] {
-  // A witness queries the database nodes with the same scripts that the nodes use.
+  // The quorum witness gets the database servers' scripts, because it uses them to query the database nodes.
   const ownerRole = role === "witness" ? "database" : role;
   return (owners ?? ownerRole)
     .split(",")

@@ -1,9 +1,9 @@
 import { type ConfigFile, file } from "../base/file";
 
 /**
- * Excludes the serving daemons from automatic upgrades and restarts. Restarting a daemon on two servers at once is an
- * outage, so `ha-cluster patch` upgrades them one server at a time. The files have no effect without
- * unattended-upgrades and needrestart.
+ * Renders the files that exclude keepalived, haproxy, applications and databases from automatic upgrades and restarts.
+ * Restarting a daemon on two servers at once is an outage, so `ha-cluster patch` upgrades them one server at a time.
+ * The files have no effect without unattended-upgrades and needrestart.
  *
  * nftables is excluded because restarting it flushes the whole ruleset, including the relay's tables.
  *
@@ -33,7 +33,7 @@ Unattended-Upgrade::Automatic-Reboot "false";
 `;
 }
 
-/** needrestart's configuration is Perl. The value 0 means that a service is never restarted. */
+/** Renders needrestart's configuration, which is Perl. The value 0 means that a service is never restarted. */
 function renderNeedrestart(services: readonly string[]): string {
   const names = ["keepalived", "haproxy", "app(-.+)?", "nftables", ...services];
   return `# These services are restarted by "ha-cluster patch", one server at a time.

@@ -1,4 +1,4 @@
-/** A systemd unit that a server needs in order to serve. */
+/** A systemd unit that a server's role requires, such as haproxy.service on a load balancer. */
 export interface Daemon {
   unit: string;
   /**

@@ -69,7 +69,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
   return problems;
 }
 
-/** Checks that the servers' /64s, which are counted from `firstSubnet`, all fit into the prefix. */
+/** Checks that the servers' IPv6 /64 subnets, counted from `firstSubnet`, all fit into the external IPv6 prefix. */
 function checkSubnetsFitPrefix({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
   if (ipv6?.firstSubnet === undefined) return [];
   const prefix = parseNetworkOrThrow(ipv6.prefix);

@@ -42,7 +42,8 @@ export function* checkCertificates(
   }
   for (const { path, certificate } of listCertificatesInUse(spec, planned)) {
     const keyProblem = checkKeyType(parseCertificates(certificate)[0]!);
-    // An unusable key is refused even if the Pulumi state is unknown, because no working service can depend on it.
+    // Refuse a certificate key that TLS clients cannot use even if the deployed certificates are unknown: no working
+    // service can depend on such a key.
     if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestPem(certificate)))
       yield { path, cause: keyProblem.cause, hint: UNSUPPORTED_KEY_TYPE_HINT };
     if (mayCertificateBeDeployed(certificate, deployed)) continue;
@@ -52,7 +53,7 @@ export function* checkCertificates(
 
 /**
  * Warns about certificates that expire soon or lack an issuer, and about defects of deployed certificates. Those
- * defects are not errors, because they would block every other fix.
+ * defects are not errors, because an error would block every other change to the cluster.
  */
 export function* listCertificateWarnings(
   spec: Spec,

@@ -42,7 +42,8 @@ export function* findChainDefects(chain: readonly X509Certificate[], now: Date):
       hint: "put the server certificate first, and follow each certificate with its issuer",
       isFatal: true,
     };
-    // The first block may not be the server certificate, so further checks would be misleading.
+    // In a misordered chain, the first PEM block may not be the server certificate, so further checks would be
+    // misleading.
     return;
   }
   yield* checkNamesAndKeyUsage(chain[0]!);

@@ -13,9 +13,9 @@ import { checkVips } from "./vips";
 import { checkVrrp } from "./vrrp";
 
 /**
- * Finds the errors that need a plan: conflicts with the servers' addresses, and parts of the plan that disagree. Each
- * part is compared with the stack file; the plan's own decisions are not computed a second time. `checkRendered` then
- * compares the rendered files with the plan.
+ * Finds the errors that are only visible once the cluster has been planned: conflicts with the servers' addresses, and
+ * parts of the plan that disagree. Each part is compared with the stack file; the plan's own decisions are not computed
+ * a second time. `checkRendered` then compares the rendered files with the plan.
  *
  * @param now the time at which certificates must be valid
  * @param deployed the deployed state; defects of certificates that are already deployed do not block a run
@@ -33,7 +33,7 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHI
   ];
 }
 
-/** Finds problems that do not block a run, but should be fixed. */
+/** Finds problems in the plan that do not block `pulumi up`, but should be fixed. */
 export function listPlanWarnings(spec: Spec, planned: Plan, now: Date, deployed: DeployedLayout): Problem[] {
   return [
     ...listCertificateWarnings(spec, planned, now, deployed),

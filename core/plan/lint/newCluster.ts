@@ -7,8 +7,8 @@ import { type Plan, listServers } from "../plan";
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /**
- * Problems that block only the creation of a cluster. For a deployed cluster they are warnings, because it works and
- * the fix may depend on other people.
+ * Checks `quorumRisk.on` and the IPv6 gateway. Problems block the creation of a cluster. They are only warnings for a
+ * deployed cluster, which already works and may need the provider's help for a fix.
  */
 export function* checkNewCluster(spec: Spec, planned: Plan, now: Date): Iterable<Problem> {
   yield* rejectFutureQuorumRiskDate(spec, now);

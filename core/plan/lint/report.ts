@@ -2,8 +2,8 @@ import type { Problem } from "../../config/problems";
 import type { Plan, PlannedLoadBalancer } from "../plan";
 
 /**
- * An internal error: two things that were generated from the same stack file disagree. `file` is the source file to
- * fix.
+ * Builds the report of a bug in ha-cluster: the plan or a rendered file contradicts the stack file. `file` is the
+ * source file to fix.
  */
 export function internalPlanError(path: string, cause: string, file: string): Problem {
   return {

@@ -38,8 +38,8 @@ export const NO_NETWORK_USAGE: NetworkUsage = { isDeployed: false, addresses: ne
 
 interface TenantConflict extends Problem {
   /**
-   * Whether this stack already uses the contested name or address. The stack that came later has to change, which may
-   * be the other one.
+   * Whether this stack already uses the contested name or address. If so, the conflict is only a warning, because the
+   * other stack may be the one that has to change.
    */
   isAlreadyInUse: boolean;
 }
@@ -98,7 +98,7 @@ function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUs
       {
         path: clusterName === customer ? "customer" : "clusterName",
         cause: `is also ${clusterName} in ${other.file}, which uses the same project (openstack:cloud): the servers, groups and key pairs of both clusters would have the same names`,
-        hint: "give each cluster its own name or its own project",
+        hint: "give each cluster its own `clusterName` or its own OpenStack project",
         isAlreadyInUse: isDeployed,
       },
     ];
@@ -107,7 +107,7 @@ function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUs
     {
       path: "customer",
       cause: `is also ${customer} in ${other.file}, which uses the same project (openstack:cloud): the servers of both clusters have the same names`,
-      hint: "this is harmless; to avoid confusion, set a different `customer` in a stack that is not deployed yet",
+      hint: "duplicate server names are harmless; to avoid confusion, set a different `customer` in a stack that is not deployed yet",
       isAlreadyInUse: true,
     },
   ];
@@ -122,7 +122,7 @@ function findAddressConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): 
       {
         path,
         cause: `${formatOwnerPrefix(of)}${address} is also ${describeAddressOwner(owner, other)}`,
-        hint: `change the address in one of the two files; ${OTHER_PROVIDER_HINT}`,
+        hint: `change the address in one of the two stack files; ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: inUse.addresses.has(address),
       },
     ];
@@ -203,7 +203,7 @@ function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: Netwo
     {
       path: "vrrp.routerIds.ipv4",
       cause: `${ipv4} is also \`vrrp.routerIds.ipv4\` of ${other.file}, and at least one of the clusters uses multicast: their VRRP adverts would interfere`,
-      hint: `change the id in one of the two files, or use unicast in both (vrrp.transport); ${OTHER_PROVIDER_HINT}`,
+      hint: `change the VRRP router id in one of the two stack files, or use unicast in both (vrrp.transport); ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: isDeployed,
     },
   ];

@@ -11,10 +11,12 @@ const CHECKED_SOURCE_FILE = "core/plan/timers.ts";
 /** Any single failure must be detected within this many seconds, which is about as long as a user waits for a page. */
 export const MAX_FAILURE_DETECTION_SECONDS = 10;
 
-/** Seconds for which haproxy's socket may not respond while a reload hands it to the new worker. */
+/**
+ * Seconds for which haproxy's socket may be unresponsive while a reload passes the socket to the new worker process.
+ */
 export const HAPROXY_RELOAD_SECONDS = 1;
 
-/** A constraint between timers, with the reason for it. */
+/** A rule that one keepalived or haproxy duration must not exceed another, with the reason for the rule. */
 interface TimerRule<T> {
   name: string;
   why: string;
@@ -58,7 +60,7 @@ const HAPROXY_TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript & { backend: Hapro
   },
   {
     name: "a backend server is marked down before a load balancer fails over",
-    why: "a stall that affects both must remove one server, not drop all connections",
+    why: "a stall that fails both checks must remove one backend server, not move the VIPs and drop all connections",
     measure: ({ backend, fall, interval }) => [
       backend.fall * backend.inter,
       "haproxy's fall × inter",
@@ -81,7 +83,7 @@ const HAPROXY_TIMER_RULES: TimerRule<HaproxyTimers>[] = [
   },
   {
     name: "a hanging server is marked down within the detection limit",
-    why: "it receives its share of the requests until then",
+    why: "a hanging server keeps receiving requests until haproxy marks it down",
     measure: ({ check, inter, fall }) => [
       fall * (inter + check),
       "fall × (inter + timeout check)",
@@ -106,7 +108,7 @@ const HAPROXY_TIMER_RULES: TimerRule<HaproxyTimers>[] = [
   },
   {
     name: "an idle connection is kept no longer than a busy one",
-    why: "`timeout client` closes it anyway",
+    why: "`timeout client` would close the idle connection first",
     measure: ({ httpKeepAlive, client }) => [httpKeepAlive, "timeout http-keep-alive", client, "timeout client"],
   },
 ];
@@ -151,7 +153,7 @@ const DATABASE_CHECK_TIMER_RULES: TimerRule<StatusCheck & { timers: HaproxyTimer
   },
   {
     name: "a hanging database is marked down within the detection limit",
-    why: "all writes go to it until then",
+    why: "writes keep going to a hanging database node until haproxy marks it down",
     measure: ({ inter, fastInter, timers, fall = timers.fall }) => [
       inter + timers.check + (fall - 1) * (fastInter + timers.check),
       "inter + timeout check + (fall - 1) × (fastinter + timeout check)",
@@ -227,7 +229,7 @@ export function* warnSlowFailover({ loadBalancers }: Plan): Iterable<Problem> {
   yield {
     path: "vrrp.advertInterval",
     cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${MAX_FAILURE_DETECTION_SECONDS} s`,
-    hint: "set it to 1 or 2, or to a fraction such as 0.2 for a faster failover",
+    hint: "set vrrp.advertInterval to 1 or 2 seconds, or to a fraction such as 0.2 for a faster failover",
   };
 }
 

@@ -57,7 +57,8 @@ function* checkVrrpVersion(
 }
 
 /**
- * The fields of an advert. If one differs between load balancers, the advert is discarded or a second master appears.
+ * The fields of a VRRP advertisement. If one differs between load balancers, the advert is discarded or a second master
+ * appears.
  */
 const ADVERT_FIELDS: [what: string, value: (instance: VrrpInstance) => string | number][] = [
   ["virtual_router_id", (each) => each.routerId],
@@ -99,8 +100,8 @@ function* checkAdvertsMatch({ loadBalancers, source }: Plan): Iterable<Problem> 
     const differing = names.some(
       (name) => new Set(members.get(name)!.map(({ instance }) => instance.routerId)).size > 1,
     );
-    // Existing hosts may share an id between instances on different networks. The stack file validation checks that
-    // case.
+    // Existing hosts may share a virtual_router_id between VRRP instances on different networks. The stack file
+    // validation checks that case.
     if (names.length < 2 || differing || source === "existing") continue;
     yield internalPlanError(
       "vrrp.routerIds",
@@ -159,9 +160,10 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
 }
 
 /**
- * A healthy master must keep the VIPs when a load balancer with a higher base priority returns. A master that fails a
- * check or is handing over must lose them even to the lowest priority. In keepalived.conf(5), a positive weight applies
- * while the script succeeds, and a negative weight while it fails.
+ * Checks the weights of keepalived's track scripts. A healthy master must keep the VIPs when a load balancer with a
+ * higher base priority returns. A master that fails a check or is in maintenance must lose the VIPs even to the lowest
+ * priority. In keepalived.conf(5), a positive weight applies while the script succeeds, and a negative weight while it
+ * fails.
  */
 function* checkTrackScriptWeights({ scripts }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
   const sticky = scripts.reduce((sum, { weight }) => sum + Math.max(0, weight), 0);
@@ -178,7 +180,8 @@ function* checkTrackScriptWeights({ scripts }: SyncGroup, lowest: number, highes
     const cause = `a master with priority ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (weight ${weight})`;
     yield internalPlanError(KEEPALIVED_PROBLEM_LABEL, `${cause}: a backup has priority ${lowest}`, CHECKED_SOURCE_FILE);
   }
-  // A failed check may clamp a priority to the lower limit. That is harmless while every healthy priority is above it.
+  // A failed track script may lower a VRRP priority to keepalived's minimum. That is harmless as long as every healthy
+  // load balancer has a higher priority.
   if (lowest > MIN_VRRP_PRIORITY && highest + sticky <= MAX_VRRP_PRIORITY) return;
   const cause = `priorities range from ${lowest} to ${highest + sticky}, but keepalived limits them to the range ${MIN_VRRP_PRIORITY} to ${MAX_VRRP_PRIORITY}`;
   yield internalPlanError(KEEPALIVED_PROBLEM_LABEL, cause, CHECKED_SOURCE_FILE);

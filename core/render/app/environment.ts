@@ -22,8 +22,8 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
     ...(hasSecrets ? [SECRET_ENVIRONMENT_FILE] : []),
   ];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
-  // An application that still used the variable would work until the password is rotated, and then fail on all servers
-  // at once.
+  // Unset DATABASE_PASSWORD. An application that still read it instead of the password file would work until the
+  // password is rotated, and then fail on all servers at once.
   if (node.readsPasswordFile) lines.push("UnsetEnvironment=DATABASE_PASSWORD\n");
   if (lines.length === 0) return [];
   const dropIn = `[Service]\n${lines.join("")}`;

@@ -10,7 +10,9 @@ import { getAppRuntime } from "../../tiers/app/runtimes";
 import { isTlsLevelAtLeast } from "../../tiers/database/tls";
 import { HAPROXY_AGENT_UNIT_FILE } from "../../tiers/app/agent";
 
-/** Renders the application's systemd unit. role-app-server.sh reads the runtime from its description. */
+/**
+ * Renders the application's systemd unit. role-app-server.sh reads the runtime's name from the unit's `Description=`.
+ */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
   const { unit = "", type, start } = getAppRuntime(app).service;
   return `[Unit]

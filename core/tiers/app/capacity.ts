@@ -11,17 +11,23 @@ export interface RequestCapacity {
   isAutoSized?: true;
 }
 
-/** How many load balancers can send requests at the same time: during a handover, the old one drains while the new one serves. */
+/**
+ * How many load balancers can send requests at the same time: after the VIPs move, the old master finishes its
+ * connections while the new master accepts new ones.
+ */
 export const CONCURRENT_BALANCERS = 2;
 
-/** The request slots reserved for health checks, so that a server that is busy with slow requests is not marked down. */
+/**
+ * The number of an application server's concurrent requests that are reserved for health checks, so that a server that
+ * is busy with slow requests is not marked down.
+ */
 export const HEALTH_CHECK_SLOTS = 2;
 
 export function countConcurrentRequests({ processes, threads }: RequestCapacity): number {
   return processes * threads;
 }
 
-/** The limits for a process count that is derived from the server's size. */
+/** The limits for deriving the number of application processes from a server's cores and memory. */
 export interface ProcessLimits {
   min: number;
   perCore: number;
@@ -35,7 +41,10 @@ export interface ProcessLimits {
  */
 export const ONE_PROCESS_PER_CORE: ProcessLimits = { min: 2, perCore: 1, memoryMibPerProcess: 1536 };
 
-/** Returns a shell command that prints the process count. It falls back to the minimum after a rollback to a version without the script. */
+/**
+ * Returns a shell command that prints how many application processes fit the server. The command prints the minimum if
+ * app-processes.sh is missing, as after a downgrade of ha-cluster.
+ */
 export function processCountCommand(
   capacity: RequestCapacity,
   { min, perCore, memoryMibPerProcess }: ProcessLimits,

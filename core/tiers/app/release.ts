@@ -1,6 +1,6 @@
 /** A version of the application code, to be deployed to a group of application servers. */
 export interface Release {
-  /** The source path, as written in the stack file. */
+  /** The local path of the application's folder or archive, as written in the stack file. */
   from: string;
   /**
    * The release's folder on the servers, relative to /srv/app. The folder name is derived from the release's content.
@@ -12,7 +12,7 @@ export interface Release {
   archive?: ReleaseArchive;
 }
 
-/** Releases by group name. */
+/** The application release of each server group, keyed by the group's name. */
 export type Releases = Readonly<Record<string, Release>>;
 
 /** The archive in which a release is uploaded; see bring-release.sh. */
@@ -39,7 +39,7 @@ export const RELEASE_RETENTION_PATH = "/etc/ha-cluster/keep-releases";
 /** The file with the migration command. Only the one server of a group that runs migrations has it. */
 export const MIGRATION_COMMAND_PATH = "/etc/ha-cluster/migrate";
 
-/** The part of each release that is saved in the state. */
+/** The fields of each application release that are saved in the Pulumi state. */
 export type RecordedReleases = Readonly<Record<string, Pick<Release, "from" | "path" | "files">>>;
 
 export function toRecordedReleases(releases: Releases): RecordedReleases {

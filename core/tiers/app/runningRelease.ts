@@ -2,7 +2,7 @@
 export interface ServerReleases {
   /** The server's host name. */
   name: string;
-  /** The current release. */
+  /** The name of the application release that the server runs. */
   running: string;
   /** The release that ran before the current one. */
   previous?: string;
@@ -45,7 +45,10 @@ export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]
   return { release, servers, missingOn: all.filter((each) => !servers.includes(each)) };
 }
 
-/** Returns the group prefix of a server id: the part before the datacenter and number. Both names may contain hyphens. */
+/**
+ * Returns GROUP from an application server's id, GROUP-DATACENTER-NUMBER. Group and datacenter names may contain
+ * hyphens.
+ */
 export function getAppGroupName({ id, files }: { id: string; files: readonly { text: string }[] }): string {
   const pushedText = files.map(({ text }) => text).join("\n");
   const host = getExistingHostAppGroup(id, pushedText);
@@ -55,7 +58,7 @@ export function getAppGroupName({ id, files }: { id: string; files: readonly { t
 }
 
 /**
- * Like {@link getAppGroupName} for an existing host, whose id ends with its name. Returns undefined for a cloud server.
+ * Returns GROUP from the id of a pre-existing application host, GROUP-HOSTNAME. Returns undefined for a cloud server.
  *
  * @param pushedText the text of the files that were pushed to the server
  */

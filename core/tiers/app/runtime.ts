@@ -1,7 +1,7 @@
 import type { ConfigFile } from "../../base/file";
 import type { RequestCapacity } from "./capacity";
 
-/** Where the running release is linked; a deployment switches the link and reloads app.service. */
+/** The symlink to the running application release; a deployment switches the link and reloads app.service. */
 export const CURRENT_RELEASE_SYMLINK = "/srv/app/current";
 
 /**
@@ -13,7 +13,10 @@ export interface Runtime {
   capacity: RequestCapacity;
   /** The setting, `processes` or `threads`, that cannot be configured for this runtime. */
   fixedCapacitySetting?: "processes" | "threads";
-  /** Set if an open WebSocket occupies no worker thread, so that load balancers need not count it. */
+  /**
+   * Set if an open WebSocket occupies no worker thread, so that load balancers need not count WebSockets against a
+   * server's connection limit.
+   */
   hasAsyncWebSockets?: true;
   /**
    * The private memory of each process in MiB, measured with the sample application. Absent for a single-process

@@ -3,7 +3,7 @@ import { SERVER_SCRIPTS_DIR, type ConfigFile, file, secretFile } from "../../bas
 import { renderSystemdSandbox } from "../../base/confinement";
 import type { Backup, BackupSecrets } from "./backup";
 
-/** The backup settings. A server takes part in backups if it has this file. */
+/** The path of the backup settings file. A server takes part in backups if it has this file. */
 export const BACKUP_SETTINGS_FILE = "/etc/ha-cluster/backup";
 
 /**

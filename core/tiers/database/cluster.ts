@@ -26,7 +26,10 @@ export interface DatabaseCluster {
   possiblePeers: string[];
   /** The database nodes, ordered by datacenter number. The first is the initial writer, unless the nodes elect one. */
   nodes: DatabaseNode[];
-  /** The quorum member of a two-node cluster. It uses the remaining address of {@link possiblePeers}. */
+  /**
+   * The third voter of a two-node database cluster. It stores no data and uses the remaining address of
+   * {@link possiblePeers}.
+   */
   witness?: DatabaseNode;
   /** The backup destination and schedule. Absent unless the stack file configures backups. */
   backup?: Backup;

@@ -1,4 +1,4 @@
-/** How `ha-cluster import` reads the dumps of an engine. */
+/** How `ha-cluster import` reads the SQL dumps of a database engine. */
 export interface DumpFormat {
   /** The names of the programs that write this dump format, for error messages. */
   programs: string;
@@ -19,8 +19,9 @@ export interface SqlToken {
 }
 
 /**
- * Splits a dump into statements and adapts them to the cluster. Input and output are latin1 strings, one character per byte, so row
- * data in any encoding passes through unchanged. Line numbers are preserved, so the server's errors refer to the original file.
+ * Splits an SQL dump into statements, and rewrites or removes those that the cluster's database cannot import. Input
+ * and output are latin1 strings, one character per byte, so row data in any encoding passes through unchanged. Line
+ * numbers are preserved, so the server's errors refer to the original file.
  */
 export abstract class DumpAdapter {
   /** How many times each kind of change was made to the dump, keyed by the change's description. */
@@ -35,14 +36,14 @@ export abstract class DumpAdapter {
   private rescanAtLength = 0;
   private sourceDatabase?: string;
 
-  /** @returns the adapted text of the statements that this chunk completes */
+  /** Adds the next chunk of the dump. Returns the rewritten SQL of the statements parsed since the last call. */
   push(chunk: string): string {
     this.pending += chunk;
     // Rescan an incomplete statement only after the buffered text has doubled, so that the total time stays linear.
     return this.pending.length < this.rescanAtLength ? "" : this.adaptPendingStatements();
   }
 
-  /** @returns the rest of the output @throws if the dump ends inside a statement */
+  /** Returns the remaining rewritten SQL at the end of the dump. Throws if the dump ends inside a statement */
   finish(): string {
     this.pending += "\n";
     const output = this.adaptPendingStatements();
@@ -58,7 +59,10 @@ export abstract class DumpAdapter {
    */
   protected abstract scanToken(text: string, start: number): number;
 
-  /** Consumes text between statements that is not SQL, such as a client command. @returns its end (-1: incomplete) and its replacement */
+  /**
+   * Consumes text between statements that is not SQL, such as a client command. Returns the text's end offset (-1 if
+   * incomplete) and its replacement.
+   */
   protected abstract readDirective(text: string, start: number): [end: number, output: string] | undefined;
 
   protected abstract readComment(comment: string): void;
@@ -116,7 +120,7 @@ export abstract class DumpAdapter {
   private readStatement(text: string, start: number): [end: number, output: string] {
     const tokens: SqlToken[] = [];
     let isRows = false;
-    // A token is only complete if a character follows it.
+    // A token at the very end of the buffered text may continue in the next chunk, so it counts as incomplete.
     for (let at = start, end; (end = this.scanToken(text, at)) >= 0 && end < text.length; at = end) {
       const { kind } = this;
       if (isRows) {
@@ -161,7 +165,7 @@ function normalizeStatementText(tokens: SqlToken[]): string {
     .join(" ");
 }
 
-/** @returns the end of the quoted text that opens at `start`, or -1 */
+/** Returns the offset after the quoted SQL text that opens at `start`, or -1 if the closing quote is missing. */
 export function findEndOfQuotedText(text: string, start: number, hasEscapes: boolean): number {
   const quote = text.charCodeAt(start);
   for (let at = start + 1; at < text.length; at++) {
@@ -172,7 +176,7 @@ export function findEndOfQuotedText(text: string, start: number, hasEscapes: boo
   return -1;
 }
 
-/** @returns the position after the next `closer`, or -1 */
+/** Returns the offset after the next occurrence of `closer` in `text`, or -1 if there is none. */
 export function findPositionAfter(closer: string, text: string, start: number): number {
   const at = text.indexOf(closer, start);
   return at < 0 ? -1 : at + closer.length;

@@ -21,8 +21,8 @@ export interface DatabaseEngine {
    */
   keys: Record<string, EngineSettingDefinition>;
   /**
-   * How the writer is chosen. `sticky`: the load balancers pick the first healthy node, and keep it until it fails. `elected`: the nodes
-   * elect it, and only its status check succeeds.
+   * How the node that receives writes is chosen. `sticky`: the load balancers pick the first healthy node, and keep it
+   * until it fails. `elected`: the nodes elect it, and only its status check succeeds.
    */
   writer: "sticky" | "elected";
   /** Matches the names of the database engine's system databases and users. */
@@ -75,7 +75,7 @@ export interface DatabaseEngine {
     script: string;
     /** The state that the lost servers must be in, to rule out a split brain. */
     lost: "off" | "deleted";
-    /** A sentence that describes the possible data loss. */
+    /** The warning that tells the operator which writes the quorum recovery may lose. */
     dataLossWarning: string;
   };
   witness: WitnessDefinition;
@@ -86,7 +86,10 @@ export interface DatabaseEngine {
   parseStatus: (facts: ReadonlyMap<string, string>) => DatabaseNodeStatus | undefined;
 }
 
-/** The quorum member of a two-node cluster, on a server without data. Its shell functions are in `node/witness-NAME.sh`. */
+/**
+ * Defines the quorum witness: the third voter of a two-node database cluster, which stores no data. Its shell functions
+ * are in `node/witness-NAME.sh`.
+ */
 export interface WitnessDefinition {
   /** The name of the witness's systemd service, without `.service`. */
   service: string;

@@ -12,7 +12,7 @@ export function getDatabaseEngine({ engine }: { engine: string }): DatabaseEngin
   return found;
 }
 
-/** The HAProxy backend of engines that elect their writer. */
+/** The name of the HAProxy backend for databases whose nodes elect the primary, such as PostgreSQL. */
 export const ELECTED_WRITER_BACKEND = "database.writer";
 
 /** Returns the name of the database's HAProxy backend. The suffix `.writer` means that only one server should be up. */
@@ -28,7 +28,7 @@ export function databasePortsOf({ port, readPort }: Pick<DatabaseCluster, "port"
   return readPort === undefined ? [port] : [port, readPort];
 }
 
-/** An application's secret credentials. They include the user name if it is derived from the password. */
+/** An application's secret database credentials. They include the user name if it is derived from the password. */
 export interface DatabaseCredentials {
   user?: string;
   password: string;

@@ -3,7 +3,8 @@ import type { DatabaseCluster } from "./cluster";
 import type { EngineSettingDefinition } from "./engine";
 
 /**
- * The values of `database.tls`. Servers at adjacent steps are compatible, so a running cluster moves one step per run.
+ * The values of `database.tls`. Only servers at adjacent levels are compatible, so each `pulumi up` can move a running
+ * cluster by one level.
  *
  * - `offered`: nodes have certificates, but still accept unencrypted connections
  * - `used`: nodes use only TLS among themselves, and applications receive the CA certificate

@@ -22,11 +22,14 @@ export const CONNECTIVITY_MONITOR: Daemon = {
   requiresFile: MONITOR_UNIT_PATH,
 };
 
-/** The settings of the connectivity monitor. All addresses are on the internal network. */
+/**
+ * The settings of the service that detects lost connectivity on a database or data store server with pings. All
+ * addresses are on the internal network.
+ */
 export type ConnectivityMonitorSettings = {
   /** The addresses of the other servers that can be elected as the writer. */
   peers: readonly string[];
-  /** How long pings must go unanswered before the monitor acts. */
+  /** How long pings must go unanswered before the monitor demotes the writer or closes connections to a dead peer. */
   seconds: number;
 } & (
   { action: "yield"; role: string; vip: string; balancers: readonly string[] } | { action: "hang up"; port: number }

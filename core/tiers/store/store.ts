@@ -59,7 +59,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
    */
   renderScriptSettings?(settings: z.output<z.ZodObject<Keys>>): string;
   /**
-   * The store-specific files of a server. Changing one restarts it. Only root can read /etc/ha-cluster.
+   * Renders a server's data store configuration files. Changing a file restarts the data store. Only root can read
+   * /etc/ha-cluster.
    *
    * @param memberAddresses the addresses of all possible servers, including unused datacenter slots
    */

@@ -6,7 +6,7 @@ const TOMCAT_CONFIG = "/etc/app/tomcat.xml";
 const TOMCAT_BIN = "/usr/share/tomcat10/bin";
 /** Tomcat's working directory for uploads and compiled pages. It is on disk because /run is small and systemd depends on it. */
 const CATALINA_BASE = "/var/cache/app";
-/** The path of the engine's JDBC driver, which is on every application's class path. */
+/** The path of the database engine's JDBC driver, which is on every application's class path. */
 const getJdbcDriverPath = (engine: string | undefined): string =>
   `/usr/share/java/${engine === "postgresql" ? "postgresql" : "mariadb-java-client"}.jar`;
 

@@ -75,7 +75,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     if (findEndOfMatch(LINE_COMMENT, text, start) !== undefined) return text.indexOf("\n", start);
     if (text.startsWith("/*", start)) return findPositionAfter("*/", text, start + 2);
     this.kind = "symbol";
-    // \N is NULL.
+    // A backslash starts a client command, except in \N, which means NULL.
     if (first === "\\" && (text[start + 1] ?? "N") !== "N") this.refuseClientCommand(text.slice(start, start + 2));
     return start + 1;
   }
@@ -83,9 +83,9 @@ class MariadbDumpAdapter extends DumpAdapter {
   protected readDirective(text: string, start: number): [number, string] | undefined {
     const keywordEnd = findEndOfMatch(CLIENT_DIRECTIVE_PATTERN, text, start);
     if (keywordEnd === undefined) return undefined;
-    // A byte order mark.
+    // Remove a UTF-8 byte order mark.
     if (text[start] === "\xef") return [keywordEnd, ""];
-    // The comment that enables the client's sandbox mode.
+    // Remove the comment that enables the mariadb client's sandbox mode.
     if (text[start] === "/") return [findPositionAfter("*/", text, start), ""];
     const end = text.indexOf("\n", start);
     if (end < 0) return [end, ""];
@@ -132,7 +132,8 @@ class MariadbDumpAdapter extends DumpAdapter {
     // The last statement of a dump that was made with --skip-comments.
     if (/^SET (SQL_NOTES|NOTE_VERBOSITY) = @ OLD_/.test(words)) this.hasEndMarker = true;
     if (/\bSQL_MODE =/.test(words)) this.hasEscapes = !/NO_BACKSLASH_ESCAPES/i.test(text);
-    // Galera limits a transaction to 2 GiB, and a replaced collation must not hide duplicate keys.
+    // Turn autocommit and unique checks back on: Galera limits a transaction to 2 GiB, and a replaced collation must
+    // not hide duplicate keys.
     const isUnsafe = /\b(AUTOCOMMIT|UNIQUE_CHECKS) =/.test(words);
     return isUnsafe ? `${text} SET autocommit = 1, unique_checks = 1${this.delimiter}` : text;
   }
@@ -208,7 +209,10 @@ class MariadbDumpAdapter extends DumpAdapter {
     this.recordDumpChange("Removed DEFINER clauses");
   }
 
-  /** `shop`.`x` can also be a column of a table or alias named shop, so only unambiguous references are renamed. */
+  /**
+   * Rewrites references to the dumped database into the target database. `shop`.`x` can also be a column of a table or
+   * alias named shop, so only unambiguous references are renamed.
+   */
   private renameDatabase(code: SqlToken[]): void {
     const { sourceName, database } = this;
     if (sourceName === undefined || sourceName === database) return;

@@ -4,7 +4,7 @@ import { type DatabaseCluster, type DatabaseNode, renderClusterMemberSettings } 
 import { CERTIFICATES_FILE, isTlsLevelAtLeast, getDatabaseTlsLevel } from "../tls";
 import type { WitnessDefinition } from "../engine";
 
-/** The configuration that MariaDB reads only at startup. */
+/** The path of the configuration file that MariaDB reads only at startup. */
 export const MARIADB_STARTUP_CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
 
 /** The paths of MariaDB's certificate authority and node certificate files; see node/galera-tls.sh. */
@@ -75,7 +75,7 @@ export function renderGaleraFiles(cluster: DatabaseCluster, node: DatabaseNode):
   ];
 }
 
-/** The state transfer settings for the status service, which cannot read /etc/ha-cluster. */
+/** Renders Galera's state transfer (SST) settings for the galera-status service, which cannot read /etc/ha-cluster. */
 function renderStateTransferFiles(cluster: DatabaseCluster): ConfigFile[] {
   const above = cluster.settings.mariabackupAbove as number | undefined;
   return above === undefined
@@ -102,7 +102,10 @@ function renderProviderOptions(cluster: DatabaseCluster, segment: number, { ca, 
   ].join(";");
 }
 
-/** garbd keeps its default name, "garb", by which the nodes recognize that it cannot be a donor. */
+/**
+ * The Galera arbitrator (garbd) as quorum witness. It keeps its default name, "garb", by which the nodes recognize that
+ * it cannot be a state transfer donor.
+ */
 export const GALERA_WITNESS: WitnessDefinition = {
   service: "garb",
   renderScriptSettings: renderTlsSettings,
@@ -147,7 +150,8 @@ ${isTlsLevelAtLeast(cluster, "offered") ? MARIADB_TLS_CONFIG : ""}`;
 }
 
 /**
- * Renders the settings that a push also applies to a running MariaDB. Each line must be valid SQL after `SET GLOBAL`.
+ * Renders the settings that `pulumi up` also applies to a running MariaDB. Each line must be valid SQL after
+ * `SET GLOBAL`.
  *
  * Galera counts as binary logging, with which only SUPER may create triggers and functions (error 1419). They are safe
  * here, because replication is row-based.

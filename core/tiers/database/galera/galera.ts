@@ -13,7 +13,7 @@ const [SYNCED_WSREP_STATE, SYNCED_WSREP_READY, SYNCED_CLUSTER_STATUS] = readShel
   "GALERA_SYNCED",
 ) as [string, string, string];
 
-/** A node without a cluster reports a UUID of zeros. */
+/** Matches the all-zero state UUID that a Galera node reports when it belongs to no cluster. */
 const EMPTY_CLUSTER_UUID_PATTERN = /^[0-]*$/;
 
 /** Galera's default `gcs.fc_limit`. A node pauses all others when its queue exceeds this times the square root of the cluster size. */
@@ -84,7 +84,8 @@ export const galera: DatabaseEngine = {
       configLoadedAtStartOf: "unit",
     },
   ],
-  // evs.inactive_timeout: by then the other nodes have evicted the writer, even if they disagreed at first.
+  // 4 s is Galera's evs.inactive_timeout: by then the other nodes have evicted a failed writer, even if they disagreed
+  // at first.
   failover: () => ({ seconds: 4, keepsAcknowledgedWrites: true }),
   packages: ["mariadb-server", "galera-4"],
   heldPackages: ["^mariadb-", "^galera-"],
@@ -138,7 +139,10 @@ export const galera: DatabaseEngine = {
   },
 };
 
-/** @param text from on-demand/inspect.sh: ENGINE:ROWS:DATABASE:TABLE for each table, with the names in hexadecimal */
+/**
+ * Parses the tables that Galera does not replicate. on-demand/inspect.sh prints ENGINE:ROWS:DATABASE:TABLE for each
+ * table, with the names in hexadecimal
+ */
 function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
   return [...text.matchAll(/(\w+):(\d+):(\w+):(\w+)/g)].map(([, storage, rows, ...hex]) => {
     const names = hex.map((each) => Buffer.from(each, "hex").toString());

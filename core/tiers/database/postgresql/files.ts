@@ -13,7 +13,10 @@ export const POSTGRESQL_PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft
 export const PATRONI_CONFIG = "/etc/patroni/config.yml";
 export const ETCD_UNIT_PATH = "/etc/systemd/system/etcd.service";
 
-/** If Patroni is killed, PostgreSQL is stopped too. Otherwise nothing would demote it when another node becomes the leader. */
+/**
+ * Patroni's systemd unit. If Patroni is killed, PostgreSQL is stopped too. Otherwise nothing would demote PostgreSQL
+ * when another node becomes the leader.
+ */
 export const PATRONI_UNIT = file(
   "/etc/systemd/system/patroni.service",
   `[Unit]
@@ -39,7 +42,10 @@ WantedBy=multi-user.target
 `,
 );
 
-/** Gives the sandboxed unit access to /dev/watchdog. The kernel's softdog is used if the server has no watchdog device. */
+/**
+ * Gives Patroni's sandboxed systemd unit access to /dev/watchdog. The kernel's softdog is used if the server has no
+ * watchdog device.
+ */
 export const WATCHDOG_DROP_IN = file(
   "/etc/systemd/system/patroni.service.d/watchdog.conf",
   `[Service]
@@ -54,9 +60,12 @@ DeviceAllow=/dev/char/10:130 rw
 export interface PostgresqlSettings {
   /** Whether writes block while there is no synchronous standby. */
   strict: boolean;
-  /** The seconds for which an unreachable writer keeps the leader lock. */
+  /** The seconds for which an unreachable primary keeps Patroni's leader lock. */
   leaderTtl: number;
-  /** Whether the writer's server is reset, at about the time its lock expires, if Patroni hangs or is killed. */
+  /**
+   * Whether a watchdog resets the primary's server, at about the time its leader lock expires, if Patroni hangs or is
+   * killed.
+   */
   watchdog: boolean;
 }
 
@@ -101,8 +110,8 @@ SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${
 }
 
 /**
- * Uses etcd's API v2. With v3, Debian 12's Patroni 3.0.2 overwrites the key of a live leader, which results in two
- * writers (fixed in 3.0.3).
+ * Renders Patroni's configuration, which uses etcd's API v2. With v3, Debian 12's Patroni 3.0.2 overwrites the key of a
+ * live leader, which results in two writers (fixed in 3.0.3).
  *
  * Nodes trust each other by address; the firewall lets only these daemons and root connect from those addresses.
  * `bootstrap` applies only once. After that its `dcs` section is stored in etcd, where the operator may tune it.

@@ -16,7 +16,10 @@ import { findAccountDrift } from "../users/users";
 
 const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = { strict: false, leaderTtl: 8, watchdog: false };
 
-/** One writer, a synchronous standby and a second standby, managed by Patroni with a dedicated etcd. See docs/postgresql.md. */
+/**
+ * The PostgreSQL engine: one primary, a synchronous standby and a second standby, managed by Patroni with a dedicated
+ * etcd. See docs/postgresql.md.
+ */
 export const postgresql: DatabaseEngine = {
   title: "PostgreSQL",
   // max_connections is 200, of which three are reserved for the superuser.
@@ -60,8 +63,8 @@ export const postgresql: DatabaseEngine = {
   deriveLoginName: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
   ports: {
     clients: { port: POSTGRESQL_PORTS.clients, why: "PostgreSQL by way of a load balancer" },
-    // OPTIONS, because HAProxy does not wait for a body, and Patroni logs a traceback for each body that it cannot
-    // send.
+    // The health check uses the HTTP method OPTIONS, because HAProxy does not wait for a body, and Patroni logs a
+    // traceback for each body that it cannot send.
     status: {
       port: POSTGRESQL_PORTS.patroni,
       request: "OPTIONS /primary",

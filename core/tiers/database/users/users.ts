@@ -33,7 +33,10 @@ export function renderDatabaseUserFiles(access: DatabaseAccess | undefined): Con
   return [file(DATABASE_USERS_FILE, `${lines.join("")}LIST=${hashDatabaseAccess(access)}\n`)];
 }
 
-/** @param text the content of {@link DATABASE_USERS_FILE}; empty if the file does not exist */
+/**
+ * Parses the additional databases and users from the text of {@link DATABASE_USERS_FILE}, which is empty if the file
+ * does not exist
+ */
 export function parseDatabaseAccess(text: string): DatabaseAccess {
   const list = (key: string): string[] => new RegExp(`^${key}="(.+)"$`, "m").exec(text)?.[1]!.split(" ") ?? [];
   const users = list("USERS").map((name) => ({ name, reads: list(`READS_${name}`), writes: list(`WRITES_${name}`) }));

@@ -113,7 +113,7 @@ xpack.security:
 `;
 }
 
-/** The application role cannot change cluster settings, voting members or users. */
+/** Elasticsearch's roles.yml. The application role cannot change cluster settings, voting members or users. */
 const SECURITY_ROLES_YAML = `check:
   cluster: ["cluster:monitor/health"]
 app:

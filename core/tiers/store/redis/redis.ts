@@ -20,7 +20,10 @@ const keys = {
   }),
 };
 
-/** One writer and two replicas, each with a Sentinel. Replication is asynchronous: see docs/redis.md for what can be lost. */
+/**
+ * The Redis data store: one primary and two replicas, each with a Sentinel. Replication is asynchronous: see
+ * docs/redis.md for what can be lost.
+ */
 export const redis: Store<typeof keys> = {
   title: "Redis",
   keys,
@@ -44,8 +47,8 @@ export const redis: Store<typeof keys> = {
     { port: PORT, why: "replication of Redis" },
     { port: SENTINEL_PORT, why: "Sentinels agree on the writer" },
   ],
-  // A former writer that was frozen or partitioned reports "master" until the Sentinels reconfigure it, but it has no
-  // replica.
+  // The health check also requires a connected replica. A former primary that was frozen or partitioned reports
+  // "master" until the Sentinels reconfigure it, but it has no replica.
   check: [
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
