@@ -53,7 +53,10 @@ function toZodCheck<T>(
   };
 }
 
-/** One line of printable text. The value is used in names and configuration files, where a line break would inject a line. */
+/**
+ * Builds a schema for one line of printable text. The value is used in names and configuration files, where a line
+ * break would inject a line.
+ */
 export function text(what: string, example: string) {
   return z
     .string()
@@ -71,7 +74,7 @@ export function text(what: string, example: string) {
     .register(fields, { what, example });
 }
 
-/** Multi-line text, such as a certificate. */
+/** Builds a schema for multi-line text, such as a certificate. */
 export function multilineStringSchema(what: string, example: string) {
   return z
     .string()
@@ -83,7 +86,7 @@ export function multilineStringSchema(what: string, example: string) {
     .register(fields, { what, example, hidden: true });
 }
 
-/** Text that matches a pattern. The error message omits the value, which may be a secret. */
+/** Builds a schema for text that matches a pattern. The error message omits the value, which may be a secret. */
 export function patternStringSchema(pattern: RegExp, what: string, example: string) {
   return z
     .string()

@@ -16,12 +16,12 @@ export const SERVER_SCRIPTS_DIR = "/opt/ha-cluster";
  */
 export const PINNED_PACKAGES_PATH = "/etc/ha-cluster/packages";
 
-/** A world-readable file. */
+/** Describes a server file that every user can read (mode 0644). */
 export function file(path: string, text: string): ConfigFile {
   return { path, mode: "0644", text };
 }
 
-/** A file that only root can read. */
+/** Describes a server file that only root can read (mode 0600). */
 export function secretFile(path: string, text: string): ConfigFile {
   return { path, mode: "0600", text };
 }

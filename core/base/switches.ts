@@ -1,24 +1,30 @@
 /** Names of the environment variables that control one run of the program. Only program/options.ts reads them. */
 export const RUN_ENV_VARIABLES = {
-  /** IDs of permanently lost servers that are being removed from the cluster. Their decommissioning step is skipped. */
+  /**
+   * IDs of permanently lost servers that are being removed from the cluster. ha-cluster does not log in to drain them
+   * before their deletion.
+   */
   lostServers: "HA_CLUSTER_LOST_SERVERS",
   /** The number of a newer `pulumi up` run whose changes may be overwritten from an older checkout or Pulumi state. */
   overwriteRun: "HA_CLUSTER_OVERWRITE_RUN",
   /** The `database.tls` value that the servers actually use. Needed after restoring the Pulumi state from a backup. */
   deployedDatabaseTls: "HA_CLUSTER_DEPLOYED_DATABASE_TLS",
 
-  /** Set by `replace`: host names of the servers to recreate. */
+  /** Set by `ha-cluster replace`: host names of the servers to recreate. */
   serversToReplace: "HA_CLUSTER_MAY_REPLACE",
   /** Set by `verify --repair`: host names of servers that Nova has rebuilt from their user data. */
   rebuiltServers: "HA_CLUSTER_REBUILT",
-  /** Set by `verify --repair`: host names of servers that are not serving. */
+  /** Set by `verify --repair`: host names of servers that are not serving traffic. */
   unhealthyServers: "HA_CLUSTER_UNWELL",
   /**
    * Marks a `pulumi up --target` run started by `verify --repair`. The Pulumi program cannot detect `--target`, and
    * would otherwise record the rollout as complete.
    */
   targetedRun: "HA_CLUSTER_IN_PART",
-  /** Set by `recover`, which runs the program to learn what an interrupted run may have created. */
+  /**
+   * Set by `ha-cluster recover`, which runs the Pulumi program to list the resources that an interrupted `pulumi up`
+   * may have created.
+   */
   recoveryRun: "HA_CLUSTER_RECOVERS",
 } as const;
 

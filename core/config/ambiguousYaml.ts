@@ -111,8 +111,8 @@ function describeAmbiguity(source: string, value: unknown, engine: unknown, secr
 }
 
 /**
- * Whether a value must not be printed. An unknown key in a hidden map counts, because it may be a misspelled secret
- * key.
+ * Whether a value must not be printed. This includes the value of an unknown key in a map that holds secrets, because
+ * the key may be a secret's misspelled name.
  */
 function isSecret(path: KeyPathSegment[]): boolean {
   const field = fieldAt(stackFileSchema, path);

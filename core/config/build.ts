@@ -238,9 +238,7 @@ function buildExternalNetworkSpec({
   };
 }
 
-/**
- * Expands the load balancers' address ranges into a list with one address per possible datacenter, ignoring the rest.
- */
+/** Expands the load balancers' address ranges into single addresses, and keeps the first three: one per datacenter. */
 function expandAssignedAddresses(spans: string[]): string[] {
   const found: string[] = [];
   for (const { family, first, last } of spans.map((text) => parseAddressRange(text)!))
@@ -254,8 +252,8 @@ function buildFormerNetwork({ former }: { former?: string | undefined }): { form
 }
 
 /**
- * Builds the internal network's spec. `builtAs` falls back to `cidr` if `cidr` does not contain the deployed network; a
- * later check rejects that change.
+ * Builds the internal network's spec. The original subnet (`builtAs`) falls back to `cidr` if `cidr` does not contain
+ * it; core/diff/checks/identity.ts refuses such a change.
  */
 function buildInternalNetworkSpec(
   { cidr, vip, builtAs }: StackFile["internal"],

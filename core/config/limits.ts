@@ -63,14 +63,17 @@ function reportNestingTooDeep(text: string, offset: number): Problem {
   };
 }
 
-/** Rejects text that would take long to parse or overflow the parser's stack. It stops reading at the first excess. */
+/**
+ * Rejects text that would take long to parse or overflow the parser's stack. Stops reading as soon as a limit is
+ * exceeded.
+ */
 export function checkTextLimits(text: string): Problem | undefined {
   if (Buffer.byteLength(text) > STACK_FILE_LIMITS.bytes) return FILE_TOO_LARGE_PROBLEM;
   const parser = new Parser();
   let tokens = 0;
   for (const lexeme of new Lexer().lex(text)) {
     Array.from(parser.next(lexeme));
-    // The stack also holds the document and the current scalar.
+    // Add 2, because the YAML parser's stack also holds the document and the current scalar.
     if (parser.stack.length > STACK_FILE_LIMITS.depth + 2) return reportNestingTooDeep(text, parser.offset);
     const type = CST.tokenType(lexeme);
     if (type === "space" || type === "newline" || type === "comment") continue;
@@ -125,7 +128,7 @@ export function checkDocumentLimits(document: Document, text: string): Problem |
   return tooDeepAt === undefined ? undefined : reportNestingTooDeep(text, tooDeepAt);
 }
 
-/** Rejects more services, routes or routing rules than can be planned in seconds. */
+/** Rejects a stack file with so many services, routes or routing rules that planning the cluster would be slow. */
 export function checkServiceLimits({ services = {} }: PartialStackFile): Problem | undefined {
   const counts = { services: 0, routes: 0, rules: 0 };
   for (const service of Object.values(services)) {

@@ -87,7 +87,7 @@ export function parseStackFile(text: string): ParsedStackFile {
   const lineBreakMatch = /[\u0085\u2028\u2029]/.exec(text);
   if (lineBreakMatch)
     return { ...EMPTY_STACK_FILE, problems: [reportUnicodeLineBreak(text.slice(0, lineBreakMatch.index))] };
-  // Pulumi's own YAML library resolves merge keys.
+  // Resolve YAML merge keys (`<<`), as Pulumi's own YAML library does.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false });
   const documentExcess = checkDocumentLimits(document, text);
   if (documentExcess) return limitExceededResult(documentExcess);
@@ -172,7 +172,10 @@ function invalidFileResult(cause: string, hint: string): ParsedStackFile {
 
 type YamlSyntaxError = { code: ErrorCode; pos: [number, number] };
 
-/** Reports one syntax error per line: a tab if there is one, otherwise the first. The others are follow-up errors. */
+/**
+ * Reports one syntax error per line: the tab indentation error if there is one, otherwise the line's first error. The
+ * others are follow-up errors.
+ */
 function syntaxProblems(errors: YamlSyntaxError[], lines: LineCounter): Problem[] {
   const byLine = new Map<number, YamlSyntaxError>();
   for (const error of errors) {

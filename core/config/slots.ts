@@ -13,7 +13,7 @@ export interface DeployedLayout {
   internal?: string;
   /** Each datacenter's slot: the number that determines its servers' IP addresses. */
   datacenters: Record<string, number>;
-  /** The slots of each application group, keyed by the group's `serversNamed`. */
+  /** The numbers of each application group's IP address blocks, keyed by the group's server name prefix. */
   groups: Record<string, number[]>;
   /** Whether any resource has been deployed; undefined if unknown. */
   isDeployed?: boolean;
@@ -25,7 +25,10 @@ export interface DeployedLayout {
 
 export const NOTHING_DEPLOYED: DeployedLayout = { datacenters: {}, groups: {}, isDeployed: false, certificates: [] };
 
-/** The layout to assume when the Pulumi state was not read, or could not be read. */
+/**
+ * The placeholder for the deployed cluster's names and address assignments when the Pulumi state was not read, or could
+ * not be read.
+ */
 export const UNKNOWN_DEPLOYMENT: DeployedLayout = { datacenters: {}, groups: {} };
 
 export interface AddressSlotAssignment {
@@ -43,7 +46,8 @@ export function assignAddressSlots(
   { datacenters, appServers, services }: StackFile,
   deployed: DeployedLayout,
 ): AddressSlotAssignment {
-  // Assign the witness last, because the load balancers' addresses are indexed by slot.
+  // Number the witness datacenter last: it has no load balancer, and the numbers index the list of load balancer
+  // addresses.
   const inOrder = sortedEntries(datacenters).sort(
     ([, a], [, b]) => Number(a.witness === true) - Number(b.witness === true),
   );
@@ -73,8 +77,8 @@ export function assignAddressSlots(
 }
 
 /**
- * Orders groups that a service uses before the others, each sorted by name. Pulumi does not preserve the order in the
- * file.
+ * Sorts application groups by name, with the groups that a service uses first. Pulumi does not preserve the order in
+ * the file.
  */
 function sortUsedGroupsFirst(
   groups: StackFile["appServers"],
@@ -117,7 +121,7 @@ function allocateAddressSlots(
   for (const [name, { wanted }] of Object.entries(requests)) {
     const slots = assigned[name]!;
     while (slots.length < wanted) {
-      // The last fallback applies only with too many datacenters, which validation rejects.
+      // The slot numbers run out only if there are too many datacenters, which validation rejects.
       const slot = findFreeSlot(occupied) ?? findFreeSlot(new Set()) ?? slots.length + 1;
       slots.push(slot);
       taken.add(slot);

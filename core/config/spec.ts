@@ -68,9 +68,9 @@ export interface Spec {
 export interface SecretVersions {
   databasePassword: number;
   vrrpPassword: number;
-  /** The SSH key that ha-cluster logs in with. */
+  /** The version of the SSH key that ha-cluster logs in with. */
   sshKey: number;
-  /** The servers' SSH host keys. */
+  /** The version of the servers' SSH host keys. */
   hostKeys: number;
 }
 
@@ -195,9 +195,9 @@ export interface HealthCheck {
    * also count as healthy.
    */
   path?: string;
-  /** The Host header. Defaults to the host name that clients request. */
+  /** The Host header of the health check. Defaults to the host name that clients request. */
   host?: string;
-  /** The expected status code. By default, any status from 200 to 399. */
+  /** The HTTP status that the health check expects. By default, any status from 200 to 399. */
   status?: number;
   /** Seconds between two health checks. The health check timing defaults are in core/plan/timers.ts. */
   interval?: number;
@@ -224,7 +224,7 @@ export interface HttpService extends ServiceBase {
   /** Whether HTTP requests are redirected to HTTPS. */
   redirect: boolean;
   healthCheck: HealthCheck;
-  /** Concurrent large request bodies from one client; further ones get a 429. No limit unless given. */
+  /** The maximum number of concurrent uploads per client; further uploads get HTTP 429. Unlimited by default. */
   maxUploadsPerClient?: number;
   /** Whether headers are forwarded if their names have characters other than letters, digits and hyphens. */
   underscoresInHeaders: boolean;
@@ -261,7 +261,7 @@ export interface AppServers {
   serversNamed: string;
   /** The application runtime: a key of `RUNTIMES`. */
   runtime: string;
-  /** How many concurrent requests each server handles. Unused for unmanaged servers. */
+  /** How many concurrent requests each server handles. Unused if ha-cluster does not deploy the application. */
   capacity: RequestCapacity;
   /** Port the application listens on, on the internal network. */
   port: number;
@@ -280,13 +280,13 @@ export interface AppServers {
    * A shell command that runs once per release, in the release folder on one server, before the release is activated.
    */
   migrate?: string;
-  /** How many releases each server keeps. Defaults to five. */
+  /** How many application releases each server keeps. Defaults to five. */
   keepReleases?: number;
   /**
    * Set if the application rereads the database password file for each connection, so that a rotation needs no restart.
    */
   readsPasswordFile?: true;
-  /** The sorted names of the stores whose connection settings the application receives. */
+  /** The sorted names of the data stores whose connection settings the application receives. */
   uses: string[];
   /** Background commands that run in the release folder on each server, sorted by name. */
   workers: [name: string, command: string][];
@@ -301,7 +301,7 @@ export interface AppServers {
 }
 
 export interface StoreSpec {
-  /** The kind of store: a key of `STORES`. Its module defines the valid `settings`. */
+  /** The kind of data store: a key of `STORES`. Its module defines the valid `settings`. */
   name: string;
   settings: Record<string, unknown>;
   flavor: Record<string, string>;

@@ -47,7 +47,7 @@ function findMisplacedNonBreakingSpace(text: string): number | undefined {
     } else if (CST.tokenType(lexeme) === "block-scalar-header") {
       isBlockValue = true;
     }
-    // The lexer's markers are not part of the text.
+    // The YAML lexer inserts these control tokens itself, so they do not count towards the file offset.
     if (lexeme !== CST.SCALAR && lexeme !== CST.DOCUMENT && lexeme !== CST.FLOW_END) offset += lexeme.length;
     previous = lexeme;
   }

@@ -16,13 +16,13 @@ export interface VrrpAdvertSettings extends VrrpAdvertOverride {
    */
   requiresHopLimit: boolean;
   /**
-   * The source address and the unicast peers. With unicast, two configurations that share no address cannot
-   * communicate.
+   * The VRRP source address and the unicast peer addresses. With unicast, two load balancers whose lists share no
+   * address cannot exchange advertisements.
    */
   members: string[];
 }
 
-/** Parses the advertisement settings from the keepalived.conf in a pushed bundle. */
+/** Parses the VRRP advertisement settings from keepalived.conf in a load balancer's deployed configuration files. */
 export function parseVrrpAdvertSettings(bundle: string): VrrpSettingsByInstance {
   return Object.fromEntries(
     [...bundle.matchAll(/^vrrp_instance (\S+) \{\n([\s\S]*?)^\}/gm)].map(([, name, text]) => {

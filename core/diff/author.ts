@@ -8,8 +8,8 @@ export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): str
 }
 
 /**
- * The author of each server's configuration, by server ID, for the server's push history. An unchanged configuration
- * keeps its previous author, because Pulumi would otherwise rerun the Command.
+ * The author of each server's configuration, by server ID, for the server's log of configuration changes. An unchanged
+ * configuration keeps its previous author, because Pulumi would otherwise rerun the Command.
  *
  * @param texts the configuration files that each server will receive, by server ID
  */
@@ -41,7 +41,10 @@ export function toShellWord(text: string): string {
  */
 const RUN_NOTE_PREFIX = "pulumi up";
 
-/** The run number and the operator of a note from {@link formatRunNote}. Undefined for any other text. */
+/**
+ * Parses the number and the operator of a `pulumi up` from the note that it stored in OpenStack. Undefined for any
+ * other text.
+ */
 export function parseRunNote(text: string): { number: number; who: string } | undefined {
   const [, number, who] = new RegExp(`^${RUN_NOTE_PREFIX} (\\d+), (\\S+)`).exec(text) ?? [];
   return who === undefined ? undefined : { number: Number(number), who };

@@ -19,8 +19,8 @@ export function parseRequestCapacities(node: PlannedAppServer, texts: readonly s
   return texts.map((text) => {
     const settings = paths.map((path) => fileInBundle(text, path)).join("");
     const configured = capacityPatterns.reduce((product, pattern) => product * Number(pattern.exec(settings)?.[1]), 1);
-    // After an interrupted upgrade, the state holds only references to the old files. Only files with default settings
-    // are stored by reference.
+    // After an interrupted ha-cluster upgrade, the Pulumi state may name the runtime's files without their contents.
+    // Only files with default settings are stored that way, so assume the default capacity.
     return Number.isNaN(configured) && paths.every((path) => text.includes(path))
       ? countConcurrentRequests(capacity)
       : configured;

@@ -33,7 +33,7 @@ export interface Replacement extends ServerPair {
   reasons: string[];
 }
 
-/** What the operator has explicitly allowed or reported for this run. */
+/** What the operator has explicitly allowed or reported for this `pulumi up`. */
 export interface OperatorIntent {
   /**
    * The `database.tls` mode that the servers already use, according to the operator. Overrides the state; see
@@ -46,7 +46,10 @@ export interface OperatorIntent {
   mayReplace: readonly string[];
   /** Host names of the servers that were passed to `ha-cluster replace`. */
   mayRepair: readonly string[];
-  /** IDs of lost servers that may be removed without decommissioning. Ignored for servers that stay in the plan. */
+  /**
+   * IDs of permanently unreachable servers that may be deleted without being drained first. Ignored for servers that
+   * stay in the plan.
+   */
   lostServers?: readonly string[];
   /** Host names of the servers that Nova has rebuilt from their user data, as detected by `ha-cluster verify`. */
   rebuilt?: readonly string[];
@@ -60,7 +63,10 @@ export interface CloudFacts {
   images: Record<string, string>;
   /** The availability zone that Nova reports for each server, by server ID. */
   zones: Record<string, string>;
-  /** Which zones have capacity for one more server of a role. Probed only by `up`, and only if a zone move needs it. */
+  /**
+   * Which availability zones have capacity for one more server of a role. Tested only by `pulumi up`, and only if a
+   * server must move into an occupied zone.
+   */
   zoneCapacity?: ZoneCapacity;
   /** IDs of the stopped or deleted servers. Queried only by `up`, and only before a password rotation. */
   stoppedServers?: readonly string[];
@@ -107,8 +113,8 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    */
   outdatedPrefixLength: string[];
   /**
-   * IDs of the servers that an interrupted run decommissioned, but that are back in the plan. Their peers may have
-   * removed them, and must add them again before they return to service.
+   * IDs of the servers that an interrupted `pulumi up` took out of service for deletion, but that are back in the stack
+   * file. Their peers may have removed them, and must add them again before they return to service.
    */
   rejoining: string[];
   /** IDs of the servers that stay in the plan and that `ha-cluster verify` found unhealthy. */
@@ -131,8 +137,8 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    */
   pushTriggers: Record<string, string>;
   /**
-   * The events that make Pulumi repeat the steps before a configuration push, such as the script upload, by step and
-   * server ID. Only an interrupted run is such an event. Includes partly configured servers.
+   * Texts that change after an interrupted `pulumi up`, so that Pulumi repeats the steps before each configuration
+   * push, such as the script upload. Keyed by step and server ID; includes partly configured servers.
    */
   preliminaryPushTriggers: Record<PreConfigStep, Record<string, string>>;
   /** Each server's temporary configuration in the current or most recent two-step rollout, by server ID. */
@@ -143,7 +149,7 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
   versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
   password?: PasswordRotation;
-  /** IDs of the application servers that already have their release. */
+  /** IDs of the application servers to which the configured application release was already uploaded. */
   serversWithRelease: string[];
 }
 
@@ -318,7 +324,10 @@ function formatImage(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
 }
 
-/** Makes the reason differ from the last one, so that Pulumi reruns the decommissioning Command. */
+/**
+ * Appends ", again" if the server was last taken out of service for the same reason, because Pulumi only reruns a
+ * command whose text has changed.
+ */
 function distinctDecommissionReason(why: string, { decommissionReason }: DeployedServer): string {
   return decommissionReason === why ? `${why}, again` : why;
 }

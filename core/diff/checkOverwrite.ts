@@ -10,8 +10,8 @@ export interface MissingGitHistory {
 }
 
 /**
- * The prefix of a preview warning about a problem that fails `up`. Commands that run a preview first look for it and
- * stop.
+ * The prefix of a preview warning about a problem that fails `up`. ha-cluster commands that start with a preview stop
+ * if its output contains this prefix.
  */
 export const REFUSAL_WARNING_PREFIX = "`pulumi up` will be refused:";
 
@@ -36,13 +36,13 @@ export function checkOverwrite(
   allowed: string | undefined,
 ): Problem[] {
   const { number, by } = rollout;
-  // The last run may have been by an earlier release, which records no author.
+  // The last `pulumi up` may have used an older ha-cluster version, which records no author.
   if (by === undefined) return [];
   const overrideHint = (runNumber: number, command = "pulumi up"): string =>
     `to overwrite that run's changes, use \`${RUN_ENV_VARIABLES.overwriteRun}=${runNumber} ${command}\``;
   const unknownRun = findRunMissingFromState(rollout, notes);
-  // The operator's own next run may have been interrupted after it wrote the cloud note but before it updated the
-  // state.
+  // Allow the state to be one `pulumi up` behind if the same operator ran it: that run may have been interrupted after
+  // recording itself in OpenStack, but before updating the state.
   if (unknownRun && (unknownRun.who !== currentAuthor.who || unknownRun.number > number + 1)) {
     if (allowed === String(unknownRun.number)) return [];
     return [

@@ -50,9 +50,9 @@ export function supportsDecommission(scripts: StateResource | undefined): boolea
 }
 
 /**
- * The bundles that the Commands of one step carried, by server ID.
+ * Reads the configuration files that each `<server ID>-<step>` Command sent to its server, by server ID.
  *
- * @param expand restores the full text of an abridged bundle; see core/render/bundle.ts
+ * @param expand restores the file contents that the state stores only by reference; see core/render/bundle.ts
  */
 export function readBundles(
   commands: CommandsByName,
@@ -140,7 +140,7 @@ export function findInterruptedCommands(
 /**
  * The server name prefixes of the application groups that have been configured. IDs are `GROUP-DATACENTER-N` or, on
  * existing hosts, `GROUP-HOSTNAME`. Every part may contain hyphens, so the datacenter or host name is read from the
- * pushed bundle.
+ * server's configuration files.
  */
 export function findBootstrappedGroups(commands: CommandsByName): string[] {
   const groups = [...commands.values()].flatMap((each) => {

@@ -12,16 +12,16 @@ export function findOldDatabaseEndpoints(bundles: readonly string[], { database 
   );
 }
 
-/** The planned read-only endpoint, if there is one. */
+/** The planned read-only database endpoint, if there is one. */
 export function plannedReadEndpoint({ database }: Plan): Bind | undefined {
   return database?.readPort === undefined ? undefined : { address: database.address, port: database.readPort };
 }
 
 /**
- * The distinct read-only endpoints that these bundles configure, except for those on which the load balancers will
- * listen anyway.
+ * The distinct read-only database endpoints in these configuration files, except for those on which the load balancers
+ * will listen anyway.
  *
- * @param bundles bundles of servers of any role
+ * @param bundles the configuration files of servers of any role, as one text per server
  * @returns undefined if every application already uses the planned read-only endpoint
  */
 export function findOldReadEndpoints(bundles: readonly string[], plan: Plan): Bind[] | undefined {

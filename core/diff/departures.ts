@@ -4,7 +4,7 @@ import { fileInBundle } from "./files";
 import type { ServerPair } from "./matched";
 import { listPossiblyDeployedConfigs } from "./pushedBundles";
 
-/** The decommissioning reason of a server that is removed permanently. Stored in the state, so it must never change. */
+/** The reason recorded when a server is taken out of service for good. Stored in the state, so it must never change. */
 export const REMOVAL_REASON = "leaves";
 
 /** Whether the server was decommissioned for removal and has not returned to service since. */

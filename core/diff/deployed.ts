@@ -28,7 +28,10 @@ export interface PendingOperation {
 export interface Deployed {
   /** The Nova servers in the Pulumi state, sorted by ID. */
   servers: DeployedServer[];
-  /** IDs of the servers that have ports but no instance, because it was deleted or could not be created. */
+  /**
+   * IDs of the servers that have Neutron ports but no Nova instance, because the instance was deleted or could not be
+   * created.
+   */
   serversWithoutInstance: string[];
   /** The customer name in the names of networks and servers. Absent until the internal network exists. */
   customer?: string;
@@ -38,18 +41,21 @@ export interface Deployed {
   serverGroups: Partial<Record<Role, string>>;
   /** The CIDR of the internal network's first subnet, which stays the same when the network is enlarged. */
   internalCidr?: string;
-  /** The highest number of allowed address pairs on any external port. */
+  /** The highest number of allowed address pairs on any external Neutron port. */
   pairs: number;
   /** Neutron ID of the provider network to which the load balancers are attached. */
   externalNetwork?: string;
   /** Names of the ports that reserve the VIPs in Neutron; see {@link vipPortName}. */
   reserved: string[];
   /**
-   * The SSH user in the stack outputs. A failed `up` also updates them, so use this only for servers with no recorded
-   * user.
+   * The SSH user in the stack outputs. A failed `up` also updates the outputs, so use this value only for servers with
+   * no recorded user.
    */
   sshUser?: string;
-  /** The reason recorded for the last wait between the load balancer updates and the application updates. */
+  /**
+   * Why a `pulumi up` last waited for old connections to close before updating the applications, such as "port 8080 to
+   * 9090".
+   */
   pause?: string;
   /** The password versions that each step of a database password rotation last set, as text; see secretVersions.ts. */
   passwords: Partial<Record<PasswordRotationStep, string>>;
@@ -82,13 +88,13 @@ export interface Deployed {
   /** The events that last forced a rerun of each step before the configuration push, by step and server ID. */
   preliminaryPushTriggers: Record<PreConfigStep, Record<string, string | undefined>>;
   rollout: LastRollout;
-  /** The release that the last run deployed or tried to deploy, by application group. */
+  /** The application release that the last `pulumi up` deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
   uploadedReleases: Record<string, string>;
   /** The machine that received each release upload, by server ID: a Nova ID, or the host key of a pre-existing host. */
   uploadTargets: Record<string, string>;
-  /** The script version on each server, by server ID. Undefined for scripts from an earlier release. */
+  /** The script version on each server, by server ID. Undefined for scripts from an older ha-cluster version. */
   versions: Record<string, string | undefined>;
 }
 
@@ -119,7 +125,7 @@ export interface DeployedServer {
    * server's last configuration.
    */
   addresses: Partial<Record<PortName, string[]>>;
-  /** The address for SSH connections to a load balancer. Absent if its external port is lost. */
+  /** The address for SSH connections to a load balancer. Absent if its external Neutron port was deleted. */
   sshAddress?: string;
   /** Neutron ID of a load balancer's external port. */
   externalPort?: string;
@@ -133,16 +139,17 @@ export interface DeployedServer {
    */
   adopted?: true;
   /**
-   * Fingerprint of the temporary host key in the user data. Absent if an earlier release put the permanent key there.
+   * Fingerprint of the temporary host key in the user data. Absent if an older ha-cluster version put the permanent key
+   * there.
    */
   firstHostKey?: string;
   /** Set if the state records no login to this instance with its permanent host key. */
   isHostKeyUnconfirmed?: true;
-  /** Whether the installed scripts support decommissioning. */
+  /** Whether the server's installed scripts can drain it before it is stopped or deleted. */
   supportsDecommission: boolean;
   /**
-   * The SSH user and key versions, encoded as in logins.ts. Absent if the last push came from a release that did not
-   * record them.
+   * The SSH user and key versions, encoded as in logins.ts. Absent if the server was last configured by an ha-cluster
+   * version that did not record them.
    */
   user?: string;
   /** The trailing shell comment of the last remote command that authorized a new SSH user or key. */
@@ -153,7 +160,7 @@ export interface DeployedServer {
   hostKeyAdditionLabel?: string;
   /** The trailing shell comment of the last remote command that removed old SSH host keys. */
   hostKeyRemovalLabel?: string;
-  /** The reason for the server's last decommissioning, if there was one. */
+  /** Why the server was last taken out of service, if ever: for a resize, a replacement or its removal. */
   decommissionReason?: string;
   /** The description of the server's last two-step change, such as "port 8080 to 9090", if there was one. */
   transitionLabel?: string;
@@ -172,24 +179,24 @@ export interface DeployedServer {
  * even if the server applied the files, and the next run discards most pending operations of a killed run.
  */
 export interface LastRollout {
-  /** The run's sequence number, starting at 1. It is 0 for a run by a release that kept no record. */
+  /** The sequence number of the `pulumi up`, starting at 1. It is 0 for ha-cluster versions that kept no record. */
   number: number;
-  /** Whether the run completed. */
+  /** Whether the last `pulumi up` ran to completion. */
   isComplete: boolean;
   /**
    * The configuration files that an interrupted run may have left on each server, instead of those in the state, by
    * server ID. Empty for new servers.
    */
   possibleBundles: Record<string, string[]>;
-  /** Who started the run. Absent for releases that did not record this. */
+  /** Who started the last `pulumi up`. Older ha-cluster versions did not record this. */
   by?: RunAuthor;
   /** The text stored in OpenStack to record the run's number and author; see program/cloud/runNotes.ts. */
   note?: string;
-  /** The secret versions that servers may have; see secretVersions.ts. */
+  /** The versions of the derived passwords and SSH keys that servers may have; see secretVersions.ts. */
   versions?: ActiveSecretVersions;
-  /** Digests of the certificates that the load balancers may serve. Absent for releases that did not record them. */
+  /** Digests of the certificates that the load balancers may serve. Older ha-cluster versions did not record them. */
   certificates?: string[];
-  /** Fingerprints of the secrets in the stack file. Absent for releases that did not record them. */
+  /** Fingerprints of the secrets in the stack file. Older ha-cluster versions did not record them. */
   secrets?: SecretFingerprints;
 }
 
@@ -216,8 +223,8 @@ export interface RunAuthor {
 }
 
 /**
- * Fingerprints of the secrets in the stack file, from which the next run detects changed secrets. The state stores the
- * secrets themselves only in encrypted form, and the fingerprints reveal nothing about them; see
+ * Fingerprints of the secrets in the stack file, from which the next `pulumi up` detects changed secrets. The state
+ * stores the secrets themselves only in encrypted form, and the fingerprints reveal nothing about them; see
  * {@link DerivedSecrets.fingerprints}.
  */
 export interface SecretFingerprints {
@@ -239,7 +246,10 @@ export interface SecretFingerprints {
  */
 export type ActiveSecretVersions = Record<keyof SecretVersions, SecretVersion[]>;
 
-/** The two steps of a database password rotation. The values are also the names of their Commands. */
+/**
+ * The two steps of a database password rotation: accept both passwords, then only the new one. The values are also the
+ * names of the Pulumi Commands.
+ */
 export type PasswordRotationStep = "database-passwords" | "database-password";
 
 /**

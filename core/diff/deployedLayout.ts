@@ -44,7 +44,7 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
     ...(customer !== undefined && { customer }),
     internal: internalCidr,
     datacenters,
-    // The array has a hole where every server of a slot was lost.
+    // Drop the gaps that `slots` has for IP address blocks in which no server is left.
     groups: Object.fromEntries(Object.entries(groups).map(([name, slots]) => [name, slots.filter(Number.isInteger)])),
     ...known,
   };

@@ -10,19 +10,22 @@ export function renderBundles(plan: Plan, samples: SampleAppFiles): Record<strin
   );
 }
 
-/** The sorted paths of the files that differ between two bundles or exist in only one. */
+/** The sorted paths of the files that differ between two sets of configuration files, or exist in only one. */
 export function changedFiles(before: string, after: string): string[] {
   const [old, now] = [splitBundle(before), splitBundle(after)];
   return [...new Set([...old.keys(), ...now.keys()])].filter((path) => old.get(path) !== now.get(path)).sort();
 }
 
-/** A bundle of the files that differ between `before` and `after`. A removed file is represented by its path alone. */
+/**
+ * Joins the configuration files that differ between `before` and `after` into one text. A removed file is represented
+ * by its path alone.
+ */
 export function diffBundles(before: string, after: string): string {
   const now = splitBundle(after);
   return [...changedFiles(before, after).map((path) => now.get(path) ?? removedFileLine(path)), BUNDLE_END].join("");
 }
 
-/** Applies the result of {@link diffBundles} to a bundle. Applying it twice changes nothing. */
+/** Applies the changes from {@link diffBundles} to a server's concatenated configuration files. Idempotent. */
 export function applyBundleDiff(text: string, changes: string): string {
   const files = new Map([...splitBundle(text), ...splitBundle(changes)]);
   const sorted = [...files].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -37,7 +40,10 @@ function removedFileLine(path: string): string {
   return `${BUNDLE_HEADER_PREFIX}${path}\n`;
 }
 
-/** Extracts one file, including its header, from a bundle. Empty if the bundle has no such file. */
+/**
+ * Extracts one file, including its header, from a server's concatenated configuration files. Empty if there is no such
+ * file.
+ */
 export function fileInBundle(text: string, path: string): string {
   return splitBundle(text).get(path) ?? "";
 }

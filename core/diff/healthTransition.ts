@@ -20,8 +20,8 @@ export interface HealthTransition {
   /** Names of the HAProxy backends whose health checks accept any HTTP status during this run. May be empty. */
   backends: string[];
   /**
-   * IDs of the load balancers whose health checks an earlier run relaxed. That Pulumi resource stays declared, so that
-   * later previews show no change.
+   * IDs of the load balancers whose health checks an earlier `pulumi up` set to accept any HTTP status. The Pulumi
+   * Command that did so stays declared, so that later previews show no change.
    */
   previouslyTransitioned: string[];
   /** A shell comment that contains the run number, so that Pulumi runs the remote command again. */
@@ -79,7 +79,7 @@ export function withRelaxedHealthChecks(node: PlannedLoadBalancer, transition: H
   return { ...node, haproxy: { ...node.haproxy, backends } };
 }
 
-/** Returns a preview line for each service whose health check is relaxed during this run. */
+/** Returns a preview line for each service whose health check accepts any HTTP status during this `pulumi up`. */
 export function describeHealthTransition(transition: HealthTransition | undefined): string[] {
   return (transition?.backends ?? [])
     .filter((name) => !isWebSocketBackend(name))

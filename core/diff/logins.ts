@@ -69,8 +69,8 @@ export function parseSshUserAndKeyVersions(login: string): {
 }
 
 /**
- * The steps that authorize a new user or key, by server ID. Each depends only on that server's resources, because a run
- * may have been interrupted after any server.
+ * The steps that authorize a new SSH user or key, by server ID. Each step is planned from its own server's Pulumi
+ * state, because a run may have been interrupted after any server.
  */
 function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<string, SshAccessStep> {
   const describeLogin = (each: string): string => {
@@ -136,7 +136,7 @@ const KEY_REMOVAL_LABELS = {
   hostKeys: { property: "hostKeyRemovalLabel", label: "without host key" },
 } as const satisfies Partial<Record<keyof ActiveSecretVersions, { property: keyof DeployedServer; label: string }>>;
 
-/** The steps that remove old keys of one kind, by server ID. */
+/** The steps that remove either old SSH client keys or old SSH host keys, by server ID. */
 function planKeyRemovals(
   kind: keyof typeof KEY_REMOVAL_LABELS,
   { [kind]: known }: ActiveSecretVersions,

@@ -1,8 +1,9 @@
 import type { LastRollout } from "./deployed";
 
 /**
- * Computes the trigger text of a push. Pulumi reruns a Command when its text changes, so a new trigger repeats the push
- * and its health check even if the files are unchanged. The trigger stays the same while nothing new has happened.
+ * Computes the trigger: a comment in the remote command that pushes files to a server. Pulumi reruns a Command when its
+ * text changes, so a new trigger repeats the push and its health check even if the files are unchanged. The trigger
+ * stays the same while nothing new has happened.
  *
  * @param previous the trigger of the last push
  * @param events what happens to the server before this push, or happened before the last one

@@ -10,7 +10,7 @@ import type { MatchedServers, ServerPair } from "./matched";
  */
 export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Deployed, "servers" | "bundles">): Plan {
   const chosen = new Map<string, string>();
-  // A server's bundle can stay in the state after the server is gone.
+  // The Pulumi state can still hold a deleted server's configuration files, so check the server list instead.
   const deployedIds = new Set(servers.flatMap(({ id, pushed }) => (pushed ? [id] : [])));
   const isDeployed = ({ id, host }: PlannedAppServer): boolean =>
     host === undefined ? deployedIds.has(id) : bundles[id] !== undefined;
@@ -55,7 +55,7 @@ function rolloutRank(isDeployed: boolean, migrates: boolean): number {
 }
 
 /**
- * IDs of the application servers that already have their release.
+ * IDs of the application servers to which the configured application release was already uploaded.
  *
  * @param recreated kept servers that will be recreated, and so lose their release
  */

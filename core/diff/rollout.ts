@@ -14,8 +14,8 @@ import { renderTransitionFiles } from "./transitions";
 import { jumpHostDatacenterOf } from "../plan/servers";
 
 /**
- * The record that a run saves in the state before it changes anything. The property names are stored and must not
- * change.
+ * The record of planned server updates that `pulumi up` saves in the state before it changes anything. The property
+ * names are stored and must not change.
  */
 export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets"> {
   number: number;
@@ -35,11 +35,14 @@ export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secret
 
 interface RolloutStep {
   id: string;
-  /** The description of a two-step change, if this step installs its temporary files. Differs from the previous one. */
+  /**
+   * Set if this step installs a temporary configuration: a description such as "port 8080 to 9090", which always
+   * differs from the server's previous description.
+   */
   between?: string;
   /**
-   * The rerun reason that the Pulumi state contains once this step has completed. Set only if the files are unchanged,
-   * and so cannot show completion.
+   * The comment that the server's configuration Command has in the Pulumi state once this step has completed. Set only
+   * if the step changes no files, because comparing files then cannot show whether it ran.
    */
   after?: string;
   /**
@@ -48,7 +51,10 @@ interface RolloutStep {
    */
   chain: [number: number, name: string];
   text: string;
-  /** Set if `text` contains only the differences from the server's deployed bundle; see {@link compactRolloutRecord}. */
+  /**
+   * Set if `text` contains only the differences from the server's deployed configuration files; see
+   * {@link compactRolloutRecord}.
+   */
   partly?: true;
 }
 
@@ -59,9 +65,10 @@ interface RolloutStep {
 type CompletedPushes = Record<"bundles" | "transitionLabels" | "after", Readonly<Record<string, string | undefined>>>;
 
 /**
- * Reconstructs the outcome of the last run.
+ * Determines whether the last `pulumi up` completed, and which files and secrets it may have left on the servers.
  *
- * @param record the record saved by the cluster component. Absent if the last run was by a release that kept none.
+ * @param record the record saved by the cluster component. Absent if the last run used an ha-cluster version that kept
+ * none.
  * @param end the run number that was saved at the end of the last completed run
  * @param interrupted Pulumi's pending Commands by name, used only if there is no record
  */
@@ -175,7 +182,8 @@ function isReachableAtStart(
 
 /**
  * Whether to update the witness before the databases. A witness that is not voting comes first if the databases are
- * healthy, because they may refuse to restart without its vote. Otherwise the witness needs the databases first.
+ * healthy, because they may refuse to restart without its vote. Otherwise the databases come first, because the witness
+ * needs running databases to join.
  */
 export function shouldUpdateWitnessFirst(
   { witness, databases }: Plan,
@@ -188,8 +196,8 @@ export function shouldUpdateWitnessFirst(
 }
 
 /**
- * Splits servers into the deployed ones that are reachable through a deployed load balancer, and the rest with new
- * servers last.
+ * Splits servers into two lists: deployed servers that SSH can reach through a deployed load balancer, and all others.
+ * New servers come last in the second list.
  */
 export function partitionByReachability<Node extends PlannedServer>(
   nodes: readonly Node[],
@@ -224,7 +232,10 @@ export function orderStoreServers<Node extends PlannedServer>(
   ];
 }
 
-/** Creates the record of this run. Its steps must be in the same order as in components/rolloutOrder.ts. */
+/**
+ * Creates the record of the server updates that this `pulumi up` will make. Its steps must be in the same order as in
+ * components/rolloutOrder.ts.
+ */
 export function createRolloutRecord(
   plan: Plan,
   change: Change,
@@ -245,7 +256,8 @@ export function createRolloutRecord(
   }
   const texts = renderBundles(plan, samples);
   const keptIds = new Set(change.kept.map(({ planned }) => planned.id));
-  // A database is reached through its datacenter's load balancer, so it waits if that load balancer is new.
+  // SSH reaches a database server through its datacenter's load balancer, so update the server last if that load
+  // balancer is new.
   const databases = sortForUpdate(plan.databases, change);
   const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
   const roles: readonly (readonly PlannedServer[])[] = [

@@ -90,7 +90,7 @@ export function checkRootSecret(
       {
         path: "rootSecret",
         cause: "is a third root secret: after an interrupted rotation, the servers may still use two others",
-        hint: "run `pulumi up` with one of those two as `rootSecret` and the other as `formerRootSecret`, then rotate to this one",
+        hint: "run `pulumi up` with one of the two earlier secrets as `rootSecret` and the other as `formerRootSecret`, then rotate to the new secret",
       },
     ];
   if (fingerprintRootSecret(formerRoot, plan, deployed) !== oldFingerprints[0])

@@ -5,8 +5,8 @@ import type { Deployed, PasswordRotationStep, LastRollout, ActiveSecretVersions 
 const SECRET_KINDS = Object.keys(INITIAL_SECRET_VERSIONS) as (keyof SecretVersions)[];
 
 /**
- * The secret versions to record for the next run. Empty if every secret is at version 1, as in releases without
- * rotation.
+ * Selects the secret versions that servers may still use, to save in the Pulumi state. Empty if every secret is at
+ * version 1, as in ha-cluster versions without rotation.
  */
 export function selectSecretVersionsToRecord(
   versions: Partial<ActiveSecretVersions> | undefined,
@@ -40,7 +40,10 @@ export function activeSecretVersions(
   ]);
 }
 
-/** Returns the recorded versions of one kind of secret, or its initial version if the record predates that kind. */
+/**
+ * Returns the recorded versions of one kind of secret, or its initial version if the Pulumi state has none for that
+ * kind.
+ */
 function recordedVersions(
   versions: Partial<ActiveSecretVersions> | undefined,
   kind: keyof ActiveSecretVersions,
@@ -57,7 +60,7 @@ function mapSecretKinds(versionsFor: (kind: keyof ActiveSecretVersions) => Secre
  * afterwards.
  */
 export interface PasswordRotation {
-  /** The versions that the databases accept during the rotation, with the new one last. */
+  /** The password versions that the databases accept during the rotation, with the new one last. */
   versions: SecretVersion[];
   /** The shell comment appended to each rotation command. The texts change only when the commands must run again. */
   labels: Record<PasswordRotationStep, string>;
@@ -70,8 +73,8 @@ export function planPasswordRotation(
 ): PasswordRotation | undefined {
   const { "database-passwords": both, "database-password": one } = passwords;
   if (versions.length === 1) {
-    // A rotation that was interrupted between its two steps is still due, so here either both steps have run or neither
-    // has.
+    // Only one password version is in use, so no rotation is half done: either both rotation commands have run, or
+    // neither has.
     if (both === undefined || one === undefined) return undefined;
     return { versions, labels: { "database-passwords": both, "database-password": one }, isDue: false };
   }

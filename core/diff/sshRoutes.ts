@@ -18,8 +18,8 @@ export function parseBundleAddresses(role: Role, bundle: string): Partial<Record
 }
 
 /**
- * Chooses the IPv4 address for SSH to a load balancer, preferring one that is in every bundle that the server may have.
- * The state may list port addresses that the server has not configured yet, or has already removed.
+ * Chooses the IPv4 address for SSH to a load balancer, preferring one that is in every configuration that the server
+ * may have. The state may list port addresses that the server has not configured yet, or has already removed.
  */
 export function chooseSshAddress(server: DeployedServer, found: Deployed): string | undefined {
   const portAddresses = (server.addresses.external ?? []).filter((each) => !each.includes(":"));

@@ -43,12 +43,12 @@ const RECREATION_NOTICES: Record<Role, string> = {
   "load-balancer": "it hands over the VIPs and drains first",
   database: "it waits until the other nodes are synced, and afterwards copies all data from one of them",
   witness: "it waits until both databases are healthy",
-  store: "it waits until the store's other servers are healthy, and hands over first",
+  store: "it waits until the store's other servers are healthy, and first hands over any primary role",
   "app-server": "it drains first, and afterwards runs its group's current release",
 };
 
 /**
- * Files whose change makes a load balancer hand over first. Must match apply_load_balancer_config in
+ * Files whose change makes a load balancer hand over its VIPs first. Must match apply_load_balancer_config in
  * core/scripts/balancer/role-load-balancer.sh.
  */
 const FILES_REQUIRING_VIP_HANDOVER =
@@ -278,7 +278,7 @@ function describeInterruptedRollout({ bundles, rollout: { number, isComplete } }
   ];
 }
 
-/** Describes the order of the zone moves, and the zones whose capacity must be probed first. */
+/** Describes the order in which servers change availability zone, and the zones whose capacity must be tested first. */
 function describeZoneMoves({ zoneMoves: { steps, unprobed } }: Change): string[] {
   if (steps.length < 2 && unprobed.length === 0) return [];
   const moves = steps.map(
@@ -291,7 +291,7 @@ function describeZoneMoves({ zoneMoves: { steps, unprobed } }: Change): string[]
     ...(zonesToProbe.length === 0
       ? []
       : [
-          `zones: \`pulumi up\` first checks the capacity of ${zonesToProbe.join(", ")} by creating and deleting a test server without a port; if there is none, it tries a different order or refuses the change`,
+          `zones: \`pulumi up\` first checks the capacity of ${zonesToProbe.join(", ")} by creating and deleting a test server without a port; if a zone is full, it tries a different order or refuses the change`,
         ]),
   ];
 }

@@ -41,15 +41,15 @@ export interface ServerTransition {
 }
 
 /**
- * A wait for the connections opened before the load balancers were updated. They may still use an old port or exceed
- * the new capacity.
+ * A pause that lets connections close if they were opened before the load balancers were updated. Such connections may
+ * still use an old port or exceed the new capacity.
  */
 export interface ConnectionDrainPause {
   label: string;
   isDue: boolean;
 }
 
-/** The settings that may currently be in effect, collected from all servers. */
+/** The ports, addresses, limits and VRRP settings that may currently be in effect, collected from all servers. */
 interface CurrentSettings {
   /** The ports to which the load balancers connect, by application address. */
   backendPorts: ReadonlyMap<string, ReadonlySet<number>>;
@@ -250,8 +250,8 @@ export function planConnectionDrainPause(
 }
 
 /**
- * The VRRP settings that differ from the plan during the transition. Empty if no safe transition exists, which
- * checks/transitions.ts refuses.
+ * The VRRP settings that differ from the plan during a two-step rollout. Also empty if no compatible settings exist;
+ * checks/transitions.ts then refuses the change.
  */
 function planTemporaryVrrpSettings(
   { syncGroup }: PlannedLoadBalancer,
@@ -306,7 +306,7 @@ export function renderTransitionFiles(
   move: ServerTransition,
   samples: SampleAppFiles,
 ): ConfigFile[] {
-  // The release is deployed later, by its own push.
+  // Leave out the application release, which a later step deploys.
   if (node.role === "app-server")
     return renderAppServerFiles(plan, { ...node, release: undefined }, samples, move.previousPorts);
   const between = node.role === "load-balancer" ? applyRolloutOverrides(plan, node, move.transition!) : { plan, node };

@@ -23,8 +23,8 @@ export interface ZoneMovePlan {
 }
 
 /**
- * Whether a zone has capacity for one more server of a role, keyed by {@link zoneCapacityKey}. A missing key has not been
- * probed.
+ * Whether a zone has capacity for one more server of a role, keyed by {@link zoneCapacityKey}. Zones whose capacity was
+ * not tested have no entry.
  */
 export type ZoneCapacity = Readonly<Record<string, boolean>>;
 
@@ -101,14 +101,16 @@ export function planZoneMoves(
   };
 }
 
-/** Reorders the moving servers among their own positions to match `steps`. All other servers keep their positions. */
+/**
+ * Puts the servers that change availability zone in the order of `steps`. All other servers keep their list positions.
+ */
 export function applyZoneMoveOrder<T>(all: readonly T[], steps: readonly ZoneMove[], idOf: (each: T) => string): T[] {
   const moving = steps.flatMap(({ planned }) => all.find((each) => idOf(each) === planned.id) ?? []);
   const ids = new Set(moving.map(idOf));
   return all.map((each) => (ids.has(idOf(each)) ? moving.shift()! : each));
 }
 
-/** The facts that determine the update order within a role. */
+/** The facts that determine the order in which servers of the same role are updated. */
 export interface UpdateOrderFacts {
   zoneMoves: ZoneMovePlan;
   rejoining: readonly string[];

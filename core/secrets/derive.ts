@@ -83,8 +83,8 @@ export class DerivedSecrets {
   }
 
   /**
-   * The temporary host key of a server created in deployment number `run`. It authenticates the server once, to install
-   * the permanent host key, and has the same key type.
+   * The temporary host key of a server created in deployment number `run`. This key authenticates the server once, to
+   * install the permanent host key. Both keys have the same type.
    */
   firstHostKey(server: string, run: number): KeyPair {
     const version = this.versions.hostKeys;

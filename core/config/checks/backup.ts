@@ -78,7 +78,7 @@ function* checkBackupDestination(backup: PartialStackFile["backup"] & {}): Gener
     for (const key of missing)
       yield {
         path: `backup.${key}`,
-        cause: "is missing; it is required for backups over SSH, which other `backup` keys select",
+        cause: "is missing; it is required for backups over SSH, and another SSH setting of `backup` is set",
         hint: `set it to ${SSH_SETTING_HINTS[key]}`,
       };
     return;

@@ -22,7 +22,7 @@ import type { Problem } from "../problems";
 import { hasKey, type PartialStackFile } from "../schema/draft";
 import { formatNameList } from "../schema/messages";
 
-/** The parts of `external` that parsed successfully, for the checks that depend on them. */
+/** The external network settings that parsed successfully, for the checks that depend on them. */
 export interface ExternalNetworks {
   networks: Partial<Record<IpFamily, Network>>;
   /**
@@ -207,8 +207,8 @@ function* checkAssignedAddresses(
 }
 
 /**
- * Checks that `external.ipv4.loadBalancers` has an address for each datacenter's slot. Runs only after the whole file
- * has passed schema validation.
+ * Checks that `external.ipv4.loadBalancers` has an address for each datacenter, at the list position given by the
+ * datacenter's `slot` number. Runs only after the whole file has passed schema validation.
  */
 export function* checkLoadBalancerAddressCount(
   { ipv4 }: { ipv4: { loadBalancers?: string[] | undefined } },

@@ -16,7 +16,7 @@ import type { PartialStackFile } from "../schema/draft";
 const MAX_INTERNAL_PREFIX_LENGTH = 25;
 
 /**
- * Validates `internal`, and returns the internal network if it parses.
+ * Validates the stack file's `internal` section, and returns the internal network if it parses.
  *
  * @param deployedCidr the network that the cluster was first deployed with; undefined for a new cluster
  */
@@ -88,7 +88,8 @@ function* checkInternalVip(
     };
   }
   yield* checkReservedAddress(path, vip, network);
-  // Neutron has one subnet for the original network and one for each extension. Each has its own reserved addresses.
+  // Neutron has one subnet for the original network and one for each doubling of its size. Each subnet has its own
+  // network and broadcast address.
   for (const subnet of listNetworkExpansionSubnets(builtAs ?? network)) {
     if (!containsNetwork(network, subnet)) break;
     if (subnet.prefixLength !== network.prefixLength) yield* checkReservedAddress(path, vip, subnet);

@@ -54,7 +54,7 @@ const EXISTING_HOST_ONLY_APP_SETTINGS = ["addresses", "hosts"];
 /**
  * Reports keys that have no effect with the configured `machines.source`, so that they are not silently ignored.
  *
- * @param raw the configuration as written; the draft also contains defaults for absent keys
+ * @param raw the configuration as written; the first argument also contains defaults for absent keys
  */
 export function* checkMachineSource(
   { machines, appServers, datacenters }: PartialStackFile,

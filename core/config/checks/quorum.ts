@@ -49,14 +49,14 @@ function* checkDatacenterCount(draft: PartialStackFile): Generator<Problem> {
     yield {
       path: "datacenters",
       cause: `has ${count} entries, but a cluster supports at most three datacenters`,
-      hint: "keep three, and move the others to a separate stack",
+      hint: "keep three datacenters, and move the others to a separate stack",
     };
   }
   if (count === 3 && isRiskAccepted) {
     yield {
       path: "quorumRisk",
       cause: `is not needed: three datacenters keep quorum when one fails${servingDatacenterNames(draft.datacenters).length < 3 ? ", even if one of them is a witness" : ""}`,
-      hint: "remove it, because the risk no longer applies",
+      hint: "remove `quorumRisk`, which applies only to clusters with two datacenters",
     };
   }
 }

@@ -83,7 +83,8 @@ function* checkPrimaryVip(vips: [string, PartialVip | undefined][]): Generator<P
 }
 
 /**
- * Validates `advertised`. The primary VIP is always in the VRRP advertisements; other VIPs need an IPv4 address for it.
+ * Validates each VIP's `advertised` key. The primary VIP is always in the VRRP advertisements; other VIPs need an IPv4
+ * address to be included.
  */
 function* checkVrrpAdvertisedVips(vips: [string, PartialVip | undefined][]): Generator<Problem> {
   for (const [name, vip] of vips) {

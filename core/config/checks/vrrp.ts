@@ -34,8 +34,8 @@ export function resolveRouterIds(
 }
 
 /**
- * Checks that router IDs are unique. VRRP only requires this per network, so on existing hosts the internal instance
- * may reuse the ID of an external one.
+ * Checks that VRRP router IDs are unique. VRRP only requires this per network, so on existing hosts the internal
+ * instance may reuse the ID of an external one.
  */
 function* checkRouterIds({ vrrp, machines }: PartialStackFile): Generator<Problem> {
   const owners = new Map<number, string>();

@@ -53,7 +53,10 @@ function dropFollowUpErrors(findings: SchemaViolation[]): SchemaViolation[] {
   return findings.filter((finding) => finding.kind !== "missing" || !suggestedPaths.has(finding.problem.path));
 }
 
-/** Makes a deep copy for pruning. Reports and omits any `__proto__` key, which zod would skip silently. */
+/**
+ * Makes a deep copy of the configuration, from which invalid values can then be removed. Reports and omits any
+ * `__proto__` key, which zod would skip silently.
+ */
 function copyForPruning(value: unknown, path: KeyPathSegment[], forbiddenKeys: SchemaViolation[]): unknown {
   if (Array.isArray(value)) return value.map((item, index) => copyForPruning(item, [...path, index], forbiddenKeys));
   if (!isMap(value)) return value;

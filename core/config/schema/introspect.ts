@@ -115,7 +115,10 @@ function describeDefault(definition: ZodDefinition): string {
   return `\`${typeof value === "string" ? value : JSON.stringify(value)}\``;
 }
 
-/** Lists every leaf key with its schema. User-chosen names appear as `<name>`; a key that ends in one has the map's schema. */
+/**
+ * Lists every leaf key with its schema. User-chosen names appear as `<name>`; a key that ends in `<name>` is listed
+ * with the schema of the enclosing map.
+ */
 export function listSchemaKeys(schema: z.ZodType, key = "", value = schema): { key: string; schema: z.ZodType }[] {
   const unwrapped = unwrap(value);
   const map = findObjectAlternative(unwrapped);

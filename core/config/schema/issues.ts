@@ -27,8 +27,8 @@ function translateIssue(issue: ZodIssue, prefix: readonly KeyPathSegment[], raw:
     case "unrecognized_keys":
       return issue.keys.map((key) => reportUnknownKey(path, key));
     case "invalid_union": {
-      // Report the alternative that matched deepest: a map with one invalid value is an invalid map, not an invalid
-      // string.
+      // Report the errors of the union member that matched best. If a key takes a string or a map, and the map has one
+      // invalid value, report that value instead of "expected a string".
       const deepest = issue.errors.find((issues) =>
         issues.some((inner) => inner.path.length > 0 || inner.code === "unrecognized_keys"),
       );

@@ -125,7 +125,7 @@ function checkAddressSwaps(
       {
         path: configKeyForAddressChange(found, plan),
         cause: `gives ${id} the address ${address}, which belongs to ${found.owner} until the end of this run`,
-        hint: "use two runs: move the load balancers to unused addresses and run `pulumi up`, then set these. Each address goes to the datacenter whose slot matches its position in the list",
+        hint: "use two runs: move the load balancers to unused addresses and run `pulumi up`, then set the final addresses. Each address goes to the datacenter whose slot matches its position in the list",
       },
     ];
   });

@@ -20,12 +20,13 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
   const before = deployedBackendNames(deployed).filter(
     (name) => !isStoreHaproxySection(name) && !isWebSocketBackend(name),
   );
-  // A backend that this run removes. Its clients may be moving to a renamed backend.
+  // An HAProxy backend that this `pulumi up` removes. Its clients may be moving to a renamed backend.
   const removedBackend = before.find(
     (name) => hasDeployedServer(name, deployed) && !backends.some((each) => each.name === name),
   );
   for (const { name, servers } of backends) {
-    // A new backend may be the removed one under a new name. A backend whose servers are all lost may be recreated.
+    // Treat a new HAProxy backend as a rename if another backend is removed. Otherwise, a backend without deployed
+    // servers has no clients to interrupt, so all its servers may be new.
     const renamed = removedBackend !== undefined && !before.includes(name);
     if (
       name === DATABASE_BACKEND ||

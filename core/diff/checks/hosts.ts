@@ -69,12 +69,12 @@ function checkHostIdChange(
   return [
     {
       path: formatKeyPath(["appServers", group, "hosts", hostname]),
-      cause: `is deployed as ${oldId} and would become ${id}, so the same run would take the host over and then release it`,
+      cause: `is deployed as ${oldId} and would become ${id}, so the same run would start managing the host and then restore its original configuration`,
       hint: `${
         oldPrefix === undefined
           ? ""
           : `if you renamed the group, add \`${formatKeyPath(["appServers", group, "serversNamed"])}: ${oldPrefix}\`. Otherwise, `
-      }remove the host and run \`pulumi up\`, then add it here`,
+      }remove the host and run \`pulumi up\`, then add the host to this group`,
     },
   ];
 }

@@ -128,7 +128,10 @@ export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundle
   return [...found.values()];
 }
 
-/** Refuses a new database engine. Departing databases count too, because new ones would start without their data. */
+/**
+ * Refuses a new database engine. Database servers that are being removed are also checked, because their replacements
+ * would start without the data.
+ */
 export function checkDatabaseEngineUnchanged({ database }: Plan, deployed: Deployed): Problem[] {
   const texts = deployed.servers.flatMap((each) =>
     each.role === "database" ? listPossiblyDeployedConfigs(each, deployed) : [],
@@ -147,8 +150,8 @@ export function checkDatabaseEngineUnchanged({ database }: Plan, deployed: Deplo
 }
 
 /**
- * Refuses a new SSH user or key while a server has no recorded login. The current user is then read from the stack
- * outputs, which are no longer reliable once an `up` with a new user has failed.
+ * Refuses a new SSH user or key while the Pulumi state lacks the SSH user of some server. The current user is then read
+ * from the stack outputs, which are no longer reliable once an `up` with a new user has failed.
  */
 export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change): Problem[] {
   const withoutLogin = kept.filter(({ current }) => current.user === undefined).map(({ planned }) => planned.id);

@@ -15,9 +15,7 @@ export function checkFailedServers({ unfinished: pairs }: Change): Problem[] {
     }));
 }
 
-/**
- * Refuses to stop a server whose scripts do not support decommissioning, because its work in progress would be lost.
- */
+/** Refuses to stop a server whose scripts are too old to drain it first, because its work in progress would be lost. */
 export function checkDecommissionSupport({ resized, replaced, leaving }: Change): Problem[] {
   const stopped = [
     ...[...resized, ...replaced].map(({ current }) => current),

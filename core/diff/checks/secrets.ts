@@ -20,8 +20,8 @@ import { findPasswordRotationTarget } from "../sshRoutes";
 const MAX_ACCEPTED_PASSWORDS = 2;
 
 /**
- * Refuses a password rotation if no database is reachable. Only for full runs: a targeted run rotates no password, and
- * may be the one that restores the missing ports.
+ * Refuses a password rotation if no database is reachable. Not used for `pulumi up --target`, which rotates no password
+ * and may be restoring the missing Neutron ports.
  */
 export function checkPasswordRotation(change: Pick<Change, "password" | "kept" | "unreachable">): Problem[] {
   if (change.password?.isDue !== true || findPasswordRotationTarget(change)) return [];
@@ -34,7 +34,7 @@ export function checkPasswordRotation(change: Pick<Change, "password" | "kept" |
   ];
 }
 
-/** Refuses a third password version, which can only occur after an interrupted rotation. */
+/** Refuses a third database password while an interrupted rotation has left two passwords in use. */
 export function checkPasswordVersionCount({ password }: Pick<Change, "password">): Problem[] {
   if (password?.isDue !== true || password.versions.length <= MAX_ACCEPTED_PASSWORDS) return [];
   const [wanted, oldVersions] = [password.versions.at(-1)!, password.versions.slice(0, -1)];
@@ -149,8 +149,8 @@ export function checkNewRootSecret(plan: Plan, secrets: Pick<Secrets, "root">, d
  * Refuses a guessable root secret. Every server exposes a public key derived from it, which allows offline guessing.
  */
 export function checkRootSecretStrength({ external, source }: Plan, { root }: Pick<Secrets, "root">): Problem[] {
-  // On existing hosts, at most the VRRP password is derived from it, and they may have used that password for a long
-  // time.
+  // On existing hosts, only the VRRP password may be derived from `rootSecret`, and the hosts may already use that
+  // password.
   if (source === "existing" || root === ENCRYPTED_PLACEHOLDER) return [];
   const path = "rootSecret";
   const isLab = DOCUMENTATION_IP_RANGES.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));

@@ -12,8 +12,8 @@ import { bundleFiles } from "../../render/bundle";
 import { renderStoreConfigFiles } from "../../render/stores";
 
 /**
- * Checks the removal of a whole store. It requires `mayDelete`, and no application may still use the store, because the
- * load balancers drop it first.
+ * Checks the removal of a whole data store. The removal requires `mayDelete`, and no application may still use the
+ * store, because the load balancers stop forwarding to the store before the applications are updated.
  */
 export function checkStoreRemoval(
   plan: Plan,
@@ -41,7 +41,7 @@ export function checkStoreRemoval(
       return {
         path,
         cause: "was removed from the stack file, so its servers would be deleted with all its data",
-        hint: `restore it. To delete the store, add \`ha-cluster:mayDelete: [${name}]\``,
+        hint: `put the store back in the stack file. To delete the store, add \`ha-cluster:mayDelete: [${name}]\``,
       };
     });
 }
@@ -74,8 +74,8 @@ export function checkStoreRecreation({ password, replaced }: Change): Problem[] 
 }
 
 /**
- * Refuses a password rotation while a store that needs all its servers is missing one. A rotation in progress is
- * allowed, because rolling it back would be refused as well.
+ * Refuses a password rotation if a data store needs all its servers for the rotation and one is unavailable. A rotation
+ * in progress is allowed, because rolling it back would be refused as well.
  */
 export function checkStoresCanRotatePasswords(
   { stores }: Plan,
@@ -99,7 +99,8 @@ export function checkStoresCanRotatePasswords(
 }
 
 /**
- * Refuses a store downgrade. This includes recreated servers, which could neither join newer peers nor load their data.
+ * Refuses an older software version for a data store. This includes recreated servers, which could neither join newer
+ * peers nor load their data.
  */
 export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
@@ -120,8 +121,8 @@ export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Dep
 }
 
 /**
- * Refuses to restart a store while its members change. A server restarts only while all peers are healthy, and new or
- * decommissioned peers are not.
+ * Refuses to restart a data store while servers join or leave it. A server restarts only while all peers are healthy,
+ * and new or decommissioned peers are not.
  */
 export function checkStoreRestarts({ kept }: Change, { bundles }: Deployed): Problem[] {
   return kept.flatMap(({ planned }) => {

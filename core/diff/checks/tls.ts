@@ -56,7 +56,7 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
         path: "internal.vip",
         cause:
           "is the address in the database certificate, so applications would reject the certificate at the new address",
-        hint: "restore the old address and step down to `database.tls: offered`. Then change the address, and step up again",
+        hint: "restore the old address and lower TLS to `database.tls: offered`, one level per run. Then change `internal.vip`, and raise `database.tls` again",
       },
     ];
   // Only the start of a password rotation needs all database servers. Refusing a run in mid-rotation would block their repair.
@@ -105,7 +105,8 @@ function findOtherTlsModes({ database }: Plan, deployed: Deployed): DatabaseTlsL
     ...filesOf("database", `/etc/ha-cluster/${cluster.engine}`),
     ...filesOf("witness", WITNESS_SETTINGS_FILE),
   ].map(parseDatabaseTlsLevel);
-  // An application's files only show whether the mode is at least `used`.
+  // An application server's files show only whether it has a CA file, which means `database.tls` is `used` or
+  // `required`.
   const expectsCaFile = isTlsLevelAtLeast(cluster, "used");
   const hasOutdatedApp = filesOf("app-server", "/etc/ha-cluster/app.env").some(
     (text) => /^DATABASE_CA_FILE=/m.test(text) !== expectsCaFile,

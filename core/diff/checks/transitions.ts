@@ -22,8 +22,8 @@ import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import { configKeyForAddressChange } from "./addresses";
 
 /**
- * Refuses a VRRP change if an interrupted run left the load balancers so different that no transitional settings suit
- * all of them.
+ * Refuses a VRRP change if an interrupted `pulumi up` left the load balancers with different VRRP settings, and no
+ * temporary settings are compatible with all of them.
  */
 export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const found = kept
@@ -36,7 +36,7 @@ export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Ch
       path: "vrrp.routerIds",
       cause:
         "(or `vrrp.transport`) changes every VRRP instance, while an interrupted run has left the load balancers with different settings. Some would lose contact, and two would hold the VIPs",
-      hint: "first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it, then change them",
+      hint: "first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before that run, then set the new values",
     },
   ];
 }
@@ -104,8 +104,8 @@ export function checkTransitionPrerequisites(
 }
 
 /**
- * Refuses to use the old write port as the read port. Writes would be spread over all nodes, but only one node may take
- * them.
+ * Refuses to use the database's old read-write port as its read-only port. Writes would be spread over all nodes, but
+ * only one node may take them.
  */
 export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem[] {
   const readers = plannedReadEndpoint(plan);
@@ -145,7 +145,7 @@ const USER_SETTINGS_FILES = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$
 
 /**
  * Names the planned VIPs, IPv6 address and certificates that a load balancer does not have yet. The internal VIP is
- * exempt, because the cloud allows any address there.
+ * exempt, because the cloud allows any address on the internal network.
  *
  * @param allowed whether the ports already allow the new external addresses
  */
