@@ -66,7 +66,7 @@ export async function collectFileDiffs(
   return (
     text +
     (await runScript(
-      `${readScript(DIFF_SCRIPT_PATH)}\n${secretPaths.map((path) => `print_secret_status ${path}`).join("\n")}`,
+      `${readScript(DIFF_SCRIPT_PATH)}\n${secretPaths.map((path) => `print_whether_secret_exists ${path}`).join("\n")}`,
     ))
   );
 }

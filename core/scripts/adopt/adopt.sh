@@ -25,7 +25,7 @@ lock_server
 mkdir -p "$ORIGINAL/root"
 cat >"$ORIGINAL/facts.new"
 check_os_release "$ORIGINAL/facts.new"
-ROLE=$(originals_read_role "$ORIGINAL/facts.new")
+ROLE=$(originals_read_host_role "$ORIGINAL/facts.new")
 call_role_hook check_adoptable "$ORIGINAL/facts.new"
 if ! has_saved_original_files; then call_role_hook record_original_state; fi
 touch "$ORIGINAL/kept" "$ORIGINAL/absent" "$ORIGINAL/directories"

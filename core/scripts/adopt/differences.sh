@@ -28,7 +28,7 @@ print_permission_changes() {
     fi
 }
 
-# print_secret_status PATH: prints whether a secret file already exists, but never its content.
-print_secret_status() {
+# print_whether_secret_exists PATH: prints whether a secret file already exists, but never its content.
+print_whether_secret_exists() {
     if [ -e "$1" ]; then echo "$1 (secret): replaces the existing file"; else echo "$1 (secret): new"; fi
 }

@@ -22,9 +22,9 @@ mkdir -p "$STATE"
 lock_server
 mkdir -p "$INCOMING"
 if has_saved_original_files; then
-    ROLE=$(originals_read_role "$ORIGINAL/facts")
+    ROLE=$(originals_read_host_role "$ORIGINAL/facts")
     trap clean_up_on_exit EXIT
-    call_role_hook pre_release
+    call_role_hook before_host_release
     restore_original_files
     call_role_hook restore_original_state
     log "host released: restored $(wc -l <"$ORIGINAL/kept") paths to their original state"

@@ -18,8 +18,8 @@ HOST_MANAGED_MARKER=$ORIGINAL/taken-over
 
 has_saved_original_files() { [ -e "$ORIGINAL/complete" ]; }
 
-# originals_read_role FACTS: prints the host's role in the stack.
-originals_read_role() {
+# originals_read_host_role FACTS: prints the host's role in the stack.
+originals_read_host_role() {
     local configured
     configured=$(setting "$1" ROLE)
     echo "${configured:-load-balancer}"
@@ -70,8 +70,8 @@ originals_record_new_packages() {
     sync "$ORIGINAL/installed"
 }
 
-# is_original_package PACKAGE: whether this is a pre-existing host on which ha-cluster did not install PACKAGE.
-is_original_package() { has_saved_original_files && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
+# is_original_host_package PACKAGE: whether this is a pre-existing host on which ha-cluster did not install PACKAGE.
+is_original_host_package() { has_saved_original_files && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
 # Purges the packages that pushes added. dpkg keeps any that another package now depends on, directly or indirectly.
 originals_purge_new_packages() {

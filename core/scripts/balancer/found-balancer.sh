@@ -56,7 +56,7 @@ load_balancer_record_original_state() {
 
 list_haproxy_endpoints() { tcp_listeners | awk '/"haproxy"/ { print $4 }' | sort -u; }
 
-load_balancer_pre_release() {
+load_balancer_before_host_release() {
     keepalived_hand_over_vips
     if [ -e "$ADDRESSES" ]; then cp "$ADDRESSES" "$ORIGINAL/ours"; fi
 }
@@ -69,12 +69,12 @@ load_balancer_restore_original_state() {
     keep_original_daemon_packages
     originals_purge_new_packages
     # keepalived 2.3 creates this file at startup, so removing the package leaves it behind.
-    if ! is_original_package keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
+    if ! is_original_host_package keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
         rm -f /etc/iproute2/rt_addrprotos.d/keepalived.conf
         rmdir /etc/iproute2/rt_addrprotos.d /etc/iproute2 2>/dev/null || :
     fi
     # systemd created this mount point for the journal socket in HAProxy's chroot.
-    if ! is_original_package haproxy && ! sh -c 'command -v haproxy' >/dev/null; then
+    if ! is_original_host_package haproxy && ! sh -c 'command -v haproxy' >/dev/null; then
         rm -f /var/lib/haproxy/dev/log
         rmdir /var/lib/haproxy/dev /var/lib/haproxy 2>/dev/null || :
     fi

@@ -8,7 +8,7 @@ HAPROXY_MASTER=/run/haproxy-master.sock # the -S option in Debian's systemd unit
 HTTP_KEEP_ALIVE_SECONDS=10 # how long clients may reuse an idle connection (httpKeepAlive in plan/timers.ts)
 LISTENERS=/etc/ha-cluster/listeners # the endpoints that HAProxy must listen on, as lines "ADDRESS PORT"
 
-haproxy_apply() {
+haproxy_apply_config() {
     if ! is_managed_file $HAPROXY_CONFIG; then
         systemctl -q disable --now haproxy
         return
@@ -46,13 +46,13 @@ print_health_check_config() { grep -E '^backend |^ +(option httpchk|http-check|t
 # failed, so without this wait a broken check would be rolled out to every load balancer.
 check_backends_still_up() {
     local down_backends
-    sleep "$(haproxy_fall_seconds <$HAPROXY_CONFIG)"
+    sleep "$(haproxy_seconds_to_mark_down <$HAPROXY_CONFIG)"
     down_backends=$(haproxy_list_newly_down_backends | paste -s -d ' ')
     [ -z "$down_backends" ] || fail "no server of $down_backends passes the new health check. Check its path, host, status and timeout in the stack file."
 }
 
-# haproxy_fall_seconds <haproxy.cfg: prints the longest time to mark a hanging server as down, plus one second.
-haproxy_fall_seconds() {
+# haproxy_seconds_to_mark_down <haproxy.cfg: prints the longest time to mark a hanging server as down, plus one second.
+haproxy_seconds_to_mark_down() {
     awk '
         function finish(    seconds) {
             if (section == "defaults") { default_inter = inter; default_fall = fall; default_timeout = timeout }
@@ -92,14 +92,14 @@ list_removed_servers() {
 
 list_server_addresses() { sed -n 's/^ *server [^ ]* \([0-9.]*\):.*/\1/p' "$1"; }
 
-are_old_workers_idle() { [ -z "$(haproxy_old_worker_peers)" ]; }
+are_old_workers_idle() { [ -z "$(haproxy_list_old_worker_remotes)" ]; }
 
 are_removed_servers_drained() { [ "$(count_removed_server_connections)" -eq 0 ]; }
 
-count_removed_server_connections() { haproxy_old_worker_peers | sed 's/:[0-9]*$//' | grep -cxF -f "$INCOMING/forgotten" || :; }
+count_removed_server_connections() { haproxy_list_old_worker_remotes | sed 's/:[0-9]*$//' | grep -cxF -f "$INCOMING/forgotten" || :; }
 
 # Prints the remote "ADDRESS:PORT" (client or server) of each connection held by a worker from before a reload.
-haproxy_old_worker_peers() {
+haproxy_list_old_worker_remotes() {
     local worker
     worker=$(haproxy_worker_pid)
     ss -tnp state established | awk -v worker="pid=$worker," '/"haproxy"/ && !index($0, worker) { print $4 }'

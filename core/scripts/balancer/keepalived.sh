@@ -16,7 +16,7 @@ RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 # If no other load balancer takes over, the push continues anyway, because the reload is short.
 keepalived_hand_over_vips() {
     if [ -e "$MAINTENANCE_MARKER" ] || [ ! -e "$RUN/master" ] || ! holds_any_vip; then return 0; fi
-    prepare_for_successor
+    prepare_for_vip_successor
     echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
     stat -c %y "$MAINTENANCE_MARKER" >"$MAINTENANCE_MTIME_FILE"
     # Notify the other load balancers of the connection drain. check-maintenance.sh delays the VIP move until then.
@@ -36,7 +36,7 @@ keepalived_wait_for_new_master() {
     else
         log "handover: the VIPs did not move within 12 s ($1); continuing while this server holds them"
     fi
-    successor_end_grace_period
+    successor_end_vip_grace_period
     report_successor_vrrp_ties
 }
 
@@ -60,7 +60,7 @@ keepalived_stay_in_maintenance() {
 }
 
 # Sets up, updates or removes the VXLAN tunnel that relays packets to a draining load balancer (see relay.sh).
-keepalived_relay_apply() {
+keepalived_configure_relay() {
     if ! is_managed_file $RELAY_UNIT; then
         systemctl -q disable --now ha-cluster-relay 2>/dev/null || :
         "$HERE/relay.sh" down
@@ -78,7 +78,7 @@ $(recent_logs ha-cluster-relay)"
     log "relay: up"
 }
 
-keepalived_apply() {
+keepalived_apply_config() {
     if ! is_managed_file $KEEPALIVED_CONFIG; then
         systemctl -q disable --now keepalived
         rm -f "$RUN"/group-*

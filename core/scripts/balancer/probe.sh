@@ -111,11 +111,11 @@ first_certificate() {
 }
 
 # Probes HAProxy's listeners before a configuration change, and saves the results for comparison.
-probe_record_baseline() { probe_all_listeners >"$INCOMING/probe-before"; }
+probe_listeners_before_change() { probe_all_listeners >"$INCOMING/probe-before"; }
 
 # Probes HAProxy's listeners again after a configuration change. A timeout or gateway error (502 to 504) fails the push
 # only if the listener responded before. Any other HTTP status passes, and any other connection error fails.
-probe_check_listeners() {
+probe_listeners_after_change() {
     local started address port kind answer family failures
     [ -e $PROBES ] || return 0
     started=$(uptime_centiseconds)

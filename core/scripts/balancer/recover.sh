@@ -17,5 +17,5 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 systemctl daemon-reload
 if [ -e "$NETWORKD_MARKER" ] && ! is_managed_file "$INTERFACES"; then reenable_networkd; fi
 # No reload is needed, unlike in a rollback during a push: the daemons have yet to start, and read the restored files.
-files_close_journal
+files_remove_push_journal
 log "rolled back an interrupted push: the previous files are restored"

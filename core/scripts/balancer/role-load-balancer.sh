@@ -14,7 +14,7 @@ set -eu
 
 RECOVER_UNIT=/etc/systemd/system/ha-cluster-recover.service
 
-configure_boot_recovery() {
+configure_push_rollback_at_boot() {
     if is_managed_file $RECOVER_UNIT; then
         keep_running_at_boot ha-cluster-recover
     else
@@ -31,7 +31,7 @@ load_balancer_packages() {
         return
     fi
     for daemon in keepalived haproxy; do
-        if ! is_original_package "$daemon" || ! command -v "$daemon" >/dev/null; then echo "$daemon"; fi
+        if ! is_original_host_package "$daemon" || ! command -v "$daemon" >/dev/null; then echo "$daemon"; fi
     done
 }
 
@@ -39,7 +39,7 @@ load_balancer_daemons() { printf '%s\n' keepalived haproxy; }
 
 load_balancer_version_key() { echo "loadBalancers.packages.$1"; }
 
-load_balancer_validate() {
+load_balancer_validate_config() {
     validate_haproxy
     validate_keepalived
 }
@@ -48,7 +48,7 @@ load_balancer_validate() {
 # valid. `haproxy -dW` treats warnings as errors.
 validate_haproxy() {
     local strict_flag
-    validate_is_staged /etc/haproxy/haproxy.cfg || return 0
+    validate_has_staged_file /etc/haproxy/haproxy.cfg || return 0
     # Use an empty state file, because even `haproxy -c` warns about each server that is listed as down or drained.
     echo 1 >"$VIEW/servers"
     sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
@@ -59,7 +59,7 @@ validate_haproxy() {
 }
 
 validate_keepalived() {
-    validate_is_staged /etc/keepalived/keepalived.conf || return 0
+    validate_has_staged_file /etc/keepalived/keepalived.conf || return 0
     if original_daemon_supports KEEPALIVED_TEST; then
         validate_without_warnings keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
@@ -67,9 +67,9 @@ validate_keepalived() {
     fi
 }
 
-load_balancer_pre_install() { fetch_packages "$INCOMING/files$VERSIONS"; }
+load_balancer_pre_install() { download_pinned_packages "$INCOMING/files$VERSIONS"; }
 
-load_balancer_apply() {
+load_balancer_apply_config() {
     apply_load_balancer_config
     drop_stray_vips
     disable_nonlocal_bind
@@ -103,26 +103,26 @@ apply_load_balancer_config() {
         return
     fi
     # The HAProxy probes can run in parallel with the VIP handover, which does not affect their results.
-    probe_record_baseline &
+    probe_listeners_before_change &
     probe_pid=$!
-    list_packages
-    if packages_differ || file_changed '/etc/haproxy/*' '/etc/keepalived/*' "$KEEPALIVED_DROPIN" "$ADDRESSES" "$SYSCTL"; then
+    plan_package_version_changes
+    if has_package_version_changes || file_changed '/etc/haproxy/*' '/etc/keepalived/*' "$KEEPALIVED_DROPIN" "$ADDRESSES" "$SYSCTL"; then
         keepalived_hand_over_vips
     fi
     wait $probe_pid
     reload_unit_files
-    configure_boot_recovery
-    network_apply
-    keepalived_relay_apply
-    change_packages
-    haproxy_apply
-    keepalived_apply
+    configure_push_rollback_at_boot
+    apply_network_config
+    keepalived_configure_relay
+    apply_package_version_changes
+    haproxy_apply_config
+    keepalived_apply_config
     # Check again: applying keepalived may have affected HAProxy's listeners, or a worker may have died since.
     ! is_managed_file "$HAPROXY_CONFIG" || haproxy_is_listening || fail "haproxy stopped serving: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
     if is_managed_file "$HAPROXY_CONFIG"; then
-        probe_check_listeners
-        probe_successor
+        probe_listeners_after_change
+        probe_vips_on_successor
         haproxy_drain_removed_servers
     fi
 }
@@ -136,25 +136,25 @@ load_balancer_unapplied_files() {
 
 # The packet relay's systemd unit stays active even if its VXLAN device or nftables table was deleted, so check both.
 is_relay_working() {
-    is_running ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
+    is_unit_running_and_enabled ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
 }
 
 is_haproxy_up_to_date() {
-    is_running haproxy && haproxy_is_listening && ! changed_while_running "$(running_process_start_time "$(haproxy_worker_pid)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
+    is_unit_running_and_enabled haproxy && haproxy_is_listening && ! file_changed_while_running "$(running_process_start_time "$(haproxy_worker_pid)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
 }
 
 # A reload does not replace keepalived's processes, so take the time of the last reload from systemd.
 is_keepalived_up_to_date() {
     local reloaded
-    is_running keepalived || return 1
+    is_unit_running_and_enabled keepalived || return 1
     reloaded=$(unit_property keepalived StateChangeTimestampMonotonic)
-    ! changed_while_running "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
-    ! is_master || wait_for 3 holds_all_vips
+    ! file_changed_while_running "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
+    ! is_vrrp_master || wait_for 3 holds_all_vips
 }
 
-is_master() { grep -qsx MASTER "$RUN"/group-*; }
+is_vrrp_master() { grep -qsx MASTER "$RUN"/group-*; }
 
-has_stray_vips() { ! is_master && holds_any_vip; }
+has_stray_vips() { ! is_vrrp_master && holds_any_vip; }
 
 has_no_stray_vips() { ! has_stray_vips; }
 
@@ -192,6 +192,6 @@ load_balancer_resume_service() {
 }
 
 load_balancer_post_push() {
-    ! has_saved_original_files || successor_remove_grace_routes
+    ! has_saved_original_files || successor_remove_vip_grace_routes
     if [ -z "$LEFT_UNHEALTHY" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
 }

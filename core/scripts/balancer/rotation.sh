@@ -41,7 +41,7 @@ show_rotation_state() {
 
 # Prints "SERVER COUNT" lines for connections held by workers from before a reload, which the statistics omit.
 count_old_worker_connections() {
-    haproxy_old_worker_peers | awk '
+    haproxy_list_old_worker_remotes | awk '
         files == 1 { if ($1 == "server") server[$3] = $2; next }
         $1 in server { count[server[$1]]++ }
         END { for (name in count) print name, count[name] }
@@ -75,7 +75,7 @@ shut_down_server_sessions() {
         $1 == "backend" { backend = $2 }
         $1 == "server" && $2 == server && /on-marked-down shutdown-sessions/ { print backend }
     ' "$HAPROXY_CONFIG" | while read -r backend; do
-        haproxy_command "shutdown sessions server $backend/$server" >/dev/null
+        send_haproxy_command "shutdown sessions server $backend/$server" >/dev/null
     done
 }
 
@@ -84,13 +84,13 @@ shut_down_server_sessions() {
 clear_sticky_writer() {
     local backend
     for backend in $(haproxy_backends_of_server "$server"); do
-        haproxy_command "show table $backend" | grep -q ' server_key=' || continue
-        haproxy_command "set server $backend/$server state maint; shutdown sessions server $backend/$server" >/dev/null
-        if haproxy_command "show table $backend" | grep -qE " server_key=$server( |\$)"; then haproxy_command "clear table $backend" >/dev/null; fi
+        send_haproxy_command "show table $backend" | grep -q ' server_key=' || continue
+        send_haproxy_command "set server $backend/$server state maint; shutdown sessions server $backend/$server" >/dev/null
+        if send_haproxy_command "show table $backend" | grep -qE " server_key=$server( |\$)"; then send_haproxy_command "clear table $backend" >/dev/null; fi
     done
 }
 
-haproxy_command() { "$HERE/ask.sh" unix "$HAPROXY_STATS" "$1"; }
+send_haproxy_command() { "$HERE/ask.sh" unix "$HAPROXY_STATS" "$1"; }
 
 drain_server() {
     local sole_backends

@@ -15,7 +15,7 @@ switch_original_config() {
 # ha-cluster's. This is safe once the VIPs have moved, because no client traffic arrives here.
 take_over_daemons() {
     hand_over_from_original_keepalived
-    network_apply
+    apply_network_config
     haproxy_start
     wait_for 15 haproxy_is_listening || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
@@ -26,7 +26,7 @@ $(recent_logs haproxy)"
 $(recent_logs keepalived)"
     wait_for 20 keepalived_is_ready || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(recent_logs keepalived)"
-    probe_successor
+    probe_vips_on_successor
     : >"$HOST_MANAGED_MARKER"
     log "taken over: $(keepalived_group_states)"
 }
@@ -37,7 +37,7 @@ hand_over_from_original_keepalived() {
     local original_config
     original_config=$ORIGINAL/root$KEEPALIVED_CONFIG
     if [ ! -e "$original_config" ] || ! systemctl -q is-active keepalived || ! holds_any_vip; then return 0; fi
-    prepare_for_successor
+    prepare_for_vip_successor
     cp -a "$original_config" "$INCOMING/lowered"
     lower_vrrp_priorities <"$original_config" >"$INCOMING/lowered"
     install_file_atomically "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
@@ -58,7 +58,7 @@ lower_vrrp_priorities() {
 
 roll_back_takeover() {
     keepalived_hand_over_vips
-    network_apply
+    apply_network_config
     rm -f "$HOST_MANAGED_MARKER" "$RUN/master" "$RUN"/group-*
     restore_original_balancer_units
 }

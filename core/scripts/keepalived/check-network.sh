@@ -20,7 +20,7 @@ fail_unless_conntrack_full() {
     [ -e ${CONNTRACK}_max ] && [ $(($(cat ${CONNTRACK}_count) * 100 / 95)) -gt "$(cat ${CONNTRACK}_max)" ] || exit 1
 }
 
-touch_marker() {
+touch_marker_file() {
     [ -d /run/ha-cluster ] || mkdir -p /run/ha-cluster
     : >"$1"
 }
@@ -48,9 +48,9 @@ answers=$(
     done <$NETWORKS
     wait
 )
-case $answers in *gateway*) [ -e $GATEWAY_SEEN_MARKER ] || touch_marker $GATEWAY_SEEN_MARKER ;; esac
+case $answers in *gateway*) [ -e $GATEWAY_SEEN_MARKER ] || touch_marker_file $GATEWAY_SEEN_MARKER ;; esac
 case $answers in
 *peer*) while read -r network _; do case $answers in *"$network "*) ;; *) may_peers_be_booting || fail_unless_conntrack_full ;; esac done <$NETWORKS ;;
-*gateway*) touch_marker $SOLE_SURVIVOR_MARKER ;;
-*) if [ -e $GATEWAY_SEEN_MARKER ]; then fail_unless_conntrack_full; else touch_marker $SOLE_SURVIVOR_MARKER; fi ;;
+*gateway*) touch_marker_file $SOLE_SURVIVOR_MARKER ;;
+*) if [ -e $GATEWAY_SEEN_MARKER ]; then fail_unless_conntrack_full; else touch_marker_file $SOLE_SURVIVOR_MARKER; fi ;;
 esac

@@ -40,7 +40,7 @@ run_drain() {
         else
             [ -n "$vips_left_at" ] || end_keep_alive_unless_pushing
             : "${vips_left_at:=$(uptime_centiseconds)}"
-            if [ $(($(uptime_centiseconds) - vips_left_at)) -ge $((NEIGHBOR_UPDATE_SECONDS * 100)) ] && is_drained; then return 0; fi
+            if [ $(($(uptime_centiseconds) - vips_left_at)) -ge $((NEIGHBOR_UPDATE_SECONDS * 100)) ] && has_no_client_connections; then return 0; fi
         fi
         sleep 0.5
     done
@@ -81,9 +81,9 @@ list_client_connections() {
     done <$VIPS | grep -Ev '^FIN-WAIT-2 .* ino:0 ' || :
 }
 
-is_drained() { [ -z "$(list_client_connections)" ]; }
+has_no_client_connections() { [ -z "$(list_client_connections)" ]; }
 
-is_drain_finished() { [ ! -e $DRAINING_MARKER ] || { ! holds_any_vip && is_drained; }; }
+is_drain_finished() { [ ! -e $DRAINING_MARKER ] || { ! holds_any_vip && has_no_client_connections; }; }
 
 case "$1" in
 run) run_drain ;;

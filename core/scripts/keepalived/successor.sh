@@ -10,7 +10,7 @@ TIE_BREAKER_PIDS=    # the running break-tie.pl processes
 
 # Prepares to hand the VIPs to another load balancer: keeps accepting VIP traffic for a short time, and watches for two
 # standbys that become VRRP master at once.
-prepare_for_successor() {
+prepare_for_vip_successor() {
     start_vip_grace_period
     start_vrrp_tie_breakers
 }
@@ -55,15 +55,15 @@ start_vip_grace_period() {
 }
 
 # Stops accepting VIP traffic once the new master holds all VIPs, because from then on both servers reply to ARP.
-successor_end_grace_period() {
+successor_end_vip_grace_period() {
     [ -n "$VIP_GRACE_TIMER_PID" ] || return 0
     holds_any_vip || wait_for 10 does_new_master_hold_all_vips || :
-    successor_remove_grace_routes
+    successor_remove_vip_grace_routes
     kill -s TERM -- "-$VIP_GRACE_TIMER_PID" 2>/dev/null || :
     VIP_GRACE_TIMER_PID=
 }
 
-successor_remove_grace_routes() {
+successor_remove_vip_grace_routes() {
     local family
     for family in -4 -6; do
         while ip $family rule del pref $VIP_GRACE_TABLE 2>/dev/null; do :; done
@@ -83,7 +83,7 @@ does_new_master_hold_all_vips() {
 #
 # A failure aborts the push only if this server has just handed over, which preserves one load balancer with the old
 # configuration. A repeated push then only logs a warning.
-probe_successor() {
+probe_vips_on_successor() {
     local message
     if [ -n "$ROLLING_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_any_vip; then return 0; fi
     if wait_for 10 has_no_unresponsive_vip; then

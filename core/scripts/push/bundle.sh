@@ -9,9 +9,9 @@
 # Content that is identical on all servers is uploaded with the scripts. NAME refers to such a file in this directory.
 set -eu
 
-# list_bundle BUNDLE: prints "MODE OWNER:GROUP PATH" for each file, or reports a format error with its line number.
+# list_bundle_files BUNDLE: prints "MODE OWNER:GROUP PATH" for each file, or reports a format error with its line number.
 # The end marker detects a truncated upload, because half of a haproxy.cfg can still be valid.
-list_bundle() {
+list_bundle_files() {
     awk '
         function refuse(reason) { print "line " NR ": " reason >"/dev/stderr"; refused = 1; exit 1 }
         ended { refuse("text after the line \"==> end\"") }

@@ -19,7 +19,7 @@ resume_service_on_failure() {
     [ $code -ne 0 ] || return 0
     call_role_hook resume_service
     rm -f "$STOPPED"
-    cancel_leaving
+    cancel_leaving_service
 }
 
 mkdir -p "$RUN" "$STATE"

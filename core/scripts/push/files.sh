@@ -36,7 +36,7 @@ is_same_file() {
     [ "$1" = "$2" ]
 }
 
-# is_file_in_list PATH LIST: whether the path occurs in LIST, a file written by list_bundle.
+# is_file_in_list PATH LIST: whether the path occurs in LIST, a file written by list_bundle_files.
 is_file_in_list() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
 
 file_exists() { [ -e "$1" ] || [ -L "$1" ]; }
@@ -71,8 +71,8 @@ files_list_unused_secrets() {
     done <"$OBSOLETE_SECRETS"
 }
 
-# files_prune_obsolete_list: removes paths from the list of obsolete secret files once they are deleted or in use again.
-files_prune_obsolete_list() {
+# files_prune_obsolete_secret_list: removes paths from the list of obsolete secret files once they are deleted or in use again.
+files_prune_obsolete_secret_list() {
     local path
     [ -e "$OBSOLETE_SECRETS" ] || return 0
     while read -r path; do
@@ -95,8 +95,8 @@ files_require_disk_space() {
 $full"
 }
 
-# files_save_current BUNDLE CHANGES: copies the current files and syncs them to disk, before any live file changes.
-files_save_current() {
+# files_save_for_rollback BUNDLE CHANGES: copies the current files and syncs them to disk, before any live file changes.
+files_save_for_rollback() {
     local backup_dir kind path
     backup_dir=$STATE/previous/$1.new
     rm -rf "$backup_dir"
@@ -116,15 +116,15 @@ files_save_current() {
     rm -rf "$STATE/previous/$1.old"
 }
 
-# files_open_journal BUNDLE PATHS: records that a push is changing files. PATHS is a file with one path per line.
-files_open_journal() {
+# files_begin_push_journal BUNDLE PATHS: records that a push is changing files. PATHS is a file with one path per line.
+files_begin_push_journal() {
     { echo "$1" && cat "$2"; } >"$JOURNAL.new"
     sync "$JOURNAL.new"
     mv "$JOURNAL.new" "$JOURNAL"
     sync "$STATE"
 }
 
-files_close_journal() {
+files_remove_push_journal() {
     rm -rf "$JOURNAL" "$STATE/interrupted" "$PREEXISTING_NETWORK" "$REPLACED" "$OLD_PACKAGES"
     sync "$STATE"
 }
@@ -160,10 +160,10 @@ install_files() {
         *) install_file_atomically "$3$path" "$path" ;;
         esac
     done <"$4"
-    files_record_owned "$1" "$2"
+    files_record_managed_paths "$1" "$2"
 }
 
-files_record_owned() {
+files_record_managed_paths() {
     local path
     mkdir -p "$STATE/owned"
     if [ -e "$INCOMING/leaving" ]; then
@@ -181,7 +181,7 @@ files_record_owned() {
 files_restore_previous() {
     local previous path
     previous=$STATE/previous/$1
-    # Handles a power failure between the two renames in files_save_current, while an earlier configuration push was
+    # Handles a power failure between the two renames in files_save_for_rollback, while an earlier configuration push was
     # still unfinished.
     [ -d "$previous" ] || mv "$previous.old" "$previous"
     while read -r path; do rm -f "$path"; done <"$previous/absent"
@@ -195,9 +195,9 @@ files_restore_previous() {
     fi
 }
 
-# files_recover_interrupted: restores the previous files after a push was killed or lost power. Prints the affected
+# files_undo_interrupted_push: restores the previous files after a push was killed or lost power. Prints the affected
 # paths, so that the next apply step reloads any daemon that read the partly installed files.
-files_recover_interrupted() {
+files_undo_interrupted_push() {
     local bundle
     [ -e "$JOURNAL" ] || return 0
     bundle=$(head -n 1 "$JOURNAL")

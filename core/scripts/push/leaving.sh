@@ -52,7 +52,7 @@ leaving_count_connections() {
 are_ports_drained() { [ "$(leaving_count_connections "$@")" -eq 0 ]; }
 
 # Returns the server to service if it was drained but never stopped.
-cancel_leaving() {
+cancel_leaving_service() {
     [ -e "$LEAVING_MARK" ] || return 0
     leaving_accept_connections
     log "This server was drained for a shutdown, and is now back in service."

@@ -182,9 +182,9 @@ list_mismatched_packages() {
     done <"$1"
 }
 
-# fetch_packages FILE: downloads the versions pinned in FILE before any live file changes. Also downloads the installed
+# download_pinned_packages FILE: downloads the versions pinned in FILE before any live file changes. Also downloads the installed
 # versions for a rollback, if the repository still has them.
-fetch_packages() {
+download_pinned_packages() {
     local package version old
     list_mismatched_packages "$1" >"$INCOMING/packages"
     [ -s "$INCOMING/packages" ] || return 0
@@ -202,10 +202,10 @@ fetch_packages() {
     done <"$INCOMING/packages"
 }
 
-# list_packages: writes to $INCOMING/packages the package versions to install: the pinned ones or, in a rollback, the
+# plan_package_version_changes: writes to $INCOMING/packages the package versions to install: the pinned ones or, in a rollback, the
 # previous versions. A secrets push ignores pins, because they may predate a security fix and be gone from the
 # repository.
-list_packages() {
+plan_package_version_changes() {
     local package version
     : >"$INCOMING/versions"
     if [ "$BUNDLE" = files ] && [ -z "$ROLLING_BACK" ] && [ -e $VERSIONS ]; then cp $VERSIONS "$INCOMING/versions"; fi
@@ -215,18 +215,18 @@ list_packages() {
     list_mismatched_packages "$INCOMING/versions" >"$INCOMING/packages"
 }
 
-packages_differ() { [ -s "$INCOMING/packages" ]; }
+has_package_version_changes() { [ -s "$INCOMING/packages" ]; }
 
 # package_changed NAME: whether the current step changes the package's version.
 package_changed() { grep -q "^$1 " "$INCOMING/packages"; }
 
-# change_packages: installs the versions chosen by list_packages. The caller must restart the daemons.
-change_packages() {
+# apply_package_version_changes: installs the versions chosen by plan_package_version_changes. The caller must restart the daemons.
+apply_package_version_changes() {
     local package version
-    while read -r package version; do change_package "$package" "$version"; done <"$INCOMING/packages"
+    while read -r package version; do install_package_version "$package" "$version"; done <"$INCOMING/packages"
 }
 
-change_package() {
+install_package_version() {
     local old saved_deb
     old=$(package_version "$1")
     grep -qs "^$1 " "$REPLACED" || echo "$1 $old" >>"$REPLACED"
@@ -237,7 +237,7 @@ change_package() {
     log "$1: $old replaced by $2"
 }
 
-# find_saved_package NAME VERSION: prints the path of the .deb file, if fetch_packages saved it.
+# find_saved_package NAME VERSION: prints the path of the .deb file, if download_pinned_packages saved it.
 find_saved_package() {
     local file
     find "$OLD_PACKAGES" -name "$1_*.deb" 2>/dev/null | while read -r file; do

@@ -26,7 +26,7 @@ usage() {
     exit 2
 }
 
-lock_and_prepare() {
+lock_server_and_prepare_dirs() {
     local path
     mkdir -p "$RUN" "$STATE" "${REASON%/*}"
     lock_server
@@ -39,8 +39,8 @@ lock_and_prepare() {
 
 # start_services: applies the installed files that are not in effect, like a push without changes, and checks health.
 start_services() {
-    cancel_leaving
-    running_write_unapplied_files "$INCOMING/paths"
+    cancel_leaving_service
+    write_running_config_drift "$INCOMING/paths"
     record_pre_push_config_dirs
     update_running_daemons
     require_healthy
@@ -82,10 +82,10 @@ return_to_service() {
 patch_server() {
     local start_time reboot_reasons
     start_time=$(uptime_centiseconds)
-    if ! { updates_fetch_lists && updates_write_pins && updates_run_apt upgrade --with-new-pkgs --download-only; }; then fail_with_package_log upgrade; fi
+    if ! { updates_refresh_apt_lists && updates_write_apt_pins && updates_run_apt upgrade --with-new-pkgs --download-only; }; then fail_with_package_log upgrade; fi
     stop_daemons
     PATCH_FAILED=
-    run_push_step updates_install
+    run_push_step install_package_updates
     if [ -n "$STEP_FAILED" ]; then
         PATCH_FAILED=yes
         log_push_error "$ROLE: the updates failed:"
@@ -136,7 +136,7 @@ run) ;;
 *) usage ;;
 esac
 case ${3-} in needed | always | never) ;; *) usage ;; esac
-lock_and_prepare
+lock_server_and_prepare_dirs
 rm -f "$EXIT_CODE_FILE"
 trap finish_patch EXIT
 trap 'exit 130' INT

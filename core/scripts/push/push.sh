@@ -27,7 +27,7 @@ usage() {
     exit 2
 }
 
-lock_and_prepare() {
+lock_server_and_prepare_dirs() {
     mkdir -p "$STATE"
     chmod 0700 "$STATE"
     mkdir -p "${REASON%/*}"
@@ -37,7 +37,7 @@ lock_and_prepare() {
 
 recover_interrupted_push() {
     local interrupted
-    interrupted=$(files_recover_interrupted)
+    interrupted=$(files_undo_interrupted_push)
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
     if [ -n "$interrupted" ]; then
@@ -55,7 +55,7 @@ recover_interrupted_push() {
 receive_bundle() {
     local path
     timeout 60 cat >"$INCOMING/bundle" || fail "The bundle was not received within 60 s. Run pulumi up again."
-    list_bundle "$INCOMING/bundle" >"$INCOMING/list"
+    list_bundle_files "$INCOMING/bundle" >"$INCOMING/list"
     if [ -e "$STATE/owned/$OTHER_BUNDLE" ]; then
         path=$(cut -d ' ' -f 3 "$INCOMING/list" | grep -xF -m 1 -f "$STATE/owned/$OTHER_BUNDLE") || path=
         [ -z "$path" ] || fail "$path already belongs to the $OTHER_BUNDLE bundle"
@@ -69,11 +69,11 @@ register_all_secrets() {
     cat "$STATE/owned/secrets" "$OBSOLETE_SECRETS" 2>/dev/null | while read -r path; do register_secrets "$path"; done
 }
 
-compare_with_disk() {
+compare_bundle_with_disk() {
     add_boot_network_files "$INCOMING/list" "$INCOMING/files"
     set_bundle_permissions "$INCOMING/list" "$INCOMING/files"
     files_list_changes "$BUNDLE" "$INCOMING/list" "$INCOMING/files" >"$INCOMING/changes"
-    list_boot_changes "$INCOMING/list" >>"$INCOMING/changes"
+    list_boot_network_file_changes "$INCOMING/list" >>"$INCOMING/changes"
     [ "$BUNDLE" = secrets ] || files_list_unused_secrets "$INCOMING/list" "$INCOMING/files" >>"$INCOMING/changes"
 }
 
@@ -90,18 +90,18 @@ show_differences() {
     done <"$INCOMING/changes" | redact
 }
 
-validate_and_prepare() {
+run_pre_install_checks() {
     validate_bundle "$INCOMING/list" "$INCOMING/files"
     call_role_hook pre_install
 }
 
-# apply_previous_files: applies the restored files, and restores the previous package versions; see list_packages.
+# apply_previous_files: applies the restored files, and restores the previous package versions; see plan_package_version_changes.
 apply_previous_files() {
     ROLLING_BACK=yes
     update_running_daemons
 }
 
-install_and_apply() {
+install_and_apply_files() {
     install_files "$BUNDLE" "$INCOMING/list" "$INCOMING/files" "$INCOMING/changes"
     is_initial_secrets_push || update_running_daemons
 }
@@ -112,12 +112,12 @@ is_known_role || usage
 case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
 RUN_START_TIME=$(uptime_centiseconds)
 
-lock_and_prepare
+lock_server_and_prepare_dirs
 trap clean_up_push_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 packages_allow_daemon_starts
-cancel_leaving
+cancel_leaving_service
 recover_interrupted_push
 
 run_push_step receive_bundle
@@ -125,15 +125,15 @@ register_all_secrets
 [ -z "$STEP_FAILED" ] || reject_push "the bundle is malformed"
 run_push_step install_packages
 [ -z "$STEP_FAILED" ] || reject_push "required packages could not be installed"
-run_push_step compare_with_disk
+run_push_step compare_bundle_with_disk
 [ -z "$STEP_FAILED" ] || reject_push "the bundle is incompatible with this server"
 
 if [ ! -s "$INCOMING/changes" ]; then
     PUSH_OUTCOME='nothing to change'
     finish_interrupted_push_rollback
     if [ -z "$STEP_FAILED" ]; then
-        files_record_owned "$BUNDLE" "$INCOMING/list"
-        files_prune_obsolete_list
+        files_record_managed_paths "$BUNDLE" "$INCOMING/list"
+        files_prune_obsolete_secret_list
     fi
     if [ -z "$STEP_FAILED" ] && [ "$BUNDLE" = files ]; then repair_running_state; fi
     [ -n "$STEP_FAILED" ] || log "$ROLE $BUNDLE: $PUSH_OUTCOME ($(seconds_since "$RUN_START_TIME") s)"
@@ -144,11 +144,11 @@ fi
 run_push_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
 [ -z "$STEP_FAILED" ] || reject_push "a disk is full"
 if [ "$BUNDLE" = files ]; then
-    run_push_step running_write_unapplied_files "$INCOMING/unapplied"
+    run_push_step write_running_config_drift "$INCOMING/unapplied"
     [ -z "$STEP_FAILED" ] || reject_push "the state of this server could not be determined"
 fi
 if ! is_initial_secrets_push; then
-    run_push_step validate_and_prepare
+    run_push_step run_pre_install_checks
     [ -z "$STEP_FAILED" ] || reject_push "the new files failed validation"
 fi
 
@@ -160,12 +160,12 @@ show_differences
     [ -z "$RECOVERY_PENDING" ] || cat "$INCOMING/carried"
     [ "$BUNDLE" = secrets ] || cat "$INCOMING/unapplied"
 } | sort -u >"$INCOMING/paths"
-files_save_current "$BUNDLE" "$INCOMING/changes"
+files_save_for_rollback "$BUNDLE" "$INCOMING/changes"
 record_pre_push_config_dirs "$STATE/previous/$BUNDLE/root"
 record_unmanaged_network_entries
-files_open_journal "$BUNDLE" "$INCOMING/paths"
+files_begin_push_journal "$BUNDLE" "$INCOMING/paths"
 CHANGE_IN_PROGRESS=yes
-run_push_step install_and_apply
+run_push_step install_and_apply_files
 if [ "$STEP_FAILED" = "$EXIT_STILL_RUNNING" ]; then
     end_push_without_rollback
     exit 1
@@ -175,8 +175,8 @@ if [ -n "$STEP_FAILED" ]; then
     exit 1
 fi
 CHANGE_IN_PROGRESS=
-files_close_journal
-files_prune_obsolete_list
+files_remove_push_journal
+files_prune_obsolete_secret_list
 rm -rf "$STATE/refused/$BUNDLE"
 append_to_push_history changed
 log "$ROLE $BUNDLE: done in $(seconds_since "$RUN_START_TIME") s"

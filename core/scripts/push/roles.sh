@@ -3,7 +3,7 @@
 # the middle of a change. The caller (such as push.sh or patch.sh) must set HERE and source common.sh first.
 set -eu
 
-# call_role_hook HOOK [ARGUMENT…]: calls the hook of this server's role, such as load_balancer_apply for "apply_config".
+# call_role_hook HOOK [ARGUMENT…]: calls the hook of this server's role, such as load_balancer_apply_config for "apply_config".
 # Does nothing if the role does not define the hook. A hook that checks something refuses by exiting non-zero.
 #
 # Required hooks:
@@ -21,7 +21,7 @@ set -eu
 #   version_key PACKAGE     Prints the stack file key that pins the package's version.
 #   validate_config         Checks the new files in $VIEW with the role's own daemons.
 #   forbidden_sysctls       Prints the kernel settings that were set outside ha-cluster and that a push reverts.
-#   background_task         Prints any work that continues after an interrupted push. Output prevents the rollback.
+#   describe_ongoing_sync   Prints any work that continues after an interrupted push. Output prevents the rollback.
 #   step_down               Hands over the writer role if this server holds it, and stays in service.
 #   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.
 #   post_push               Runs after every push, package update or release of a host, even a failed one.
@@ -30,7 +30,7 @@ set -eu
 # Hooks for roles that can adopt an existing host:
 #   check_adoptable FACTS   Checks that the host suits the role, given the stack's settings; see render/existing.ts.
 #   record_original_state   Records what the host was running before the adoption.
-#   pre_release             Hands the work over to other servers, before the original files are restored.
+#   before_host_release     Hands the work over to other servers, before the original files are restored.
 #   restore_original_state  Makes the host run what it ran before the adoption.
 call_role_hook() {
     local hook
@@ -41,7 +41,7 @@ call_role_hook() {
 
 role_hook_name() { echo "$ROLE" | sed "s/-/_/g; s/\$/_$1/"; }
 
-is_known_role() { command -v "$(role_hook_name apply)" >/dev/null; }
+is_known_role() { command -v "$(role_hook_name apply_config)" >/dev/null; }
 
 . "$HERE/files.sh"
 . "$HERE/packages.sh"

@@ -74,11 +74,11 @@ list_unapplied_units() {
 }
 
 update_running_daemons() {
-    logins_apply
-    call_role_hook apply
+    apply_ssh_login_config
+    call_role_hook apply_config
 }
 
-is_running() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
+is_unit_running_and_enabled() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
 
 # keep_running_at_boot UNIT: enables the unit unless it is enabled and unchanged. `systemctl enable` takes half a
 # second, because it searches for SysV scripts and reloads all units.
@@ -108,9 +108,9 @@ $(recent_logs "$1")"
 # which follows a process name that may contain any character.
 running_process_start_time() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf "%.2f\n", $20 / 100 }'; }
 
-# changed_while_running SECONDS FILE…: whether a file changed later than SECONDS after boot. Uses the ctime, which is
+# file_changed_while_running SECONDS FILE…: whether a file changed later than SECONDS after boot. Uses the ctime, which is
 # also updated when an older file is renamed into place.
-changed_while_running() {
+file_changed_while_running() {
     local uptime now since
     read -r uptime _ </proc/uptime
     now=$(date +%s.%N) since=$1
@@ -126,13 +126,13 @@ changed_while_running() {
 # repair_running_state: reapplies installed files that are not in effect. Used when a push changes no file.
 repair_running_state() {
     local path
-    run_push_step running_write_unapplied_files "$INCOMING/paths"
+    run_push_step write_running_config_drift "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
     log "$ROLE $BUNDLE: these files are up to date, but not in effect on this server:"
     while read -r path; do log "  $path"; done <"$INCOMING/paths"
     record_pre_push_config_dirs
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
-    run_push_step validate_and_prepare
+    run_push_step run_pre_install_checks
     [ -n "$STEP_FAILED" ] || run_push_step update_running_daemons
     # shellcheck disable=SC2034 # used by push.sh
     PUSH_OUTCOME='configuration reapplied'
@@ -145,4 +145,4 @@ repair_running_state() {
     fi
 }
 
-running_write_unapplied_files() { list_unapplied_files | sort -u >"$1"; }
+write_running_config_drift() { list_unapplied_files | sort -u >"$1"; }

@@ -59,7 +59,7 @@ save_rejected_files() {
     redact <"$REASON" >"$STATE/refused/$BUNDLE/reason"
 }
 
-# finish_interrupted_push_rollback: makes the daemons load the files that files_recover_interrupted restored. A push that installs
+# finish_interrupted_push_rollback: makes the daemons load the files that files_undo_interrupted_push restored. A push that installs
 # new files does not need this, because its own apply step covers those paths.
 finish_interrupted_push_rollback() {
     [ -n "$RECOVERY_PENDING" ] || return 0
@@ -68,7 +68,7 @@ finish_interrupted_push_rollback() {
     record_pre_push_config_dirs
     run_push_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
-        files_close_journal
+        files_remove_push_journal
         return
     fi
     LEFT_UNHEALTHY=yes
@@ -101,7 +101,7 @@ roll_back_push() {
     run_push_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         LEFT_UNHEALTHY=
-        files_close_journal
+        files_remove_push_journal
         log_push_error "The previous files were restored and applied. Fix the cause and run pulumi up again." \
             "The rejected files are in $STATE/refused/$BUNDLE on this server."
     else
@@ -115,8 +115,8 @@ roll_back_push() {
 # started outlasts the push's time limit. The next push resumes from there.
 end_push_without_rollback() {
     CHANGE_IN_PROGRESS=
-    files_close_journal
-    files_prune_obsolete_list
+    files_remove_push_journal
+    files_prune_obsolete_secret_list
     log_push_error "$ROLE $BUNDLE: not finished after $(seconds_since "$RUN_START_TIME") s:"
     print_step_error
 }
@@ -128,7 +128,7 @@ clean_up_push_on_exit() {
     set +e # run all of the cleanup, even if the rollback fails
     trap '' INT TERM
     if [ -n "$CHANGE_IN_PROGRESS" ]; then
-        call_role_hook background_task >"$REASON"
+        call_role_hook describe_ongoing_sync >"$REASON"
         [ ! -s "$REASON" ] || end_push_without_rollback
     fi
     if [ -n "$CHANGE_IN_PROGRESS" ]; then

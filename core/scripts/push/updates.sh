@@ -6,10 +6,10 @@ set -eu
 RETRY_COMMAND='ha-cluster patch'
 APT_PINS_FILE=$INCOMING/preferences # apt_preferences(5) file that holds back the packages pinned in the stack file
 
-# updates_fetch_lists: runs apt-get update. An unreachable repository is an error, because it could hide updates.
-updates_fetch_lists() { packages_run_apt -o APT::Update::Error-Mode=any update; }
+# updates_refresh_apt_lists: runs apt-get update. An unreachable repository is an error, because it could hide updates.
+updates_refresh_apt_lists() { packages_run_apt -o APT::Update::Error-Mode=any update; }
 
-updates_write_pins() {
+updates_write_apt_pins() {
     local package
     : >"$APT_PINS_FILE"
     [ ! -e "$VERSIONS" ] || while read -r package _; do
@@ -21,9 +21,9 @@ updates_write_pins() {
 # updates_run_apt ARGUMENT…: runs apt-get with the pinned packages held back.
 updates_run_apt() { packages_run_apt -o "Dir::Etc::preferences=$APT_PINS_FILE" "$@"; }
 
-# updates_install: upgrades packages without starting this role's daemons. It never removes a package, but may add
+# install_package_updates: upgrades packages without starting this role's daemons. It never removes a package, but may add
 # some, because a kernel security update is a new package.
-updates_install() {
+install_package_updates() {
     local succeeded
     packages_block_role_daemons
     succeeded=yes
@@ -39,8 +39,8 @@ updates_print_pending() {
     trap 'rm -rf "$UPDATES_TEMP_DIR"' EXIT
     APT_LOG=$UPDATES_TEMP_DIR/apt.log APT_PINS_FILE=$UPDATES_TEMP_DIR/preferences
     : >"$APT_LOG"
-    updates_fetch_lists || fail_with_package_log upgrade
-    updates_write_pins
+    updates_refresh_apt_lists || fail_with_package_log upgrade
+    updates_write_apt_pins
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |
         awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "half", $2, $1 }'

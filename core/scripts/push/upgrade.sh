@@ -3,7 +3,7 @@
 # script runs. The new scripts are tested on the server first, and either all of them are installed or none.
 #
 #   ROLE     load-balancer, database, witness, store or app-server
-#   VERSION  the expected checksum of the new scripts; see compute_version
+#   VERSION  the expected checksum of the new scripts; see compute_scripts_checksum
 #
 # keepalived, systemd and pushes call the scripts by path every second, so the directory must never be missing or
 # incomplete. The caller holds the server lock.
@@ -24,8 +24,8 @@ refuse_upgrade() {
     exit 1
 }
 
-# compute_version DIRECTORY: prints a checksum of the file names and contents. Must match render/scripts.ts.
-compute_version() { (cd "$1" && sha256sum -- *) | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12; }
+# compute_scripts_checksum DIRECTORY: prints a checksum of the file names and contents. Must match render/scripts.ts.
+compute_scripts_checksum() { (cd "$1" && sha256sum -- *) | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12; }
 
 # swap_directories A B: swaps atomically if possible. The working directory follows the new scripts through renames.
 swap_directories() { perl ./exchange.pl "$1" "$2" || swap_file_by_file "$1" "$2"; }
@@ -101,9 +101,9 @@ succeeds_within() {
     env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin timeout -k 1 "$seconds" "$@" >/dev/null 2>&1 </dev/null 9>&-
 }
 
-# has_regressions NEW OLD: whether a script fails in the directory NEW but passes in OLD. Sets REGRESSED_SCRIPTS to
+# has_newly_failing_scripts NEW OLD: whether a script fails in the directory NEW but passes in OLD. Sets REGRESSED_SCRIPTS to
 # the names of such scripts, and PASSING_SCRIPTS to the scripts that pass in NEW.
-has_regressions() {
+has_newly_failing_scripts() {
     local before name
     for _ in $(seq $CHECK_ATTEMPTS); do
         before=$(list_passing_scripts "$2")
@@ -123,7 +123,7 @@ has_regressions() {
 ROLE=$1 VERSION=$2
 
 cd "$NEW_DIR"
-[ "$(compute_version .)" = "$VERSION" ] || refuse_upgrade "the uploaded scripts have a different checksum, $(compute_version .). Run pulumi up again."
+[ "$(compute_scripts_checksum .)" = "$VERSION" ] || refuse_upgrade "the uploaded scripts have a different checksum, $(compute_scripts_checksum .). Run pulumi up again."
 crlf_files=$(grep -l "$(printf '\r')" -- * | paste -s -d ' ' -) || crlf_files=
 [ -z "$crlf_files" ] || refuse_upgrade "Windows line endings (CRLF) in $crlf_files. Run git config core.autocrlf input, and check the files out again."
 for script in *.sh; do check_shell_syntax "$script"; done
@@ -142,14 +142,14 @@ if [ ! -d "$LIVE_DIR" ]; then
     exit 0
 fi
 
-if has_regressions "$NEW_DIR" "$LIVE_DIR"; then
-    refuse_upgrade "the new$REGRESSED_SCRIPTS fails on this server, but the installed version ($(compute_version "$LIVE_DIR")) passes"
+if has_newly_failing_scripts "$NEW_DIR" "$LIVE_DIR"; then
+    refuse_upgrade "the new$REGRESSED_SCRIPTS fails on this server, but the installed version ($(compute_scripts_checksum "$LIVE_DIR")) passes"
 fi
 : >"$UNVERIFIED_MARKER"
 mv -T "$NEW_DIR" "$PREVIOUS_DIR"
 swap_directories "$PREVIOUS_DIR" "$LIVE_DIR"
-previous_version=$(compute_version "$PREVIOUS_DIR")
-if has_regressions "$LIVE_DIR" "$PREVIOUS_DIR"; then
+previous_version=$(compute_scripts_checksum "$PREVIOUS_DIR")
+if has_newly_failing_scripts "$LIVE_DIR" "$PREVIOUS_DIR"; then
     swap_directories "$PREVIOUS_DIR" "$LIVE_DIR"
     rm -rf "$PREVIOUS_DIR"
     echo "scripts $VERSION:$REGRESSED_SCRIPTS failed after installation; rolled back to scripts $previous_version" >&2

@@ -21,12 +21,12 @@ build_staging_directory() {
     cp -r "$2/." "$INCOMING/raw"
     (cd "$INCOMING/raw" && find . -type f | sed 's/^\.//') >"$INCOMING/view-paths"
     cp -r "$INCOMING/raw" "$VIEW"
-    rewrite_paths
+    rewrite_paths_to_staging_dir
 }
 
-# rewrite_paths: redirects references to bundle files into the staging directory. Only whole paths match, not parts of
+# rewrite_paths_to_staging_dir: redirects references to bundle files into the staging directory. Only whole paths match, not parts of
 # longer ones. The certificate directory ("crt /etc/haproxy/certs"), which holds only secrets, is redirected too.
-rewrite_paths() {
+rewrite_paths_to_staging_dir() {
     find "$INCOMING/raw" -type f -exec awk -v raw="$INCOMING/raw" -v view="$VIEW" -v paths="$INCOMING/view-paths" '
         function is_path_character(character) { return character ~ /[A-Za-z0-9._\/-]/ }
         BEGIN {
@@ -53,8 +53,8 @@ rewrite_paths() {
     ' {} +
 }
 
-# validate_is_staged PATH: whether the file exists in the staging directory.
-validate_is_staged() { [ -e "$VIEW$1" ]; }
+# validate_has_staged_file PATH: whether the file exists in the staging directory.
+validate_has_staged_file() { [ -e "$VIEW$1" ]; }
 
 # validate_with_command NAME COMMAND…: refuses the push if COMMAND fails, and prints its output with the real paths restored.
 validate_with_command() {
@@ -62,16 +62,16 @@ validate_with_command() {
     shift
     exit_code=0
     "$@" >"$INCOMING/judgement" 2>&1 </dev/null || exit_code=$?
-    [ $exit_code -eq 0 ] || validate_refuse "$name rejected the new files (exit code $exit_code)"
+    [ $exit_code -eq 0 ] || validate_fail_with_output "$name rejected the new files (exit code $exit_code)"
 }
 
 # validate_without_warnings NAME COMMAND…: like validate_with_command, but also refuses the push if COMMAND prints a warning.
 validate_without_warnings() {
     validate_with_command "$@"
-    [ ! -s "$INCOMING/judgement" ] || validate_refuse "$1 reported warnings for the new files"
+    [ ! -s "$INCOMING/judgement" ] || validate_fail_with_output "$1 reported warnings for the new files"
 }
 
-validate_refuse() {
+validate_fail_with_output() {
     echo "$1:" >&2
     sed "/^\[NOTICE\]/d; s|$VIEW||g; s/^/    /" "$INCOMING/judgement" >&2
     exit 1
@@ -80,8 +80,8 @@ validate_refuse() {
 # "nft -c" takes the live ruleset into account, so rules that pass here will also load.
 # The relay's rules refer to a network device that does not exist before the first push.
 validate_nftables() {
-    ! validate_is_staged /etc/nftables.conf || validate_with_command nft nft -c -f "$VIEW/etc/nftables.conf"
-    if validate_is_staged "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_with_command nft nft -c -f "$VIEW$RELAY_RULES"; fi
+    ! validate_has_staged_file /etc/nftables.conf || validate_with_command nft nft -c -f "$VIEW/etc/nftables.conf"
+    if validate_has_staged_file "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_with_command nft nft -c -f "$VIEW$RELAY_RULES"; fi
 }
 
 validate_interfaces() {
@@ -90,7 +90,7 @@ validate_interfaces() {
         [ -d "/sys/class/net/$interface" ] ||
             fail "this server has no interface $interface; it has: $(ls /sys/class/net). Set \`interfaces\` in the stack file."
     done <"$VIEW$ADDRESSES"
-    if validate_is_staged /etc/network/interfaces && command -v ifquery >/dev/null; then
+    if validate_has_staged_file /etc/network/interfaces && command -v ifquery >/dev/null; then
         validate_with_command ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
     fi
 }
@@ -117,7 +117,7 @@ validate_bundle() {
     validate_interfaces
     validate_boot_name_servers
     validate_nftables
-    validate_logins
-    call_role_hook validate
+    validate_ssh_login_config
+    call_role_hook validate_config
     validate_units
 }

@@ -51,8 +51,8 @@ network_has_name_server() {
     grep -qs '^nameserver ' "$resolv_file"
 }
 
-# list_boot_changes LIST: lists cloud-init's interfaces file for removal, in the format of files_list_changes.
-list_boot_changes() {
+# list_boot_network_file_changes LIST: lists cloud-init's interfaces file for removal, in the format of files_list_changes.
+list_boot_network_file_changes() {
     if is_file_in_list $INTERFACES "$1" && file_exists $CLOUD_INIT_INTERFACES; then
         echo "removed $CLOUD_INIT_INTERFACES"
     fi
@@ -69,7 +69,7 @@ boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_saved_original_files
 
 # Refuses to replace working name servers with name servers that do not respond.
 validate_boot_name_servers() {
-    validate_is_staged $RESOLV_CONF || return 0
+    validate_has_staged_file $RESOLV_CONF || return 0
     ! wait_for 6 any_name_server_responds "$VIEW$RESOLV_CONF" '[0-9]*' || return 0
     ! any_name_server_responds $RESOLV_CONF '[03]' || fail "none of the name servers in the stack file responds to this server, but a current one does. Check \`nameservers\`:
 $(sed 's/^/    /' "$VIEW$RESOLV_CONF")"
@@ -90,7 +90,7 @@ any_name_server_responds() {
 
 # Switches between systemd-networkd and ifupdown. Must run before the addresses are set, which makes expiring DHCP
 # addresses permanent. A push of secret files does not set addresses, and so never disables networkd.
-boot_network_apply() {
+select_boot_network_manager() {
     if ! is_managed_file $INTERFACES; then
         if [ -e "$NETWORKD_MARKER" ]; then roll_back_to_networkd; fi
     elif [ "$BUNDLE" = files ]; then

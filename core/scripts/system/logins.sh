@@ -13,12 +13,12 @@ list_authorized_keys_files() {
 
 # Validates the new sshd configuration. Also refuses one that would disable existing SSH keys, because ha-cluster's
 # AuthorizedKeysFile overrides all others.
-validate_logins() {
+validate_ssh_login_config() {
     local config_file overridden_paths
     for config_file in $SSHD_KEYS_CONFIG $SSHD_LIMITS; do
-        ! validate_is_staged "$config_file" || validate_with_command sshd check_sshd_config "$VIEW$config_file"
+        ! validate_has_staged_file "$config_file" || validate_with_command sshd check_sshd_config "$VIEW$config_file"
     done
-    validate_is_staged $SSHD_KEYS_CONFIG || return 0
+    validate_has_staged_file $SSHD_KEYS_CONFIG || return 0
     sed -n 's/^AuthorizedKeysFile //p' "$VIEW$SSHD_KEYS_CONFIG" | tr ' ' '\n' >"$INCOMING/keys"
     overridden_paths=$(list_authorized_keys_files | grep -vxF -e none -f "$INCOMING/keys") || return 0
     fail "sshd reads keys from $(echo "$overridden_paths" | paste -s -d ' ') on this server, and this push would disable them. Remove AuthorizedKeysFile from the image's sshd configuration, or remove ssh.authorizedKeys from the stack file."
@@ -40,7 +40,7 @@ check_sshd_config() {
 }
 
 # Reloads sshd if its configuration changed. Open sessions stay connected.
-logins_apply() {
+apply_ssh_login_config() {
     file_changed $SSHD_KEYS_CONFIG $SSHD_LIMITS || return 0
     systemctl try-reload-or-restart ssh || fail "cannot reload sshd with the new configuration:
 $(recent_logs ssh)"

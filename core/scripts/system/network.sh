@@ -9,8 +9,8 @@ ADDRESSES=/etc/ha-cluster/addresses # this server's static addresses, as lines "
 FIREWALL=/etc/nftables.conf
 SYSCTL=/etc/sysctl.d/50-ha-cluster.conf
 
-network_apply() {
-    boot_network_apply
+apply_network_config() {
+    select_boot_network_manager
     if file_changed $ADDRESSES; then apply_addresses; fi
     if file_changed $SYSCTL && [ -e $SYSCTL ]; then
         check_ipv6_gateways

@@ -7,9 +7,9 @@ java_packages() { printf '%s\n' tomcat10 "$(app_database_driver libmariadb-java 
 java_config_files() { echo /etc/app/tomcat.xml; }
 
 # Checks the XML syntax, because Tomcat falls back to its defaults if it cannot parse the file.
-java_validate() { validate_with_command python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }
+java_validate_config() { validate_with_command python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }
 
-java_prepare() { app_disable_default_service tomcat10; }
+java_prepare_startup() { app_disable_default_service tomcat10; }
 
 # A release cannot be checked without starting Tomcat.
 java_check_release() { :; }

@@ -16,11 +16,11 @@ app_health_setting() {
     echo "${value:-$2}"
 }
 
-# app_list_checks: prints one line per health check. Defaults to /healthz, because early versions installed no list.
-app_list_checks() { cat $APP_HEALTH_CHECKS 2>/dev/null || echo "http /healthz $(app_address) any"; }
+# app_list_health_checks: prints one line per health check. Defaults to /healthz, because early versions installed no list.
+app_list_health_checks() { cat $APP_HEALTH_CHECKS 2>/dev/null || echo "http /healthz $(app_address) any"; }
 
-# app_run_check KIND PATH HOST: sets APP_CHECK_RESULT to the result, and APP_CHECK_SUMMARY to its description.
-app_run_check() {
+# app_run_health_check KIND PATH HOST: sets APP_CHECK_RESULT to the result, and APP_CHECK_SUMMARY to its description.
+app_run_health_check() {
     local address port
     address=$(setting "$APP_ENV" LISTEN_ADDRESS)
     [ "$address" != 0.0.0.0 ] || address=127.0.0.1
@@ -33,8 +33,8 @@ app_run_check() {
     APP_CHECK_SUMMARY="$APP_CHECK_RESULT on http://$address:$port$2${3:+ (Host: $3)}"
 }
 
-# app_is_default_check PATH HOST: whether this is the default health check, which also accepts 401, 403 and 404.
-app_is_default_check() {
+# app_is_default_health_check PATH HOST: whether this is the default health check, which also accepts 401, 403 and 404.
+app_is_default_health_check() {
     [ "$1" = /healthz ] || return 1
     case " $(app_health_setting DEFAULT_CHECK_HOSTS '') " in *" $2 "*) return 0 ;; esac
     return 1
@@ -48,13 +48,13 @@ app_is_healthy() {
     APP_REGRESSED='' APP_CHECK_TIME=0
     while read -r kind path host expected_status; do
         started=$(uptime_centiseconds)
-        app_run_check "$kind" "$path" "$host"
+        app_run_health_check "$kind" "$path" "$host"
         elapsed=$(($(uptime_centiseconds) - started))
         [ "$elapsed" -le "$APP_CHECK_TIME" ] || APP_CHECK_TIME=$elapsed
         case $expected_status/$APP_CHECK_RESULT in
         any/[23]?? | /open | "$APP_CHECK_RESULT/$APP_CHECK_RESULT") ;;
         any/40[134])
-            app_is_default_check "$path" "$host" || return 1
+            app_is_default_health_check "$path" "$host" || return 1
             if [ $# -gt 0 ] && grep -qsxF "$path $host" "$1"; then
                 # shellcheck disable=SC2034 # for role-app-server.sh
                 APP_REGRESSED=yes
@@ -66,29 +66,29 @@ If that is intended, set services.<name>.healthCheck to a path that the applicat
         *) return 1 ;;
         esac
     done <<END
-$(app_list_checks)
+$(app_list_health_checks)
 END
 }
 
-# app_record_baseline: records which /healthz checks return 2xx before a change, to detect regressions. Skips the
+# app_record_health_baseline: records which /healthz checks return 2xx before a change, to detect regressions. Skips the
 # sample application, because the first real release may have no /healthz.
-app_record_baseline() {
+app_record_health_baseline() {
     local kind path host
     rm -f "$HEALTH_BASELINE_FILE"
     if [ ! -e "$APP_ENV" ] || [ "$(readlink "$CURRENT_LINK")" = "$SAMPLE_RELEASE" ] || ! systemctl -q is-active app; then return 0; fi
-    app_list_checks | while read -r kind path host _; do
+    app_list_health_checks | while read -r kind path host _; do
         [ "$path" = /healthz ] || continue
-        app_run_check "$kind" "$path" "$host"
+        app_run_health_check "$kind" "$path" "$host"
         case $APP_CHECK_RESULT in 2??) echo "$path $host" ;; esac
     done >"$HEALTH_BASELINE_FILE"
 }
 
-# app_wait_until_up: after app_is_healthy, waits until the load balancers have counted `rise` successful checks.
-app_wait_until_up() {
+# app_wait_until_in_rotation: after app_is_healthy, waits until the load balancers have counted `rise` successful checks.
+app_wait_until_in_rotation() {
     local centiseconds
     centiseconds=$(($(app_health_setting RISE 2) * ($(app_health_setting INTERVAL 1) * 100 + APP_CHECK_TIME) + 100))
     sleep "$((centiseconds / 100)).$((centiseconds / 10 % 10))"
 }
 
-# app_wait_until_down: while connections are refused, waits until the load balancers have counted `fall` failed checks.
-app_wait_until_down() { sleep $(($(app_health_setting FALL 2) * $(app_health_setting INTERVAL 1))); }
+# app_wait_until_out_of_rotation: while connections are refused, waits until the load balancers have counted `fall` failed checks.
+app_wait_until_out_of_rotation() { sleep $(($(app_health_setting FALL 2) * $(app_health_setting INTERVAL 1))); }

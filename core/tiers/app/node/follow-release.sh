@@ -4,7 +4,7 @@
 set -eu
 
 RELEASE_FILE=/etc/ha-cluster/release # the configured release, relative to /srv/app; absent if none is configured
-MIGRATION_FILE=/etc/ha-cluster/migrate # the migration command; see release_migrate
+MIGRATION_FILE=/etc/ha-cluster/migrate # the migration command; see run_release_migration
 APPLIED_RELEASE_FILE=$STATE/followed-release # the content of RELEASE_FILE when this server last applied it
 ROLLBACK_RELEASE_FILE=$STATE/former-release # the release to roll back to; exists until the current push succeeds
 # shellcheck disable=SC2034 # for take-release.sh and switch-release.sh
@@ -29,9 +29,9 @@ require_incoming_release() {
     fail "the stack file specifies $wanted, but $APP_ROOT/$wanted is missing from this server"
 }
 
-# release_migrate PATH: runs the migration command before any server starts that release. Only one server of each group
+# run_release_migration PATH: runs the migration command before any server starts that release. Only one server of each group
 # has the command.
-release_migrate() {
+run_release_migration() {
     local output_file
     [ -s $MIGRATION_FILE ] || return 0
     # In the first deployment, the database may still be bootstrapping. Existing hosts use an unmanaged database, and
@@ -61,7 +61,7 @@ release_switch_to_configured() {
     [ -z "$ROLLING_BACK" ] || return 0
     wanted=$(cat $RELEASE_FILE 2>/dev/null) || return 0
     if [ "$wanted" = "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT_LINK")" ]; then return 0; fi
-    release_migrate "$wanted"
+    run_release_migration "$wanted"
     readlink "$CURRENT_LINK" >"$ROLLBACK_RELEASE_FILE"
     sync "$ROLLBACK_RELEASE_FILE"
     link_release "$wanted"

@@ -34,7 +34,7 @@ list_port_listeners() {
 }
 
 # Load balancers no longer send requests to this host. Lets open requests finish, then stops the managed units.
-app_server_pre_release() {
+app_server_before_host_release() {
     local unit
     if systemctl -q is-active app && [ -e "$APP_ENV" ]; then app_server_leave_service; fi
     systemctl stop 'app-release@*' 2>/dev/null || :
@@ -55,4 +55,4 @@ app_server_restore_original_state() {
 
 # app_disable_default_service PACKAGE: disables the package's default service, which would otherwise start at the next
 # boot in addition to the application. A package that was installed before adoption has other users and is left alone.
-app_disable_default_service() { is_original_package "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }
+app_disable_default_service() { is_original_host_package "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }

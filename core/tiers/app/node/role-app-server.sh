@@ -4,8 +4,8 @@
 # Each runtime-NAME.sh defines these runtime hooks:
 #   NAME_packages        prints the required packages, one per line
 #   NAME_config_files    prints the configuration files whose change requires a restart
-#   NAME_validate        validates the staged files before they are installed
-#   NAME_prepare         prepares the server before the application starts
+#   NAME_validate_config validates the staged files before they are installed
+#   NAME_prepare_startup prepares the server before the application starts
 #   NAME_check_release   fails and prints the errors if the linked release does not load
 #   NAME_startup_errors  (optional) prints the cause of a failed start, if the last log lines do not show it
 set -eu
@@ -58,13 +58,13 @@ app_server_daemons() {
     for path in $APP_AGENT_UNIT "$WORKER_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
-app_server_validate() { ! validate_is_staged $APP_UNIT || "$(app_runtime)_validate"; }
+app_server_validate_config() { ! validate_has_staged_file $APP_UNIT || "$(app_runtime)_validate_config"; }
 
 # While ROLLBACK_RELEASE_FILE exists, an interrupted deployment may have left its release running. The health check
 # results from before that deployment then remain the baseline.
 app_server_pre_install() {
-    release_stage_initial
-    [ -e "$ROLLBACK_RELEASE_FILE" ] || app_record_baseline
+    stage_initial_release
+    [ -e "$ROLLBACK_RELEASE_FILE" ] || app_record_health_baseline
 }
 
 app_server_post_push() {
@@ -72,11 +72,11 @@ app_server_post_push() {
     [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE"
 }
 
-app_server_apply() {
+app_server_apply_config() {
     local was_out_of_rotation is_healthy
     reload_unit_files
     app_stop_removed_agent
-    network_apply
+    apply_network_config
     update_running_unit app-release.socket
     update_running_unit app-agent.service
     ! is_managed_file $APP_AGENT_UNIT || wait_for 20 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
@@ -87,9 +87,9 @@ $(recent_logs app-agent)"
         release_discard_pending
         return
     fi
-    release_link_initial
+    link_initial_release
     release_switch_to_configured
-    "$(app_runtime)_prepare"
+    "$(app_runtime)_prepare_startup"
     keep_running_at_boot app
     app_check_release
     # shellcheck disable=SC2046 # one word per path
@@ -109,14 +109,14 @@ $(recent_logs app-agent)"
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     log "app: healthy on $(app_address)"
-    workers_apply
+    update_background_workers
     # Wait until the load balancers send requests here again, before the rollout stops the next server.
-    [ -z "$was_out_of_rotation" ] || app_wait_until_up
+    [ -z "$was_out_of_rotation" ] || app_wait_until_in_rotation
     if is_managed_file $RELEASE_SOCKET; then
         wait_for 20 is_release_service_up || fail "app-release, which serves the release to peers, does not respond as expected on port $RELEASE_PORT: $RELEASE_SERVICE_RESPONSE
 $(recent_logs 'app-release*')"
     fi
-    release_commit
+    finalize_release_activation
     ! has_saved_original_files || : >"$HOST_MANAGED_MARKER"
 }
 
@@ -135,16 +135,16 @@ app_agent_is_listening() { tcp_listeners | grep -qF "pid=$(unit_property app-age
 app_server_unapplied_files() {
     local path
     ! is_managed_file "$APP_UNIT" || app_is_healthy_and_current || echo "$APP_UNIT"
-    ! is_managed_file "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
+    ! is_managed_file "$RELEASE_SOCKET" || is_unit_running_and_enabled app-release.socket || echo "$RELEASE_SOCKET"
     for path in "$APP_AGENT_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
-        if [ -e "$path" ] && ! is_running "${path##*/}"; then echo "$path"; fi
+        if [ -e "$path" ] && ! is_unit_running_and_enabled "${path##*/}"; then echo "$path"; fi
     done
 }
 
 app_is_healthy_and_current() {
     # shellcheck disable=SC2046 # one word per path
-    is_running app && app_is_healthy &&
-        ! changed_while_running "$(running_process_start_time "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
+    is_unit_running_and_enabled app && app_is_healthy &&
+        ! file_changed_while_running "$(running_process_start_time "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
 }
 
 app_server_health_problem() { app_is_healthy || echo "the application fails its health check: $APP_CHECK_SUMMARY"; }
@@ -153,7 +153,7 @@ app_server_leave_service() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
     leaving_reject_connections "$port"
-    app_wait_until_down
+    app_wait_until_out_of_rotation
     wait_for "$DRAIN_SECONDS" are_ports_drained "$port" || log "drain timed out; connections still open: $(leaving_count_connections "$port")"
     : >"$STOPPED"
     systemctl stop app
@@ -190,8 +190,8 @@ app_failure_logs() {
     ! command -v "$(app_runtime)_startup_errors" >/dev/null || "$(app_runtime)_startup_errors"
 }
 
-# app_run_in_release COMMAND…: runs COMMAND in the current release's folder, without affecting the service.
-app_run_in_release() { run_as_app "$CURRENT_LINK" 30 "$@"; }
+# app_run_in_release_dir COMMAND…: runs COMMAND in the current release's folder, without affecting the service.
+app_run_in_release_dir() { run_as_app "$CURRENT_LINK" 30 "$@"; }
 
 # run_as_app FOLDER TIMEOUT_SECONDS COMMAND…: runs COMMAND with the application's user and environment.
 run_as_app() {

@@ -26,7 +26,7 @@ start_linked_release() {
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     # The next server may only be drained after load balancers send requests here again.
-    [ -n "$1" ] || app_wait_until_up
+    [ -n "$1" ] || app_wait_until_in_rotation
 }
 
 # A failing background worker is reported but does not undo the release switch: the stack file may define workers for a
@@ -45,7 +45,7 @@ restart_all_workers() {
 
 # Rolls back an unfinished release switch and removes temporary files. Runs on every exit except SIGKILL.
 # shellcheck disable=SC2317 # trap calls it
-clean_up_switch() {
+clean_up_release_switch() {
     local code=$?
     set +e
     trap '' INT TERM
@@ -77,7 +77,7 @@ release=releases/$1 SWITCH_IN_PROGRESS=
 mkdir -p "${REASON%/*}"
 lock_server
 [ ! -e "$JOURNAL" ] || fail "a push to this server was interrupted. Run pulumi up first."
-trap clean_up_switch EXIT
+trap clean_up_release_switch EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 rm -rf "$INCOMING"
@@ -87,7 +87,7 @@ mkdir -p "$INCOMING/files"
 
 previous_release=$(readlink "$CURRENT_LINK")
 # A rollback may return to a release that had no health endpoint yet.
-if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$HEALTH_BASELINE_FILE"; else app_record_baseline; fi
+if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$HEALTH_BASELINE_FILE"; else app_record_health_baseline; fi
 SWITCH_IN_PROGRESS=yes
 link_release "$release"
 run_push_step start_linked_release ""

@@ -23,7 +23,7 @@ release_is_linked() { file_exists $CURRENT_LINK && ! is_pending_release_linked; 
 is_pending_release_linked() { [ -s "$PENDING_RELEASE_FILE" ] && [ "$(readlink $CURRENT_LINK)" = "$(cat "$PENDING_RELEASE_FILE")" ]; }
 
 # Selects and stages the initial release, if one is needed, and writes its path to $INCOMING/release.
-release_stage_initial() {
+stage_initial_release() {
     local uploaded peers_file
     release_discard_download
     if [ "$BUNDLE" = files ] && [ ! -e "$INCOMING/files$APP_UNIT" ]; then return 0; fi
@@ -125,7 +125,7 @@ unpack_release() {
 }
 
 # Points /srv/app/current to this server's first release, unless an operator has created that link in the meantime.
-release_link_initial() {
+link_initial_release() {
     local path
     if release_is_linked; then return 0; fi
     # Keep the /srv/app/current link during a rollback, because there is no earlier release to return to.
@@ -139,7 +139,7 @@ release_link_initial() {
         (umask 022 && mkdir -p "$APP_ROOT/${path%/*}")
         mv -T $DOWNLOAD_STAGING_DIR "$APP_ROOT/$path"
     fi
-    if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then release_migrate "$path"; fi
+    if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then run_release_migration "$path"; fi
     ln -s "$path" $CURRENT_LINK
     release_record_applied
     log "release: linked $CURRENT_LINK to $path"
@@ -155,7 +155,7 @@ release_discard_pending() {
     rm -f "$PENDING_RELEASE_FILE"
 }
 
-release_commit() {
+finalize_release_activation() {
     rm -f "$PENDING_RELEASE_FILE" "$SAMPLE_ALLOWED_MARKER"
     [ ! -e "$ROLLBACK_RELEASE_FILE" ] || mv "$ROLLBACK_RELEASE_FILE" "$PREVIOUS_RELEASE_FILE"
     release_record_applied

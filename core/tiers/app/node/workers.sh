@@ -19,7 +19,7 @@ workers_stop_removed() {
 }
 
 # Starts or restarts workers as needed. Call it after the application has passed its health check with the release.
-workers_apply() {
+update_background_workers() {
     local path unit
     workers_stop_removed
     for path in "$WORKER_UNIT_PREFIX"*.service; do

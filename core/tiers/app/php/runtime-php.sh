@@ -7,7 +7,7 @@ php_packages() { printf '%s\n' apache2-bin media-types php-fpm "$(app_database_d
 
 php_config_files() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/systemd/system/app-php.service; }
 
-php_validate() {
+php_validate_config() {
     mkdir -p /run/app # the service's runtime directory, which is missing before its first start
     validate_with_command apache2 env RELEASE=/srv LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view apache2 -t -f "$VIEW/etc/app/apache.conf"
     validate_with_command php-fpm "$(php_fpm_binary)" --test --fpm-config "$VIEW/etc/app/php-fpm.conf"
@@ -15,14 +15,14 @@ php_validate() {
 
 php_fpm_binary() { find /usr/sbin -name 'php-fpm*' | sort -V | tail -n 1; }
 
-php_prepare() { app_disable_default_service "$(basename "$(php_fpm_binary)" | sed 's/^php-fpm\(.*\)/php\1-fpm/')"; }
+php_prepare_startup() { app_disable_default_service "$(basename "$(php_fpm_binary)" | sed 's/^php-fpm\(.*\)/php\1-fpm/')"; }
 
 # Checks the syntax of the release's entry script, and prints any errors.
 php_check_release() {
     local entry
     for entry in public/index.php index.php; do
         [ -e "$CURRENT_LINK/$entry" ] || continue
-        app_run_in_release /usr/bin/php -l "$entry"
+        app_run_in_release_dir /usr/bin/php -l "$entry"
         return
     done
 }

@@ -6,13 +6,13 @@ rails_packages() { printf '%s\n' puma ruby-rails "$(app_database_driver ruby-mys
 
 rails_config_files() { echo /etc/app/puma.rb; }
 
-rails_validate() { validate_with_command ruby ruby -c "$VIEW/etc/app/puma.rb"; }
+rails_validate_config() { validate_with_command ruby ruby -c "$VIEW/etc/app/puma.rb"; }
 
-rails_prepare() { :; }
+rails_prepare_startup() { :; }
 
 rails_check_release() {
     # shellcheck disable=SC2016 # the inner shell expands "$@"
-    app_run_in_release /bin/sh -c 'set -- ruby -rrack -e "Rack::Builder.parse_file(%q(config.ru))"
+    app_run_in_release_dir /bin/sh -c 'set -- ruby -rrack -e "Rack::Builder.parse_file(%q(config.ru))"
         [ ! -e Gemfile ] || set -- bundle exec "$@"
         RAILS_ENV=production RACK_ENV=production exec "$@"'
 }

@@ -42,7 +42,7 @@ repository_add_password() (
     log "backups: added the new password to the repository; the previous password remains valid"
 )
 
-backup_apply() {
+apply_backup_settings() {
     if ! is_managed_file "$BACKUP_SETTINGS"; then
         file_changed "$BACKUP_SETTINGS" || return 0
         systemctl stop 'ha-cluster-backup.*'
@@ -57,4 +57,4 @@ backup_apply() {
     fi
 }
 
-backup_unapplied_files() { ! is_managed_file "$BACKUP_SETTINGS" || is_running "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }
+backup_unapplied_files() { ! is_managed_file "$BACKUP_SETTINGS" || is_unit_running_and_enabled "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }

@@ -17,15 +17,15 @@ restore_download_dump() {
     repository_run_restic 0 --no-lock dump "$1" "/${2:-$DUMP_FILE}" 2>"$WORK/restic" </dev/null || backup_summarize_error <"$WORK/restic" >"$WORK/unread"
 }
 
-# restore_scratch_run USER COMMAND…: starts a sandboxed database without network access. Root connects to its socket.
-restore_scratch_run() {
+# restore_launch_scratch_instance USER COMMAND…: starts a sandboxed database without network access. Root connects to its socket.
+restore_launch_scratch_instance() {
     local user="$1"
     shift
     systemd-run -q --collect --unit $SCRATCH_UNIT --uid "$user" --nice 10 -p OOMScoreAdjust=1000 -p PrivateNetwork=yes \
         -p ProtectSystem=strict -p ReadWritePaths=$SCRATCH -p NoNewPrivileges=yes -p KillSignal=KILL "$@"
 }
 
-restore_scratch_stop() {
+restore_remove_scratch_instance() {
     [ -e $SCRATCH ] || return 0
     systemctl stop $SCRATCH_UNIT 2>/dev/null || :
     rm -rf $SCRATCH
@@ -37,7 +37,7 @@ watch_scratch_disk() {
     while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_disk_kib)" -ge $RESERVED_DISK_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0
     echo "The scratch instance on $(uname -n) was stopped: less than $((RESERVED_DISK_KIB / 1024)) MiB of disk space was left. $SCRATCH_FULL_CODE" >"$WORK/short"
-    restore_scratch_stop
+    restore_remove_scratch_instance
 }
 
 restore_create_scratch_dir() {
@@ -47,26 +47,26 @@ restore_create_scratch_dir() {
     watch_scratch_disk 8>&- 9>&- >/dev/null 2>&1 &
 }
 
-restore_scratch_begin() {
+restore_select_scratch_instance() {
     restore_create_scratch_dir
     # shellcheck disable=SC2034 # used by the engine scripts
     IN_SCRATCH=yes
 }
 
-restore_into_scratch() {
+restore_into_scratch_instance() {
     local began
     began=$(uptime_centiseconds)
     restore_verify_dump "$1"
-    restore_scratch_begin
-    call_backup_hook start_scratch >"$WORK/words" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(backup_summarize_error <"$WORK/words")
+    restore_select_scratch_instance
+    call_backup_hook start_scratch_instance >"$WORK/words" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(backup_summarize_error <"$WORK/words")
 $(recent_logs $SCRATCH_UNIT)"
     call_backup_hook create_database "$DATABASE"
-    load_and_verify "$1" "$DATABASE"
+    load_and_verify_dump "$1" "$DATABASE"
     log "backup $1: restored into a scratch instance on $(uname -n) in $(seconds_since "$began") s; $VERIFIED_MESSAGE"
 }
 
 restore_test_backup() {
-    restore_into_scratch "$1"
+    restore_into_scratch_instance "$1"
     [ "$(backup_setting APPEND_ONLY)" != true ] || check_append_only
 }
 
@@ -91,7 +91,7 @@ find_test_snapshot() { repository_run_restic 60 --no-lock snapshots --json --tag
 # restore_require_disk_space ID FACTOR: requires FACTOR times the dump's size, plus space for the transaction log.
 restore_require_disk_space() {
     local size_factor bytes needed
-    size_factor=$(($2 + $(logs_size_factor)))
+    size_factor=$(($2 + $(logs_disk_usage_per_dump_size)))
     [ $size_factor -gt 0 ] || return 0
     bytes=$(repository_run_restic 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
     needed=$((${bytes:-0} * size_factor / 1024 + RESERVED_DISK_KIB))
@@ -101,7 +101,7 @@ restore_require_disk_space() {
 recreate_database_from_backup() {
     call_backup_hook drop_database "$DATABASE"
     call_backup_hook create_database "$DATABASE"
-    load_and_verify "$1" "$DATABASE"
+    load_and_verify_dump "$1" "$DATABASE"
 }
 
 restore_over_live_database() {
@@ -126,7 +126,7 @@ restore_over_live_database() {
         [ -e "$WORK/unread" ] || exit 1
         recreate_database_from_backup "$1"
     fi
-    call_backup_hook end_lockout
+    call_backup_hook end_client_lockout
     rm "$PARTIAL_RESTORE_MARKER"
     trap remove_temporary_data EXIT
     log "backup $1: restored as $TARGET_NOUN $DATABASE in $(seconds_since "$began") s; applications can connect again"

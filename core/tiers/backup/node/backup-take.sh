@@ -14,19 +14,19 @@ backup_require_dataset_id() {
     [ -n "$DATASET_ID" ] || fail "The database on $(uname -n) does not respond. For causes and fixes, run: ha-cluster verify"
 }
 
-# backup_snapshots SECONDS ARGUMENT…: prints the snapshots as JSON. Uses a cache, because there may be thousands, each
+# list_backup_snapshots_json SECONDS ARGUMENT…: prints the snapshots as JSON. Uses a cache, because there may be thousands, each
 # in its own file. The list of files still comes from the repository, so the cache cannot hide a lost snapshot.
-backup_snapshots() (
+list_backup_snapshots_json() (
     # shellcheck disable=SC2034 # used by repository_exec_restic
     RESTIC_CACHE_OPTION=--cache-dir=$STATE/backup/cache seconds=$1
     shift
     repository_exec_restic "$seconds" --no-lock snapshots --json "$@" </dev/null
 )
 
-# backup_listing SECONDS: prints "TIME /FILE ID" for each snapshot of this dataset, except those taken by restores.
-backup_listing() (
+# list_dataset_backups SECONDS: prints "TIME /FILE ID" for each snapshot of this dataset, except those taken by restores.
+list_dataset_backups() (
     # shellcheck disable=SC2046 # the options must be split into arguments
-    listed=$(backup_snapshots "$1" $(printf " --tag data=$DATASET_ID,why=%s" schedule operator base logs)) || exit 1
+    listed=$(list_backup_snapshots_json "$1" $(printf " --tag data=$DATASET_ID,why=%s" schedule operator base logs)) || exit 1
     printf '%s\n' "$listed" | grep -oE '"(time|paths|short_id)":\[?"[^"]*"' | cut -d '"' -f 4 | paste -d ' ' - - -
 )
 
@@ -52,9 +52,9 @@ was_repository_locked() { grep -q 'is already locked' "$WORK/restic"; }
 
 is_repository_unlocked() { repository_run_restic 60 cat config >"$WORK/restic" 2>&1 </dev/null || ! was_repository_locked || { sleep 3 && false; }; }
 
-# backup_upload FILE TAGS COMMAND…: saves the command's output as a snapshot. Sets SNAPSHOT to its ID, or UPLOAD_ERROR
+# upload_backup_snapshot FILE TAGS COMMAND…: saves the command's output as a snapshot. Sets SNAPSHOT to its ID, or UPLOAD_ERROR
 # on failure.
-backup_upload() {
+upload_backup_snapshot() {
     for _ in 1 2 3 4 5; do
         ! try_snapshot_upload "$@" || return 0
         was_repository_locked && wait_for 600 is_repository_unlocked || return 1
@@ -93,11 +93,11 @@ take_backup() {
     began=$(uptime_centiseconds)
     require_backup_allowed "$1"
     backup_remove_stale_locks || :
-    backup_upload "$DUMP_FILE" "ha-cluster,why=$1" dump_for_backup "$1" || fail_backup "$1"
+    upload_backup_snapshot "$DUMP_FILE" "ha-cluster,why=$1" dump_for_backup "$1" || fail_backup "$1"
     rm -f "$FAILED_ATTEMPTS_FILE"
     case $1 in schedule | operator) [ -e "$PRUNE_DUE_MARKER" ] || : >"$PRUNE_DUE_MARKER" ;; esac
     log "backup $SNAPSHOT$BACKUP_SUCCESS_MARKER on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMP_LABEL$DATABASE"
-    omitted=$(call_backup_hook list_omitted | paste -s -d ' ')
+    omitted=$(call_backup_hook list_dump_omissions | paste -s -d ' ')
     [ -z "$omitted" ] || log "WARNING: $OMITTED_MESSAGE: $omitted"
 }
 
@@ -106,7 +106,7 @@ dump_for_backup() { call_backup_hook dump "$DATABASE" && require_backup_allowed 
 # require_backup_allowed REASON: while a restore has locked applications out, the database may be partly loaded, so only
 # that restore may back it up.
 require_backup_allowed() {
-    [ "$1" = restore ] || case $(call_backup_hook lockout_state) in
+    [ "$1" = restore ] || case $(call_backup_hook client_lockout_state) in
     open) ;;
     shut) fail "Cannot back up $DATABASE: a restore is running or did not finish. Complete it, or run: ha-cluster restore --reopen" ;;
     *) fail "Cannot back up $DATABASE: the database does not exist or does not respond. To find the cause, run: ha-cluster verify" ;;
@@ -143,8 +143,8 @@ prune_expired_backups() {
 take_all_backups() {
     local retry_delayed name
     backup_require_dataset_id
-    backup_listing 300 >"$WORK/listing"
-    run_step logs_archive "$1"
+    list_dataset_backups 300 >"$WORK/listing"
+    run_step archive_logs_and_base_backup "$1"
     LOGS_FAILED=$BACKUP_STEP_FAILED retry_delayed='' # while base backups fail, the last good one must not expire
     for name in $(list_databases); do
         select_database "$name"

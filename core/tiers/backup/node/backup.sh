@@ -38,13 +38,14 @@
 #   TARGET_NOUN              "database" or "store", for messages
 #   DUMP_LABEL               the text that precedes the database name in the report of a new backup
 #   OMITTED_MESSAGE          introduces the list of objects that a dump omits
-#   VERIFIED_MESSAGE         reports what load_and_verify has confirmed
+#   VERIFIED_MESSAGE         reports what load_and_verify_dump has confirmed
 #   list_databases           prints the names of all databases
-#   dump_name                prints the file name of the dump of DATABASE in the repository
+#   dump_file_name           prints the file name of the dump of DATABASE in the repository
 #   restore_verify_dump ID   fails unless the whole dump can be read
 #   restore_as_copy ID       implements `beside`
-#   load_and_verify ID DB    loads the dump, and compares the result with it
-#   sync_lockout             implements `follow`
+#   load_and_verify_dump ID DB
+#                            loads the dump, and compares the result with it
+#   sync_client_lockout      implements `follow`
 #
 # It also defines these hooks, which are run as `call_backup_hook NAME`:
 #   is_healthy ADDRESS       whether that node is serving
@@ -52,11 +53,12 @@
 #   dataset_id [lasting]     prints the dataset ID. With `lasting`, it may create and store one
 #   dump DB                  prints a consistent dump
 #   create_database DB, drop_database DB   like `dump`, these act on the scratch instance if IN_SCRATCH is set
-#   start_scratch            starts a scratch instance in SCRATCH, using restore_scratch_run
+#   start_scratch_instance   starts a scratch instance in SCRATCH, using restore_launch_scratch_instance
 #   database_owner DB        prints the account that owns the database
-#   list_omitted             prints the objects that a dump omits, one per line
-#   lock_out, disconnect_clients, end_lockout   implement `shut`, `disconnect` and `open`
-#   lockout_state            prints "open" or "shut", or nothing if the state is unknown
+#   list_dump_omissions      prints the objects that a dump omits, one per line
+#   lock_out_clients, disconnect_clients, end_client_lockout
+#                            implement `shut`, `disconnect` and `open`
+#   client_lockout_state     prints "open" or "shut", or nothing if the state is unknown
 # shellcheck disable=SC2034 # used by the engine scripts
 set -eu
 umask 077
@@ -79,7 +81,7 @@ BACKUP_STEP_FAILED=
 select_database() {
     DATABASE=$1 OWNER=$(call_backup_hook database_owner "$1") DATABASE_SUFFIX=-$1
     [ "$1" != "$DEFAULT_DATABASE" ] || DATABASE_SUFFIX=
-    DUMP_FILE=$(dump_name)
+    DUMP_FILE=$(dump_file_name)
     PARTIAL_RESTORE_MARKER=$STATE/backup/half$DATABASE_SUFFIX # exists until a restore on this node has finished
     FAILED_ATTEMPTS_FILE=$STATE/backup/broken$DATABASE_SUFFIX # one byte per failed backup since the last successful one
 }
@@ -116,7 +118,7 @@ acquire_backup_lock() {
 require_backup_lock() { acquire_backup_lock 60 || fail "Another backup, check or restore is running on $(uname -n). Wait for it to finish (pgrep -af backup.sh), then try again."; }
 
 remove_temporary_data() {
-    restore_scratch_stop
+    restore_remove_scratch_instance
     rm -rf "$WORK"
 }
 
@@ -134,7 +136,7 @@ find_backup_node() {
 
 is_writer() { [ "$(call_backup_hook find_writer)" = "$NODE" ]; }
 
-is_locked_out() { [ "$(call_backup_hook lockout_state)" = shut ]; }
+is_locked_out() { [ "$(call_backup_hook client_lockout_state)" = shut ]; }
 
 print_node_backup_roles() {
     ! is_writer || echo writer
@@ -154,10 +156,10 @@ print_backup_status() {
     # Stop here if the database does not respond; another check of `ha-cluster verify` reports that.
     DATASET_ID=$(call_backup_hook dataset_id)
     [ -n "$DATASET_ID" ] || return 0
-    echo "omits $(for database in $(list_databases); do select_database "$database" && call_backup_hook list_omitted | sed "s/^/${DATABASE_SUFFIX:+$database.}/"; done | paste -s -d ' ')"
+    echo "omits $(for database in $(list_databases); do select_database "$database" && call_backup_hook list_dump_omissions | sed "s/^/${DATABASE_SUFFIX:+$database.}/"; done | paste -s -d ' ')"
     if ! repository_is_reachable; then
         echo "trouble $REPOSITORY_ERROR"
-    elif output=$(backup_listing 15 2>&1); then
+    elif output=$(list_dataset_backups 15 2>&1); then
         for database in $(list_databases); do
             select_database "$database"
             echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$output" | backup_newest_time "$DUMP_FILE")"
@@ -191,17 +193,17 @@ case "${1-} $#" in
 'look 1') print_backup_status ;;
 'list 1')
     repository_is_reachable || fail "$(backup_destination): $REPOSITORY_ERROR"
-    backup_snapshots 300 --tag ha-cluster --tag ha-cluster-logs
+    list_backup_snapshots_json 300 --tag ha-cluster --tag ha-cluster-logs
     ;;
 'data 1') backup_require_dataset_id && echo "$DATASET_ID" ;;
 'due 1')
-    run_step sync_lockout
+    run_step sync_client_lockout
     BACKUP_STEP_FAILED=
     logs_purge_if_disk_low
     if [ "$(find_backup_node)" != "$NODE" ]; then
         rm -f "$LAST_FAILURE"
         # Keep restic's cache warm, so that `verify` need not wait for thousands of new log snapshots.
-        ! logs_are_archived || backup_snapshots 300 >/dev/null 2>&1 || :
+        ! logs_are_archived || list_backup_snapshots_json 300 >/dev/null 2>&1 || :
         exit 0
     fi
     acquire_backup_lock 0 || exit 0
@@ -217,19 +219,19 @@ case "${1-} $#" in
     logs_are_archived && [ -e "$LOG_CHAIN_FILE" ] || exit 0
     require_backup_lock
     backup_require_dataset_id
-    logs_upload
+    upload_transaction_logs
     ;;
 'replay '* | 'moment '*)
     require_backup_lock
     subcommand=$1
     shift
-    if [ "$subcommand" = replay ]; then logs_replay "$@"; else logs_backup_at_time "$@"; fi
+    if [ "$subcommand" = replay ]; then replay_transaction_logs "$@"; else create_past_backup_from_logs "$@"; fi
     ;;
 'try 2' | 'read 2')
     require_declared_database
     require_backup_lock
     restore_require_disk_space "$2" 0
-    if [ "$1" = try ]; then restore_into_scratch "$2"; else restore_verify_dump "$2"; fi
+    if [ "$1" = try ]; then restore_into_scratch_instance "$2"; else restore_verify_dump "$2"; fi
     ;;
 'check 2' | 'beside 2')
     require_backup_lock
@@ -242,16 +244,16 @@ case "${1-} $#" in
     ;;
 'shut 1')
     require_declared_database
-    [ "$(call_backup_hook lockout_state)" != open ] || rm -f "$PARTIAL_RESTORE_MARKER"
-    call_backup_hook lock_out
+    [ "$(call_backup_hook client_lockout_state)" != open ] || rm -f "$PARTIAL_RESTORE_MARKER"
+    call_backup_hook lock_out_clients
     ;;
 'disconnect 1') call_backup_hook disconnect_clients ;;
-'follow 1') sync_lockout ;;
+'follow 1') sync_client_lockout ;;
 'open 1' | 'resume 1')
     require_declared_database
     require_backup_lock
     [ "$1" = open ] || [ ! -e "$PARTIAL_RESTORE_MARKER" ] || fail "Another restore left $TARGET_NOUN $DATABASE partly loaded."
-    call_backup_hook end_lockout
+    call_backup_hook end_client_lockout
     rm -f "$PARTIAL_RESTORE_MARKER"
     ;;
 *) fail "Invalid arguments. For usage, see the comment at the top of $0" ;;

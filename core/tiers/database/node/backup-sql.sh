@@ -31,10 +31,10 @@ call_backup_hook() {
 
 list_databases() { echo "$DEFAULT_DATABASE $(users_setting DATABASES)"; }
 
-dump_name() { if [ "$DATABASE" = "$DEFAULT_DATABASE" ]; then echo dump.sql; else echo "dump-$DATABASE.sql"; fi; }
+dump_file_name() { if [ "$DATABASE" = "$DEFAULT_DATABASE" ]; then echo dump.sql; else echo "dump-$DATABASE.sql"; fi; }
 
 # Nothing to do: a restore locks applications out through the database's own state, which replicates to all nodes.
-sync_lockout() { :; }
+sync_client_lockout() { :; }
 
 dump_with_trailer() { call_backup_hook dump "$1" && echo "$DUMP_TRAILER"; }
 
@@ -48,9 +48,9 @@ restore_verify_dump() {
     [ -n "$is_complete" ] || fail "Backup $1 is incomplete: its dump is truncated. Choose another from: ha-cluster backup list"
 }
 
-# load_and_verify ID DB: loads the backup into an empty database, and compares its tables with WORK/wanted.
-load_and_verify() {
-    restore_download_dump "$1" | call_backup_hook load "$2" >/dev/null 2>"$WORK/words" || fail "Cannot load backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
+# load_and_verify_dump ID DB: loads the backup into an empty database, and compares its tables with WORK/wanted.
+load_and_verify_dump() {
+    restore_download_dump "$1" | call_backup_hook load_dump "$2" >/dev/null 2>"$WORK/words" || fail "Cannot load backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
     [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
     dump_with_trailer "$2" 2>"$WORK/words" | call_backup_hook checksum_tables >"$WORK/found" || fail "Cannot verify the data restored from backup $1: $(backup_summarize_error <"$WORK/words")"
     diff "$WORK/wanted" "$WORK/found" >"$WORK/differences" || fail "The restored rows differ from backup $1 (rows, checksum, table):
@@ -79,7 +79,7 @@ restore_as_copy() {
     restore_require_disk_space "$1" 2 # twice the dump size, for the tables and their indexes
     call_backup_hook create_database "$COPY_NAME"
     trap 'call_backup_hook drop_database "$COPY_NAME" || :; remove_temporary_data' EXIT
-    load_and_verify "$1" "$COPY_NAME"
+    load_and_verify_dump "$1" "$COPY_NAME"
     trap remove_temporary_data EXIT
     log "backup $1: restored as database $COPY_NAME in $(seconds_since "$began") s; $DATABASE is unchanged"
 }

@@ -8,7 +8,7 @@
 #                       database has its previous data
 #   remove ID           deletes the stored SQL
 #
-# import-ENGINE.sh provides ENGINE_import_count, ENGINE_import_try and ENGINE_import_replace. The SQL is untrusted: they
+# import-ENGINE.sh provides ENGINE_count_schema_objects, ENGINE_import_dry_run and ENGINE_import_over_database. The SQL is untrusted: they
 # run it under an account that can write only this database, in a client whose own commands are disabled.
 set -eu
 
@@ -20,9 +20,9 @@ IMPORT_DIR=$STATE/import
 import() {
     IMPORT_FILE=$IMPORT_DIR/upload-${2-}.sql.gz
     case $1 in
-    count) call_backup_hook import_count ;;
-    try) import_try ;;
-    replace) import_replace "${3-}" ;;
+    count) call_backup_hook count_schema_objects ;;
+    try) import_dry_run ;;
+    replace) import_over_database "${3-}" ;;
     remove) rm -f "$IMPORT_FILE" ;;
     *) fail "Unknown import command: $1" ;;
     esac
@@ -51,9 +51,9 @@ import_read_dump() {
 
 import_random_token() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
 
-import_error() { cat "$WORK/short" "$WORK/errors" 2>/dev/null | backup_summarize_error; }
+summarize_import_error() { cat "$WORK/short" "$WORK/errors" 2>/dev/null | backup_summarize_error; }
 
-import_try() {
+import_dry_run() {
     require_backup_lock
     mkdir -p "$IMPORT_DIR"
     rm -f "$IMPORT_DIR"/upload-*
@@ -61,14 +61,14 @@ import_try() {
         fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_disk_kib) / 1024)) MiB free)."
     trap 'rm -f "$IMPORT_FILE"; remove_temporary_data' EXIT
     log "Loading the dump into a scratch instance on $(uname -n)"
-    restore_scratch_begin
-    call_backup_hook start_scratch >"$WORK/errors" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(import_error)"
-    call_backup_hook import_try 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(import_error)"
-    [ "$(call_backup_hook import_count)" -gt 0 ] || fail "The dump creates no table, view or routine. Check the command that wrote it."
+    restore_select_scratch_instance
+    call_backup_hook start_scratch_instance >"$WORK/errors" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(summarize_import_error)"
+    call_backup_hook import_dry_run 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(summarize_import_error)"
+    [ "$(call_backup_hook count_schema_objects)" -gt 0 ] || fail "The dump creates no table, view or routine. Check the command that wrote it."
     trap remove_temporary_data EXIT
 }
 
-import_replace() {
+import_over_database() {
     local count
     trap 'exit 3' EXIT
     require_backup_lock
@@ -76,7 +76,7 @@ import_replace() {
     [ -e "$IMPORT_FILE" ] || fail "Another import has removed the uploaded dump from $(uname -n). Wait for it to finish."
     is_locked_out || fail "Another command has unlocked database $DATABASE. Run the import again."
     lock_server
-    count=$(call_backup_hook import_count)
+    count=$(call_backup_hook count_schema_objects)
     if [ "$count" != 0 ]; then
         [ "$1" = force ] || fail "Database $DATABASE is no longer empty. Add --replace to overwrite it."
         if [ -e "$BACKUP_SETTINGS" ]; then
@@ -86,12 +86,12 @@ import_replace() {
     fi
     wait_for 15 is_writer || fail "$(uname -n) is no longer the writer. Run the import again."
     log "Loading the dump into database $DATABASE"
-    call_backup_hook import_replace 3>&1
-    import_commit
-    call_backup_hook end_lockout
+    call_backup_hook import_over_database 3>&1
+    import_mark_point_of_no_return
+    call_backup_hook end_client_lockout
     rm -f "$PARTIAL_RESTORE_MARKER" "$IMPORT_FILE"
     trap remove_temporary_data EXIT
 }
 
-# import_commit: marks the point of no return. Later failures exit with 1, not 3 (previous data intact).
-import_commit() { trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 1' EXIT; }
+# import_mark_point_of_no_return: marks the point of no return. Later failures exit with 1, not 3 (previous data intact).
+import_mark_point_of_no_return() { trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 1' EXIT; }

@@ -42,7 +42,7 @@ database_packages() {
 
 database_daemons() { call_engine_hook daemons; }
 
-database_validate() { call_engine_hook validate; }
+database_validate_config() { call_engine_hook validate_config; }
 
 # print_engine_mismatch: prints an error if this server was deployed with a different engine than these scripts.
 print_engine_mismatch() {
@@ -61,12 +61,12 @@ database_pre_install() {
     backup_validate_settings
 }
 
-database_apply() {
+database_apply_config() {
     reload_unit_files
-    network_apply
-    call_engine_hook apply
-    users_apply "$(detect_database_engine)"
-    backup_apply
+    apply_network_config
+    call_engine_hook apply_config
+    apply_database_users "$(detect_database_engine)"
+    apply_backup_settings
 }
 
 database_unapplied_files() {
@@ -91,4 +91,4 @@ database_stops_all_daemons() { echo yes; }
 
 database_resume_service() { call_engine_hook resume_service; }
 
-database_background_task() { call_engine_hook background_task; }
+database_describe_ongoing_sync() { call_engine_hook describe_ongoing_sync; }

@@ -38,8 +38,8 @@ witness_packages() {
 
 witness_daemons() { setting "$(witness_settings_path)" SERVICE; }
 
-# witness_restart_files: prints the files whose change requires a restart of the witness.
-witness_restart_files() {
+# witness_files_requiring_restart: prints the files whose change requires a restart of the witness.
+witness_files_requiring_restart() {
     local certificates
     echo "/etc/systemd/system/$(witness_daemons).service"
     # Ignore removed certificates: the push of secret files deletes them before the unit file stops using them.
@@ -48,13 +48,13 @@ witness_restart_files() {
 }
 
 witness_health_problem() {
-    if is_running "$(witness_daemons)"; then call_witness_hook membership_problem; else echo "$(witness_daemons) is not running"; fi
+    if is_unit_running_and_enabled "$(witness_daemons)"; then call_witness_hook membership_problem; else echo "$(witness_daemons) is not running"; fi
 }
 
 witness_is_voting() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_health_problem)" ]; }
 
 witness_pre_install() {
-    if grep -qF "$(witness_restart_files)" "$INCOMING/changes" && witness_is_voting; then call_witness_hook check_removable; fi
+    if grep -qF "$(witness_files_requiring_restart)" "$INCOMING/changes" && witness_is_voting; then call_witness_hook check_removable; fi
 }
 
 witness_stop() {
@@ -70,19 +70,19 @@ $(recent_logs "$(witness_daemons)")"
     log "witness: is a voting member"
 }
 
-witness_apply() {
+witness_apply_config() {
     if is_managed_file $WITNESS_FACTS; then
         reload_unit_files
-        network_apply
+        apply_network_config
         # shellcheck disable=SC2046 # one word per path
-        if file_changed $(witness_restart_files); then witness_stop; fi
+        if file_changed $(witness_files_requiring_restart); then witness_stop; fi
         witness_start
     elif [ "$BUNDLE" = files ]; then
         # This server's first configuration push is being rolled back, so stop the witness.
         (witness_stop) || :
         systemctl -q disable --now "$(witness_daemons)" 2>/dev/null || :
         reload_unit_files
-        network_apply
+        apply_network_config
     fi
 }
 
@@ -90,11 +90,11 @@ witness_unapplied_files() {
     local path
     is_managed_file $WITNESS_FACTS || return 0
     if ! wait_for 5 witness_is_voting; then
-        witness_restart_files
+        witness_files_requiring_restart
         return
     fi
-    for path in $(witness_restart_files); do
-        ! changed_while_running "$(running_process_start_time "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
+    for path in $(witness_files_requiring_restart); do
+        ! file_changed_while_running "$(running_process_start_time "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
     done
 }
 

@@ -53,7 +53,7 @@ export function renderDatabaseUserPasswordFiles(
   return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${hashDatabaseAccess(access)}\n`)];
 }
 
-/** A fingerprint that shows whether the user list and the passwords belong together; see users_secrets_match in database-users.sh. */
+/** A fingerprint that shows whether the user list and the passwords belong together; see passwords_match_user_list in database-users.sh. */
 function hashDatabaseAccess(access: DatabaseAccess): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }

@@ -5,6 +5,6 @@ set -eu
 
 CONNECTIVITY_MONITOR_UNIT=/etc/systemd/system/ha-cluster-elected.service
 
-elected_apply_monitor() { update_running_unit "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
+elected_update_monitor_service() { update_running_unit "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
 
-elected_unapplied_files() { ! is_managed_file $CONNECTIVITY_MONITOR_UNIT || is_running "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }
+elected_unapplied_files() { ! is_managed_file $CONNECTIVITY_MONITOR_UNIT || is_unit_running_and_enabled "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }

@@ -10,9 +10,9 @@ OMITTED_MESSAGE='the backup omits these indices, which are closed, belong to a d
 # The live node rejects writes when free disk space falls below 5% or 100 GB, whichever is less. Reserve that too.
 RESERVED_DISK_KIB=$(df -Pk /var/lib | awk -v spare="$RESERVED_DISK_KIB" 'NR == 2 { printf "%d\n", spare + ($2 < 2^31 ? $2 : 2^31) / 20 }')
 
-dump_name() { echo elasticsearch.ndjson; }
+dump_file_name() { echo elasticsearch.ndjson; }
 
-store_backup_start_scratch() {
+store_backup_start_scratch_instance() {
     mkdir "$SCRATCH/config" "$SCRATCH/tmp" "$SCRATCH/logs"
     cp /etc/elasticsearch-ha-cluster/log4j2.properties "$SCRATCH/config"
     # Elasticsearch exits if the hostname does not resolve.
@@ -28,6 +28,6 @@ xpack.ml.enabled: false
 xpack.security.enabled: false
 END
     chown -R elasticsearch "$SCRATCH"
-    restore_scratch_run elasticsearch -p LimitNOFILE=65535 -p PrivateTmp=yes -p "BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch $SCRATCH/hosts:/etc/hosts" \
-        -E "ES_PATH_CONF=$SCRATCH/config" -E "ES_TMPDIR=$SCRATCH/tmp" /usr/share/elasticsearch/bin/elasticsearch && wait_for 600 is_store_scratch_ready
+    restore_launch_scratch_instance elasticsearch -p LimitNOFILE=65535 -p PrivateTmp=yes -p "BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch $SCRATCH/hosts:/etc/hosts" \
+        -E "ES_PATH_CONF=$SCRATCH/config" -E "ES_TMPDIR=$SCRATCH/tmp" /usr/share/elasticsearch/bin/elasticsearch && wait_for 600 is_store_scratch_instance_ready
 }

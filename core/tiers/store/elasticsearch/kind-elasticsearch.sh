@@ -23,10 +23,10 @@ elasticsearch_master() { elasticsearch_request "$1" '_cat/master?h=ip&master_tim
 # elasticsearch_shards ADDRESS: prints one line "INDEX SHARD STATE ADDRESS" per shard copy.
 elasticsearch_shards() { elasticsearch_request "$1" '_cat/shards?h=index,shard,state,ip' 2>/dev/null; }
 
-# elasticsearch_local_state ADDRESS: prints the cluster UUID from the node's local state, which needs no master.
-elasticsearch_local_state() { elasticsearch_request "$1" '_cluster/state/version?local=true&filter_path=cluster_uuid' 2>/dev/null; }
+# elasticsearch_local_cluster_uuid ADDRESS: prints the cluster UUID from the node's local state, which needs no master.
+elasticsearch_local_cluster_uuid() { elasticsearch_request "$1" '_cluster/state/version?local=true&filter_path=cluster_uuid' 2>/dev/null; }
 
-elasticsearch_is_member() { elasticsearch_local_state "$1" | grep cluster_uuid | grep -qv _na_; }
+elasticsearch_is_member() { elasticsearch_local_cluster_uuid "$1" | grep cluster_uuid | grep -qv _na_; }
 
 elasticsearch_has_initializing_shards() { elasticsearch_shards "$1" | awk -v node="$1" '$3 == "INITIALIZING" && $4 == node' | grep -q .; }
 
@@ -36,7 +36,7 @@ elasticsearch_has_allocated_shards() {
 }
 
 elasticsearch_node_problem() {
-    if ! elasticsearch_local_state "$1" >/dev/null; then
+    if ! elasticsearch_local_cluster_uuid "$1" >/dev/null; then
         echo "Elasticsearch does not answer"
     elif ! elasticsearch_master "$1" >/dev/null; then
         echo "the node has not discovered a master"
@@ -53,8 +53,8 @@ elasticsearch_rejects_login() {
     elasticsearch_request_as app CLIENT_PASSWORD "$(store_setting NODE)" '_cluster/state/version?local=true' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
 }
 
-elasticsearch_prepare() {
-    store_require_data_source
+elasticsearch_prepare_startup() {
+    store_require_peer_or_bootstrap
     if store_should_bootstrap; then echo FOUNDS=yes >"$ELASTICSEARCH_BOOTSTRAP_ENV"; else rm -f "$ELASTICSEARCH_BOOTSTRAP_ENV"; fi
 }
 
@@ -102,7 +102,7 @@ elasticsearch_removal_blocker() {
 }
 
 # In a two-node cluster this node may be the only voter. Move the vote to the peer, or it would be lost with the disk.
-elasticsearch_hand_over() {
+elasticsearch_hand_over_leadership() {
     [ "$(store_setting PEERS | wc -w)" = 1 ] || return 0
     elasticsearch_clear_voting_exclusions
     elasticsearch_request "$(store_setting PEERS)" "_cluster/voting_config_exclusions?node_names=$(store_setting NODE)" -X POST --max-time 40 ||

@@ -14,26 +14,26 @@ mongodb_rejects_login() { "$HERE/mongodb.py" refuses; }
 
 mongodb_warnings() { store_warn_disk_usage /var/lib/mongodb; }
 
-mongodb_next_key() { [ ! -e "$STORE_EXTRA_PASSWORDS" ] || setting "$STORE_EXTRA_PASSWORDS" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }
+mongodb_next_keyfile_key() { [ ! -e "$STORE_EXTRA_PASSWORDS" ] || setting "$STORE_EXTRA_PASSWORDS" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }
 
 # mongod accepts at most two keys. Each server gets its current key and the target key of the rotation, so any two
 # servers have a key in common.
 mongodb_render_key_file() {
     {
         setting "$STORE_SECRETS" PEER_PASSWORD
-        mongodb_next_key
+        mongodb_next_keyfile_key
     } | sort -u | sed 's/.*/- "&"/'
 }
 
 # mongod reads the key file only at startup. It is stopped before the file is written, so the file matches the running
 # daemon even if this function is interrupted.
-mongodb_prepare() {
-    store_require_data_source
+mongodb_prepare_startup() {
+    store_require_peer_or_bootstrap
     ! mongodb_render_key_file | cmp -s - $MONGODB_KEY_FILE || return 0
     if [ -e $MONGODB_KEY_FILE ]; then
         # Keep a surplus key until the rotation ends. Reverting the rotation then needs no restart, which would be
         # refused while a peer is down.
-        [ -z "$(mongodb_next_key)" ] || mongodb_render_key_file | grep -qvxF -f $MONGODB_KEY_FILE || return 0
+        [ -z "$(mongodb_next_keyfile_key)" ] || mongodb_render_key_file | grep -qvxF -f $MONGODB_KEY_FILE || return 0
         store_stop
     fi
     (umask 377 && mongodb_render_key_file >$MONGODB_KEY_FILE.new)
@@ -50,7 +50,7 @@ mongodb_apply_cluster_settings() { "$HERE/mongodb.py" settle; }
 # list of other passwords that must stay valid.
 mongodb_apply_passwords() {
     [ "${1-}" = only ] || return 0
-    mongodb_prepare
+    mongodb_prepare_startup
     store_systemctl start --no-block
     store_wait_until_healthy
     "$HERE/mongodb.py" only_these_users
@@ -58,6 +58,6 @@ mongodb_apply_passwords() {
 
 mongodb_is_writer() { "$HERE/mongodb.py" is_writer; }
 
-mongodb_hand_over() { "$HERE/mongodb.py" hand_over; }
+mongodb_hand_over_leadership() { "$HERE/mongodb.py" hand_over; }
 
 mongodb_force_quorum() { "$HERE/mongodb.py" promote; }

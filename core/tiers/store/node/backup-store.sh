@@ -1,6 +1,6 @@
 #!/bin/sh
-# The backup hooks that all stores share; backup.sh lists them. Sourced by backup-NAME.sh, which defines dump_name,
-# store_backup_start_scratch and, if its dumps omit anything, OMITTED_MESSAGE.
+# The backup hooks that all stores share; backup.sh lists them. Sourced by backup-NAME.sh, which defines dump_file_name,
+# store_backup_start_scratch_instance and, if its dumps omit anything, OMITTED_MESSAGE.
 #
 # A hook is the function store_backup_HOOK if that exists, and otherwise the command of the same name in backup-NAME.py.
 # That script's commands are:
@@ -42,8 +42,8 @@ run_backup_python() {
     "$@"
 }
 
-# is_store_scratch_ready: returns 2 if the scratch instance has exited, which makes wait_for give up.
-is_store_scratch_ready() {
+# is_store_scratch_instance_ready: returns 2 if the scratch instance has exited, which makes wait_for give up.
+is_store_scratch_instance_ready() {
     systemctl -q is-active "$SCRATCH_UNIT" || return 2
     run_backup_python scratch_answers 2>/dev/null || { sleep 0.5 && false; }
 }
@@ -62,7 +62,7 @@ store_backup_create_database() { :; }
 
 store_backup_drop_database() { run_backup_python drop "$1"; }
 
-store_backup_list_omitted() { [ -z "$OMITTED_MESSAGE" ] || run_backup_python omits; }
+store_backup_list_dump_omissions() { [ -z "$OMITTED_MESSAGE" ] || run_backup_python omits; }
 
 # pipe_dump_to_hook ID HOOK ACTION: passes the backup's dump to the hook. ACTION is the verb for the error message.
 pipe_dump_to_hook() {
@@ -76,7 +76,7 @@ pipe_dump_to_hook() {
 
 restore_verify_dump() { pipe_dump_to_hook "$1" read restore; }
 
-load_and_verify() { if command -v store_backup_load >/dev/null; then store_backup_load "$1"; else pipe_dump_to_hook "$1" load load; fi; }
+load_and_verify_dump() { if command -v store_backup_load_dump >/dev/null; then store_backup_load_dump "$1"; else pipe_dump_to_hook "$1" load load; fi; }
 
 restore_as_copy() {
     local began
@@ -86,12 +86,12 @@ restore_as_copy() {
     restore_verify_dump "$1"
     restore_require_disk_space "$1" 2 # twice the dump size, to allow for indexes or a log rewrite
     trap 'call_backup_hook drop_database "$DATABASE" || echo "Cannot remove the incomplete copy ($COPY_NAME). Delete it manually." >&2; remove_temporary_data' EXIT
-    load_and_verify "$1"
+    load_and_verify_dump "$1"
     trap remove_temporary_data EXIT
     log "backup $1: restored as $COPY_NAME in $(seconds_since "$began") s; the live data is unchanged"
 }
 
-store_backup_lockout_state() { if [ -e "$STORE_BLOCK_CLIENTS_UNIT" ]; then echo shut; else run_backup_python state 2>/dev/null || :; fi; }
+store_backup_client_lockout_state() { if [ -e "$STORE_BLOCK_CLIENTS_UNIT" ]; then echo shut; else run_backup_python state 2>/dev/null || :; fi; }
 
 # The firewall rule is a systemd unit, so that it survives a reboot. It restarts with nftables.service, which flushes
 # all tables when it stops.
@@ -128,15 +128,15 @@ disable_lockout_firewall() {
 
 # Blocks or unblocks applications in the firewall, depending on whether a restore is running. Holds a separate lock, so
 # that the backup timer cannot apply a state that it read before a restore started.
-sync_lockout() (
+sync_client_lockout() (
     flock 6
     state=$(run_backup_python state)
     if [ "$state" = shut ]; then enable_lockout_firewall; else disable_lockout_firewall; fi
 ) 6>"$STATE/shut-lock"
 
-store_backup_lock_out() {
+store_backup_lock_out_clients() {
     run_backup_python state shut
-    sync_lockout
+    sync_client_lockout
 }
 
 store_backup_disconnect_clients() {
@@ -144,7 +144,7 @@ store_backup_disconnect_clients() {
     ! store_is_healthy || run_backup_python dismiss
 }
 
-store_backup_end_lockout() {
+store_backup_end_client_lockout() {
     run_backup_python state open
-    sync_lockout
+    sync_client_lockout
 }

@@ -3,7 +3,7 @@
 #   NAME_node_problem ADDRESS    prints why the server at ADDRESS is unhealthy, or nothing if it is healthy. The line
 #                                ends with STORE_SYNCING_SUFFIX if the server only needs more time
 # These hooks are optional:
-#   NAME_prepare                 runs before the units start. A new server joins its peers, or bootstraps the store if
+#   NAME_prepare_startup         runs before the units start. A new server joins its peers, or bootstraps the store if
 #                                the file STORE_BOOTSTRAP_PERMIT exists
 #   NAME_is_member ADDRESS       whether that server belongs to a bootstrapped store; see store_should_bootstrap
 #   NAME_join                    runs repeatedly after the units have started, until the server is healthy
@@ -16,7 +16,7 @@
 #                                NAME_apply_passwords or NAME_apply_cluster_settings must repair the login
 #   NAME_warnings                prints "PROBLEM => FIX" for each problem that may cause an outage; used by verify
 #   NAME_backup_packages         prints the packages that backup-NAME.sh needs
-#   NAME_hand_over               hands this server's duties to a peer before the units stop, while all peers are healthy
+#   NAME_hand_over_leadership    hands this server's duties to a peer before the units stop, while all peers are healthy
 #   NAME_is_writer               whether this server is the elected writer; see tiers/elected
 #   NAME_force_quorum            makes this server a quorum on its own; see store-promote.sh
 #   NAME_apply_passwords [only]  applies STORE_SECRETS and STORE_EXTRA_PASSWORDS. "only" revokes all other passwords
@@ -87,7 +87,7 @@ store_exists_on_peers() {
 
 store_should_bootstrap() { [ -e "$STORE_BOOTSTRAP_PERMIT" ] && ! store_exists_on_peers; }
 
-store_require_data_source() {
+store_require_peer_or_bootstrap() {
     [ -e "$STORE_DEPLOYED_MARKER" ] || store_should_bootstrap || wait_for $STORE_PEER_WAIT_SECONDS store_exists_on_peers ||
         fail "This server has no data and found no peer to copy it from. Start the other servers.
 If they are permanently lost, see \"Recover lost servers\" in docs/$(store_setting STORE).md."
@@ -151,7 +151,7 @@ store_pre_install() {
         dpkg --compare-versions "$version" gt "$(package_version "$package")" ||
             fail "Cannot downgrade $package from $(package_version "$package"): older versions cannot read its data. Set $(store_version_key) to the installed version."
     done
-    fetch_packages "$INCOMING/files$VERSIONS"
+    download_pinned_packages "$INCOMING/files$VERSIONS"
     for path in $(store_setting RESTARTS_FOR); do
         if grep -q " $path\$" "$INCOMING/changes" && store_is_in_service; then
             store_require_safe_to_stop
@@ -163,29 +163,29 @@ store_pre_install() {
 store_stop() {
     if store_is_in_service; then
         store_require_safe_to_stop
-        call_store_hook hand_over
+        call_store_hook hand_over_leadership
     fi
     store_systemctl stop
 }
 
-store_apply() {
+store_apply_config() {
     local daemon
     reload_unit_files
-    network_apply
-    elected_apply_monitor
+    apply_network_config
+    elected_update_monitor_service
     if ! is_managed_file $STORE_FACTS; then
         store_systemctl stop 2>/dev/null || :
         store_systemctl -q disable 2>/dev/null || :
-        backup_apply
+        apply_backup_settings
         return
     fi
-    list_packages
+    plan_package_version_changes
     # shellcheck disable=SC2046 # one word per path
-    if packages_differ || file_changed $(store_setting RESTARTS_FOR); then store_stop; fi
-    change_packages
+    if has_package_version_changes || file_changed $(store_setting RESTARTS_FOR); then store_stop; fi
+    apply_package_version_changes
     # Once the new version has started, a rollback must keep it, because the old version can no longer read the data.
     [ "$(store_setting ONE_WAY)" != yes ] || rm -f "$REPLACED"
-    call_store_hook prepare
+    call_store_hook prepare_startup
     for daemon in $(store_daemons); do keep_running_at_boot "$daemon"; done
     store_systemctl start --no-block
     store_wait_until_healthy
@@ -194,7 +194,7 @@ store_apply() {
     : >"$STORE_DEPLOYED_MARKER"
     rm -f "$STORE_BOOTSTRAP_PERMIT"
     log "$(store_setting STORE): healthy"
-    backup_apply
+    apply_backup_settings
     # A server that is created during a restore must block applications as the writer does.
     # Errors are ignored, because the first servers of a store have no writer to query.
     # shellcheck disable=SC2031 # the installed file is intended, not the path that a subshell sets
@@ -204,7 +204,7 @@ store_apply() {
 store_wait_until_healthy() {
     local daemon
     ! wait_for $STORE_SYNC_SECONDS store_poll_startup || return 0
-    ! store_background_task | grep . >&2 || exit "$EXIT_STILL_RUNNING"
+    ! store_describe_ongoing_sync | grep . >&2 || exit "$EXIT_STILL_RUNNING"
     fail "$(store_setting STORE) did not become healthy: $(store_health_problem)
 $(for daemon in $(store_daemons); do recent_logs "$daemon"; done)"
 }
@@ -213,7 +213,7 @@ store_is_loading_data() { "$(store_setting STORE)_is_loading_data" 2>/dev/null; 
 
 store_rejects_login() { [ -e "$STORE_DEPLOYED_MARKER" ] && "$(store_setting STORE)_rejects_login" 2>/dev/null; }
 
-store_background_task() { ! store_is_loading_data || echo "This server is still loading data in the background. Run pulumi up again to wait for it."; }
+store_describe_ongoing_sync() { ! store_is_loading_data || echo "This server is still loading data in the background. Run pulumi up again to wait for it."; }
 
 # For wait_for: returns 2 if a daemon has exited with an error, because waiting will not help.
 store_poll_startup() {
@@ -229,12 +229,12 @@ store_unapplied_files() {
     backup_unapplied_files
     elected_unapplied_files
     for daemon in $(store_daemons); do
-        if ! is_running "$daemon"; then
+        if ! is_unit_running_and_enabled "$daemon"; then
             echo $STORE_FACTS
             return
         fi
         for path in $(store_setting RESTARTS_FOR); do
-            ! changed_while_running "$(running_process_start_time "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
+            ! file_changed_while_running "$(running_process_start_time "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
     if ! store_is_loading_data && ! wait_for 5 store_is_healthy; then
@@ -258,5 +258,5 @@ store_step_down() {
 $STORE_PEER_PROBLEMS"
     trap store_resume_service EXIT
     trap 'exit 143' TERM
-    call_store_hook hand_over
+    call_store_hook hand_over_leadership
 }

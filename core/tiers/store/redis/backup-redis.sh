@@ -5,7 +5,7 @@ set -eu
 
 . "$HERE/backup-store.sh"
 
-dump_name() { echo redis.rdb; }
+dump_file_name() { echo redis.rdb; }
 
 # Dumps from a replica, even when run on the writer. The Sentinels would otherwise register redis-cli as a replica of
 # the writer, and they never forget a replica.
@@ -25,14 +25,14 @@ store_backup_read() {
     run_backup_python need_memory "$(sed -n "s/.*AUX FIELD used-mem = '\([0-9]*\)'/\1/p" "$WORK/checked")"
 }
 
-store_backup_start_scratch() {
-    restore_scratch_run redis /usr/bin/redis-server --dir "$SCRATCH" --port 0 --unixsocket "$SCRATCH/socket" --save '' && wait_for 3600 is_store_scratch_ready &&
+store_backup_start_scratch_instance() {
+    restore_launch_scratch_instance redis /usr/bin/redis-server --dir "$SCRATCH" --port 0 --unixsocket "$SCRATCH/socket" --save '' && wait_for 3600 is_store_scratch_instance_ready &&
         rm "$SCRATCH/dump.rdb"
 }
 
-# store_backup_load ID: loads the dump that store_backup_read saved in SCRATCH.
-store_backup_load() {
-    { { [ -n "$IN_SCRATCH" ] || store_backup_start_scratch; } && run_backup_python load; } >"$WORK/found" 2>"$WORK/words" ||
+# store_backup_load_dump ID: loads the dump that store_backup_read saved in SCRATCH.
+store_backup_load_dump() {
+    { { [ -n "$IN_SCRATCH" ] || store_backup_start_scratch_instance; } && run_backup_python load; } >"$WORK/found" 2>"$WORK/words" ||
         fail "Cannot load backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
     cat "$WORK/found" 2>/dev/null || :
 }

@@ -15,8 +15,8 @@ redis_configure() {
 # redis_info ADDRESS [SECTION]: prints a section of that server's INFO output, by default "replication".
 redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO "${2:-replication}" 2>/dev/null | tr -d '\r'; }
 
-# redis_sentinel ADDRESS ARGUMENT…: runs a SENTINEL command on that server, and ignores errors.
-redis_sentinel() {
+# redis_run_sentinel_command ADDRESS ARGUMENT…: runs a SENTINEL command on that server, and ignores errors.
+redis_run_sentinel_command() {
     local address="$1"
     shift
     timeout 3 redis-cli -h "$address" -p 26379 SENTINEL "$@" 2>/dev/null || :
@@ -25,7 +25,7 @@ redis_sentinel() {
 # redis_reported_writers ADDRESS…: prints the distinct writer addresses that those Sentinels report.
 redis_reported_writers() {
     local address
-    for address; do redis_sentinel "$address" get-master-addr-by-name writer | sed -n 1p; done | sort -u
+    for address; do redis_run_sentinel_command "$address" get-master-addr-by-name writer | sed -n 1p; done | sort -u
 }
 
 # redis_peer_is_writer: succeeds if all reachable peer Sentinels report the same writer, and that is another server.
@@ -36,7 +36,7 @@ redis_peer_is_writer() {
     [ "$(echo "$REDIS_WRITER" | wc -w)" = 1 ] && [ "$REDIS_WRITER" != "$(store_setting NODE)" ] && redis_info "$REDIS_WRITER" | grep -qx role:master
 }
 
-redis_prepare() {
+redis_prepare_startup() {
     [ ! -e $REDIS_RUNTIME_CONFIG ] || return 0
     # shellcheck disable=SC2046 # one word per address
     if [ -e "$STORE_BOOTSTRAP_PERMIT" ] && [ -z "$(redis_reported_writers $(store_setting PEERS))" ]; then
@@ -84,7 +84,7 @@ redis_warnings() {
 # Peers whose Redis is down are skipped, because other checks report them.
 redis_warn_unreachable_sentinels() {
     local peer
-    for peer in $(redis_sentinel "$(store_setting NODE)" SENTINELS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /s_down/ { print ip }'); do
+    for peer in $(redis_run_sentinel_command "$(store_setting NODE)" SENTINELS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /s_down/ { print ip }'); do
         case " $(store_setting PEERS) " in *" $peer "*) ;; *) continue ;; esac
         [ -z "$(redis_info "$peer")" ] ||
             echo "Sentinel cannot reach the Sentinel on $peer, so a failover may lack a quorum => check that redis-sentinel runs there, and that port 26379 is open between the servers"
@@ -130,7 +130,7 @@ redis_is_writer() { redis_info "$(store_setting NODE)" | grep -qx role:master; }
 # Hands the writer role to a replica by stopping Redis, which pauses writes and waits for the replicas to catch up
 # (shutdown-timeout, since Redis 7). With SENTINEL FAILOVER alone, it would keep accepting writes that are then lost.
 # The local Sentinel keeps running, to vote in the election.
-redis_hand_over() {
+redis_hand_over_leadership() {
     redis_is_writer || return 0
     redis_configure end_writer || :
     systemctl stop redis-server

@@ -7,13 +7,13 @@ set -eu
 # sentinel_cli ADDRESS ARGUMENT…: sends a command to the Sentinel at ADDRESS.
 sentinel_cli() { timeout 1 redis-cli -p 26379 -h "$@"; }
 
-local_sentinel() { sentinel_cli "$NODE" SENTINEL "$@"; }
+run_local_sentinel_command() { sentinel_cli "$NODE" SENTINEL "$@"; }
 
 # downAfter counts from the first unanswered ping. Sentinel pings once a second, and no configuration directive changes
 # that. The period must not go below 300 ms: a replica is eligible only if its INFO, which is refreshed every second,
 # is less than five ping periods old (sentinelSelectSlave).
 shorten_sentinel_ping_period() {
-    if [ "$(local_sentinel MASTER writer | sed -n '/^down-after-milliseconds$/{n;p}')" -le 1000 ]; then local_sentinel DEBUG ping-period 300; fi
+    if [ "$(run_local_sentinel_command MASTER writer | sed -n '/^down-after-milliseconds$/{n;p}')" -le 1000 ]; then run_local_sentinel_command DEBUG ping-period 300; fi
 }
 
 wait_for_promotion() {
@@ -30,11 +30,11 @@ wait_for_promotion() {
 # writer to disk, because writes would be lost if the failover were then aborted.
 announce_new_writer() {
     local id epoch peer
-    id=$(local_sentinel MYID)
+    id=$(run_local_sentinel_command MYID)
     # With epoch 0, this returns the last vote without requesting a new one. Only the winner of an epoch may use it.
-    epoch=$(local_sentinel is-master-down-by-addr "$2" "$PORT" 0 "$id" | sed -n "/^$id\$/{n;p}")
+    epoch=$(run_local_sentinel_command is-master-down-by-addr "$2" "$PORT" 0 "$id" | sed -n "/^$id\$/{n;p}")
     [ -n "$epoch" ] || return 0
-    local_sentinel REPLICAS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /promoted/ { print ip }' | grep -qxF "$1" || return 0
+    run_local_sentinel_command REPLICAS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /promoted/ { print ip }' | grep -qxF "$1" || return 0
     wait_for_promotion "$1" || return 0
     for peer in $PEERS; do
         sentinel_cli "$peer" PUBLISH __sentinel__:hello "$NODE,26379,$id,$epoch,writer,$1,$PORT,$epoch" &&

@@ -9,7 +9,7 @@ import { dualStack, specOf } from "../../../support/specs";
 
 function fallSeconds(healthCheck: object): number {
   const { haproxy } = createPlan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))).loadBalancers[0]!;
-  const script = `. ${join(ROOT, "core/scripts/balancer/haproxy.sh")}; haproxy_fall_seconds`;
+  const script = `. ${join(ROOT, "core/scripts/balancer/haproxy.sh")}; haproxy_seconds_to_mark_down`;
   return Number(execFileSync("sh", ["-c", script], { input: renderHaproxy(haproxy), encoding: "utf8" }));
 }
 

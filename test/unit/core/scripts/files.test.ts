@@ -25,7 +25,7 @@ test("the previous files can be restored even if power fails while the rollback 
   writeFileSync(live, "before\n");
   const changes = join(folder.path, "changes");
   writeFileSync(changes, `changed ${live}\n`);
-  const keep = `files_save_current files ${changes}`;
+  const keep = `files_save_for_rollback files ${changes}`;
   call(keep);
   writeFileSync(live, "half done\n");
   call("files_restore_previous files");

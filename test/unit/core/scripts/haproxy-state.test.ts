@@ -113,7 +113,7 @@ test("validation uses an empty server state file and leaves the real one unchang
   writeFileSync(judged, "global\n    server-state-file /var/lib/ha-cluster/haproxy-servers\n");
   const known = `1\n# ${COLUMNS}\n${SAVED_STATE_LINES.join("\n")}\n`;
   writeFileSync(remembered, known);
-  const stubs = "validate_is_staged() { :; }; original_daemon_supports() { :; }; validate_with_command() { :; }";
+  const stubs = "validate_has_staged_file() { :; }; original_daemon_supports() { :; }; validate_with_command() { :; }";
   sh(`${prepareRoleScripts("load-balancer", folder.path)}; . "$HERE/validate.sh"; ${stubs}; validate_haproxy`);
   const [, read] = /server-state-file (.*)/.exec(readFileSync(judged, "utf8"))!;
   assert.equal(readFileSync(read!, "utf8"), "1\n");

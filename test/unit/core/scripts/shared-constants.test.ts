@@ -36,9 +36,9 @@ test("a store waits for peers that are syncing, and not for peers that are down"
     return (await shell(["role-store.sh"], `${facts}\n${stubs}\nstore_poll_syncing_peers`)).code;
   };
   const syncing =
-    "elasticsearch_local_state() { :; }; elasticsearch_master() { :; }; elasticsearch_has_allocated_shards() { false; }";
+    "elasticsearch_local_cluster_uuid() { :; }; elasticsearch_master() { :; }; elasticsearch_has_allocated_shards() { false; }";
   assert.equal(await verdict(syncing), 1);
-  assert.equal(await verdict("elasticsearch_local_state() { false; }"), 2);
+  assert.equal(await verdict("elasticsearch_local_cluster_uuid() { false; }"), 2);
   const [, mongodb] = /said\["secondary"\]\):\n +print\("(.*)"\)/.exec(scripts["mongodb.py"]!)!;
   assert.equal(await verdict(`elasticsearch_node_problem() { echo '${mongodb!}'; }`), 1);
 });
@@ -78,7 +78,7 @@ test("a probe that times out fails a push only if the service answered before", 
   const { stdout: timeout } = await shell([], `"$HERE/ask.sh" status 127.0.0.1 ${port} / 1 ''`);
   const passes = async (answeredBefore: boolean): Promise<boolean> => {
     const stubs = `probe_all_listeners() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; did_respond_before_push() { ${answeredBefore}; }; describe_probe_baseline() { :; }; recent_logs() { :; }`;
-    return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_check_listeners`)).code === 0;
+    return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_listeners_after_change`)).code === 0;
   };
   assert.deepEqual([await passes(false), await passes(true)], [true, false]);
 });
@@ -98,7 +98,7 @@ users_reconcile stub`,
 });
 
 test("`restore` suggests --skip-test-restore when the scratch instance does not fit", async () => {
-  const stubs = "restore_free_disk_kib() { echo 1000; }; restore_scratch_stop() { :; }";
+  const stubs = "restore_free_disk_kib() { echo 1000; }; restore_remove_scratch_instance() { :; }";
   for (const code of [
     "SCRATCH=$WORK/absent; restore_create_scratch_dir",
     "SCRATCH=$WORK; watch_scratch_disk; fail $(cat short)",

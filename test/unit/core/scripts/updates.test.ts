@@ -11,14 +11,14 @@ const folder = temporaryFolder();
 after(() => folder.remove());
 const PATH = `${folder.path}:${process.env.PATH}`;
 
-/** Runs `updates_install` with an apt upgrade that succeeds or fails, and returns the calls that it made. */
+/** Runs `install_package_updates` with an apt upgrade that succeeds or fails, and returns the calls that it made. */
 function update(upgraded: boolean): string[] {
   writeFileSync(join(folder.path, "apt-get"), '#!/bin/sh\necho "$*"\nexit 1\n', { mode: 0o755 });
   const script = `INCOMING=/nowhere; . ${join(ROOT, "core", "scripts", "push", "updates.sh")}
     for name in packages_block_role_daemons repair_broken_packages packages_allow_daemon_starts; do eval "$name() { :; }"; done
     packages_run_apt() { echo "$*"; ${upgraded}; }
     fail_with_package_log() { echo failed; exit 1; }
-    updates_install`;
+    install_package_updates`;
   const { status, stdout } = spawnSync("sh", ["-euc", script], { encoding: "utf8", env: { PATH } });
   assert.equal(status, upgraded ? 0 : 1);
   return stdout.trim().split("\n");

@@ -39,12 +39,12 @@ galera_dataset_id() {
     ! galera_is_healthy "$NODE" || galera_admin_query "SHOW STATUS LIKE 'wsrep_cluster_state_uuid'" | cut -f 2
 }
 
-# galera_catch_up: waits until this node has applied every write that any node has acknowledged.
-galera_catch_up() { galera_admin_query 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM mysql.db LIMIT 1' >/dev/null; }
+# galera_wait_for_replication: waits until this node has applied every write that any node has acknowledged.
+galera_wait_for_replication() { galera_admin_query 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM mysql.db LIMIT 1' >/dev/null; }
 
 # Dumps a database without LOCK TABLES statements or transactions over 2 GiB, neither of which Galera supports.
 galera_dump() {
-    [ -n "$IN_SCRATCH" ] || galera_catch_up || return 1
+    [ -n "$IN_SCRATCH" ] || galera_wait_for_replication || return 1
     galera_admin_query "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
         FROM information_schema.schemata WHERE schema_name = '$1'" && galera_dump_definers "$1" &&
         run_mariadb_client mariadb-dump --single-transaction --routines --skip-triggers --hex-blob --skip-add-locks --skip-disable-keys \
@@ -66,13 +66,13 @@ galera_dump_definers() (
 # Only the application's database has an owner account.
 galera_database_owner() { [ "$1" != "$DEFAULT_DATABASE" ] || setting "$FACTS" DATABASE_USER; }
 
-galera_list_omitted() {
+galera_list_dump_omissions() {
     galera_admin_query "SELECT table_name FROM information_schema.tables WHERE table_schema = '$DATABASE' AND engine <> 'InnoDB'" 2>/dev/null || :
 }
 
 # Raises max_allowed_packet, because a dumped row can be twice its original size. A session keeps the limit that it
 # started with, so the client resets the global limit as soon as it connects.
-galera_load() {
+galera_load_dump() {
     local limit
     limit=$(galera_admin_query 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
     if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$TRIGGERS_SECTION_MARKER\$/,\$d"; fi |
@@ -98,10 +98,10 @@ galera_create_database() (
     for user in $writers; do galera_admin_query "GRANT ALL PRIVILEGES ON $(galera_grant_target "$1") TO '$user'@'%'"; done
 )
 
-galera_start_scratch() {
+galera_start_scratch_instance() {
     chown mysql "$SCRATCH" &&
         mariadb-install-db --no-defaults --user=mysql --datadir="$SCRATCH/data" --skip-test-db --skip-name-resolve >/dev/null &&
-        restore_scratch_run mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
+        restore_launch_scratch_instance mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
             --pid-file="$SCRATCH/pid" --skip-networking --innodb-flush-log-at-trx-commit=0 --loose-character-set-collations= &&
         wait_for 60 galera_admin_query "CREATE USER '$(galera_database_owner "$DEFAULT_DATABASE")'@'%'" 2>/dev/null
 }
@@ -112,7 +112,7 @@ galera_list_unmanaged_writers() {
         AND 'Y' IN (Insert_priv, Update_priv, Delete_priv) AND NOT $IS_LOCKED_SQL AND (User, Host) NOT IN (SELECT User, Host FROM $MANAGED_USERS_SQL)"
 }
 
-galera_lock_out() {
+galera_lock_out_clients() {
     [ -n "$OWNER" ] || [ -z "$(galera_list_unmanaged_writers)" ] ||
         fail "Cannot lock out accounts that are not in the stack file: $(galera_list_unmanaged_writers | xargs) can write to $DATABASE. Add them to \`database.users\`, or lock them with ALTER USER … ACCOUNT LOCK."
     if [ -n "$OWNER" ]; then galera_admin_query "ALTER USER '$OWNER'@'%' ACCOUNT LOCK"; else galera_admin_query "CREATE ROLE IF NOT EXISTS ha_cluster_shut_$DATABASE"; fi
@@ -120,11 +120,11 @@ galera_lock_out() {
     sql_sync_users
 }
 
-galera_lockout_state() { galera_admin_query "$(galera_lockout_query "$DATABASE")" 2>/dev/null | sed 's/^0$/open/; s/^1$/shut/'; }
+galera_client_lockout_state() { galera_admin_query "$(galera_lockout_query "$DATABASE")" 2>/dev/null | sed 's/^0$/open/; s/^1$/shut/'; }
 
 galera_disconnect_clients() {
     # The account lock takes effect here only once this node has caught up. A node that is not synced has no clients.
-    if galera_catch_up 2>/dev/null; then galera_users_end_sessions; fi
+    if galera_wait_for_replication 2>/dev/null; then galera_users_end_sessions; fi
     [ -z "$OWNER" ] || ! systemctl -q is-active mariadb || wait_for 30 galera_kill_owner_sessions || fail "Cannot close the sessions of database user $OWNER on $(uname -n) within 30 s."
 }
 
@@ -134,7 +134,7 @@ galera_kill_owner_sessions() {
     [ "$(galera_admin_query "SELECT COUNT(*) FROM information_schema.processlist WHERE user = '$OWNER'" 2>/dev/null)" = 0 ]
 }
 
-galera_end_lockout() {
+galera_end_client_lockout() {
     if [ -n "$OWNER" ]; then galera_admin_query "ALTER USER '$OWNER'@'%' ACCOUNT UNLOCK"; else galera_admin_query "DROP ROLE IF EXISTS ha_cluster_shut_$DATABASE"; fi
     sql_sync_users_or_warn
 }

@@ -23,25 +23,25 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 
 # mariadbd --help validates the options without starting the server. For some invalid values it prints [ERROR] but
 # still exits with 0.
-galera_validate() {
+galera_validate_config() {
     local options
     for options in "$GALERA_CONFIG" "$GALERA_DYNAMIC_CONFIG"; do
-        validate_is_staged "$options" || continue
+        validate_has_staged_file "$options" || continue
         validate_with_command mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
         sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
-        [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd reports errors in the new configuration"
+        [ ! -s "$INCOMING/judgement" ] || validate_fail_with_output "mariadbd reports errors in the new configuration"
     done
 }
 
 galera_pre_install() {
-    tls_check_single_step
-    galera_check_change "$INCOMING/changes"
+    tls_refuse_skipped_rollout_step
+    galera_require_safe_config_change "$INCOMING/changes"
 }
 
-galera_apply() {
-    tls_apply
-    mariadb_apply
-    tls_apply # repeated, because the first call cannot reload certificates while MariaDB is still starting
+galera_apply_config() {
+    tls_install_certificates
+    mariadb_apply_config
+    tls_install_certificates # repeated, because the first call cannot reload certificates while MariaDB is still starting
     tls_remove_if_disabled
     mariadb_upgrade_tables
     remove_unused_binary_logs
@@ -49,7 +49,7 @@ galera_apply() {
     apply_dynamic_settings
     apply_status_service
     apply_boot_service
-    if is_managed_file "$GALERA_CONFIG" && file_changed "$GALERA_NODE_FILE" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
+    if is_managed_file "$GALERA_CONFIG" && file_changed "$GALERA_NODE_FILE" "$GALERA_CONFIG" "$DATABASE_SECRET"; then create_or_update_app_account; fi
 }
 
 # Once binary logging is off, MariaDB no longer expires the old log files.
@@ -109,14 +109,14 @@ is_status_service_ok() {
 
 galera_unapplied_files() {
     is_managed_file "$GALERA_CONFIG" || return 0
-    if ! is_running mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor || [ -e "$DISK_FULL_MARKER" ]; then
+    if ! is_unit_running_and_enabled mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor || [ -e "$DISK_FULL_MARKER" ]; then
         echo "$GALERA_NODE_FILE"
-    elif changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
+    elif file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
     [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date || echo "$GALERA_NODE_FILE"
     ! is_managed_file "$GALERA_DYNAMIC_CONFIG" || are_dynamic_settings_applied || echo "$GALERA_DYNAMIC_CONFIG"
-    ! is_managed_file "$STATUS_SOCKET" || is_running galera-status.socket || echo "$STATUS_SOCKET"
+    ! is_managed_file "$STATUS_SOCKET" || is_unit_running_and_enabled galera-status.socket || echo "$STATUS_SOCKET"
     ! is_managed_file "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
@@ -136,4 +136,4 @@ galera_resume_service() {
     if [ -e "$STOPPED" ] || [ -e "$LEAVING_MARK" ]; then systemctl start --no-block mariadb || :; fi
 }
 
-galera_background_task() { ! galera_is_joining || sync_progress_message; }
+galera_describe_ongoing_sync() { ! galera_is_joining || sync_progress_message; }

@@ -4,7 +4,7 @@ set -eu
 
 # Creates or updates the application's MariaDB account. Every node runs the statements, which are replicated and
 # idempotent. The password is passed on standard input, so it never appears on a command line.
-account_apply() {
+create_or_update_app_account() {
     local password_matches
     if [ ! -e "$DATABASE_SECRET" ]; then
         log "account: skipped until the secrets bundle provides the database password"
@@ -16,7 +16,7 @@ account_apply() {
     fi
     password_matches=$(account_check_password)
     [ -n "$password_matches" ] || fail "Cannot create the database account: the query for its current passwords failed. See journalctl -u mariadb."
-    account_sql | galera_sql >"$INCOMING/sql-words" 2>&1 ||
+    print_app_account_sql | galera_sql >"$INCOMING/sql-words" 2>&1 ||
         fail "Cannot create the database account: $(cat "$INCOMING/sql-words")"
     log "account: granted $ACCOUNT_USER access to database $ACCOUNT_DATABASE"
 }
@@ -57,7 +57,7 @@ SELECT COUNT(*) FROM mysql.global_priv WHERE User = $(mariadb_quote "$ACCOUNT_US
 SQL
 }
 
-account_sql() {
+print_app_account_sql() {
     local account alter password
     account="$(mariadb_quote "$ACCOUNT_USER")@'%'"
     alter=

@@ -26,7 +26,7 @@ is_any_database_running() {
 is_witness_excluded() {
     PEER_STATES=$(galera_query_peers)
     PRIMARY_NODES=$(galera_filter_peers 'mode == "primary"')
-    [ -n "$PRIMARY_NODES" ] && ! galera_peer_reports "${PRIMARY_NODES%% *}" "$STATUS_WITNESS_VOTES"
+    [ -n "$PRIMARY_NODES" ] && ! galera_peer_status_has_line "${PRIMARY_NODES%% *}" "$STATUS_WITNESS_VOTES"
 }
 
 install -d -m 0700 -o nobody ${GVWSTATE%/*}

@@ -25,11 +25,11 @@ if [ -e "$WITNESS_FACTS" ]; then
     witness_start
     exit
 fi
-tls_apply
+tls_install_certificates
 tls_is_up_to_date || fail "Cannot load the certificates while MariaDB is $(mariadb_state). Wait until it is running (see journalctl -u mariadb), then run pulumi up again."
 
 # On a reload, Galera 26.4.23 adds the new CAs but keeps the old ones. Until a restart, the old key could still join.
-if [ ! -e "$TLS_OVERRIDE_FILE" ] && is_running mariadb && changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$TLS_LOADED_FILE"; then
-    galera_check_restart "Cannot restart MariaDB to drop the old certificates"
+if [ ! -e "$TLS_OVERRIDE_FILE" ] && is_unit_running_and_enabled mariadb && file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$TLS_LOADED_FILE"; then
+    galera_require_safe_restart "Cannot restart MariaDB to drop the old certificates"
     restart_mariadb
 fi

@@ -39,7 +39,7 @@ has_cluster_reached_seqno() {
 recover_own_seqno() {
     local position
     case $OWN_POSITION in *:unknown) ;; *) return 0 ;; esac
-    position=$(galera_run_recovery)
+    position=$(galera_recover_wsrep_position)
     case $position in "${OWN_POSITION%:*}":*) OWN_POSITION=$position ;; esac
 }
 
@@ -71,14 +71,14 @@ check_and_prepare_bootstrap() {
 # transactions, if it is below SEQNO. Histories diverge when one side is bootstrapped without the other.
 find_divergence_seqno() {
     local peer_value
-    peer_value=$(history_peer_bootstraps 'mode == "primary"')
+    peer_value=$(history_list_peer_bootstraps 'mode == "primary"')
     [ -z "$peer_value" ] || { history_list_bootstraps && echo "$peer_value"; } | history_find_divergence "$1"
 }
 
 # A newly bootstrapped Galera cluster runs for a moment before galera-started.sh records the bootstrap.
 is_bootstrap_recorded() {
     local peer
-    for peer in $(galera_filter_peers 'mode == "primary"'); do ! galera_peer_reports "$peer" "$STATUS_BOOTSTRAP_PENDING" || return 1; done
+    for peer in $(galera_filter_peers 'mode == "primary"'); do ! galera_peer_status_has_line "$peer" "$STATUS_BOOTSTRAP_PENDING" || return 1; done
 }
 
 # list_upgraded_peers: prints the peers whose data was upgraded by a newer MariaDB version than this node's.
@@ -129,9 +129,9 @@ avoid_writer_as_donor() {
 choose_sst_method() {
     local peers peer
     peers=$(galera_filter_peers 'mode == "primary"')
-    [ -n "$peers" ] && [ -n "$(galera_transfer_setting ABOVE)" ] || return 0
+    [ -n "$peers" ] && [ -n "$(galera_sst_setting ABOVE)" ] || return 0
     for peer in $peers; do
-        [ "$(galera_peer_status_value "$peer" "$STATUS_STREAMING")" = "tls=$(galera_transfer_setting TLS)" ] || return 0
+        [ "$(galera_peer_status_value "$peer" "$STATUS_STREAMING")" = "tls=$(galera_sst_setting TLS)" ] || return 0
     done
     SST_OPTIONS="${SST_OPTIONS:+$SST_OPTIONS }--wsrep-sst-method=mariabackup"
 }

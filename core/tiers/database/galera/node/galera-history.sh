@@ -49,7 +49,7 @@ galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
 # galera_free_mib: prints the free space in the data directory, in MiB.
 galera_free_mib() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }
 
-galera_transfer_setting() { [ ! -e $GALERA_SST_SETTINGS_FILE ] || setting $GALERA_SST_SETTINGS_FILE "$1"; }
+galera_sst_setting() { [ ! -e $GALERA_SST_SETTINGS_FILE ] || setting $GALERA_SST_SETTINGS_FILE "$1"; }
 
 galera_peers() {
     local self node
@@ -80,8 +80,8 @@ history_position_on_disk() {
     echo "$uuid:${seqno:-unknown}"
 }
 
-# galera_run_recovery: prints "UUID:SEQNO" from the data of a stopped MariaDB, as mariadb.service does.
-galera_run_recovery() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
+# galera_recover_wsrep_position: prints "UUID:SEQNO" from the data of a stopped MariaDB, as mariadb.service does.
+galera_recover_wsrep_position() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
 
 # history_recover_position: recovers a replication position (UUID:SEQNO) that grastate.dat lacks, and saves it where the
 # status service can read it too. galera-guard.sh deletes the saved position at the next start.
@@ -93,7 +93,7 @@ history_recover_position() {
     *) return 0 ;;
     esac
     [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] || return 0
-    position=$(galera_run_recovery)
+    position=$(galera_recover_wsrep_position)
     [ -z "$position" ] || (umask 022 && echo "$position" >$RECOVERED_POSITION_FILE)
 }
 
@@ -124,9 +124,9 @@ mariadb_server_version() { mariadbd --no-defaults --version | sed 's/.* Ver \([0
 # galera_is_older_version VERSION OTHER: whether VERSION is older than OTHER.
 galera_is_older_version() { ! printf '%s\n' "$2" "$1" | sort -CV; }
 
-# history_peer_bootstraps CONDITION: prints the bootstrap records of the matching peers (see galera_filter_peers).
+# history_list_peer_bootstraps CONDITION: prints the bootstrap records of the matching peers (see galera_filter_peers).
 # Peers with older scripts report none.
-history_peer_bootstraps() {
+history_list_peer_bootstraps() {
     local peer
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_BOOTSTRAPS"; done | tr ' ' '\n' | sort -u
 }
@@ -154,8 +154,8 @@ history_peer_membership_views() {
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_VIEW"; done
 }
 
-# galera_peer_reports ADDRESS TOKEN: whether the response of that node's status service contains the line TOKEN.
-galera_peer_reports() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$2" >/dev/null; }
+# galera_peer_status_has_line ADDRESS TOKEN: whether the response of that node's status service contains the line TOKEN.
+galera_peer_status_has_line() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$2" >/dev/null; }
 
 # galera_peer_status_value ADDRESS TOKEN: prints the rest of that node's status line that starts with TOKEN.
 galera_peer_status_value() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
@@ -291,9 +291,9 @@ check_bootstrap_from_data() {
         WAIT_REASON="$foreign_peers has data from a different cluster"
     elif [ -n "$newer_peers" ]; then
         WAIT_REASON="$newer_peers has newer data"
-    elif [ -n "$({ history_list_bootstraps && history_list_bootstraps && history_peer_bootstraps data; } | history_find_divergence "$2")" ]; then
+    elif [ -n "$({ history_list_bootstraps && history_list_bootstraps && history_list_peer_bootstraps data; } | history_find_divergence "$2")" ]; then
         WAIT_REASON="the other nodes were bootstrapped without this node's last transactions"
-    elif history_peer_bootstraps data | grep -qvxF "$(history_list_bootstraps)"; then
+    elif history_list_peer_bootstraps data | grep -qvxF "$(history_list_bootstraps)"; then
         WAIT_REASON="the other nodes were bootstrapped after this node left"
     elif ! galera_is_safe_to_bootstrap && [ -n "$last_stopped" ]; then
         WAIT_REASON="$last_stopped stopped last and must bootstrap the cluster (run systemctl status galera-boot on it)"

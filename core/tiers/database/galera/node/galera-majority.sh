@@ -21,7 +21,7 @@ list_peers_in_same_view() {
 has_writer_returned() {
     local peer
     [ ! -e "$WRITER_MARKER" ] || return 0
-    for peer in $RETURNED_PEERS; do ! galera_peer_reports "$peer" "$STATUS_LAST_WRITER" || return 0; done
+    for peer in $RETURNED_PEERS; do ! galera_peer_status_has_line "$peer" "$STATUS_LAST_WRITER" || return 0; done
     return 1
 }
 
@@ -55,9 +55,9 @@ find_bootstrap_blocker() {
     fi
 }
 
-# have_peers_cleared_writer: whether no peer in RETURNED_PEERS still reports being the last writer. Such a peer
+# have_peers_cleared_writer_flag: whether no peer in RETURNED_PEERS still reports being the last writer. Such a peer
 # could bootstrap a second cluster together with the missing node.
-have_peers_cleared_writer() {
+have_peers_cleared_writer_flag() {
     local peer
     for peer in $RETURNED_PEERS; do
         # Read the writer flag and the position in one request: a node that does not respond may still be the writer.
@@ -85,7 +85,7 @@ try_bootstrap_with_majority() {
     (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$BOOTSTRAP_ENV_FILE")
     RETURNED_PEERS=$(list_peers_in_same_view)
     writer_cleared=yes
-    wait_for $CLEAR_WRITER_WAIT_SECONDS have_peers_cleared_writer || writer_cleared=
+    wait_for $CLEAR_WRITER_WAIT_SECONDS have_peers_cleared_writer_flag || writer_cleared=
     PEER_STATES=$(galera_query_peers)
     if [ -z "$writer_cleared" ] || [ "$(galera_filter_peers "$PEER_IS_UNREACHABLE")" != "$missing_peers" ] || [ -n "$(galera_filter_peers "mode == \"primary\" || $PEER_IS_BOOTSTRAPPING")" ]; then
         rm "$BOOTSTRAP_ENV_FILE"

@@ -93,12 +93,12 @@ $STATUS_BOOTSTRAP_PENDING"
 set -- "$VERSION_TABLE_PREFIX"*.frm
 [ ! -e "$1" ] || text="$text
 $STATUS_DATA_VERSION $(mariadb_data_version)"
-threshold_mib=$(galera_transfer_setting ABOVE)
+threshold_mib=$(galera_sst_setting ABOVE)
 if [ -n "$threshold_mib" ] && [ $mode = primary ]; then
     # If du times out, assume that the data exceeds the threshold.
     size=$(timeout 1 du -sm --apparent-size --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
     [ "${size:-$threshold_mib}" -lt "$threshold_mib" ] || text="$text
-$STATUS_STREAMING tls=$(galera_transfer_setting TLS)"
+$STATUS_STREAMING tls=$(galera_sst_setting TLS)"
 fi
 [ $mode != primary ] || [ "$(galera_free_mib)" -lt $HEALTHY_FREE_MIB ] || text="$text
 $STATUS_HAS_DISK_SPACE"

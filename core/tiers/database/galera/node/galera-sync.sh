@@ -70,9 +70,9 @@ $(recent_logs mariadb)"; fi
     done
 }
 
-# stop_transfer: kills the transfer processes, so that MariaDB exits and leaves the cluster cleanly. If MariaDB itself
+# stop_state_transfer: kills the transfer processes, so that MariaDB exits and leaves the cluster cleanly. If MariaDB itself
 # were killed, the donor would count it as failed, and would lose quorum unless there is a third node.
-stop_transfer() {
+stop_state_transfer() {
     systemctl stop --no-block mariadb # keeps systemd from restarting MariaDB
     # shellcheck disable=SC2046 # one word per process
     kill $(pgrep -f -- "$SST_JOINER_PATTERN|$SST_PROCESS_PATTERN") 2>/dev/null || :
@@ -84,7 +84,7 @@ fail_stalled_sync() {
     local message
     message="MariaDB is not synced, and has made no progress for $SYNC_STALL_SECONDS s (wsrep_local_state: $(galera_wsrep_status local_state_comment))."
     if galera_is_receiving_sst; then
-        stop_transfer
+        stop_state_transfer
         fail "$message
 The state transfer was stopped. Run pulumi up again to restart it. Recent log:
 $(recent_logs mariadb)"

@@ -9,14 +9,14 @@ TLS_LOADED_FILE=$TLS_FOLDER/taken # the certificates that MariaDB has loaded, or
 
 tls_deployed_certs_path() { [ ! -e "$GALERA_NODE_FILE" ] || setting "$GALERA_NODE_FILE" CERTIFICATES; }
 
-tls_source_path() { if [ -e "$TLS_OVERRIDE_FILE" ]; then echo "$TLS_OVERRIDE_FILE"; else tls_deployed_certs_path; fi; }
+tls_effective_certs_path() { if [ -e "$TLS_OVERRIDE_FILE" ]; then echo "$TLS_OVERRIDE_FILE"; else tls_deployed_certs_path; fi; }
 
 # tls_extract_pem ca.pem|node.pem: prints that part of CERTIFICATES_FILE (tiers/database/tls.ts). The key and its chain
 # share one file so that they change atomically, because a state transfer may read them at any time.
 tls_extract_pem() {
     case $1 in
-    ca.pem) sed '/BEGIN PRIVATE KEY/,$d' "$(tls_source_path)" ;;
-    node.pem) sed -n '/BEGIN PRIVATE KEY/,$p' "$(tls_source_path)" ;;
+    ca.pem) sed '/BEGIN PRIVATE KEY/,$d' "$(tls_effective_certs_path)" ;;
+    node.pem) sed -n '/BEGIN PRIVATE KEY/,$p' "$(tls_effective_certs_path)" ;;
     esac
 }
 
@@ -24,14 +24,14 @@ tls_is_up_to_date() {
     local part
     [ -n "$(tls_deployed_certs_path)" ] || return 0
     for part in ca.pem node.pem; do tls_extract_pem $part | cmp -s - $TLS_FOLDER/$part || return 1; done
-    cmp -s "$(tls_source_path)" $TLS_LOADED_FILE
+    cmp -s "$(tls_effective_certs_path)" $TLS_LOADED_FILE
 }
 
 tls_rollout_step_number() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
 
 # Refuses to skip a step of the TLS rollout (off, offered, used, required). Repeats the check in
 # core/diff/checks/tls.ts, because the Pulumi state may be older than this server's files.
-tls_check_single_step() {
+tls_refuse_skipped_rollout_step() {
     local current_step
     [ -e "$INCOMING/files$GALERA_NODE_FILE" ] && [ -e "$GALERA_NODE_FILE" ] && mariadb_is_synced || return 0
     case $(($(tls_rollout_step_number "$INCOMING/files$GALERA_NODE_FILE") - $(tls_rollout_step_number "$GALERA_NODE_FILE"))) in -1 | 0 | 1) return ;; esac
@@ -39,10 +39,10 @@ tls_check_single_step() {
     fail "This database is at \`database.tls: ${current_step:-none}\`, which can change by only one step per run. See docs/database-tls.md."
 }
 
-tls_apply() {
+tls_install_certificates() {
     local part
     ! tls_is_up_to_date || return 0
-    [ -s "$(tls_source_path)" ] || fail "The database certificates are missing from $(tls_source_path). The secrets bundle must be pushed first."
+    [ -s "$(tls_effective_certs_path)" ] || fail "The database certificates are missing from $(tls_effective_certs_path). The secrets bundle must be pushed first."
     install -d -m 0750 -g mysql $TLS_FOLDER
     rm -f $TLS_LOADED_FILE
     for part in ca.pem node.pem; do
@@ -53,11 +53,11 @@ tls_apply() {
     sync $TLS_FOLDER
     # A MariaDB that is still starting has loaded the old certificates, and cannot reload them yet.
     wait_for "$MARIADB_WAIT_SECONDS" mariadb_is_active_or_stopped || return 0
-    mariadb_is_stopped || tls_reload
-    install -m 0600 "$(tls_source_path)" $TLS_LOADED_FILE
+    mariadb_is_stopped || tls_reload_certificates
+    install -m 0600 "$(tls_effective_certs_path)" $TLS_LOADED_FILE
 }
 
-tls_reload() {
+tls_reload_certificates() {
     local output
     mariadb_require_responsive
     [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | galera_sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0

@@ -19,8 +19,8 @@ galera_wsrep_status() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | 
 
 mariadb_state() { systemctl show -p ActiveState --value mariadb; }
 
-# galera_check_change CHANGES_FILE: fails, before any file is installed, if the push would endanger the cluster.
-galera_check_change() {
+# galera_require_safe_config_change CHANGES_FILE: fails, before any file is installed, if the push would endanger the cluster.
+galera_require_safe_config_change() {
     if galera_is_receiving_sst; then return; fi
     wait_for $MARIADB_WAIT_SECONDS mariadb_is_active_or_stopped || fail \
         "MariaDB has been in the state '$(mariadb_state)' on this server for at least $MARIADB_WAIT_SECONDS s.
@@ -31,19 +31,19 @@ $(galera_recovery_hint)"
             fail "This node is out of rotation because only $(galera_free_mib) MiB are free in $MARIADB_DATA_DIR. Free some disk space first. See docs/recover-a-database.md of ha-cluster, \"A database's disk is full\"."
         if galera_is_cluster_member; then
             if galera_is_stuck_as_donor; then
-                galera_check_restart "Cannot restart MariaDB, which is stuck as a donor"
+                galera_require_safe_restart "Cannot restart MariaDB, which is stuck as a donor"
             elif grep -q " $GALERA_CONFIG\$" "$1"; then
-                galera_check_restart "Cannot restart MariaDB to apply $GALERA_CONFIG"
+                galera_require_safe_restart "Cannot restart MariaDB to apply $GALERA_CONFIG"
             fi
             return
         fi
     fi
-    galera_check_start
+    galera_require_safe_start
 }
 
-galera_check_restart() {
+galera_require_safe_restart() {
     galera_require_synced_peers "$1"
-    run_start_guard "$GALERA_NODE_FILE"
+    check_start_loses_no_data "$GALERA_NODE_FILE"
 }
 
 # galera_require_synced_peers ERROR_PREFIX: fails unless all other nodes are synced. Retries briefly, because a busy
@@ -59,9 +59,9 @@ Repair $peer first (run systemctl status mariadb on it), then try again."
 
 is_galera_peer_synced() { GALERA_PEER_RESPONSE=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
 
-# galera_check_start: fails if MariaDB can neither join nor bootstrap safely. Uses the node list of the incoming
+# galera_require_safe_start: fails if MariaDB can neither join nor bootstrap safely. Uses the node list of the incoming
 # bundle if it has one. Call it in a subshell, because it overwrites GALERA_NODE_FILE.
-galera_check_start() {
+galera_require_safe_start() {
     local facts
     facts=$INCOMING/files$GALERA_NODE_FILE
     [ -e "$facts" ] || facts=$GALERA_NODE_FILE
@@ -69,12 +69,12 @@ galera_check_start() {
     GALERA_NODE_FILE=$facts
     decide_start_action
     case $START_ACTION in
-    join) run_start_guard "$facts" ;;
+    join) check_start_loses_no_data "$facts" ;;
     wait) fail "$WAIT_REASON" ;;
     esac
 }
 
-run_start_guard() {
+check_start_loses_no_data() {
     local reason
     reason=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$reason"
 }
@@ -123,7 +123,7 @@ mariadb_require_responsive() {
 Find the cause (mariadb -e 'SHOW PROCESSLIST'; journalctl -u mariadb), then run pulumi up again."
 }
 
-mariadb_apply() {
+mariadb_apply_config() {
     if ! is_managed_file $GALERA_CONFIG; then
         stop_mariadb
         systemctl -q disable mariadb
@@ -139,7 +139,7 @@ mariadb_apply() {
             restart_mariadb
         elif galera_is_stuck_as_donor; then
             log "mariadb: this node is stuck as a donor and needs a restart"
-            galera_check_restart "Cannot restart MariaDB"
+            galera_require_safe_restart "Cannot restart MariaDB"
             restart_mariadb
         fi
         ;;

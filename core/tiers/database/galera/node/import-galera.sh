@@ -2,16 +2,16 @@
 # Imports a dump into MariaDB with Galera. Sourced by import.sh.
 set -eu
 
-galera_import_count() {
+galera_count_schema_objects() {
     galera_admin_query "SET SESSION wsrep_sync_wait = @@wsrep_on;
         SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = '$DATABASE' AND table_name <> 'ha_cluster_drill')
         + (SELECT COUNT(*) FROM mysql.proc WHERE db = '$DATABASE') + (SELECT COUNT(*) FROM mysql.event WHERE db = '$DATABASE')"
 }
 
-galera_import_try() { chmod 711 "$SCRATCH" && galera_import_load 'Scratch instance'; }
+galera_import_dry_run() { chmod 711 "$SCRATCH" && galera_load_imported_dump 'Scratch instance'; }
 
 # MariaDB cannot rename a database, so the previous data is dumped to a local file and reloaded if the import fails.
-galera_import_replace() {
+galera_import_over_database() {
     local previous error was_partial
     previous=$IMPORT_DIR/previous-$DATABASE.sql.gz was_partial=
     [ ! -e "$PARTIAL_RESTORE_MARKER" ] || was_partial=yes
@@ -19,16 +19,16 @@ galera_import_replace() {
     if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save_previous_data "$previous"; fi
     : >"$PARTIAL_RESTORE_MARKER"
     sync "$previous" "$PARTIAL_RESTORE_MARKER"
-    import_commit
-    if galera_import_load "Database $DATABASE" >/dev/null 2>"$WORK/errors"; then
+    import_mark_point_of_no_return
+    if galera_load_imported_dump "Database $DATABASE" >/dev/null 2>"$WORK/errors"; then
         rm "$previous"
         return
     fi
-    error="The dump failed on $(uname -n): $(import_error)"
+    error="The dump failed on $(uname -n): $(summarize_import_error)"
     log "The import failed. Reloading the previous data."
-    { galera_drop_database "$DATABASE" && galera_create_database "$DATABASE" && gzip -dc "$previous" | galera_load "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
+    { galera_drop_database "$DATABASE" && galera_create_database "$DATABASE" && gzip -dc "$previous" | galera_load_dump "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
         fail "$error
-Reloading the previous data also failed: $(import_error)
+Reloading the previous data also failed: $(summarize_import_error)
 The previous data is in $previous on $(uname -n)."
     [ -n "$was_partial" ] || rm "$PARTIAL_RESTORE_MARKER"
     rm "$previous"
@@ -40,16 +40,16 @@ The previous data is in $previous on $(uname -n)."
 galera_import_save_previous_data() {
     { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_save_dump "$1" ||
         fail "Cannot save the current data on $(uname -n): the disk is too small. Set a larger \`database.flavor\`."
-    [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(import_error)
+    [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(summarize_import_error)
 Repair or drop the object that the error names, then run the import again."; }
 }
 
-# galera_import_load LABEL: recreates the database from the stored SQL.
+# galera_load_imported_dump LABEL: recreates the database from the stored SQL.
 #
 # The session runs as the account that becomes the definer of views, triggers and routines: the application's, or a
 # dedicated one for an additional database. That account is unlocked only until the session is open, and the database
 # does not exist during that time.
-galera_import_load() (
+galera_load_imported_dump() (
     account=${OWNER:-ha_cluster_import_$DATABASE} password='' socket=/run/mysqld/mysqld.sock
     [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
     if [ -z "$OWNER" ]; then
@@ -63,9 +63,9 @@ galera_import_load() (
     galera_drop_database "$DATABASE" && limit=$(galera_admin_query 'SELECT @@GLOBAL.max_allowed_packet') || exit 1
     galera_admin_query "SET GLOBAL max_allowed_packet = 1073741824; ALTER USER '$account'@'%' ACCOUNT UNLOCK" || exit 1
     {
-        wait_for 20 galera_import_is_connected "$account" || :
+        wait_for 20 galera_has_local_session "$account" || :
         galera_admin_query "ALTER USER '$account'@'%' ACCOUNT LOCK; SET GLOBAL max_allowed_packet = $limit" || exit 1
-        for id in $(galera_import_sessions "$account" '<>'); do galera_admin_query "KILL $id" 2>/dev/null || :; done
+        for id in $(galera_list_account_sessions "$account" '<>'); do galera_admin_query "KILL $id" 2>/dev/null || :; done
         # No line break, so that error messages have the line numbers of the dump.
         galera_create_database "$DATABASE" && printf '%s' "USE \`$DATABASE\`; " && import_read_dump "$1" && : >"$WORK/sent"
     } | MYSQL_PWD=$password setpriv --reuid nobody --regid nogroup --clear-groups --no-new-privs \
@@ -73,7 +73,7 @@ galera_import_load() (
         --binary-mode --local-infile=0 --comments --skip-reconnect --skip-print-query-on-error 3>&- 8>&- 9>&- && [ -e "$WORK/sent" ]
 )
 
-# galera_import_sessions ACCOUNT =|<>: prints the IDs of the account's local (=) or remote (<>) sessions.
-galera_import_sessions() { galera_admin_query "SELECT id FROM information_schema.processlist WHERE user = '$1' AND host $2 'localhost'"; }
+# galera_list_account_sessions ACCOUNT =|<>: prints the IDs of the account's local (=) or remote (<>) sessions.
+galera_list_account_sessions() { galera_admin_query "SELECT id FROM information_schema.processlist WHERE user = '$1' AND host $2 'localhost'"; }
 
-galera_import_is_connected() { [ -n "$(galera_import_sessions "$1" =)" ]; }
+galera_has_local_session() { [ -n "$(galera_list_account_sessions "$1" =)" ]; }

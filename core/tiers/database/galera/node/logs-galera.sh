@@ -3,7 +3,7 @@
 # A log position is the number of a binary log file.
 set -eu
 
-galera_log_size_factor() { echo 1; }
+galera_log_to_dump_size_ratio() { echo 1; }
 
 galera_purge_logs() { galera_admin_query 'PURGE BINARY LOGS BEFORE NOW()'; }
 
@@ -17,19 +17,19 @@ galera_stream_base_backup() {
     run_mariadb_client mariadb-dump --all-databases --single-transaction --master-data=2 --routines --events --hex-blob --skip-add-locks --flush-privileges </dev/null
 }
 
-galera_sync_log() (
+galera_flush_transaction_log() (
     unix_time=$(date +%s)
-    galera_catch_up && galera_admin_query 'FLUSH LOCAL BINARY LOGS' && position=$(galera_log_position) && echo "$unix_time $position"
+    galera_wait_for_replication && galera_admin_query 'FLUSH LOCAL BINARY LOGS' && position=$(galera_log_position) && echo "$unix_time $position"
 )
 
 galera_log_files() { seq -f "$(galera_admin_query 'SELECT @@log_bin_basename').%06.0f" "$1" $(($2 - 1)); }
 
-galera_has_logs() { [ "$1" -lt "$2" ] && galera_log_files "$@" | xargs ls >/dev/null 2>&1; }
+galera_has_transaction_logs() { [ "$1" -lt "$2" ] && galera_log_files "$@" | xargs ls >/dev/null 2>&1; }
 
 galera_archive_logs() { galera_log_files "$@" | tar -cP --transform 's/.*\.0*//' --files-from -; }
 
 galera_restore_base_backup() {
-    galera_start_scratch </dev/null && galera_admin_query 'SET GLOBAL max_allowed_packet = 1073741824' &&
+    galera_start_scratch_instance </dev/null && galera_admin_query 'SET GLOBAL max_allowed_packet = 1073741824' &&
         LC_ALL=C sed "/^-- CHANGE MASTER TO MASTER_LOG_FILE=/w $WORK/begins" | galera_replay_sql
 }
 

@@ -6,9 +6,9 @@ set -eu
 MANAGED_USERS_SQL="mysql.global_priv JOIN mysql.roles_mapping USING (User, Host) WHERE Host = '%' AND Role = 'ha_cluster_users'"
 IS_LOCKED_SQL="Priv RLIKE 'account_locked.: *true'"
 
-# galera_users_sql STATEMENTS: runs the SQL once this node has applied all acknowledged writes. Uses standard input, to
+# galera_run_user_admin_sql STATEMENTS: runs the SQL once this node has applied all acknowledged writes. Uses standard input, to
 # keep passwords off the command line.
-galera_users_sql() {
+galera_run_user_admin_sql() {
     printf '%s\n' "SET SESSION wsrep_sync_wait = 1, sql_mode = 'NO_BACKSLASH_ESCAPES'; $1" |
         timeout -k 2 30 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=3 --batch --skip-column-names
 }
@@ -21,7 +21,7 @@ galera_users_actual_state() (
     write_privileges='CONCAT(Insert_priv, Update_priv, Delete_priv, Create_priv, Drop_priv, Alter_priv, Index_priv, Execute_priv, Trigger_priv)'
     rights="User, REPLACE(Db, CHAR(92), '')) FROM mysql.db
         WHERE Host = '%' AND REPLACE(Db, CHAR(92, 95), '') RLIKE '^[a-z0-9]+\$' AND Db NOT RLIKE '_[0-9a-f]{8}\$'"
-    galera_users_sql "SELECT CONCAT('user ', User) FROM $MANAGED_USERS_SQL;
+    galera_run_user_admin_sql "SELECT CONCAT('user ', User) FROM $MANAGED_USERS_SQL;
         SELECT CONCAT('login ', User) FROM $MANAGED_USERS_SQL AND NOT $IS_LOCKED_SQL;
         SELECT CONCAT('database ', schema_name) FROM information_schema.schemata;
         SELECT CONCAT('readable ', schema_name) FROM information_schema.schemata;
@@ -30,7 +30,7 @@ galera_users_actual_state() (
 )
 
 galera_users_has_password() {
-    [ "$(galera_users_sql "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '$1' AND Host = '%' AND INSTR(Priv, PASSWORD('$2'))" 2>/dev/null)" != 0 ]
+    [ "$(galera_run_user_admin_sql "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '$1' AND Host = '%' AND INSTR(Priv, PASSWORD('$2'))" 2>/dev/null)" != 0 ]
 }
 
 # galera_create_user_sql USER: prints SQL that creates a locked user. Its password hash is invalid, because a new
@@ -42,12 +42,12 @@ galera_create_user_sql() {
 
 galera_users_add() {
     case $1 in
-    database) galera_users_sql "CREATE DATABASE IF NOT EXISTS \`$2\` CHARACTER SET utf8mb4" ;;
-    user) galera_users_sql "$(galera_create_user_sql "$2")" ;;
-    password) galera_users_sql "ALTER USER '$2'@'%' IDENTIFIED BY '$(users_password "$2")'" ;;
-    reads) galera_users_sql "GRANT SELECT, SHOW VIEW ON $(galera_grant_target "$3") TO '$2'@'%'" ;;
-    writes) galera_users_sql "GRANT ALL PRIVILEGES ON $(galera_grant_target "$3") TO '$2'@'%'" ;;
-    login) galera_users_sql "ALTER USER '$2'@'%' ACCOUNT UNLOCK" ;;
+    database) galera_run_user_admin_sql "CREATE DATABASE IF NOT EXISTS \`$2\` CHARACTER SET utf8mb4" ;;
+    user) galera_run_user_admin_sql "$(galera_create_user_sql "$2")" ;;
+    password) galera_run_user_admin_sql "ALTER USER '$2'@'%' IDENTIFIED BY '$(users_password "$2")'" ;;
+    reads) galera_run_user_admin_sql "GRANT SELECT, SHOW VIEW ON $(galera_grant_target "$3") TO '$2'@'%'" ;;
+    writes) galera_run_user_admin_sql "GRANT ALL PRIVILEGES ON $(galera_grant_target "$3") TO '$2'@'%'" ;;
+    login) galera_run_user_admin_sql "ALTER USER '$2'@'%' ACCOUNT UNLOCK" ;;
     esac
 }
 
@@ -61,14 +61,14 @@ galera_definers_query() {
 }
 
 galera_users_remove() {
-    if [ "$1" != login ] && galera_users_sql "$(galera_definers_query "$3" "$([ "$1" != reads ] || echo views)")" | grep -x "$2"; then
+    if [ "$1" != login ] && galera_run_user_admin_sql "$(galera_definers_query "$3" "$([ "$1" != reads ] || echo views)")" | grep -x "$2"; then
         fail "${USERS_REASON_PREFIX}this user is the definer of views, triggers, routines or events in that database, which would stop working. Recreate them as another user, or remove this user from the stack file"
     fi
     case $1 in
-    login) galera_users_sql "ALTER USER '$2'@'%' ACCOUNT LOCK" ;;
-    reads) galera_users_sql "REVOKE ALL PRIVILEGES ON $(galera_grant_target "$3") FROM '$2'@'%'" ;;
+    login) galera_run_user_admin_sql "ALTER USER '$2'@'%' ACCOUNT LOCK" ;;
+    reads) galera_run_user_admin_sql "REVOKE ALL PRIVILEGES ON $(galera_grant_target "$3") FROM '$2'@'%'" ;;
     # List the privileges instead of revoking all, so that a user who keeps read access never loses it.
-    *) galera_users_sql "REVOKE INSERT, UPDATE, DELETE, CREATE, DROP, REFERENCES, INDEX, ALTER, CREATE TEMPORARY TABLES, LOCK TABLES, EXECUTE,
+    *) galera_run_user_admin_sql "REVOKE INSERT, UPDATE, DELETE, CREATE, DROP, REFERENCES, INDEX, ALTER, CREATE TEMPORARY TABLES, LOCK TABLES, EXECUTE,
         CREATE VIEW, CREATE ROUTINE, ALTER ROUTINE, EVENT, TRIGGER, DELETE HISTORY ON $(galera_grant_target "$3") FROM '$2'@'%'" ;;
     esac
 }
@@ -83,14 +83,14 @@ galera_lockout_query() {
     fi
 }
 
-galera_users_is_locked_out() { [ "$(galera_users_sql "$(galera_lockout_query "$1")")" = 1 ]; }
+galera_users_is_locked_out() { [ "$(galera_run_user_admin_sql "$(galera_lockout_query "$1")")" = 1 ]; }
 
 galera_users_end_sessions() { wait_for 30 galera_kill_locked_sessions || fail "Cannot close the sessions of locked database users on $(uname -n) within 30 s."; }
 
 # Kills the sessions of locked users, and succeeds if there were none. Callers retry: a committing session survives
 # KILL.
 galera_kill_locked_sessions() (
-    connected_users=$(galera_users_sql "SELECT User FROM $MANAGED_USERS_SQL AND $IS_LOCKED_SQL AND BINARY User IN (SELECT user FROM information_schema.processlist)") || exit 1
-    for user in $connected_users; do galera_users_sql "KILL USER '$user'" 2>/dev/null || :; done
+    connected_users=$(galera_run_user_admin_sql "SELECT User FROM $MANAGED_USERS_SQL AND $IS_LOCKED_SQL AND BINARY User IN (SELECT user FROM information_schema.processlist)") || exit 1
+    for user in $connected_users; do galera_run_user_admin_sql "KILL USER '$user'" 2>/dev/null || :; done
     [ -z "$connected_users" ]
 )

@@ -9,7 +9,7 @@ galera_witness_membership_problem() {
     local peer
     GALERA_NODE_FILE=$1
     pgrep -x garbd >/dev/null || { echo "the witness is waiting for a running database" && return; }
-    for peer in $(galera_peers); do ! galera_peer_reports "$peer" "$STATUS_WITNESS_VOTES" || return 0; done
+    for peer in $(galera_peers); do ! galera_peer_status_has_line "$peer" "$STATUS_WITNESS_VOTES" || return 0; done
     echo "no database with quorum lists the witness as a member"
 }
 

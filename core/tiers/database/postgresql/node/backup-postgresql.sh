@@ -35,7 +35,7 @@ postgresql_dataset_id() { pg_value "$NODE" 'SELECT system_identifier FROM pg_con
 postgresql_dump() (
     if [ -z "$IN_SCRATCH" ]; then
         [ -z "$(find "$DUMP_FROM_WRITER_MARKER" -mtime -7 2>/dev/null)" ] || DUMP_HOST=$(postgresql_find_writer) || exit 1
-        postgresql_catch_up || exit 1
+        postgresql_wait_for_replication || exit 1
     fi
     postgresql_dump_roles "$1" || exit 1
     if ! run_postgres_client pg_dump --exclude-table=ha_cluster_drill "$1" </dev/null 2>"$WORK/pg_dump"; then
@@ -60,7 +60,7 @@ SELECT format(E'BEGIN; SELECT set_config(%L, %L, true);\nSELECT format(%L, curre
 SQL
 }
 
-postgresql_list_omitted() {
+postgresql_list_dump_omissions() {
     echo "SELECT oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'" | postgresql_query_untrusted_db "$DATABASE" 2>/dev/null | sed 's/^public\.//'
 }
 
@@ -72,18 +72,18 @@ SELECT DISTINCT format('SELECT %L WHERE to_regrole(%L) IS NULL \gexec', format('
 SQL
 }
 
-# postgresql_catch_up: waits until this node has replayed every write that the writer has acknowledged.
-postgresql_catch_up() {
+# postgresql_wait_for_replication: waits until this node has replayed every write that the writer has acknowledged.
+postgresql_wait_for_replication() {
     local written
-    written=$(pg_value "$(postgresql_find_writer || echo "$NODE")" 'SELECT pg_current_wal_flush_lsn()') && wait_for 60 postgresql_has_replayed "$written" && return
+    written=$(pg_value "$(postgresql_find_writer || echo "$NODE")" 'SELECT pg_current_wal_flush_lsn()') && wait_for 60 postgresql_has_replayed_lsn "$written" && return
     echo "this PostgreSQL node has not caught up with the writer" >&2
     return 1
 }
 
-postgresql_has_replayed() { [ "$(pg_value "$NODE" "SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '$1'")" = t ]; }
+postgresql_has_replayed_lsn() { [ "$(pg_value "$NODE" "SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '$1'")" = t ]; }
 
 # Runs ANALYZE, because the planner has no statistics for newly loaded tables.
-postgresql_load() { postgresql_run_sql "$1" && echo ANALYZE | postgresql_run_sql "$1"; }
+postgresql_load_dump() { postgresql_run_sql "$1" && echo ANALYZE | postgresql_run_sql "$1"; }
 
 postgresql_checksum_tables() { "$HERE/table-sums.pl" "$DUMP_TRAILER" '^COPY (.+?) (?:\(.*\))? ?FROM stdin;$' '^(.*)$' '^\\\.$'; }
 
@@ -102,22 +102,22 @@ postgresql_create_database() {
     postgresql_admin_query "CREATE DATABASE \"$1\" OWNER $OWNER TEMPLATE template0 CONNECTION LIMIT $limit"
 }
 
-postgresql_start_scratch() {
+postgresql_start_scratch_instance() {
     chown postgres "$SCRATCH" &&
         runuser -u postgres -- "$(pg_bin_dir)/initdb" --no-sync --auth trust --encoding UTF8 --locale C.UTF-8 "$SCRATCH/data" >/dev/null &&
-        postgresql_scratch_run &&
-        wait_for 60 postgresql_is_scratch_ready && postgresql_admin_query "CREATE ROLE $OWNER"
+        postgresql_launch_scratch_instance &&
+        wait_for 60 postgresql_is_scratch_instance_ready && postgresql_admin_query "CREATE ROLE $OWNER"
 }
 
-# postgresql_scratch_run OPTION…: starts the temporary PostgreSQL instance with additional server options.
+# postgresql_launch_scratch_instance OPTION…: starts the temporary PostgreSQL instance with additional server options.
 # shellcheck disable=SC2120 # logs-postgresql.sh passes options
-postgresql_scratch_run() {
-    restore_scratch_run postgres "$(pg_bin_dir)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
+postgresql_launch_scratch_instance() {
+    restore_launch_scratch_instance postgres "$(pg_bin_dir)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
         -c shared_buffers=32MB -c max_wal_size=128MB -c dynamic_shared_memory_type=mmap "$@"
 }
 
 # Returns 1 on any failure, because psql's exit code 2 would make wait_for give up.
-postgresql_is_scratch_ready() { postgresql_admin_query 'SELECT' >/dev/null 2>&1 || return 1; }
+postgresql_is_scratch_instance_ready() { postgresql_admin_query 'SELECT' >/dev/null 2>&1 || return 1; }
 
 postgresql_connection_limit() (
     host=$NODE
@@ -126,13 +126,13 @@ postgresql_connection_limit() (
 )
 
 # A connection limit of -2 means that DROP DATABASE was interrupted. Such a database can only be dropped.
-postgresql_lock_out() {
+postgresql_lock_out_clients() {
     [ "$(postgresql_connection_limit)" != -2 ] || postgresql_drop_database "$DATABASE"
     postgresql_has_database "$DATABASE" || postgresql_create_database "$DATABASE"
     postgresql_admin_query "ALTER DATABASE \"$DATABASE\" CONNECTION LIMIT 0"
 }
 
-postgresql_lockout_state() { case $(postgresql_connection_limit) in 0 | -2) echo shut ;; ?*) echo open ;; esac }
+postgresql_client_lockout_state() { case $(postgresql_connection_limit) in 0 | -2) echo shut ;; ?*) echo open ;; esac }
 
 # Sessions on standbys end when the database is dropped.
 postgresql_disconnect_clients() {
@@ -140,7 +140,7 @@ postgresql_disconnect_clients() {
         WHERE datname = '$DATABASE' AND usename <> 'postgres'" >/dev/null
 }
 
-postgresql_end_lockout() {
+postgresql_end_client_lockout() {
     sql_sync_users_or_warn
     postgresql_admin_query "ALTER DATABASE \"$DATABASE\" CONNECTION LIMIT -1"
 }

@@ -18,8 +18,8 @@ postgresql_packages() { printf '%s\n' postgresql patroni python3-etcd etcd-serve
 postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
 # `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
-postgresql_validate() {
-    ! validate_is_staged "$PATRONI_CONFIG" ||
+postgresql_validate_config() {
+    ! validate_has_staged_file "$PATRONI_CONFIG" ||
         validate_with_command patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
@@ -34,8 +34,8 @@ pg_is_active_member() {
     [ -e "$PG_SETTINGS_FILE" ] && { etcd_has_quorum "$(pg_fact NODE)" || patroni_is "$(pg_fact NODE)" primary; }
 }
 
-postgresql_apply() {
-    elected_apply_monitor
+postgresql_apply_config() {
+    elected_update_monitor_service
     if ! is_managed_file "$PATRONI_CONFIG"; then
         pg_roll_back_first_push
         return
@@ -155,21 +155,21 @@ pg_settings_are_applied() {
 
 postgresql_unapplied_files() {
     is_managed_file "$PATRONI_CONFIG" || return 0
-    if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
+    if ! is_unit_running_and_enabled patroni || ! is_unit_running_and_enabled etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
         [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
         echo "$PG_SETTINGS_FILE"
     fi
     elected_unapplied_files
-    pg_print_if_unapplied patroni "$PATRONI_CONFIG"
-    pg_print_if_unapplied patroni $PATRONI_UNIT
-    pg_print_if_unapplied etcd $ETCD_UNIT
+    pg_print_file_if_unapplied patroni "$PATRONI_CONFIG"
+    pg_print_file_if_unapplied patroni $PATRONI_UNIT
+    pg_print_file_if_unapplied etcd $ETCD_UNIT
 }
 
-# pg_print_if_unapplied UNIT FILE: prints FILE if it has changed since the daemon started.
-pg_print_if_unapplied() {
+# pg_print_file_if_unapplied UNIT FILE: prints FILE if it has changed since the daemon started.
+pg_print_file_if_unapplied() {
     local started_at
     started_at=$(running_process_start_time "$(unit_property "$1" MainPID)")
-    [ -z "$started_at" ] || ! changed_while_running "$started_at" "$2" || echo "$2"
+    [ -z "$started_at" ] || ! file_changed_while_running "$started_at" "$2" || echo "$2"
 }
 
 postgresql_health_problem() { pg_node_problems "$(pg_fact NODE)"; }
@@ -188,4 +188,4 @@ postgresql_step_down() { ! patroni_find_node sync >/dev/null || pg_switch_over 1
 
 postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 
-postgresql_background_task() { ! pgrep -x pg_basebackup >/dev/null || pg_print_copy_in_progress; }
+postgresql_describe_ongoing_sync() { ! pgrep -x pg_basebackup >/dev/null || pg_print_copy_in_progress; }

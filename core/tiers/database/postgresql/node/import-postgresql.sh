@@ -5,7 +5,7 @@ set -eu
 PG_IMPORT_DATABASE=ha_cluster_import # the temporary role, and the database that it loads
 PG_REPLACED_DATABASE=ha_cluster_replaced
 
-postgresql_import_count() {
+postgresql_count_schema_objects() {
     postgresql_has_database "$DATABASE" || { echo 0 && return; }
     postgresql_query_untrusted_db "$DATABASE" <<'SQL'
 SELECT count(*) FROM (SELECT relnamespace FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relname <> 'ha_cluster_drill'
@@ -13,37 +13,37 @@ SELECT count(*) FROM (SELECT relnamespace FROM pg_class WHERE relkind IN ('r', '
 SQL
 }
 
-postgresql_import_try() {
-    postgresql_import_load 'Scratch instance' && postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\""
+postgresql_import_dry_run() {
+    postgresql_load_imported_dump 'Scratch instance' && postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\""
 }
 
 # The dump is loaded into a new database, which replaces the current one in a single transaction.
-postgresql_import_replace() {
-    if ! { postgresql_import_load "Database $DATABASE" && echo ANALYZE | postgresql_query_untrusted_db $PG_IMPORT_DATABASE; } >/dev/null 2>"$WORK/errors"; then
-        postgresql_import_clean || :
-        fail "The dump failed on $(uname -n): $(import_error)"
+postgresql_import_over_database() {
+    if ! { postgresql_load_imported_dump "Database $DATABASE" && echo ANALYZE | postgresql_query_untrusted_db $PG_IMPORT_DATABASE; } >/dev/null 2>"$WORK/errors"; then
+        postgresql_drop_import_leftovers || :
+        fail "The dump failed on $(uname -n): $(summarize_import_error)"
     fi
     postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE CONNECTION LIMIT 0;
         SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname IN ('$DATABASE', '$PG_IMPORT_DATABASE')" >/dev/null
-    import_commit
+    import_mark_point_of_no_return
     postgresql_admin_query "BEGIN; ALTER DATABASE \"$DATABASE\" RENAME TO $PG_REPLACED_DATABASE; ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\"; COMMIT"
-    postgresql_import_clean
+    postgresql_drop_import_leftovers
 }
 
-postgresql_import_clean() {
+postgresql_drop_import_leftovers() {
     postgresql_admin_query "SET client_min_messages = error; DROP DATABASE IF EXISTS $PG_IMPORT_DATABASE WITH (FORCE);
         DROP DATABASE IF EXISTS $PG_REPLACED_DATABASE WITH (FORCE); DROP ROLE IF EXISTS $PG_IMPORT_DATABASE"
 }
 
-# postgresql_import_load LABEL: loads the stored SQL into the new database PG_IMPORT_DATABASE.
+# postgresql_load_imported_dump LABEL: loads the stored SQL into the new database PG_IMPORT_DATABASE.
 #
 # The session logs in as an unprivileged role, because a superuser's SET ROLE can be undone. \restrict disables psql's
 # meta-commands.
-postgresql_import_load() (
+postgresql_load_imported_dump() (
     password=$(import_random_token) host=$NODE
     [ -z "$IN_SCRATCH" ] || host=$SCRATCH
     rm -f "$WORK/sent"
-    postgresql_import_clean && postgresql_create_database $PG_IMPORT_DATABASE && postgresql_admin_query "SET log_statement = none; SET log_min_error_statement = panic;
+    postgresql_drop_import_leftovers && postgresql_create_database $PG_IMPORT_DATABASE && postgresql_admin_query "SET log_statement = none; SET log_min_error_statement = panic;
         CREATE ROLE $PG_IMPORT_DATABASE LOGIN PASSWORD '$password' IN ROLE $OWNER; ALTER ROLE $PG_IMPORT_DATABASE SET role = $OWNER" || exit 1
     # \\ ends the meta-command without a line break, so that error messages have the line numbers of the dump.
     { printf '\\restrict %s \\\\ ' "$(import_random_token)" && import_read_dump "$1" && : >"$WORK/sent"; } |

@@ -6,15 +6,15 @@
 # uploaded while wal_keep_size retains them.
 set -eu
 
-pg_segment_sql() { echo "floor(($1 - '0/1') / 16777216)"; }
+pg_wal_segment_number_sql() { echo "floor(($1 - '0/1') / 16777216)"; }
 
-postgresql_log_size_factor() { echo 0; }
+postgresql_log_to_dump_size_ratio() { echo 0; }
 
 postgresql_purge_logs() { :; }
 
 postgresql_server_run_id() { postgresql_admin_query 'SELECT extract(epoch FROM pg_postmaster_start_time())'; }
 
-postgresql_log_position() { postgresql_admin_query "SELECT $(pg_segment_sql redo_lsn) FROM pg_control_checkpoint()"; }
+postgresql_log_position() { postgresql_admin_query "SELECT $(pg_wal_segment_number_sql redo_lsn) FROM pg_control_checkpoint()"; }
 
 postgresql_stream_base_backup() {
     run_postgres_client pg_basebackup --username replicator --pgdata - --format tar --wal-method none --checkpoint fast --no-manifest </dev/null
@@ -22,14 +22,14 @@ postgresql_stream_base_backup() {
 
 # Commits an empty WAL message, because recovery detects that it has reached the target time only when it sees a later
 # commit.
-postgresql_sync_log() (
+postgresql_flush_transaction_log() (
     unix_time=$(echo "SELECT floor(extract(epoch FROM now())) FROM pg_logical_emit_message(true, 'ha-cluster', '')" | pg_sql "$(postgresql_find_writer)" 30) &&
-        postgresql_catch_up &&
-        postgresql_admin_query "SELECT '$unix_time ' || $(pg_segment_sql 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END')"
+        postgresql_wait_for_replication &&
+        postgresql_admin_query "SELECT '$unix_time ' || $(pg_wal_segment_number_sql 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END')"
 )
 
-# pg_log_files FROM TO: lists these WAL segments on all timelines, and the timeline history files.
-pg_log_files() (
+# pg_list_wal_files FROM TO: lists these WAL segments on all timelines, and the timeline history files.
+pg_list_wal_files() (
     cd "$PG_DATA/pg_wal" || exit 1
     for number in $(seq "$1" "$2"); do
         ls -- ????????"$(printf %08X%08X $((number / 256)) $((number % 256)))" || exit 1
@@ -37,12 +37,12 @@ pg_log_files() (
     find . -name '*.history'
 )
 
-postgresql_has_logs() { pg_log_files "$@" >/dev/null 2>&1; }
+postgresql_has_transaction_logs() { pg_list_wal_files "$@" >/dev/null 2>&1; }
 
 # The last WAL segment is still being written (tar's exit code 1), and is included again in the next upload. The second
 # listing detects a segment that was recycled in the meantime, because recycling renames it.
 postgresql_archive_logs() {
-    { pg_log_files "$@" | tar -c --warning=no-file-changed -C "$PG_DATA/pg_wal" --files-from - || [ $? -eq 1 ]; } && pg_log_files "$@" >/dev/null
+    { pg_list_wal_files "$@" | tar -c --warning=no-file-changed -C "$PG_DATA/pg_wal" --files-from - || [ $? -eq 1 ]; } && pg_list_wal_files "$@" >/dev/null
 }
 
 postgresql_restore_base_backup() { mkdir "$SCRATCH/data" && tar -x --no-same-owner -C "$SCRATCH/data"; }
@@ -55,12 +55,12 @@ postgresql_replay_logs() (
     pg_value "$NODE" "SELECT format('timezone = %L', current_setting('timezone'))" >postgresql.conf || exit 1
     echo 'local all all trust' >pg_hba.conf
     chown -R postgres "$SCRATCH" &&
-        postgresql_scratch_run -c hot_standby=off -c max_prepared_transactions=200 -c "restore_command=cp $SCRATCH/logs/%f %p" \
+        postgresql_launch_scratch_instance -c hot_standby=off -c max_prepared_transactions=200 -c "restore_command=cp $SCRATCH/logs/%f %p" \
             -c "recovery_target_time=$(logs_format_utc "$1")+00" -c recovery_target_inclusive=off -c recovery_target_action=promote || exit 1
-    until postgresql_is_scratch_ready; do
-        is_scratch_running || fail "$(recent_logs "$SCRATCH_UNIT" | grep -E 'FATAL|PANIC' | grep -v 'database system is' || echo 'PostgreSQL exited during recovery')"
+    until postgresql_is_scratch_instance_ready; do
+        is_scratch_instance_running || fail "$(recent_logs "$SCRATCH_UNIT" | grep -E 'FATAL|PANIC' | grep -v 'database system is' || echo 'PostgreSQL exited during recovery')"
         sleep 0.5
     done
 )
 
-is_scratch_running() { systemctl -q is-active "$SCRATCH_UNIT"; }
+is_scratch_instance_running() { systemctl -q is-active "$SCRATCH_UNIT"; }

@@ -13,9 +13,9 @@ pg_owner_role_name() { if [ "$1" = "$(pg_fact DATABASE)" ]; then pg_fact DATABAS
 
 pg_create_role_sql() { printf '%s\n' "SELECT 'CREATE ROLE \"$1\"' WHERE to_regrole('\"$1\"') IS NULL \\gexec"; }
 
-# pg_users_sql STATEMENTS [DB]: runs the SQL on the primary, and keeps it out of command lines and logs. Commits locally
+# pg_run_user_admin_sql STATEMENTS [DB]: runs the SQL on the primary, and keeps it out of command lines and logs. Commits locally
 # if there is no standby to wait for, as during bootstrap.
-pg_users_sql() (
+pg_run_user_admin_sql() (
     primary=$(wait_for 5 patroni_find_node primary) || exit 1
     export PGOPTIONS="$PG_SAFE_SEARCH_PATH"
     pg_sql "$primary" 30 <<SQL
@@ -30,7 +30,7 @@ SQL
 postgresql_users_actual_state() (
     app_database=$(pg_fact DATABASE)
     name="CASE r.rolname WHEN '$(pg_owner_role_name "$app_database")' THEN '$app_database' ELSE substring(r.rolname FROM '^(\\w+)_owner\$') END"
-    actual=$(pg_users_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
+    actual=$(pg_run_user_admin_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
         SELECT 'user', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users';
         SELECT 'login', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND u.rolcanlogin;
         SELECT CASE WHEN EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
@@ -39,7 +39,7 @@ postgresql_users_actual_state() (
         SELECT 'reads', u.rolname, left(r.rolname, -7) FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname ~ '^\\w+_reader\$';") || exit 1
     printf '%s\n' "$actual"
     # shellcheck disable=SC2016 # $$ is SQL dollar quoting
-    pg_users_sql "$(printf '%s\n' "$actual" | sed -n 's/^database \(.*\)/\\connect \1\
+    pg_run_user_admin_sql "$(printf '%s\n' "$actual" | sed -n 's/^database \(.*\)/\\connect \1\
 SELECT DISTINCT $$readable \1$$ FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = to_regrole($$\1_reader$$);/p')"
 )
 
@@ -47,19 +47,19 @@ postgresql_users_has_password() { ! pg_rejects_password "$(patroni_find_node pri
 
 postgresql_users_add() {
     case $1 in
-    database) pg_users_sql "$(pg_create_role_sql "$2_owner")
+    database) pg_run_user_admin_sql "$(pg_create_role_sql "$2_owner")
         CREATE DATABASE \"$2\" OWNER $2_owner TEMPLATE template0;" ;;
-    readable) pg_users_sql "$(pg_grant_read_sql "$(pg_owner_role_name "$2")" "$2_reader")" "$2" ;;
-    user) pg_users_sql "$(pg_create_role_sql ha_cluster_users && pg_create_role_sql "$2")
+    readable) pg_run_user_admin_sql "$(pg_grant_read_sql "$(pg_owner_role_name "$2")" "$2_reader")" "$2" ;;
+    user) pg_run_user_admin_sql "$(pg_create_role_sql ha_cluster_users && pg_create_role_sql "$2")
         GRANT ha_cluster_users TO \"$2\";" ;;
-    password) pg_users_sql "ALTER ROLE \"$2\" PASSWORD '$(users_password "$2")';" ;;
-    reads) pg_users_sql "GRANT $3_reader TO \"$2\";" ;;
+    password) pg_run_user_admin_sql "ALTER ROLE \"$2\" PASSWORD '$(users_password "$2")';" ;;
+    reads) pg_run_user_admin_sql "GRANT $3_reader TO \"$2\";" ;;
     writes)
-        [ -z "$(pg_users_sql "SELECT 1 FROM pg_class WHERE relowner = '\"$2\"'::regrole LIMIT 1;" "$3")" ] ||
+        [ -z "$(pg_run_user_admin_sql "SELECT 1 FROM pg_class WHERE relowner = '\"$2\"'::regrole LIMIT 1;" "$3")" ] ||
             fail "${USERS_REASON_PREFIX}this user would act as $(pg_owner_role_name "$3") and lose access to its own tables. In that database, run: REASSIGN OWNED BY $2 TO $(pg_owner_role_name "$3")"
-        pg_users_sql "BEGIN; GRANT $(pg_owner_role_name "$3") TO \"$2\"; ALTER ROLE \"$2\" IN DATABASE \"$3\" SET role = $(pg_owner_role_name "$3"); COMMIT;"
+        pg_run_user_admin_sql "BEGIN; GRANT $(pg_owner_role_name "$3") TO \"$2\"; ALTER ROLE \"$2\" IN DATABASE \"$3\" SET role = $(pg_owner_role_name "$3"); COMMIT;"
         ;;
-    login) pg_users_sql "ALTER ROLE \"$2\" LOGIN;" ;;
+    login) pg_run_user_admin_sql "ALTER ROLE \"$2\" LOGIN;" ;;
     esac
 }
 
@@ -81,9 +81,9 @@ SQL
 
 postgresql_users_remove() {
     case $1 in
-    login) pg_users_sql "ALTER ROLE \"$2\" NOLOGIN;" ;;
-    reads) pg_users_sql "REVOKE \"$3_reader\" FROM \"$2\";" ;;
-    *) pg_users_sql "SELECT 'ALTER ROLE \"$2\" IN DATABASE \"$3\" RESET role' FROM pg_database WHERE datname = '$3' \\gexec
+    login) pg_run_user_admin_sql "ALTER ROLE \"$2\" NOLOGIN;" ;;
+    reads) pg_run_user_admin_sql "REVOKE \"$3_reader\" FROM \"$2\";" ;;
+    *) pg_run_user_admin_sql "SELECT 'ALTER ROLE \"$2\" IN DATABASE \"$3\" RESET role' FROM pg_database WHERE datname = '$3' \\gexec
         REVOKE \"$(pg_owner_role_name "$3")\" FROM \"$2\";" ;;
     esac
 }
@@ -93,6 +93,6 @@ postgresql_users_is_locked_out() { false; }
 
 # Queries the writer for the locked users, because the change may not have replicated to this node yet.
 postgresql_users_end_sessions() (
-    locked=$(pg_users_sql "SELECT quote_literal(coalesce(array_agg(u.oid), '{}')) FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND NOT u.rolcanlogin;")
+    locked=$(pg_run_user_admin_sql "SELECT quote_literal(coalesce(array_agg(u.oid), '{}')) FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND NOT u.rolcanlogin;")
     echo "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usesysid = ANY ($locked)" | pg_sql "$(pg_fact NODE)" >/dev/null
 )

@@ -32,16 +32,16 @@ users_setting() { [ ! -e $USERS_SETTINGS ] || setting $USERS_SETTINGS "$1"; }
 
 users_password() { setting $USERS_SECRET "PASSWORD_$1"; }
 
-# users_secrets_match: whether the installed passwords belong to the installed user list. They arrive in separate
+# passwords_match_user_list: whether the installed passwords belong to the installed user list. They arrive in separate
 # pushes. Applying them in between would revert the cluster-wide changes that the previous node made.
-users_secrets_match() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
+passwords_match_user_list() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
 
 # users_desired_state ENGINE: prints the databases, users and privileges that the stack file declares, one per line.
 users_desired_state() (
     for name in $(users_setting DATABASES); do echo "database $name"; done
     for user in $(users_setting USERS); do
         echo "user $user"
-        ! users_secrets_match || echo "password $user"
+        ! passwords_match_user_list || echo "password $user"
         is_locked=
         for name in $(users_setting "READS_$user"); do
             printf '%s\n' "readable $name" "reads $user $name"
@@ -59,7 +59,7 @@ users_pending_changes() (
     {
         users_desired_state "$1" | sed 's/^/wanted /'
         printf '%s\n' "$actual" | sed 's/^/actual /'
-        ! users_secrets_match || for user in $(users_setting USERS); do
+        ! passwords_match_user_list || for user in $(users_setting USERS); do
             ! "$1_users_has_password" "$user" "$(users_password "$user")" || echo "actual password $user"
         done
     } | awk '
@@ -84,7 +84,7 @@ users_describe_drift() {
 
 # users_lacks ENGINE: describes manual changes to the users. Prints nothing if this node cannot query them.
 # The name must stay: the on-demand inspect.sh also calls it on servers that have the scripts of release 1ccc81ab.
-users_lacks() { ! users_secrets_match || users_pending_changes "$1" 2>/dev/null | users_describe_drift; }
+users_lacks() { ! passwords_match_user_list || users_pending_changes "$1" 2>/dev/null | users_describe_drift; }
 
 # users_reconcile ENGINE [PATTERN]: applies the pending changes that match PATTERN, for the whole cluster. Reports only
 # the code of a database error, because its text may contain a password.
@@ -100,11 +100,11 @@ users_reconcile() (
     done
 )
 
-# users_apply ENGINE: updates the users during a push. Skipped in a rollback, because other nodes have the new files.
-users_apply() {
+# apply_database_users ENGINE: updates the users during a push. Skipped in a rollback, because other nodes have the new files.
+apply_database_users() {
     [ -z "$ROLLING_BACK" ] || return 0
     if [ -e $USERS_SETTINGS ]; then
-        users_secrets_match && file_changed $USERS_SETTINGS $USERS_SECRET || return 0
+        passwords_match_user_list && file_changed $USERS_SETTINGS $USERS_SECRET || return 0
     else
         file_changed $USERS_SETTINGS || return 0
     fi
