@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { renderBundles } from "../core/diff/files";
+import { renderConfigTextByServer } from "../core/diff/files";
 import { readStackFile } from "../core/config/readStackFile";
 import { formatProblems } from "../core/config/problems";
 import { temporaryFolder } from "../test/support/folder";
@@ -46,7 +46,7 @@ function planAndRender(file: string): { milliseconds: number; characters: number
   const began = performance.now();
   const { plan, problems } = validateAndPlan(raw, "bench", new Date());
   if (!plan) throw new Error(formatProblems(problems, file));
-  const bundles = Object.values(renderBundles(plan, samples));
+  const bundles = Object.values(renderConfigTextByServer(plan, samples));
   const milliseconds = performance.now() - began;
   return { milliseconds, characters: bundles.reduce((sum, text) => sum + text.length, 0) };
 }

@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline/promises";
-import { interruption } from "../clients/interruption";
+import { interruptSignal } from "../clients/interruption";
 
 export const CANCELLED_MESSAGE = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
 
@@ -12,19 +12,19 @@ export async function confirm(
   input: NodeJS.ReadableStream = process.stdin,
   output: NodeJS.WritableStream = process.stdout,
 ): Promise<boolean> {
-  interruption.throwIfAborted();
+  interruptSignal.throwIfAborted();
   const terminal = createInterface({ input, output });
   // While readline is active, the terminal delivers Ctrl-C as a character instead of a signal.
   terminal.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
   const close = (): void => terminal.close();
-  interruption.addEventListener("abort", close);
+  interruptSignal.addEventListener("abort", close);
   const closed = new Promise<string>((resolve) => terminal.once("close", () => resolve("")));
   try {
     const answer = await Promise.race([terminal.question("Continue? [y/N] "), closed]);
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     return /^y(es)?$/i.test(answer.trim());
   } finally {
-    interruption.removeEventListener("abort", close);
+    interruptSignal.removeEventListener("abort", close);
     terminal.close();
   }
 }

@@ -60,7 +60,7 @@ export async function createProject({
   const hasManifest = existsSync(manifestPath);
   const manifest = withNpmScripts(hasManifest ? readFileSync(manifestPath, "utf8") : '{ "private": true }');
   const environment = passphraseFile === undefined ? undefined : { PULUMI_CONFIG_PASSPHRASE_FILE: passphraseFile };
-  const stack = await Stack.existing({ name: stackName, checkout: folder, environment });
+  const stack = await Stack.openExisting({ name: stackName, checkout: folder, environment });
 
   const createdPaths: string[] = [];
   const createFile = (path: string, content: string, mode?: number): void => {

@@ -6,7 +6,7 @@ import {
   describeUnreachableBalancers,
   isDrained,
   listReachableBalancers,
-  type RotationStates,
+  type BackendStatesByBalancer,
 } from "../operations/rotation/messages";
 
 // The `--json` output of the listing commands. Users' scripts read these fields: add new ones, but never rename any.
@@ -54,7 +54,7 @@ export function formatReleasesJson(servers: readonly ServerReleases[], errors: r
 }
 
 /** The output of `ha-cluster server status --json`. */
-export function formatRotationJson(statesByBalancer: RotationStates, servers: readonly string[]): string {
+export function formatBackendStatusJson(statesByBalancer: BackendStatesByBalancer, servers: readonly string[]): string {
   return formatJson({
     servers: servers.map((server) => ({
       name: server,

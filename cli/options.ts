@@ -14,7 +14,7 @@ export function addStackOptions(command: Command): Command {
 }
 
 export function openSelectedStack({ stack: name, configFile }: StackSelection): Promise<Stack> {
-  return Stack.existing({ ...(name && { name }), ...(configFile && { configFile }) });
+  return Stack.openExisting({ ...(name && { name }), ...(configFile && { configFile }) });
 }
 
 export function stackOption(description: string): Option {

@@ -17,11 +17,11 @@ ${renderMarkdownTable(
   commands.map((command) => [`[\`${command.name()}\`](#${command.name()})`, command.summary()]),
 )}
 
-${commands.map(renderCommand).join("\n\n")}
+${commands.map(renderCommandReference).join("\n\n")}
 `;
 }
 
-function renderCommand(command: Command): string {
+function renderCommandReference(command: Command): string {
   const help = command.createHelp();
   const argumentRow = (argument: Argument) => [`\`${argument.name()}\``, help.argumentDescription(argument)];
   const optionRow = (option: Option) => [`\`${option.flags}\``, help.optionDescription(option)];

@@ -1,7 +1,7 @@
 import { type BackupNodes, queryBackupNodes, listStoresWithBackups } from "../operations/backup/nodes";
-import { unlessInterrupted } from "../clients/interruption";
+import { awaitUnlessInterrupted } from "../clients/interruption";
 import { detectDeployedDatabaseEngine } from "../core/tiers/database/engines";
-import { readDeployedCluster, openDeployedFleet } from "../clients/pulumi/deployed";
+import { readDeployedCluster, openSshToDeployedServers } from "../clients/pulumi/deployed";
 import { openSelectedStack, type StackSelection } from "./options";
 import { notDeployedMessage } from "./runCommand";
 
@@ -25,12 +25,12 @@ export async function withBackupServers(
   const stackName = stack.options.name;
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stackName));
-  const fleet = openDeployedFleet(deployed, { ownSession: true });
+  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   try {
-    const databaseNodes = await unlessInterrupted(queryBackupNodes(fleet, deployed.machines));
+    const databaseNodes = await awaitUnlessInterrupted(queryBackupNodes(fleet, deployed.machines));
     const engine = detectDeployedDatabaseEngine(deployed.machines.flatMap(({ files }) => files))!.name;
     const findNodes = async (store: string | undefined) =>
-      store === undefined ? databaseNodes : unlessInterrupted(queryBackupNodes(fleet, deployed.machines, store));
+      store === undefined ? databaseNodes : awaitUnlessInterrupted(queryBackupNodes(fleet, deployed.machines, store));
     return await action({
       stackName,
       databaseNodes,

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { pipeline, type Readable } from "node:stream";
-import { forwardSignalsTo, areSignalHandlersInstalled, interruption } from "./interruption";
+import { forwardSignalsTo, areSignalHandlersInstalled, interruptSignal } from "./interruption";
 
 export interface ExecResult {
   code: number;
@@ -30,7 +30,7 @@ export interface ExecOptions {
 export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
     const { gracefulShutdownMessage, timeout = 600_000 } = options;
-    if (gracefulShutdownMessage !== undefined) interruption.throwIfAborted();
+    if (gracefulShutdownMessage !== undefined) interruptSignal.throwIfAborted();
     const child = spawn(file, args, {
       env: options.env ?? process.env,
       cwd: options.cwd,

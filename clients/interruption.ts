@@ -30,7 +30,7 @@ const interruptController = new AbortController();
 setMaxListeners(0, interruptController.signal);
 
 /** An AbortSignal that fires at the first SIGINT, SIGTERM or SIGHUP, with {@link InterruptedError} as the reason. */
-export const interruption: AbortSignal = interruptController.signal;
+export const interruptSignal: AbortSignal = interruptController.signal;
 
 const runningChildren = new Map<ChildProcess, string>();
 let handlersInstalled = false;
@@ -93,17 +93,17 @@ export function setInterruptHandlers(customHandlers: InterruptHandlers): void {
 }
 
 /** Waits for a read-only operation, but rejects at the first signal. */
-export async function unlessInterrupted<T>(operation: Promise<T>): Promise<T> {
+export async function awaitUnlessInterrupted<T>(operation: Promise<T>): Promise<T> {
   let stop: () => void;
   const stopped = new Promise<never>((_, reject) => {
-    stop = () => reject(interruption.reason as InterruptedError);
-    if (interruption.aborted) stop();
-    else interruption.addEventListener("abort", stop);
+    stop = () => reject(interruptSignal.reason as InterruptedError);
+    if (interruptSignal.aborted) stop();
+    else interruptSignal.addEventListener("abort", stop);
   });
   try {
     return await Promise.race([operation, stopped]);
   } finally {
-    interruption.removeEventListener("abort", stop!);
+    interruptSignal.removeEventListener("abort", stop!);
   }
 }
 

@@ -18,7 +18,7 @@ export async function until<T>(
       last = error;
     }
     if (Date.now() >= deadline) {
-      const lastResult = last instanceof Error ? last.message : JSON.stringify(last, expandCollections);
+      const lastResult = last instanceof Error ? last.message : JSON.stringify(last, mapAndSetJsonReplacer);
       throw new Error(`waited ${seconds} s for ${what}; last seen: ${lastResult}`);
     }
     await new Promise((resolve) => setTimeout(resolve, intervalMs));
@@ -26,6 +26,6 @@ export async function until<T>(
 }
 
 /** A JSON replacer that lists the entries of a Map or Set, which would otherwise print as `{}`. */
-function expandCollections(_: string, value: unknown): unknown {
+function mapAndSetJsonReplacer(_: string, value: unknown): unknown {
   return value instanceof Map || value instanceof Set ? [...value] : value;
 }

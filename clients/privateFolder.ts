@@ -9,7 +9,7 @@ const MAX_TEMP_FOLDER_AGE_MS = 24 * HOUR_MS;
  * The temporary folders to remove at exit. They share one exit listener, because Node.js warns about more than ten
  * listeners.
  */
-const createdFolders: string[] = [];
+const foldersToRemoveAtExit: string[] = [];
 
 /**
  * Creates a temporary folder that only this user can read. The folder is removed when the process exits, including
@@ -27,8 +27,8 @@ export function createPrivateFolder(name: string): string {
     if (uid === process.getuid?.() && mtimeMs! < Date.now() - maxAgeMs) rmSync(path, { recursive: true, force: true });
   }
   const path = mkdtempSync(join(tmpdir(), `${prefix}${process.pid}-`));
-  if (createdFolders.push(path) === 1)
-    process.on("exit", () => createdFolders.forEach((each) => rmSync(each, { recursive: true, force: true })));
+  if (foldersToRemoveAtExit.push(path) === 1)
+    process.on("exit", () => foldersToRemoveAtExit.forEach((each) => rmSync(each, { recursive: true, force: true })));
   return path;
 }
 

@@ -34,14 +34,14 @@ interface ReleaseEntry {
 }
 
 interface ReleaseContents {
-  parts: ReleaseEntry[];
+  entries: ReleaseEntry[];
   archive: ReleaseArchive;
 }
 
-const SUPPORTED_FORMATS = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
+const RELEASE_FORMATS_DESCRIPTION = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
 
 /** The most lines in the file listing of an application release. A larger release is summarized by folder. */
-const MAX_LISTING_LINES = 400;
+const MAX_RELEASE_LISTING_LINES = 400;
 
 /**
  * Reads the release of each application group. If a release is missing locally but all its servers already have it,
@@ -81,19 +81,23 @@ export async function readReleases(
         result.problems.push({
           path,
           cause: `${quote(from)} does not exist (${file})${missingNote}`,
-          hint: `give the path of ${SUPPORTED_FORMATS}`,
+          hint: `give the path of ${RELEASE_FORMATS_DESCRIPTION}`,
         });
       }
       continue;
     }
     const found = await readReleaseContents(file, stats).catch(describeReadError);
     if (typeof found === "string") {
-      result.problems.push({ path, cause: `${quote(from)} ${found}`, hint: `give the path of ${SUPPORTED_FORMATS}` });
+      result.problems.push({
+        path,
+        cause: `${quote(from)} ${found}`,
+        hint: `give the path of ${RELEASE_FORMATS_DESCRIPTION}`,
+      });
     } else {
       result.releases[name] = {
         from,
         path: await chooseReleasePath(file, found, deployed.releases[name]?.path),
-        files: formatReleaseListing(found.parts),
+        files: formatReleaseListing(found.entries),
         archive: found.archive,
       };
     }
@@ -114,8 +118,8 @@ async function readReleaseContents(file: string, stats: Stats): Promise<ReleaseC
       : /\.(zip|war)$/i.test(file)
         ? await readZipRelease(file)
         : undefined;
-  if (!contents) throw new Error(`is not ${SUPPORTED_FORMATS}`);
-  if (contents.parts.length === 0) throw new Error("is empty");
+  if (!contents) throw new Error(`is not ${RELEASE_FORMATS_DESCRIPTION}`);
+  if (contents.entries.length === 0) throw new Error("is empty");
   return contents;
 }
 
@@ -127,9 +131,9 @@ async function readFolderRelease(folder: string): Promise<ReleaseContents> {
     // Prefix each name with ./, because tar treats a name that starts with @ as an archive to include.
     const names = parts.map(({ path }) => `./${path}`);
     await create({ file, cwd: folder, gzip: { level: 1 }, portable: true, noDirRecurse: true }, names);
-    return describePackedFile(file);
+    return readArchiveHashAndSize(file);
   };
-  return { parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(pack) } };
+  return { entries: parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(pack) } };
 }
 
 /** Lists files, links and empty folders recursively, skipping .git. */
@@ -175,8 +179,8 @@ async function readTarRelease(file: string): Promise<ReleaseContents> {
   });
   for (const [part, hash, mode] of sums) part.fingerprint = formatFileFingerprint(hash.digest("hex"), mode);
   return {
-    parts,
-    archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => describePackedFile(file)) },
+    entries: parts,
+    archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => readArchiveHashAndSize(file)) },
   };
 }
 
@@ -197,8 +201,8 @@ async function readZipRelease(file: string): Promise<ReleaseContents> {
     throw new Error(`cannot be read as a zip: ${(error as Error).message}`, { cause: error });
   }
   return {
-    parts,
-    archive: { kind: "zip", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => describePackedFile(file)) },
+    entries: parts,
+    archive: { kind: "zip", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => readArchiveHashAndSize(file)) },
   };
 }
 
@@ -208,7 +212,7 @@ async function readZipRelease(file: string): Promise<ReleaseContents> {
  */
 async function chooseReleasePath(
   file: string,
-  { parts, archive }: ReleaseContents,
+  { entries: parts, archive }: ReleaseContents,
   before: string | undefined,
 ): Promise<string> {
   const path = `releases/${computeReleaseName(file, parts)}`;
@@ -236,7 +240,8 @@ function computeReleaseName(file: string, parts: readonly ReleaseEntry[]): strin
 
 function formatReleaseListing(parts: readonly ReleaseEntry[]): string {
   let lines = parts;
-  for (let depth = 8; lines.length > MAX_LISTING_LINES && depth > 0; depth--) lines = collapseFolders(parts, depth);
+  for (let depth = 8; lines.length > MAX_RELEASE_LISTING_LINES && depth > 0; depth--)
+    lines = collapseListingToDepth(parts, depth);
   return lines
     .map(({ path, fingerprint }) => `${fingerprint.replace(/^([0-9a-f]{12})[0-9a-f]{52}/, "$1")} ${path}\n`.trimStart())
     .sort()
@@ -244,7 +249,7 @@ function formatReleaseListing(parts: readonly ReleaseEntry[]): string {
 }
 
 /** Shortens a file listing by merging all paths deeper than `depth` into one entry per folder. */
-function collapseFolders(parts: readonly ReleaseEntry[], depth: number): ReleaseEntry[] {
+function collapseListingToDepth(parts: readonly ReleaseEntry[], depth: number): ReleaseEntry[] {
   const folders = new Map<string, ReleaseEntry[]>();
   for (const part of parts) {
     const names = part.path.split("/");
@@ -264,7 +269,7 @@ function estimateUnpackedKib(parts: readonly ReleaseEntry[]): number {
   return parts.reduce((sum, { bytes }) => sum + Math.ceil(bytes / 4096) * 4 + 4, 0);
 }
 
-async function describePackedFile(path: string): Promise<PackedArchive> {
+async function readArchiveHashAndSize(path: string): Promise<PackedArchive> {
   return { path, sha256: await hashStream(createReadStream(path)), kib: Math.ceil(statSync(path).size / 1024) };
 }
 

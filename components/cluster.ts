@@ -2,11 +2,11 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Secrets } from "../core/config/spec";
 import type { Change } from "../core/diff/change";
 import { removesOldKeys } from "../core/diff/logins";
-import { type RolloutRecord, mapRecordBundles } from "../core/diff/rollout";
+import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/diff/rollout";
 import type { NodeFiles } from "../core/scripts/readNodeFiles";
 import type { Plan } from "../core/plan/plan";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import { compactBundle, extractSharedTexts } from "../core/render/bundle";
+import { compactBundle, extractSharedFileContents } from "../core/render/bundle";
 import { renderServerFiles } from "../core/render/files";
 import { createScriptManifest } from "../core/render/scripts";
 import { renderServerSecrets } from "../core/render/secrets";
@@ -14,7 +14,7 @@ import { DerivedSecrets } from "../core/secrets/derive";
 import { toRecordedReleases, type Releases } from "../core/tiers/app/release";
 import { AppServer } from "./appServer";
 import { waitForOldConnections, pushTransitionalConfigs } from "./transitions";
-import type { ClusterContext, Dependencies } from "./context";
+import type { ClusterContext, PrerequisiteResources } from "./context";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission";
 import { DatabaseServer } from "./databaseServer";
 import { removeOldSshKeys } from "./login";
@@ -89,7 +89,7 @@ export class Cluster extends pulumi.ComponentResource {
 
     const ready = machines instanceof OpenStackMachines ? this.prepareExistingServers(context, machines) : [];
     const { balancers, databases, stores, apps } = declareInRolloutOrder(plan, args.change, ready, {
-      pause: (dependencies, loadBalancer: LoadBalancer | undefined) =>
+      declareConnectionDrainWait: (dependencies, loadBalancer: LoadBalancer | undefined) =>
         waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
       balancer: (node, dependencies) => new LoadBalancer(node.id, { context, node, gate: dependencies }, parent),
       database: (node, jump, dependencies) =>
@@ -101,7 +101,7 @@ export class Cluster extends pulumi.ComponentResource {
       app: (node, jump, dependencies) => new AppServer(node.id, { context, node, jump, gate: dependencies }, parent),
     });
 
-    let finished: Dependencies = [...balancers, ...apps].map(({ done }) => done);
+    let finished: PrerequisiteResources = [...balancers, ...apps].map(({ done }) => done);
     for (const { finishTransition } of balancers) if (finishTransition) finished = [finishTransition(finished)];
 
     const keyRemovals: pulumi.Resource[] = [];
@@ -125,9 +125,9 @@ export class Cluster extends pulumi.ComponentResource {
     const keysRotated = pulumi.all(removesOldKeys(change) ? keyRemovals.map(({ urn }) => urn) : []);
     this.clientKey = keysRotated.apply(() => machines.clientKey);
     this.knownHosts = keysRotated.apply(() => machines.knownHosts);
-    const texts = extractSharedTexts(inputs.texts);
+    const texts = extractSharedFileContents(inputs.texts);
     // Store this deployment's planned steps as an output: Pulumi saves outputs immediately, and previews hide them.
-    const rollout = mapRecordBundles(args.begun, (text) => compactBundle(text, texts));
+    const rollout = mapConfigTextsInRolloutRecord(args.begun, (text) => compactBundle(text, texts));
     this.registerOutputs({ rollout, publicKey: args.publicKey ?? secrets.clientKey(1).publicKey });
   }
 
@@ -135,7 +135,7 @@ export class Cluster extends pulumi.ComponentResource {
    * Declares the steps that run on deployed servers before any gets its final configuration: draining removed servers,
    * adding new passwords, and installing temporary configuration files.
    */
-  private prepareExistingServers(context: ClusterContext, machines: OpenStackMachines): Dependencies {
+  private prepareExistingServers(context: ClusterContext, machines: OpenStackMachines): PrerequisiteResources {
     const connect: ConnectToDeployedServer = ({ id, user }, route) => machines.connectionTo(id, route, user);
     const decommissioned = decommissionDepartingServers(context.change, connect, { parent: this });
     // When the internal network grows, the security groups must allow the new range before servers in that range

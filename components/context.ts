@@ -27,4 +27,4 @@ export interface ClusterContext {
 }
 
 /** The resources that must complete before a server may be changed. */
-export type Dependencies = pulumi.Resource[];
+export type PrerequisiteResources = pulumi.Resource[];

@@ -8,7 +8,7 @@ import type { PlannedServer } from "../core/plan/plan";
 import { datacenterOf } from "../core/diff/checks/departures";
 import { getStoreNameOfServer } from "../core/tiers/store/stores";
 import type { DeployedServer } from "../core/diff/deployed";
-import type { ServerPair } from "../core/diff/matched";
+import type { PlannedAndDeployedServer } from "../core/diff/matched";
 
 /**
  * Declares the steps that run before a server is stopped: updating its SSH access, and draining it. A drain command
@@ -24,7 +24,7 @@ export function prepareServerForStop(
   const { decommissionReasons, resized, replaced, kept } = context.change;
   const loginSteps = updateSshAccess(id, ssh, context, opts, dependencies);
   const reason = decommissionReasons[id];
-  const isThisServer = ({ planned }: ServerPair): boolean => planned.id === id;
+  const isThisServer = ({ planned }: PlannedAndDeployedServer): boolean => planned.id === id;
   if (reason !== undefined)
     return [
       drainServer(id, { role, ssh, label: reason, isDue: [...resized, ...replaced].some(isThisServer) }, opts, [

@@ -1,11 +1,11 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { InternalServer } from "../core/plan/plan";
-import type { ClusterContext, Dependencies } from "./context";
+import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
 import { prepareServerForStop } from "./decommission";
 import { afterHostKeyInstalled } from "./login";
-import { pushToServer, type PushArgs } from "./push";
+import { pushToServer, type ServerDeploymentArgs } from "./push";
 import type { SshConnection } from "./machines/machine";
 
 export interface InternalServerArgs<Node> {
@@ -17,14 +17,14 @@ export interface InternalServerArgs<Node> {
    */
   jump: LoadBalancer | undefined;
   /** The resources that must complete before this server is changed. */
-  gate: Dependencies;
+  gate: PrerequisiteResources;
 }
 
 /** Declares a server that is only on the internal network, and the commands that install its configuration. */
 export function declareInternalServer(
   parent: pulumi.Resource,
   { context, node, jump, gate: dependencies }: InternalServerArgs<InternalServer>,
-  extraSteps: Pick<PushArgs, "bootstrapStep" | "delivery"> = {},
+  extraSteps: Pick<ServerDeploymentArgs, "bootstrapStep" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
   // Wait until the load balancer that serves as SSH jump host is configured. Loading its firewall for the first time
   // hangs open connections that conntrack does not know. It is also the gateway to the package repositories.
@@ -39,7 +39,7 @@ export function declareInternalServer(
       machine,
       scripts: context.scripts(node),
       change: context.change,
-      signature: context.signatures[node.id],
+      configAuthor: context.signatures[node.id],
       ...context.content(node),
       ...extraSteps,
     },

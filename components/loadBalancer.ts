@@ -2,18 +2,18 @@ import * as pulumi from "@pulumi/pulumi";
 import { mustRelaxHealthChecks, withRelaxedHealthChecks } from "../core/diff/healthTransition";
 import type { PlannedLoadBalancer } from "../core/plan/plan";
 import { bundleFiles } from "../core/render/bundle";
-import type { ClusterContext, Dependencies } from "./context";
+import type { ClusterContext, PrerequisiteResources } from "./context";
 import { prepareServerForStop } from "./decommission";
 import { afterHostKeyInstalled } from "./login";
 import { prepareConfigPush, buildPushCommand } from "./push";
-import { CONNECT_ATTEMPTS, runOnce } from "./remote";
+import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand } from "./remote";
 import type { SshConnection } from "./machines/machine";
 
 export interface LoadBalancerArgs {
   context: ClusterContext;
   node: PlannedLoadBalancer;
   /** The resources that must complete before this server is changed. */
-  gate: Dependencies;
+  gate: PrerequisiteResources;
 }
 
 /** A server with keepalived and HAProxy on the external and internal networks. Also its datacenter's SSH jump host. */
@@ -29,7 +29,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
    * Declares the command that replaces HAProxy's temporary, lenient health checks with the final configuration. Set
    * only when an application release and its health check change in the same `pulumi up`.
    */
-  readonly finishTransition?: (dependencies: Dependencies) => pulumi.Resource;
+  readonly finishTransition?: (dependencies: PrerequisiteResources) => pulumi.Resource;
 
   constructor(name: string, args: LoadBalancerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:LoadBalancer", name, {}, opts);
@@ -49,7 +49,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
         machine,
         scripts: context.scripts(node),
         change: context.change,
-        signature: context.signatures[node.id],
+        configAuthor: context.signatures[node.id],
         ...context.content(node),
       },
       { parent: this },
@@ -59,13 +59,13 @@ export class LoadBalancer extends pulumi.ComponentResource {
     const isDue = mustRelaxHealthChecks(transition);
     const relaxed =
       transition && (isDue || transition.previouslyTransitioned.includes(node.id))
-        ? runOnce(
+        ? declareOneTimeCommand(
             `${node.id}-relaxed-checks`,
             {
               ssh: machine.ssh,
               script: buildPushCommand(node.role, "files"),
               stdin: bundleFiles(context.content(withRelaxedHealthChecks(node, transition)).files),
-              attempts: CONNECT_ATTEMPTS.booting,
+              attempts: SSH_CONNECT_ATTEMPTS.booting,
               label: transition.label,
               isDue,
             },

@@ -6,8 +6,8 @@ import type { ClusterContext } from "./context";
 import type { SshConnection, Machine } from "./machines/machine";
 import { replaceFirstHostKey } from "./machines/replaceFirstHostKey";
 import {
-  revokeClientKeys,
-  authorizeUser,
+  revokeSshClientKeys,
+  authorizeSshUser,
   removeOtherHostKeys,
   addHostKey,
   prependHostKeyToScript,
@@ -27,7 +27,7 @@ export function afterHostKeyInstalled(
     const permanentKey = secrets.hostKey(id, parseSshUserAndKeyVersions(ssh.login!).hostKeys);
     await replaceFirstHostKey(
       { ssh, permanentKey, firstBootFingerprint: firstKey, script: nodeFiles.hostKey },
-      { waits: createWaitLogger(id) },
+      { waits: createSshWaitLogger(id) },
     ).catch((error: unknown) => {
       throw new pulumi.RunError(
         `${id}: ${(error as Error).message}\nNothing was pushed to this server. Check its boot log with \`openstack console log show\`, and that \`ssh.allowedFrom\` includes this machine. Then run \`pulumi up\` again`,
@@ -41,7 +41,7 @@ export function afterHostKeyInstalled(
  * Returns a logger that shows each reason for waiting for SSH once. Unlike pulumi.log, the logger throws if the Pulumi
  * engine was killed, so that this program stops too.
  */
-function createWaitLogger(id: string): (reason: string) => Promise<void> {
+function createSshWaitLogger(id: string): (reason: string) => Promise<void> {
   const logged = new Set<string>();
   return (reason) => {
     const line = new LogRequest()
@@ -88,7 +88,7 @@ export function updateSshAccess(
     const { publicKey } = secrets.clientKey();
     const { previousLogin, ...step } = user;
     const args = { ssh: connectAs(previousLogin), user: ssh.user, publicKey, stdin: nodeFiles.login, ...step };
-    steps.push(authorizeUser(id, args, opts, whenReady(user)));
+    steps.push(authorizeSshUser(id, args, opts, whenReady(user)));
   }
   const hostKey = change.hostKeys[id];
   if (hostKey) {
@@ -120,7 +120,7 @@ export function removeOldSshKeys(
       const { versions, ...step } = clientKeyRemoval;
       const publicKeys = versions.map((version) => secrets.clientKey(version).publicKey);
       steps.push(
-        revokeClientKeys(id, { ssh: route, publicKeys, stdin: nodeFiles.revokeKey, ...step }, opts, dependencies),
+        revokeSshClientKeys(id, { ssh: route, publicKeys, stdin: nodeFiles.revokeKey, ...step }, opts, dependencies),
       );
     }
     if (hostKeyRemoval) {

@@ -4,7 +4,7 @@ import type { KeyKind, KeyPair } from "../core/secrets/openssh";
 import type { ConfigFile } from "../core/base/file";
 import { bundleFiles } from "../core/render/bundle";
 import { buildPushCommand } from "./push";
-import { CONNECT_ATTEMPTS, type OneTimeStep, runOnce } from "./remote";
+import { SSH_CONNECT_ATTEMPTS, type OneTimeCommandArgs, declareOneTimeCommand } from "./remote";
 
 /* Commands that run once on a server, before or after other servers change. */
 
@@ -14,12 +14,12 @@ const DECOMMISSION_TIMEOUT_SECONDS = 300;
 /** Moves a server's work to its peers and drains its connections, before Pulumi stops or deletes the server. */
 export function drainServer(
   name: string,
-  { role, ...step }: OneTimeStep & { role: Role },
+  { role, ...step }: OneTimeCommandArgs & { role: Role },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
   const script = `timeout -k 10 ${DECOMMISSION_TIMEOUT_SECONDS} /opt/ha-cluster/farewell.sh ${role}`;
-  return runOnce(`${name}-farewell`, { ...step, script }, opts, dependencies);
+  return declareOneTimeCommand(`${name}-farewell`, { ...step, script }, opts, dependencies);
 }
 
 /**
@@ -29,25 +29,30 @@ export function drainServer(
  * @param args.publicKey one line of authorized_keys(5)
  * @param args.stdin the text of login.sh
  */
-export function authorizeUser(
+export function authorizeSshUser(
   name: string,
-  { user, publicKey, ...step }: OneTimeStep & { user: string; publicKey: string; stdin: string },
+  { user, publicKey, ...step }: OneTimeCommandArgs & { user: string; publicKey: string; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${user} '${publicKey}'`;
-  return runOnce(`${name}-login`, { ...step, script, attempts: CONNECT_ATTEMPTS.booting }, opts, dependencies);
+  return declareOneTimeCommand(
+    `${name}-login`,
+    { ...step, script, attempts: SSH_CONNECT_ATTEMPTS.booting },
+    opts,
+    dependencies,
+  );
 }
 
 /** Removes these public keys from a server's authorized keys. `stdin` is the text of forget.sh. */
-export function revokeClientKeys(
+export function revokeSshClientKeys(
   name: string,
-  { publicKeys, ...step }: OneTimeStep & { publicKeys: readonly string[]; stdin: string },
+  { publicKeys, ...step }: OneTimeCommandArgs & { publicKeys: readonly string[]; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${publicKeys.map((key) => `'${key}'`).join(" ")}`;
-  return runOnce(`${name}-old-key`, { ...step, script }, opts, dependencies);
+  return declareOneTimeCommand(`${name}-old-key`, { ...step, script }, opts, dependencies);
 }
 
 /**
@@ -57,13 +62,13 @@ export function revokeClientKeys(
  */
 export function addHostKey(
   name: string,
-  { kind, ...step }: OneTimeStep & { kind: KeyKind; stdin: pulumi.Output<string> },
+  { kind, ...step }: OneTimeCommandArgs & { kind: KeyKind; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  return runOnce(
+  return declareOneTimeCommand(
     `${name}-host-key`,
-    { ...step, script: hostKeyCommand("beside", kind), attempts: CONNECT_ATTEMPTS.booting },
+    { ...step, script: buildHostKeyScriptCommand("beside", kind), attempts: SSH_CONNECT_ATTEMPTS.booting },
     opts,
     dependencies,
   );
@@ -72,11 +77,16 @@ export function addHostKey(
 /** Makes a server offer only its host key of the given type. `stdin` is the text of host-key.sh. */
 export function removeOtherHostKeys(
   name: string,
-  { kind, ...step }: OneTimeStep & { kind: KeyKind; stdin: string },
+  { kind, ...step }: OneTimeCommandArgs & { kind: KeyKind; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return runOnce(`${name}-old-host-key`, { ...step, script: hostKeyCommand("alone", kind) }, opts, dependencies);
+  return declareOneTimeCommand(
+    `${name}-old-host-key`,
+    { ...step, script: buildHostKeyScriptCommand("alone", kind) },
+    opts,
+    dependencies,
+  );
 }
 
 /** Prepends a shell variable with the new private SSH host key to the text of host-key.sh. */
@@ -85,7 +95,7 @@ export function prependHostKeyToScript({ privateKey }: KeyPair, script: string):
 }
 
 /** Builds the command that runs host-key.sh. $SSH_CONNECTION gives the script the address at which to test sshd. */
-export function hostKeyCommand(mode: "beside" | "alone", kind: KeyKind): string {
+export function buildHostKeyScriptCommand(mode: "beside" | "alone", kind: KeyKind): string {
   return `timeout -k 10 60 sh -s -- ${mode} ${kind} $SSH_CONNECTION`;
 }
 
@@ -96,11 +106,11 @@ export function hostKeyCommand(mode: "beside" | "alone", kind: KeyKind): string 
  */
 export function setDatabaseUserPasswords(
   name: string,
-  { user, ...step }: OneTimeStep & { user: string; stdin: pulumi.Output<string> },
+  { user, ...step }: OneTimeCommandArgs & { user: string; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return runOnce(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
+  return declareOneTimeCommand(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
 }
 
 /**
@@ -109,11 +119,11 @@ export function setDatabaseUserPasswords(
  */
 export function pushTransitionalFiles(
   name: string,
-  { role, files, ...step }: OneTimeStep & { role: Role; files: ConfigFile[] },
+  { role, files, ...step }: OneTimeCommandArgs & { role: Role; files: ConfigFile[] },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return runOnce(
+  return declareOneTimeCommand(
     `${name}-between`,
     { ...step, script: buildPushCommand(role, "files"), stdin: bundleFiles(files) },
     opts,
@@ -124,9 +134,9 @@ export function pushTransitionalFiles(
 /** Sleeps on a server, which is the only way to put a delay between two Pulumi resources. */
 export function sleepOnServer(
   name: string,
-  { seconds, ...step }: OneTimeStep & { seconds: number },
+  { seconds, ...step }: OneTimeCommandArgs & { seconds: number },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return runOnce(name, { ...step, script: `sleep ${seconds}` }, opts, dependencies);
+  return declareOneTimeCommand(name, { ...step, script: `sleep ${seconds}` }, opts, dependencies);
 }

@@ -3,17 +3,17 @@ import { makeLabelDifferFromLast } from "../core/diff/secretVersions";
 import { jumpHostLookup, findPasswordRotationTarget } from "../core/diff/sshRoutes";
 import { requireDatabaseCluster } from "../core/tiers/database/cluster";
 import type { SecretVersion } from "../core/plan/versions";
-import type { ClusterContext, Dependencies } from "./context";
+import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { ConnectToDeployedServer } from "./decommission";
 import type { LoadBalancer } from "./loadBalancer";
 import type { OpenStackMachines } from "./machines/openstack";
 import type { SshConnection } from "./machines/machine";
 import { setDatabaseUserPasswords } from "./oneTimeCommands";
-import { withTimeout, runOnce } from "./remote";
+import { withTimeout, declareOneTimeCommand } from "./remote";
 import { renderAcceptedPasswords } from "../core/render/stores";
 import { getStoreDefinition } from "../core/tiers/store/stores";
 import type { PasswordRotationStep } from "../core/diff/deployed";
-import type { ServerPair } from "../core/diff/matched";
+import type { PlannedAndDeployedServer } from "../core/diff/matched";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
 import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
@@ -28,8 +28,8 @@ export function acceptOldAndNewPasswords(
   context: ClusterContext,
   connect: ConnectToDeployedServer,
   opts: { parent: pulumi.Resource },
-  dependencies: Dependencies,
-): Dependencies {
+  dependencies: PrerequisiteResources,
+): PrerequisiteResources {
   const { password } = context.change;
   const target = findPasswordRotationTarget(context.change);
   // `target` is always set when a password must be rotated: earlier checks fail if no database server is available.
@@ -58,8 +58,8 @@ export function revokeOldPasswords(
   machines: OpenStackMachines,
   balancers: readonly LoadBalancer[],
   opts: { parent: pulumi.Resource },
-  dependencies: Dependencies,
-): Dependencies {
+  dependencies: PrerequisiteResources,
+): PrerequisiteResources {
   const { password, kept } = context.change;
   const database = context.plan.databases.find(({ id }) => kept.some(({ planned }) => planned.id === id));
   const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.ssh;
@@ -90,8 +90,8 @@ function updatePerServerCredentials(
   step: PasswordRotationPhase,
   context: ClusterContext,
   opts: { parent: pulumi.Resource },
-  dependencies: Dependencies,
-  connectionOf: (server: ServerPair) => SshConnection,
+  dependencies: PrerequisiteResources,
+  connectionOf: (server: PlannedAndDeployedServer) => SshConnection,
 ): pulumi.Resource[] {
   const { change } = context;
   const { versions } = change.password!;
@@ -109,7 +109,12 @@ function updatePerServerCredentials(
     ];
     const prerequisites = [...dependencies, ...(last.get(credentials.tier) ?? [])];
     const commands = [
-      runOnce(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, label, isDue }, opts, prerequisites),
+      declareOneTimeCommand(
+        `${planned.id}-${step}`,
+        { ssh: connectionOf(server), script, stdin, label, isDue },
+        opts,
+        prerequisites,
+      ),
     ];
     last.set(credentials.tier, commands);
     return commands;
@@ -139,7 +144,7 @@ function updateDatabasePasswords(
   { change, plan, secrets, nodeFiles }: ClusterContext,
   ssh: SshConnection,
   opts: { parent: pulumi.Resource },
-  dependencies: Dependencies,
+  dependencies: PrerequisiteResources,
 ): pulumi.Resource {
   const { user, engine } = requireDatabaseCluster(plan);
   const { labels, isDue } = change.password!;

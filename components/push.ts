@@ -5,11 +5,18 @@ import type { ConfigFile } from "../core/base/file";
 import { bundleFiles } from "../core/render/bundle";
 import type { Machine } from "./machines/machine";
 import { uploadRelease, type ReleaseUploadArgs } from "./release";
-import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, withTimeout, runOnCreateOnly, runRemote } from "./remote";
+import {
+  sudoPrefix,
+  SSH_CONNECT_ATTEMPTS,
+  copyToServer,
+  withTimeout,
+  runOnCreateOnly,
+  declareRemoteCommand,
+} from "./remote";
 import type { NodeScripts } from "./scripts";
 
 /** The scripts, configuration files, secrets and application release to install on one server. */
-export interface PushArgs {
+export interface ServerDeploymentArgs {
   role: Role;
   machine: Machine;
   scripts: NodeScripts;
@@ -18,7 +25,7 @@ export interface PushArgs {
   /** The events, such as a resize, after which a server's files are pushed again even if they are unchanged. */
   change: Pick<Change, "pushTriggers" | "preliminaryPushTriggers">;
   /** Who last changed the configuration files, for the change history on the server. */
-  signature: string | undefined;
+  configAuthor: string | undefined;
   /**
    * The step that lets this server initialize a new database cluster, application group or data store. Set only for the
    * first server of each.
@@ -52,7 +59,7 @@ export interface BootstrapStep {
  */
 export function pushToServer(
   name: string,
-  args: PushArgs,
+  args: ServerDeploymentArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
@@ -69,7 +76,7 @@ export interface PreparedConfigPush {
 /** Declares the uploads of scripts, secrets and the release. The caller declares the configuration push later. */
 export function prepareConfigPush(
   name: string,
-  args: PushArgs,
+  args: ServerDeploymentArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): PreparedConfigPush {
@@ -78,7 +85,7 @@ export function prepareConfigPush(
   const scripts = installScripts(name, args, opts, dependencies);
   const adoption = adoptExistingHost(name, args, { ...opts, dependsOn: [scripts] });
   const ready = adoption ? [scripts, adoption] : [scripts];
-  const secrets = runRemote(
+  const secrets = declareRemoteCommand(
     `${name}-secrets`,
     {
       script: `${sudo}${buildPushCommand(args.role, "secrets")}${formatRerunComment(preliminaryPushTriggers.secrets[name])}`,
@@ -89,16 +96,17 @@ export function prepareConfigPush(
     { ...opts, dependsOn: ready, additionalSecretOutputs: ["stdout", "stderr"] },
   );
   const bootstrap =
-    args.bootstrapStep && permitBootstrap(args.machine, args.bootstrapStep, { ...opts, dependsOn: ready });
+    args.bootstrapStep &&
+    allowServerToBootstrapCluster(args.machine, args.bootstrapStep, { ...opts, dependsOn: ready });
   const release = args.delivery && uploadRelease(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
   const prerequisites = [secrets, bootstrap, release].filter((each) => each !== undefined);
   const pushConfig = (others: pulumi.Resource[]): pulumi.Resource =>
-    runRemote(
+    declareRemoteCommand(
       `${name}-config`,
       {
-        script: `${sudo}${buildPushCommand(args.role, "files", args.signature)}${formatRerunComment(pushTriggers[name])}`,
+        script: `${sudo}${buildPushCommand(args.role, "files", args.configAuthor)}${formatRerunComment(pushTriggers[name])}`,
         stdin: args.scripts.abridgeBundle(bundleFiles(args.files)),
-        attempts: CONNECT_ATTEMPTS.booting,
+        attempts: SSH_CONNECT_ATTEMPTS.booting,
       },
       args.machine,
       { ...opts, dependsOn: [...prerequisites, ...others] },
@@ -112,7 +120,7 @@ const SCRIPTS_UPLOAD_PATH = ".ha-cluster-scripts";
 /** Uploads and installs a server's scripts. The Pulumi state holds only the upload's hash and the script version. */
 function installScripts(
   name: string,
-  args: PushArgs,
+  args: ServerDeploymentArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
@@ -127,8 +135,8 @@ function installScripts(
   });
   const install = `${withTimeout(`sh ${SCRIPTS_UPLOAD_PATH}`)} ${args.role} ${args.scripts.version}${comment}`;
   const script = `${sudoPrefix(ssh)}${install}`;
-  const run = { script, attempts: CONNECT_ATTEMPTS.booting };
-  return runRemote(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
+  const run = { script, attempts: SSH_CONNECT_ATTEMPTS.booting };
+  return declareRemoteCommand(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
 }
 
 /**
@@ -136,7 +144,7 @@ function installScripts(
  * configured, the command never runs again, so a recreated first server joins its peers. Otherwise that server could
  * start an empty cluster that overwrites their data, or serve the sample application instead of their release.
  */
-function permitBootstrap(
+function allowServerToBootstrapCluster(
   machine: Machine,
   { name, script, skipMessage, isBootstrapped }: BootstrapStep,
   opts: pulumi.CustomResourceOptions,
@@ -156,7 +164,7 @@ function permitBootstrap(
  */
 function adoptExistingHost(
   name: string,
-  args: PushArgs,
+  args: ServerDeploymentArgs,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {
   const { adoption, ssh } = args.machine;
@@ -165,7 +173,12 @@ function adoptExistingHost(
   const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${formatRerunComment(args.change.preliminaryPushTriggers.adoption[name])}`;
   // leave.sh deletes itself last, so it may be missing when an interrupted `pulumi destroy` is repeated.
   const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
-  return runRemote(`${name}-adoption`, { script, stdin: adoption, onDelete: releaseCommand }, args.machine, opts);
+  return declareRemoteCommand(
+    `${name}-adoption`,
+    { script, stdin: adoption, onDelete: releaseCommand },
+    args.machine,
+    opts,
+  );
 }
 
 /**

@@ -3,11 +3,11 @@ import type { Release } from "../core/tiers/app/release";
 import type { Machine } from "./machines/machine";
 import {
   sudoPrefix,
-  CONNECT_ATTEMPTS,
+  SSH_CONNECT_ATTEMPTS,
   copyToServer,
   REMOTE_RESOURCE_INPUT_NAMES,
   withTimeout,
-  runRemote,
+  declareRemoteCommand,
 } from "./remote";
 
 export interface ReleaseUploadArgs {
@@ -19,7 +19,7 @@ export interface ReleaseUploadArgs {
 /** Where the release archive is uploaded on a server, relative to the SSH user's home directory. */
 const RELEASE_UPLOAD_PATH = ".ha-cluster-release";
 
-interface UploadSteps {
+interface ReleaseUploadSteps {
   /** The command that fails, before anything is copied, if the release would fill a disk. */
   checkDiskSpace: pulumi.Input<string>;
   source: pulumi.Input<pulumi.asset.FileAsset>;
@@ -27,7 +27,7 @@ interface UploadSteps {
 }
 
 /** No-op upload steps for a server that already has the application release. Pulumi ignores changes to them. */
-const NO_OP_UPLOAD_STEPS: UploadSteps = {
+const NO_OP_UPLOAD_STEPS: ReleaseUploadSteps = {
   checkDiskSpace: "true",
   source: new pulumi.asset.FileAsset(__filename),
   unpack: "true",
@@ -51,7 +51,7 @@ export function uploadRelease(
   const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
     isAlreadyUploaded ? { ignoreChanges: inputs } : {};
   const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions): pulumi.Resource =>
-    runRemote(name, { script, attempts: CONNECT_ATTEMPTS.booting }, machine, {
+    declareRemoteCommand(name, { script, attempts: SSH_CONNECT_ATTEMPTS.booting }, machine, {
       ...opts,
       ...after,
       ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.command),
@@ -67,7 +67,7 @@ export function uploadRelease(
   return run(`${id}-release`, steps.unpack, { dependsOn: [copied] });
 }
 
-function buildUploadSteps({ path, archive }: Release, sudo: string): UploadSteps | undefined {
+function buildUploadSteps({ path, archive }: Release, sudo: string): ReleaseUploadSteps | undefined {
   if (!archive) return undefined;
   const { kind, kib } = archive;
   const name = path.replace(/^releases\//, "");

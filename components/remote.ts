@@ -6,13 +6,13 @@ import type { SshConnection, Machine } from "./machines/machine";
  * The time limit for a remote command, longer than any step of push.sh. Without a limit, a hung server would block
  * `pulumi up` forever.
  */
-const STEP_TIMEOUT_SECONDS = 900;
+const REMOTE_COMMAND_TIMEOUT_SECONDS = 900;
 
 /** The time that push.sh has after SIGTERM to restore the previous files and restart the daemons. */
 const ROLLBACK_TIMEOUT_SECONDS = 300;
 
 /** A remote command that runs once, and again only when the `label` text appended to it changes. */
-export interface OneTimeStep {
+export interface OneTimeCommandArgs {
   ssh: SshConnection;
   /** The reason for running the command, appended as a shell comment. A new text makes Pulumi rerun the command. */
   label: string;
@@ -31,16 +31,22 @@ export interface RemoteScript {
 }
 
 /** Runs a script on a server, and again whenever the script, its stdin or the server changes. */
-export function runRemote(
+export function declareRemoteCommand(
   name: string,
-  { script, stdin, onDelete: deleteScript, attempts = CONNECT_ATTEMPTS.up, logging = "stdoutAndStderr" }: RemoteScript,
+  {
+    script,
+    stdin,
+    onDelete: deleteScript,
+    attempts = SSH_CONNECT_ATTEMPTS.up,
+    logging = "stdoutAndStderr",
+  }: RemoteScript,
   { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
   return new command.remote.Command(
     name,
     {
-      connection: secretConnection(ssh, attempts),
+      connection: toSecretConnectionArgs(ssh, attempts),
       create: script,
       update: script,
       ...(stdin !== undefined && { stdin }),
@@ -60,7 +66,12 @@ export function copyToServer(
   { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
-  const args = { connection: secretConnection(ssh, CONNECT_ATTEMPTS.booting), source, remotePath: to, triggers: [id] };
+  const args = {
+    connection: toSecretConnectionArgs(ssh, SSH_CONNECT_ATTEMPTS.booting),
+    source,
+    remotePath: to,
+    triggers: [id],
+  };
   return new command.remote.CopyToRemote(name, args, opts);
 }
 
@@ -78,7 +89,7 @@ export function runOnCreateOnly(
   return new command.remote.Command(
     name,
     {
-      connection: secretConnection(ssh, CONNECT_ATTEMPTS.up),
+      connection: toSecretConnectionArgs(ssh, SSH_CONNECT_ATTEMPTS.up),
       create: done ? `echo ${what}` : `${sudoPrefix(ssh)}${script}`,
       update: "true",
       triggers: [id],
@@ -88,7 +99,7 @@ export function runOnCreateOnly(
   );
 }
 
-export function runOnce(
+export function declareOneTimeCommand(
   name: string,
   {
     ssh,
@@ -96,8 +107,8 @@ export function runOnce(
     stdin,
     label,
     isDue,
-    attempts = CONNECT_ATTEMPTS.up,
-  }: OneTimeStep & Pick<RemoteScript, "stdin" | "attempts"> & { script: string },
+    attempts = SSH_CONNECT_ATTEMPTS.up,
+  }: OneTimeCommandArgs & Pick<RemoteScript, "stdin" | "attempts"> & { script: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
@@ -105,21 +116,21 @@ export function runOnce(
   return new command.remote.Command(
     name,
     {
-      connection: secretConnection(ssh, attempts),
+      connection: toSecretConnectionArgs(ssh, attempts),
       create: run,
       update: run,
       ...(stdin !== undefined && { stdin }),
       addPreviousOutputInEnv: false,
     },
-    { ...opts, dependsOn: dependencies, ...(isDue ? {} : { ignoreChanges: [...COMMAND_INPUTS, "stdin"] }) },
+    { ...opts, dependsOn: dependencies, ...(isDue ? {} : { ignoreChanges: [...PULUMI_COMMAND_INPUT_NAMES, "stdin"] }) },
   );
 }
 
-const COMMAND_INPUTS = ["connection", "create", "update", "addPreviousOutputInEnv"];
+const PULUMI_COMMAND_INPUT_NAMES = ["connection", "create", "update", "addPreviousOutputInEnv"];
 
 /** The input names to pass as `ignoreChanges` to freeze a Command or a CopyToRemote. */
 export const REMOTE_RESOURCE_INPUT_NAMES = {
-  command: [...COMMAND_INPUTS, "triggers"],
+  command: [...PULUMI_COMMAND_INPUT_NAMES, "triggers"],
   copy: ["connection", "source", "remotePath", "triggers"],
 };
 
@@ -128,17 +139,17 @@ export function sudoPrefix({ user }: SshConnection): string {
 }
 
 export function withTimeout(script: string): string {
-  return `timeout -k ${ROLLBACK_TIMEOUT_SECONDS} ${STEP_TIMEOUT_SECONDS} ${script}`;
+  return `timeout -k ${ROLLBACK_TIMEOUT_SECONDS} ${REMOTE_COMMAND_TIMEOUT_SECONDS} ${script}`;
 }
 
 /**
  * How often to try an SSH connection, about 4 s apart: `booting` for a server that may still be starting, `up` for a
  * running server. A wrong host key is retried too, so it is reported only after the last attempt.
  */
-export const CONNECT_ATTEMPTS = { booting: 30, up: 5 };
+export const SSH_CONNECT_ATTEMPTS = { booting: 30, up: 5 };
 
 /** Marks the whole SSH connection as one Pulumi secret. Marking its fields too would encrypt them twice. */
-function secretConnection(
+function toSecretConnectionArgs(
   ssh: SshConnection,
   dialErrorLimit: number,
 ): pulumi.Output<command.types.input.remote.ConnectionArgs> {

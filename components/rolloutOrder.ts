@@ -16,7 +16,7 @@ import type {
   PlannedLoadBalancer,
   PlannedStoreServer,
 } from "../core/plan/plan";
-import type { Dependencies } from "./context";
+import type { PrerequisiteResources } from "./context";
 import { jumpHostDatacenterOf, type Server, type WitnessServer } from "../core/plan/servers";
 
 interface DeclaredServer {
@@ -28,12 +28,12 @@ export interface ServerFactories<Balancer, Database, Store, App> {
   /**
    * Declares the wait for old connections to close, which runs on a load balancer before application servers change.
    */
-  pause: (dependencies: Dependencies, by: Balancer | undefined) => Dependencies;
-  balancer: (node: PlannedLoadBalancer, dependencies: Dependencies) => Balancer;
-  database: (node: PlannedDatabase | WitnessServer, jump: Balancer, dependencies: Dependencies) => Database;
-  store: (node: PlannedStoreServer, jump: Balancer, dependencies: Dependencies) => Store;
+  declareConnectionDrainWait: (dependencies: PrerequisiteResources, by: Balancer | undefined) => PrerequisiteResources;
+  balancer: (node: PlannedLoadBalancer, dependencies: PrerequisiteResources) => Balancer;
+  database: (node: PlannedDatabase | WitnessServer, jump: Balancer, dependencies: PrerequisiteResources) => Database;
+  store: (node: PlannedStoreServer, jump: Balancer, dependencies: PrerequisiteResources) => Store;
   /** @param jump the SSH jump host. Absent for a pre-existing host, whose SSH route is in the stack file. */
-  app: (node: PlannedAppServer, jump: Balancer | undefined, dependencies: Dependencies) => App;
+  app: (node: PlannedAppServer, jump: Balancer | undefined, dependencies: PrerequisiteResources) => App;
 }
 
 /**
@@ -72,7 +72,7 @@ export function declareInRolloutOrder<
     | "healthTransition"
     | keyof UpdateOrderFacts
   >,
-  dependencies: Dependencies,
+  dependencies: PrerequisiteResources,
   factories: ServerFactories<Balancer, Database, Store, App>,
 ): { balancers: Balancer[]; databases: Database[]; stores: Store[]; apps: App[] } {
   const { kept } = change;
@@ -92,13 +92,13 @@ export function declareInRolloutOrder<
   // When an application release and its health check change together, application servers wait until every load
   // balancer has the temporary, lenient health check.
   const relaxesChecks = mustRelaxHealthChecks(change.healthTransition);
-  const addHosts = (after: Dependencies): void => {
+  const addHosts = (after: PrerequisiteResources): void => {
     for (const node of hosts)
       apps.push(factories.app(node, undefined, apps.length > 0 ? dependOnLastServer(apps) : after));
   };
   if (!relaxesChecks) addHosts(dependencies);
   const start = apps.length > 0 ? dependOnLastServer(apps) : dependencies;
-  const addBalancers = (nodes: PlannedLoadBalancer[], after: Dependencies): void => {
+  const addBalancers = (nodes: PlannedLoadBalancer[], after: PrerequisiteResources): void => {
     for (const node of nodes) {
       const declared = factories.balancer(node, [
         ...(balancers.length > 0 ? dependOnLastServer(balancers) : start),
@@ -120,7 +120,7 @@ export function declareInRolloutOrder<
       databases.push(factories.database(node, jumpHostOf(jumps, node), before));
     }
   };
-  const afterOthers = (): Dependencies =>
+  const afterOthers = (): PrerequisiteResources =>
     isSequential ? [...dependOnLastServer(balancers), ...dependOnLastServer(databases)] : dependencies;
   const addStores = (nodes: PlannedStoreServer[]): void => {
     for (const node of nodes)
@@ -150,13 +150,16 @@ export function declareInRolloutOrder<
   const users = plan.database?.access ? dependOnLastServer(databases) : [];
   const relaxed = relaxesChecks ? dependOnLastServer(balancers) : [];
   if (relaxesChecks) addHosts(relaxed);
-  const first = factories.pause([...afterOthers(), ...dependOnLastServer(stores), ...users, ...relaxed], balancers[0]);
+  const first = factories.declareConnectionDrainWait(
+    [...afterOthers(), ...dependOnLastServer(stores), ...users, ...relaxed],
+    balancers[0],
+  );
   const created = new Set(change.created.map(({ id }) => id));
-  const [followers, leaders] = partition(others, (node) => created.has(node.id) && !mustDeployFirst(node));
+  const [followers, leaders] = partition(others, (node) => created.has(node.id) && !mustDeployFirstInAppGroup(node));
   for (const node of leaders)
     apps.push(factories.app(node, jumpHostOf(jumps, node), apps.length > 0 ? dependOnLastServer(apps) : first));
   const leadersDone = apps.length > 0 ? dependOnLastServer(apps) : first;
-  const lastByDatacenter = new Map<string, Dependencies>();
+  const lastByDatacenter = new Map<string, PrerequisiteResources>();
   for (const node of followers) {
     apps.push(factories.app(node, jumpHostOf(jumps, node), lastByDatacenter.get(node.datacenter) ?? leadersDone));
     lastByDatacenter.set(node.datacenter, dependOnLastServer(apps));
@@ -164,7 +167,7 @@ export function declareInRolloutOrder<
   return { balancers, databases, stores, apps };
 }
 
-function mustDeployFirst({ isBootstrapNode, migrates }: PlannedAppServer): boolean {
+function mustDeployFirstInAppGroup({ isBootstrapNode, migrates }: PlannedAppServer): boolean {
   return isBootstrapNode || migrates;
 }
 
@@ -174,7 +177,7 @@ function jumpHostOf<Balancer>(jumps: ReadonlyMap<string, Balancer>, node: Server
   return found;
 }
 
-function dependOnLastServer(declared: readonly DeclaredServer[]): Dependencies {
+function dependOnLastServer(declared: readonly DeclaredServer[]): PrerequisiteResources {
   return declared.slice(-1).map(({ done }) => done);
 }
 

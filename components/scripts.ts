@@ -6,9 +6,9 @@ import { createPrivateFolder } from "../clients/privateFolder";
 import { type Plan, type PlannedServer, serverSoftwareOf } from "../core/plan/plan";
 import type { Role } from "../core/plan/servers";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import { compactBundle, extractSharedTexts } from "../core/render/bundle";
+import { compactBundle, extractSharedFileContents } from "../core/render/bundle";
 import {
-  type AllScripts,
+  type ScriptsWithRoles,
   selectScriptsForRole,
   renderScriptInstaller,
   createScriptManifest,
@@ -29,7 +29,7 @@ export class NodeScripts {
   private static folder: string | undefined;
 
   /** Returns a function that looks up a server's scripts. Servers with the same role and software share an instance. */
-  static of(all: AllScripts, plan: Plan): (node: PlannedServer) => NodeScripts {
+  static of(all: ScriptsWithRoles, plan: Plan): (node: PlannedServer) => NodeScripts {
     const cache: Record<string, NodeScripts> = {};
     return (node) => {
       const tier = serverSoftwareOf(plan, node);
@@ -37,10 +37,10 @@ export class NodeScripts {
     };
   }
 
-  private constructor(all: AllScripts, role: Role, tier: string | undefined) {
+  private constructor(all: ScriptsWithRoles, role: Role, tier: string | undefined) {
     const scripts = selectScriptsForRole(all, role, tier);
     this.version = computeScriptsVersion(scripts);
-    this.texts = extractSharedTexts(createScriptManifest({ ...all, scripts }, SERVER_SCRIPTS_DIR).texts);
+    this.texts = extractSharedFileContents(createScriptManifest({ ...all, scripts }, SERVER_SCRIPTS_DIR).texts);
     this.text = renderScriptInstaller(scripts, SERVER_SCRIPTS_DIR, PUSH_STATE_DIRECTORY);
   }
 

@@ -1,11 +1,11 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { jumpHostLookup } from "../core/diff/sshRoutes";
 import { HAPROXY_TIMERS } from "../core/plan/timers";
-import type { ClusterContext, Dependencies } from "./context";
+import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { ConnectToDeployedServer } from "./decommission";
 import type { SshConnection } from "./machines/machine";
 import { sleepOnServer, pushTransitionalFiles } from "./oneTimeCommands";
-import { renderTransitionFiles } from "../core/diff/transitions";
+import { renderTemporaryConfigFiles } from "../core/diff/transitions";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
@@ -17,8 +17,8 @@ export function pushTransitionalConfigs(
   { plan, change, machines, nodeFiles }: ClusterContext,
   connect: ConnectToDeployedServer,
   opts: { parent: pulumi.Resource },
-  dependencies: Dependencies,
-): Dependencies {
+  dependencies: PrerequisiteResources,
+): PrerequisiteResources {
   const jumps = jumpHostLookup(change);
   let previous = dependencies;
   for (const { planned: node, current } of change.kept) {
@@ -33,7 +33,7 @@ export function pushTransitionalConfigs(
     // The security groups must allow a new port before any server connects to it.
     const done = pushTransitionalFiles(
       node.id,
-      { ...args, files: renderTransitionFiles(plan, node, move, nodeFiles.samples) },
+      { ...args, files: renderTemporaryConfigFiles(plan, node, move, nodeFiles.samples) },
       opts,
       move.isDue ? [...previous, ...machines.shared] : [],
     );
@@ -50,8 +50,8 @@ export function waitForOldConnections(
   { change }: ClusterContext,
   ssh: SshConnection | undefined,
   opts: { parent: pulumi.Resource },
-  dependencies: Dependencies,
-): Dependencies {
+  dependencies: PrerequisiteResources,
+): PrerequisiteResources {
   if (!change.pause || !ssh) return dependencies;
   const { label, isDue } = change.pause;
   const done = sleepOnServer(

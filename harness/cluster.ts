@@ -34,7 +34,7 @@ export class LabCluster {
   }
 
   /** The external VIPs of the given IP families and the internal VIP, which must all be on one load balancer. */
-  addresses(families: readonly IpFamily[]): string[] {
+  listVipAddresses(families: readonly IpFamily[]): string[] {
     return [...this.facts.vips.flatMap((vip) => families.map((family) => vip[family])), this.facts.internalVip];
   }
 
@@ -79,17 +79,17 @@ export class LabCluster {
 
   /** Writes a database row through one datacenter and reads it through another. Returns both datacenters' names. */
   async writeAndReadAcrossDatacenters(token: string): Promise<{ written: string; read: string }> {
-    interface RowAnswer {
+    interface SampleAppRowResponse {
       datacenter: string;
       row: { token: string; writtenBy: { datacenter: string } };
     }
     const url = this.url("ipv4", `/rows/${token}`);
     const { status, body } = await requestFromClient(this.lab, url, { method: "PUT" });
     assert.equal(status, 201, body);
-    const written = (JSON.parse(body) as RowAnswer).datacenter;
+    const written = (JSON.parse(body) as SampleAppRowResponse).datacenter;
     const answer = await until(
       "the row from another datacenter",
-      async () => JSON.parse((await requestFromClient(this.lab, url)).body) as RowAnswer,
+      async () => JSON.parse((await requestFromClient(this.lab, url)).body) as SampleAppRowResponse,
       ({ datacenter }) => datacenter !== written,
     );
     assert.equal(answer.row.token, token);
@@ -130,7 +130,7 @@ export class LabCluster {
   }
 
   /** Waits until one load balancer holds all of the addresses, and returns its name. */
-  async waitForMaster(addresses: readonly string[], seconds = 30): Promise<string> {
+  async waitForVrrpMaster(addresses: readonly string[], seconds = 30): Promise<string> {
     const holders = await until(
       `${addresses.join(", ")} on one load balancer`,
       () => this.findVipHolders(addresses),

@@ -13,7 +13,7 @@ export interface PackageRebuild {
  * Returns a script, to run as root, that replaces a server's apt sources with a local repository of rebuilt packages.
  * The packages include Debian's maintainer scripts, which restart the daemon unless policy-rc.d forbids it.
  */
-export function localRepositoryScript(builds: readonly PackageRebuild[]): string {
+export function buildLocalAptRepositoryScript(builds: readonly PackageRebuild[]): string {
   return `set -eu
 rm -rf /root/repository
 mkdir -p /root/repository

@@ -78,7 +78,7 @@ export async function runUnderTraffic(
   options: RolloutTrafficOptions,
   change: () => Promise<string>,
 ): Promise<MeasuredRollout> {
-  const master = await cluster.waitForMaster(cluster.addresses(options.families));
+  const master = await cluster.waitForVrrpMaster(cluster.listVipAddresses(options.families));
   const traffic = Traffic.start(
     options.targets ?? [...listTrafficTargets(cluster, options), ...listExtraLoadTargets(cluster, options)],
     {
@@ -94,7 +94,14 @@ export async function runUnderTraffic(
     const seconds = (Date.now() - begin) / 1000;
     await waitForSteadyTraffic(traffic, options.perSecond);
     const vrrpHistory = await readVrrpHistory(cluster, begin, master);
-    return { attempts: await traffic.stop(), vrrpHistory, begin, seconds, output, trafficGeneratorLagMs: traffic.lag };
+    return {
+      attempts: await traffic.stop(),
+      vrrpHistory,
+      begin,
+      seconds,
+      output,
+      trafficGeneratorLagMs: traffic.maxSendDelayMs,
+    };
   } finally {
     await traffic.stop();
   }
@@ -104,7 +111,7 @@ export async function runUnderTraffic(
 export async function waitForSteadyTraffic(traffic: Traffic, perSecond: number): Promise<void> {
   const count = 2 * perSecond;
   const sent = traffic.attempts.length + count * traffic.targets.length;
-  const isSteady = (): boolean => traffic.attempts.length >= sent && traffic.isSteady(count);
+  const isSteady = (): boolean => traffic.attempts.length >= sent && traffic.hasConsecutiveSuccesses(count);
   await until("2 s without a failed request", () => Promise.resolve(isSteady()), Boolean, { seconds: 60 });
 }
 

@@ -1,16 +1,22 @@
-import { type Change, computeChange, type CloudFacts, type OperatorIntent, matchServers } from "../core/diff/change";
+import {
+  type Change,
+  computeClusterChange,
+  type CloudFacts,
+  type OperatorOverrides,
+  matchServers,
+} from "../core/diff/change";
 import { checkPasswordRotation } from "../core/diff/checks/secrets";
 import { checkZoneCapacity } from "../core/diff/checks/zones";
 import { checkDiff } from "../core/diff/checkDiff";
 import { activeSecretVersions } from "../core/diff/secretVersions";
-import { checkRunHistory, type RunHistory } from "./checks/runHistory";
+import { checkRunHistory, type DeploymentHistoryCheck } from "./checks/runHistory";
 import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources";
 import { withNovaFaults } from "./cloud/serverFailures";
 import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
 import { warnIrreversibleUpgrade } from "./checks/images";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
 import { warnAllocationPoolOverlap } from "./checks/allocationPools";
-import { type NewAddress, newExternalAddresses } from "./checks/takenAddresses";
+import { type NewExternalAddress, newExternalAddresses } from "./checks/takenAddresses";
 import { checkCloudUserRole } from "./cloud/probeAddresses";
 import { firstProblemPerPath } from "../core/config/problems";
 import type { LoadedStack } from "./loadStack";
@@ -18,25 +24,25 @@ import type { RunOptions } from "./options";
 import { failOnProblems, failUnlessPreview, logWarnings } from "./report";
 
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
-export interface CheckedDiff {
+export interface ValidatedClusterChange {
   change: Change;
   /** The server deletions and replacements that the operator allows. */
-  intent: OperatorIntent;
+  intent: OperatorOverrides;
   cloud: CloudFacts;
-  newAddresses: NewAddress[];
-  history: RunHistory;
+  newAddresses: NewExternalAddress[];
+  history: DeploymentHistoryCheck;
 }
 
 /**
  * Compares the plan with the deployed state and the cloud, and fails if the change is unsafe or cannot succeed.
  * Read-only.
  */
-export async function checkChange(stack: LoadedStack, options: RunOptions): Promise<CheckedDiff> {
+export async function checkChange(stack: LoadedStack, options: RunOptions): Promise<ValidatedClusterChange> {
   const { plan, secrets, deployed } = stack;
   const { isRecoveryRun, openCloudSession } = options;
   const intent = readOperatorIntent(stack, options);
   const { cloud, problems: imageAndZoneProblems } = await queryCloudFacts(stack, intent, options);
-  const change = computeChange(plan, deployed, intent, cloud);
+  const change = computeClusterChange(plan, deployed, intent, cloud);
   const changeWithFaults = await withNovaFaults(change, openCloudSession);
 
   // A cluster whose Pulumi state is lost looks new, but has to keep its `rootSecret`.
@@ -66,7 +72,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   return { change, intent, cloud, newAddresses, history };
 }
 
-function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): OperatorIntent {
+function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): OperatorOverrides {
   return {
     mayDelete: spec.mayDelete,
     mayReplace: spec.mayReplace,
@@ -78,7 +84,7 @@ function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): Operato
   };
 }
 
-async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorIntent, options: RunOptions) {
+async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorOverrides, options: RunOptions) {
   const { cloud, problems } = await queryImagesAndZones(plan, matchServers(plan, deployed), intent);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;

@@ -3,7 +3,7 @@ import { assignConfigAuthors } from "../core/diff/author";
 import type { Change } from "../core/diff/change";
 import { describeTlsChange } from "../core/diff/checks/tls";
 import { describeUserChanges } from "../core/diff/databaseUsers";
-import { renderBundles } from "../core/diff/files";
+import { renderConfigTextByServer } from "../core/diff/files";
 import { describeCertificateChanges, describeSecretChanges, fingerprintSecrets } from "../core/diff/secretChanges";
 import { createRolloutRecord, compactRolloutRecord } from "../core/diff/rollout";
 import { describeRootSecretRotation } from "../core/diff/rootSecret";
@@ -15,7 +15,7 @@ import { DerivedSecrets } from "../core/secrets/derive";
 import { describeReleaseChanges } from "../core/tiers/app/release";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
-import type { PreparedDiff } from "./prepareCloud";
+import type { ChangeReadyToDeploy } from "./prepareCloud";
 
 /** The stack outputs. */
 export interface ClusterOutputs {
@@ -37,12 +37,12 @@ export interface ClusterOutputs {
 }
 
 /** Prints a summary of the change and declares the cluster's Pulumi resources. */
-export function declareCluster(stack: LoadedStack, diff: PreparedDiff, options: RunOptions): ClusterOutputs {
+export function declareCluster(stack: LoadedStack, diff: ChangeReadyToDeploy, options: RunOptions): ClusterOutputs {
   const { spec, plan, secrets, deployed, nodeFiles, releases } = stack;
   const { change, history, runNote } = diff;
-  const bundles = renderBundles(plan, nodeFiles.samples);
+  const bundles = renderConfigTextByServer(plan, nodeFiles.samples);
   const derived = DerivedSecrets.of(secrets, plan);
-  printSummary(stack, change, bundles, derived);
+  printChangeSummary(stack, change, bundles, derived);
 
   const cluster = new Cluster("cluster", {
     plan,
@@ -74,7 +74,7 @@ export function declareCluster(stack: LoadedStack, diff: PreparedDiff, options: 
   };
 }
 
-function printSummary(
+function printChangeSummary(
   { plan, secrets, deployed, nodeFiles, releases }: LoadedStack,
   change: Change,
   bundles: Record<string, string>,

@@ -3,7 +3,7 @@ import { checkSshExposure, isNewCluster } from "../core/diff/checks/access";
 import type { Deployed } from "../core/diff/deployed";
 import { addressesInUse } from "../core/diff/addressesInUse";
 import { interruptedRunMessage } from "../core/diff/checkDiff";
-import { withMigrationServers } from "../core/diff/releases";
+import { assignDbMigrationServers } from "../core/diff/releases";
 import { withSecretVersions } from "../core/diff/rootSecret";
 import { deployedLayout } from "../core/diff/deployedLayout";
 import { readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
@@ -17,7 +17,7 @@ import { validateAndPlan } from "../core/plan/load";
 import type { Plan } from "../core/plan/plan";
 import { planTenants } from "../core/plan/tenants";
 import { renderServerFiles } from "../core/render/files";
-import { checkRendered } from "../core/render/lint/lint";
+import { checkRenderedFiles } from "../core/render/lint/lint";
 import { type Releases, addReleasePathsToPlan } from "../core/tiers/app/release";
 import type { RunOptions } from "./options";
 import { failOnProblems, logWarnings } from "./report";
@@ -60,7 +60,7 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const { spec, secrets } = loaded;
 
   const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed);
-  const plan = withMigrationServers(
+  const plan = assignDbMigrationServers(
     addReleasePathsToPlan(withSecretVersions(loaded.plan, secrets, deployed), releases),
     deployed,
   );
@@ -70,7 +70,7 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const conflicts = checkTenantConflicts(thisStack, otherStacks.tenants, addressesInUse(deployed));
   const sshExposure = checkSshExposure(config, plan);
   failOnProblems([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? sshExposure : [])]);
-  failOnProblems(checkRendered(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
+  failOnProblems(checkRenderedFiles(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
   logWarnings([
     ...loaded.warnings,
     ...releaseCheck.warnings,

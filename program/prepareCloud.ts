@@ -1,4 +1,4 @@
-import { type Change, computeChange } from "../core/diff/change";
+import { type Change, computeClusterChange } from "../core/diff/change";
 import { checkZoneCapacity } from "../core/diff/checks/zones";
 import type { ZoneCapacity } from "../core/diff/zoneMoves";
 import { addPortAddresses } from "./cloud/portAddresses";
@@ -6,12 +6,12 @@ import { watchServerFailures } from "./cloud/serverFailures";
 import { probeZoneCapacity } from "./cloud/probeZoneCapacity";
 import { probeAddresses } from "./cloud/probeAddresses";
 import { firstProblemPerPath } from "../core/config/problems";
-import type { CheckedDiff } from "./checkChange";
+import type { ValidatedClusterChange } from "./checkChange";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import { failOnProblems, logWarnings } from "./report";
 
-export interface PreparedDiff extends CheckedDiff {
+export interface ChangeReadyToDeploy extends ValidatedClusterChange {
   /**
    * The latest deployment's number and author, as stored in the Nova server descriptions. Absent in a read-only run.
    */
@@ -24,14 +24,18 @@ export interface PreparedDiff extends CheckedDiff {
  *
  * @returns the diff, with server moves ordered by the capacity that was found
  */
-export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, options: RunOptions): Promise<PreparedDiff> {
+export async function prepareCloud(
+  stack: LoadedStack,
+  diff: ValidatedClusterChange,
+  options: RunOptions,
+): Promise<ChangeReadyToDeploy> {
   if (options.isReadOnly) return diff;
   const { plan, deployed } = stack;
   const { openCloudSession } = options;
   failOnProblems(await probeAddresses(plan, diff.newAddresses, openCloudSession));
 
   const changeWith = (zoneCapacity: ZoneCapacity): Change =>
-    computeChange(plan, deployed, diff.intent, { ...diff.cloud, zoneCapacity });
+    computeClusterChange(plan, deployed, diff.intent, { ...diff.cloud, zoneCapacity });
   const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
   const cloud = { ...diff.cloud, zoneCapacity: capacity.zoneCapacity };
   const change = changeWith(capacity.zoneCapacity);

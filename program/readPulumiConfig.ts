@@ -15,7 +15,7 @@ export function readPulumiConfig(): Record<string, unknown> {
   );
 }
 
-interface RawAppGroup {
+interface UnvalidatedAppServerGroup {
   secrets?: object;
 }
 
@@ -24,24 +24,24 @@ interface RawAppGroup {
  * encrypted, so this only detects keys with no encrypted value at all.
  */
 export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[] {
-  const certificates = Object.keys(getUnencryptedMap(raw, "certificates")).map((name) => ({
+  const certificates = Object.keys(getConfigSectionIfUnencrypted(raw, "certificates")).map((name) => ({
     path: `certificates.${name}.privateKey`,
     cause: "the private key is stored unencrypted in the stack file",
     hint: `get a certificate with a new key, and store the key with \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\``,
   }));
   const checkKey = (key: string, part: string, secretName: string, advice: string): Problem[] =>
-    Object.hasOwn(getUnencryptedMap(raw, key), part)
+    Object.hasOwn(getConfigSectionIfUnencrypted(raw, key), part)
       ? [reportUnencryptedSecret(`${key}.${part}`, secretName, advice)]
       : [];
-  const appSecrets = Object.entries(getUnencryptedMap(raw, "appServers")).flatMap(
-    ([group, { secrets = {} }]: [string, RawAppGroup]) =>
+  const appSecrets = Object.entries(getConfigSectionIfUnencrypted(raw, "appServers")).flatMap(
+    ([group, { secrets = {} }]: [string, UnvalidatedAppServerGroup]) =>
       Object.keys(secrets).map((name) => ({
         path: `appServers.${group}.secrets.${name}`,
         cause: "the secret is stored unencrypted in the stack file",
         hint: `store a new value with \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, or move it to \`environment\` if it is not a secret`,
       })),
   );
-  const { users }: { users?: unknown } = getUnencryptedMap(raw, "database");
+  const { users }: { users?: unknown } = getConfigSectionIfUnencrypted(raw, "database");
   return [
     ...Object.keys(users instanceof Object ? users : {}).map((name) =>
       reportUnencryptedSecret(`database.users.${name}.password`, "password", "using a new password"),
@@ -73,7 +73,7 @@ function reportUnencryptedSecret(path: string, secretName: string, advice: strin
 }
 
 /** Returns the map under a top-level key if it is unencrypted, otherwise an empty map. */
-function getUnencryptedMap(raw: Record<string, unknown>, key: string): object {
+function getConfigSectionIfUnencrypted(raw: Record<string, unknown>, key: string): object {
   const value = raw[key];
   return typeof value !== "object" || value === null || isConfigSecret(key) ? {} : value;
 }
@@ -82,8 +82,10 @@ function getUnencryptedMap(raw: Record<string, unknown>, key: string): object {
  * @pulumi/pulumi exports `isConfigSecret` without a type declaration. It is the only way to tell whether a value was
  * encrypted.
  */
-const runtime: unknown = pulumi.runtime;
+const untypedPulumiRuntime: unknown = pulumi.runtime;
 
 function isConfigSecret(key: string): boolean {
-  return (runtime as { isConfigSecret: (key: string) => boolean }).isConfigSecret(PULUMI_CONFIG_PREFIX + key);
+  return (untypedPulumiRuntime as { isConfigSecret: (key: string) => boolean }).isConfigSecret(
+    PULUMI_CONFIG_PREFIX + key,
+  );
 }

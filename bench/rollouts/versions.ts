@@ -1,5 +1,5 @@
 import type { LabCluster } from "../../harness/cluster";
-import { localRepositoryScript } from "../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../harness/packages";
 
 export type BalancerPackageVersions = Record<"haproxy" | "keepalived", string>;
 
@@ -14,7 +14,7 @@ export async function publishPackageVersions({ lab, loadBalancers }: LabCluster)
   const builds = (["haproxy", "keepalived"] as const).flatMap((name) =>
     ["", NEWER_VERSION_SUFFIX].map((suffix) => ({ package: name, suffix })),
   );
-  for (const name of loadBalancers) await lab.sshOrThrow(name, localRepositoryScript(builds));
+  for (const name of loadBalancers) await lab.sshOrThrow(name, buildLocalAptRepositoryScript(builds));
   const queryVersion = (name: string): Promise<string> =>
     lab.sshOrThrow(loadBalancers[0]!, `dpkg-query -W -f='\${Version}' ${name}`);
   return { haproxy: await queryVersion("haproxy"), keepalived: await queryVersion("keepalived") };

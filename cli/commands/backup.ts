@@ -8,14 +8,14 @@ import {
   formatBackupTable,
   formatUtc,
 } from "../../operations/backup/list";
-import { parseLogChains, formatReplayArguments, describeRecoveryWindows } from "../../operations/backup/pointInTime";
+import { parseLogChains, formatLogReplayArguments, describeRecoveryWindows } from "../../operations/backup/pointInTime";
 import {
   scopeNodesToDatabase,
   runBackupCommand,
   type BackupNodes,
   requireNodeWithRole,
 } from "../../operations/backup/nodes";
-import { interruption, unlessInterrupted } from "../../clients/interruption";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
 import { formatBackupsJson } from "../jsonOutput";
 import { addStackOptions, jsonOption, type StackSelection } from "../options";
 import { errorMessage, printAndReturnExitCode } from "../runCommand";
@@ -54,7 +54,7 @@ async function runBackupSubcommand(options: BackupOptions, [action, id]: string[
     const targets = [undefined, ...stores];
     if (action === "now")
       return runAllAndReportErrors(targets, async (store) => runBackupScript(await findNodes(store), "now"));
-    const entries = await unlessInterrupted(fetchSnapshotsJson(databaseNodes));
+    const entries = await awaitUnlessInterrupted(fetchSnapshotsJson(databaseNodes));
     const [snapshots, logChains] = [parseBackups(entries), parseLogChains(entries)];
     if (options.json) return printAndReturnExitCode(formatBackupsJson(snapshots, logChains), 0);
     if (action === "list")
@@ -75,13 +75,13 @@ async function runBackupSubcommand(options: BackupOptions, [action, id]: string[
         throw new Error(`There are no backups${store ? ` of ${store}` : ""} yet. Take one with: ha-cluster backup now`);
       for (const snapshot of newest) await checkBackup(snapshot.id);
       const chain = logChains.findLast(({ data }) => data === newest[0]!.data);
-      if (chain) await runBackupScript(databaseNodes, `replay ${formatReplayArguments(chain, chain.until)}`);
+      if (chain) await runBackupScript(databaseNodes, `replay ${formatLogReplayArguments(chain, chain.until)}`);
     });
   });
 }
 
 async function runBackupScript(nodes: BackupNodes, args: string): Promise<void> {
-  console.log(await unlessInterrupted(runBackupCommand(requireNodeWithRole("taker", nodes), args)));
+  console.log(await awaitUnlessInterrupted(runBackupCommand(requireNodeWithRole("taker", nodes), args)));
 }
 
 /** Runs `action` for every item, even if it fails for some, and returns the exit code. */
@@ -89,7 +89,7 @@ async function runAllAndReportErrors<T>(items: readonly T[], action: (item: T) =
   let exitCode = 0;
   for (const item of items)
     await action(item).catch((error: unknown) => {
-      if (interruption.aborted) throw error;
+      if (interruptSignal.aborted) throw error;
       console.error(errorMessage(error));
       exitCode = 1;
     });

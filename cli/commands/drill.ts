@@ -13,13 +13,13 @@ import { faultByName, faults } from "../../operations/faults";
 import { type PowerControl, createOpenStackPowerControl } from "../../operations/faults/cloud";
 import { Fleet } from "../../clients/ssh/fleet";
 import { createPrivateFolder } from "../../clients/privateFolder";
-import { setInterruptHandlers, interruption, unlessInterrupted } from "../../clients/interruption";
+import { setInterruptHandlers, interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
 import { conductDrill, prepareFaultContext, faultDurationSeconds } from "../../operations/measure/runTrial";
 import { computeDrillMetrics } from "../../operations/measure/figures";
 import { checkFailoverGuarantees } from "../../operations/measure/guarantees";
 import { listDrillTargets, listDrillVips } from "../../operations/measure/targets";
 import { resolveCloudAccess } from "../../clients/openstack/session";
-import { resolveDrilledDataService, mayLoseWrites } from "../../operations/measure/writes";
+import { findDataServiceUnderTest, mayLoseWrites } from "../../operations/measure/writes";
 import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import type { TrafficOptions } from "../../operations/traffic/traffic";
@@ -83,13 +83,13 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   if (options.of !== undefined && faultByName(options.fault).kind !== "writer")
     throw new UsageError(`--of applies only to writer faults, such as --fault writer-killed, not to ${options.fault}`);
 
-  const stackName = options.stack ?? (await Stack.existing({})).options.name;
+  const stackName = options.stack ?? (await Stack.openExisting({})).options.name;
   const { plan, provider } = loadStackFile(stackName, options.configFile);
   const lab = findLabCloud(provider["cloud"]);
   const folder = createPrivateFolder("drill");
   const fleet = await Fleet.open(await openStack(stackName, lab));
   try {
-    return await runDrill({ stackName, plan, lab, provider, fleet, folder }, options);
+    return await runDrill({ stackName, plan, lab, provider, fleet, certificateFolder: folder }, options);
   } finally {
     await fleet.close();
     rmSync(folder, { recursive: true, force: true });
@@ -104,18 +104,18 @@ interface DrillContext {
   provider: Record<string, unknown>;
   fleet: Fleet;
   /** A temporary folder for the certificates that the test client trusts. */
-  folder: string;
+  certificateFolder: string;
 }
 
 async function runDrill(context: DrillContext, options: DrillOptions): Promise<number> {
-  const { stackName, plan, lab, provider, fleet, folder } = context;
+  const { stackName, plan, lab, provider, fleet, certificateFolder: folder } = context;
   const { hold, rate } = options;
   const fault = faultByName(options.fault);
   const vips = listDrillVips(plan);
-  const tier = fault.kind === "writer" ? resolveDrilledDataService(plan, options.of ?? "database") : undefined;
-  const clusterState = await unlessInterrupted(prepareFaultContext({ fleet, vips, tier }));
+  const tier = fault.kind === "writer" ? findDataServiceUnderTest(plan, options.of ?? "database") : undefined;
+  const clusterState = await awaitUnlessInterrupted(prepareFaultContext({ fleet, vips, tier }));
   const affectedServers = fault.listAffectedServers(clusterState);
-  console.log(`Stack ${stackName} is healthy; ${clusterState.active} is active.
+  console.log(`Stack ${stackName} is healthy; ${clusterState.activeBalancer} is active.
 For ${faultDurationSeconds({ hold, tier })} s, ${fault.description}.
 This affects ${affectedServers.join(", ")}. The fault is undone afterwards, even after Ctrl-C.`);
   if (tier)
@@ -130,7 +130,7 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
   setInterruptHandlers({ onFirstSignal: printStopping, onRepeatedSignal: printStopping });
   const trial = await conductDrill(
     {
-      ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruption },
+      ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruptSignal },
       targets: listDrillTargets(plan, folder),
       pings: [plan.external.ipv4.gateway, plan.internal.vip],
       log: (text) => console.log(text),
@@ -145,7 +145,7 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
   const date = new Date(trial.record.startedAt).toISOString().slice(0, 16).replace("T", " ");
   const report = { stack: stackName, date: `${date} UTC`, result: trial, figures, guarantees, advertInterval };
 
-  for (const { what, value, meaning } of buildMetricRows(figures))
+  for (const { label: what, value, meaning } of buildMetricRows(figures))
     console.log(`${what.padEnd(18)}${value.padStart(14)}   ${meaning}`);
   for (const { text, isMet } of guarantees) console.log(`${isMet ? "passed" : "FAILED"}  ${text}`);
   for (const problem of trial.finalHealth.problems) console.log(`Problem after the drill: ${problem}`);
@@ -177,9 +177,9 @@ function findLabCloud(cloud: unknown): Lab | undefined {
 
 /** Opens the Pulumi stack. A lab cloud stack uses the lab's state and passphrase unless PULUMI_BACKEND_URL is set. */
 async function openStack(name: string, lab: Lab | undefined): Promise<Stack> {
-  if (!lab || process.env.PULUMI_BACKEND_URL !== undefined) return Stack.existing({ name });
+  if (!lab || process.env.PULUMI_BACKEND_URL !== undefined) return Stack.openExisting({ name });
   const environment = await lab.environment();
-  return Stack.existing({ name, state: getLabStackStateFolder(name), passphrase: LAB_PASSPHRASE, environment });
+  return Stack.openExisting({ name, state: getLabStackStateFolder(name), passphrase: LAB_PASSPHRASE, environment });
 }
 
 function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>): Promise<PowerControl> {

@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import { findImportTarget, importDump, reopenDatabase } from "../../operations/backup/importDump";
+import { findImportTarget, importDump, unblockApplicationsAfterImport } from "../../operations/backup/importDump";
 import { checkDumpFile } from "../../operations/backup/readDump";
-import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { openDeployedFleet, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
+import { openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
@@ -43,10 +43,10 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     const stack = await openSelectedStack(options);
     const deployed = await readDeployedCluster(stack);
     if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
-    const fleet = openDeployedFleet(deployed, { ownSession: true });
+    const fleet = openSshToDeployedServers(deployed, { ownSession: true });
     try {
-      const target = await unlessInterrupted(findImportTarget(fleet, deployed.machines, database));
-      if (file === undefined) return printAndReturnExitCode(await reopenDatabase(target), 0);
+      const target = await awaitUnlessInterrupted(findImportTarget(fleet, deployed.machines, database));
+      if (file === undefined) return printAndReturnExitCode(await unblockApplicationsAfterImport(target), 0);
       await importDump(file, target, {
         replace,
         skipEndCheck,
@@ -55,7 +55,7 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
           console.log(`Stack ${stack.options.name}: ${warning}`);
           return yes || confirm();
         },
-        signal: interruption,
+        signal: interruptSignal,
       });
       return 0;
     } finally {

@@ -1,18 +1,23 @@
 import { Option } from "commander";
 import type { Fleet } from "../../clients/ssh/fleet";
-import { setInterruptHandlers, interruption, getSignalExitCode, unlessInterrupted } from "../../clients/interruption";
+import {
+  setInterruptHandlers,
+  interruptSignal,
+  getSignalExitCode,
+  awaitUnlessInterrupted,
+} from "../../clients/interruption";
 import {
   type ServerUpdateStatus,
   needsPatching,
   REBOOT_POLICIES,
   type RebootPolicy,
 } from "../../operations/patch/facts";
-import { createPatchActions, queryPatchFacts } from "../../operations/patch/actions";
+import { createPatchActions, queryServerUpdateStatus } from "../../operations/patch/actions";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
 import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
 import { formatPatchPlan } from "../../operations/patch/formatPlan";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
-import { type DeployedCluster, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
@@ -65,7 +70,7 @@ async function runPatchSubcommand(options: PatchOptions, args: string[]): Promis
   const refusal = findReasonToRefusePatching(stackName, deployed);
   if (refusal !== undefined) return printAndReturnExitCode(refusal, 1);
   if (typeof servers === "string") return printAndReturnExitCode(servers, 2);
-  const fleet = openDeployedFleet(deployed, { ownSession: true });
+  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   try {
     return await patchServers({ stackName, deployed, servers, fleet }, options);
   } finally {
@@ -97,7 +102,7 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   const { stackName, deployed, servers, fleet } = context;
   const verifyCommand = `ha-cluster verify --stack ${stackName}`;
   const actions = createPatchActions(fleet, deployed, (text) => console.log(text));
-  const { problems, active } = await unlessInterrupted(actions.health());
+  const { problems, active } = await awaitUnlessInterrupted(actions.queryClusterHealth());
   if (problems.length > 0) {
     const list = problems.map((problem) => `  ${problem}`).join("\n");
     return printAndReturnExitCode(
@@ -105,11 +110,11 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
       1,
     );
   }
-  const inspected = await unlessInterrupted(
+  const inspected = await awaitUnlessInterrupted(
     Promise.all(
       sortInPatchOrder(servers, active).map(async (server) => ({
         server,
-        facts: await queryPatchFacts(fleet, server),
+        facts: await queryServerUpdateStatus(fleet, server),
       })),
     ),
   );
@@ -132,7 +137,13 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
       void fleet.close().finally(() => process.exit(getSignalExitCode()));
     },
   });
-  const outcome = await runPatchRollout(planned, options.reboot, await actions.health(), actions, interruption);
+  const outcome = await runPatchRollout(
+    planned,
+    options.reboot,
+    await actions.queryClusterHealth(),
+    actions,
+    interruptSignal,
+  );
   return printPatchOutcome(outcome, verifyCommand);
 }
 

@@ -1,17 +1,17 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { parseDocument, stringify } from "yaml";
-import { computeChange } from "../../core/diff/change";
+import { computeClusterChange } from "../../core/diff/change";
 import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access";
 import { type Deployed } from "../../core/diff/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
-import { renderBundles } from "../../core/diff/files";
+import { renderConfigTextByServer } from "../../core/diff/files";
 import { addressesInUse } from "../../core/diff/addressesInUse";
 import { pinSlots } from "../../core/diff/pinSlots";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { describeTlsChange } from "../../core/diff/checks/tls";
 import { describeCertificateChanges } from "../../core/diff/secretChanges";
-import { withMigrationServers } from "../../core/diff/releases";
+import { assignDbMigrationServers } from "../../core/diff/releases";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions";
 import { summarizeDiff } from "../../core/diff/summarizeDiff";
 import { readStackFile } from "../../core/config/readStackFile";
@@ -19,13 +19,13 @@ import { hasYamlExtension, readOtherStackFiles, parseStackName } from "../../cor
 import { UNKNOWN_DEPLOYMENT } from "../../core/config/slots";
 import { formatProblem, formatProblems, type Problem } from "../../core/config/problems";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
-import { interruption } from "../../clients/interruption";
+import { interruptSignal } from "../../clients/interruption";
 import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import { describePlan } from "../../core/plan/describe";
-import { checkTenantConflicts, NO_NETWORK_USAGE } from "../../core/plan/lint/tenants";
+import { checkTenantConflicts, NO_DEPLOYED_ADDRESSES } from "../../core/plan/lint/tenants";
 import { renderServerFiles } from "../../core/render/files";
-import { checkRendered } from "../../core/render/lint/lint";
+import { checkRenderedFiles } from "../../core/render/lint/lint";
 import { validateAndPlan } from "../../core/plan/load";
 import { planTenants } from "../../core/plan/tenants";
 import { readReleases } from "../../clients/readReleases";
@@ -68,23 +68,23 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
 
   const { raw, cloud, problems: readProblems } = readStackFile(file);
   if (readProblems.length > 0) return printProblems(readProblems, file);
-  const deployed = options.fileOnly ? "--file-only was given" : await tryReadState(stack);
-  interruption.throwIfAborted();
+  const deployed = options.fileOnly ? "--file-only was given" : await tryReadDeployedState(stack);
+  interruptSignal.throwIfAborted();
   const knownSlots = typeof deployed === "string" ? UNKNOWN_DEPLOYMENT : deployedLayout(deployed);
   const { plan: basePlan, spec, secrets, problems, warnings } = validateAndPlan(raw, stack, new Date(), knownSlots);
   if (!basePlan) return printProblems(problems, file);
   const emptyState = { servers: [], releases: {}, uploadedReleases: {}, bundles: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
-  const plan = withMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
+  const plan = assignDbMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
   const otherStacks = planTenants(options.fileOnly ? [] : readOtherStackFiles(dirname(file), stack));
-  const inUse = typeof deployed === "string" ? NO_NETWORK_USAGE : addressesInUse(deployed);
+  const inUse = typeof deployed === "string" ? NO_DEPLOYED_ADDRESSES : addressesInUse(deployed);
   const conflicts = checkTenantConflicts(tenant, otherStacks.tenants, inUse);
   const openSsh = checkSshExposure(raw, plan);
   const nodeFiles = readNodeFiles();
   const planProblems = [
-    ...checkRendered(plan, (node) => renderServerFiles(plan, node, nodeFiles.samples)),
+    ...checkRenderedFiles(plan, (node) => renderServerFiles(plan, node, nodeFiles.samples)),
     ...conflicts.problems,
     ...releaseInfo.problems,
     ...(typeof deployed !== "string" && isNewCluster(deployed) ? openSsh : []),
@@ -92,7 +92,8 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   if (planProblems.length > 0) return printProblems(planProblems, file);
   for (const warning of [warnings, releaseInfo.warnings, openSsh, otherStacks.warnings, conflicts.warnings].flat())
     console.error(`warning:\n${formatProblem(warning)}`);
-  if (options.files !== undefined) return printServerConfigFiles(renderBundles(plan, nodeFiles.samples), options.files);
+  if (options.files !== undefined)
+    return printServerConfigFiles(renderConfigTextByServer(plan, nodeFiles.samples), options.files);
 
   let changes: string[] | undefined;
   if (typeof deployed === "string") {
@@ -103,7 +104,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
         1,
       );
   } else if (plan.source === "existing") {
-    const refused = checkDiff(plan, spec, secrets, deployed, computeChange(plan, deployed));
+    const refused = checkDiff(plan, spec, secrets, deployed, computeClusterChange(plan, deployed));
     if (refused.length > 0) return printProblems(refused, file);
     changes = [
       "To see the changes on existing hosts, run: pulumi preview --diff",
@@ -112,11 +113,11 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     ];
   } else {
     const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
-    const change = computeChange(plan, deployed, intent);
+    const change = computeClusterChange(plan, deployed, intent);
     const refused = checkDiff(plan, intent, secrets, deployed, change);
     if (refused.length > 0) return printProblems(refused, file);
     const lines = [
-      ...summarizeDiff(change, deployed, renderBundles(plan, nodeFiles.samples)),
+      ...summarizeDiff(change, deployed, renderConfigTextByServer(plan, nodeFiles.samples)),
       ...describeTlsChange(plan, deployed),
       ...describeCertificateChanges(plan, deployed),
       ...describeReleaseChanges(releaseInfo.releases, deployed.releases),
@@ -144,7 +145,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
 
 async function findStackFile(stackOrFile: string | undefined): Promise<string> {
   if (stackOrFile !== undefined && hasYamlExtension(stackOrFile)) return stackOrFile;
-  const stack = stackOrFile ?? (IS_INSTALLED_PACKAGE ? (await Stack.existing({})).options.name : "dev");
+  const stack = stackOrFile ?? (IS_INSTALLED_PACKAGE ? (await Stack.openExisting({})).options.name : "dev");
   return relative(process.cwd(), join(findProjectFolder(), `Pulumi.${stack}.yaml`));
 }
 
@@ -153,9 +154,9 @@ function printProblems(problems: Problem[], file: string): number {
 }
 
 /** Returns the deployed state, or the reason why it cannot be read. The Pulumi stack may not exist yet. */
-async function tryReadState(name: string): Promise<Deployed | string> {
+async function tryReadDeployedState(name: string): Promise<Deployed | string> {
   try {
-    return await (await Stack.existing({ name })).deployed();
+    return await (await Stack.openExisting({ name })).deployed();
   } catch (error) {
     return errorMessage(error).split("\n")[0]!;
   }

@@ -2,7 +2,7 @@ import { formatProblem, formatProblems, addLegacyHintField } from "../../core/co
 import type { Secrets } from "../../core/config/spec";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { Fleet } from "../../clients/ssh/fleet";
-import { unlessInterrupted } from "../../clients/interruption";
+import { awaitUnlessInterrupted } from "../../clients/interruption";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import { runCloudPreflight } from "../../operations/preflight/cloud";
@@ -34,10 +34,10 @@ For a stack on existing hosts, inspects the hosts without changing them. For an 
       .option("--diff", "instead of findings, show how the first deployment changes the files on each existing host"),
   exitCodes: { 0: "ready to deploy", 1: "a deployment would fail", 2: "invalid usage, or the checks could not run" },
   errorExitCode: 2,
-  run: preflight,
+  run: runPreflightSubcommand,
 };
 
-async function preflight(options: PreflightOptions): Promise<number> {
+async function runPreflightSubcommand(options: PreflightOptions): Promise<number> {
   const stack = await openSelectedStack(options);
   const { name } = stack.options;
   const { spec, plan, secrets, problems, warnings } = validateAndPlan(await stack.config(), name, new Date());
@@ -59,10 +59,10 @@ async function preflight(options: PreflightOptions): Promise<number> {
   const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
   try {
     if (options.diff) return await printHostFileDiffs(fleet, plan, secrets);
-    const appHosts = await unlessInterrupted(inspectAppHosts(fleet, expected.applications));
-    const { inspections: loadBalancers, sent: packets } = await unlessInterrupted(inspectHosts(fleet, expected));
+    const appHosts = await awaitUnlessInterrupted(inspectAppHosts(fleet, expected.applications));
+    const { inspections: loadBalancers, sent: packets } = await awaitUnlessInterrupted(inspectHosts(fleet, expected));
     const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
-    const takeover = await unlessInterrupted(inspectTakeover(fleet, plan, reachable));
+    const takeover = await awaitUnlessInterrupted(inspectTakeover(fleet, plan, reachable));
     const findings = [...checkHosts(expected, loadBalancers, packets, appHosts), ...takeover];
     const hostCount = loadBalancers.length + appHosts.length;
     console.log(
@@ -79,7 +79,7 @@ async function preflight(options: PreflightOptions): Promise<number> {
 /** Prints how the first deployment would change each host's files, in rollout order and without passwords. */
 async function printHostFileDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<number> {
   const { samples } = readNodeFiles();
-  const hosts = await unlessInterrupted(
+  const hosts = await awaitUnlessInterrupted(
     Promise.all(
       [...plan.appServers, ...plan.loadBalancers].map((node) => diffHostFiles(fleet, plan, node, secrets, samples)),
     ),

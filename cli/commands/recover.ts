@@ -3,9 +3,9 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { adviseAfterRecovery } from "../../operations/recover/adviseAfterRecovery";
 import { recoverDatabase, RecoveryRefusedError } from "../../operations/recover/database";
 import { recoverStackState } from "../../operations/recover/run";
-import { readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { Nova } from "../../clients/openstack/nova";
-import { openCloud } from "../../clients/openstack/session";
+import { openCloudSessionForStack } from "../../clients/openstack/session";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
@@ -67,14 +67,14 @@ async function recoverPulumiState(stack: Stack, { unlock = false }: RecoverOptio
 
 async function recoverDatabaseQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
   const deployed = await readDeployedCluster(stack);
-  const fleet = openDeployedFleet(deployed, { ownSession: true });
+  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const readServerStatus = async (id: string, name: string) =>
-    new Nova(await openCloud(stack, deployed)).findServerStatus(id, name);
+    new Nova(await openCloudSessionForStack(stack, deployed)).findServerStatus(id, name);
   try {
     const message = await recoverDatabase(deployed.machines, {
       fleet,
       lostServers: lost,
-      statusOf: readServerStatus,
+      readNovaStatus: readServerStatus,
       log: (text) => console.log(text),
       confirm: async () => yes || confirm(),
     });

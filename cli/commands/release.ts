@@ -1,5 +1,5 @@
 import type { Fleet } from "../../clients/ssh/fleet";
-import { interruption, unlessInterrupted } from "../../clients/interruption";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import {
   getAppGroupName,
@@ -7,7 +7,7 @@ import {
   parseServerReleases,
   planReleaseSwitch,
 } from "../../core/tiers/app/runningRelease";
-import { type DeployedMachine, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { formatReleasesJson } from "../jsonOutput";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
@@ -39,10 +39,10 @@ Servers switch one at a time. Each is drained, starts the release, and must pass
     2: "invalid usage, or a server could not be inspected",
   },
   errorExitCode: 2,
-  run: release,
+  run: runReleaseSubcommand,
 };
 
-async function release(options: ReleaseOptions): Promise<number> {
+async function runReleaseSubcommand(options: ReleaseOptions): Promise<number> {
   const deployed = await readDeployedCluster(await openSelectedStack(options));
   const appServers = deployed.machines.filter(({ role }) => role === "app-server");
   const groups = [...new Set(appServers.map(getAppGroupName))];
@@ -52,10 +52,10 @@ async function release(options: ReleaseOptions): Promise<number> {
     return printAndReturnExitCode(`Unknown application server group ${group}. The stack's groups: ${groupList}`, 2);
   if (options.to !== undefined && group === undefined)
     return printAndReturnExitCode(`--to needs --group. The stack's groups: ${groupList}`, 2);
-  const fleet = openDeployedFleet(deployed);
+  const fleet = openSshToDeployedServers(deployed);
   try {
     const selected = appServers.filter((server) => group === undefined || getAppGroupName(server) === group);
-    const results = await unlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
+    const results = await awaitUnlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
     const errors = results.filter((result) => typeof result === "string");
     const servers = results.filter((result) => typeof result !== "string");
     if (options.to !== undefined && servers.length > 0) return await switchRelease(fleet, servers, errors, options.to);
@@ -91,7 +91,7 @@ async function switchRelease(
       console.log(`${server.name}: already runs ${release}`);
       continue;
     }
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     const script = `${SERVER_SCRIPTS_DIR}/switch-release.sh ${release}`;
     const { code, stdout, stderr } = await fleet.run(server.name, script, { seconds: RELEASE_SWITCH_TIMEOUT_SECONDS });
     const output = `${server.name}: ${(stderr + stdout).trim()}`;

@@ -1,13 +1,13 @@
 import { getVerifyExitCode, formatVerifyTable } from "../../operations/verify/report";
-import { createRotationActions } from "../../operations/rotation/actions";
-import { syncRotationAfterReplace } from "../../operations/rotation/drain";
+import { createServerDrainActions } from "../../operations/rotation/actions";
+import { syncDrainedServersAfterReplace } from "../../operations/rotation/drain";
 import {
   findReplacementTarget,
   checkReplacementSafety,
   previewReplacement,
   recreateServer,
 } from "../../operations/verify/replace";
-import { openDeployedFleet } from "../../clients/pulumi/deployed";
+import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { runVerification } from "../../operations/verify/verify";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, createHiddenFlagAlias, openSelectedStack, type StackSelection, yesOption } from "../options";
@@ -60,8 +60,8 @@ async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise
   } catch (error) {
     return printAndReturnExitCode(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
   }
-  const fleet = openDeployedFleet(before.deployed, { ownSession: true });
-  await syncRotationAfterReplace(target, createRotationActions(fleet, before.deployed, print)).finally(() =>
+  const fleet = openSshToDeployedServers(before.deployed, { ownSession: true });
+  await syncDrainedServersAfterReplace(target, createServerDrainActions(fleet, before.deployed, print)).finally(() =>
     fleet.close(),
   );
   const startedAt = Date.now();

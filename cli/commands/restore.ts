@@ -2,7 +2,7 @@ import { findBackupById, listBackups, getBackupStoreName, formatUtc } from "../.
 import { createPointInTimeBackup, parseRecoveryTime } from "../../operations/backup/pointInTime";
 import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../operations/backup/restore";
-import { interruption, unlessInterrupted } from "../../clients/interruption";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, createHiddenFlagAlias, type StackSelection, yesOption } from "../options";
@@ -47,9 +47,9 @@ export const subcommand: Subcommand<RestoreOptions> = {
   errorExitCode: 1,
   run: async (options) => {
     validateRestoreOptions(options);
-    const time = options.at === undefined ? undefined : parseTime(options.at);
+    const time = options.at === undefined ? undefined : parseRestoreTimeOption(options.at);
     return withBackupServers(options, (servers) =>
-      options.reopen ? reopenDatabase(servers, options) : restoreBackup(servers, options, time),
+      options.reopen ? unblockApplicationsAfterRestore(servers, options) : restoreBackup(servers, options, time),
     );
   },
 };
@@ -67,7 +67,7 @@ function validateRestoreOptions({ from, at, database, asCopy, discard, reopen }:
     throw new UsageError(`--database ${database}: a database name has only letters, digits and underscores`);
 }
 
-function parseTime(text: string): number {
+function parseRestoreTimeOption(text: string): number {
   try {
     return parseRecoveryTime(text);
   } catch (error) {
@@ -78,19 +78,19 @@ function parseTime(text: string): number {
 /** @param time the value of `--at`, in seconds since 1970 */
 async function restoreBackup(servers: BackupServers, options: RestoreOptions, time?: number): Promise<number> {
   const { skipTestRestore = false, discard = false } = options;
-  const snapshot = await unlessInterrupted(selectBackup(servers, options, time));
+  const snapshot = await awaitUnlessInterrupted(selectBackup(servers, options, time));
   const [store, { database }] = [getBackupStoreName(snapshot), snapshot];
   const nodes = scopeNodesToDatabase(database, await servers.findNodes(store));
   const writer = requireNodeWithRole("writer", nodes);
   if (options.asCopy)
-    return printAndReturnExitCode(await unlessInterrupted(runBackupCommand(writer, `beside ${snapshot.id}`)), 0);
+    return printAndReturnExitCode(await awaitUnlessInterrupted(runBackupCommand(writer, `beside ${snapshot.id}`)), 0);
   for (const error of nodes.errors)
     console.log(`${error}\n  If this server is still running, its clients can keep writing. Power it off first.`);
   console.log(`${store ? `Store ${store}` : `Database ${database}`} of stack ${servers.stackName} will be replaced with the backup of cluster ${snapshot.cluster} from ${formatUtc(snapshot.time)}.
 The current data ${discard ? "will be LOST" : "is backed up first"}. Applications are locked out until the backup is loaded and verified.`);
   if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
   const print = (text: string): void => console.log(text);
-  await restoreFromBackup(nodes, snapshot.id, { skipTestRestore, discard, log: print, signal: interruption });
+  await restoreFromBackup(nodes, snapshot.id, { skipTestRestore, discard, log: print, signal: interruptSignal });
   return 0;
 }
 
@@ -114,7 +114,7 @@ async function selectBackup(
   );
 }
 
-async function reopenDatabase(servers: BackupServers, options: RestoreOptions): Promise<number> {
+async function unblockApplicationsAfterRestore(servers: BackupServers, options: RestoreOptions): Promise<number> {
   const { name, nodes } = await findLockedDatabaseOrStore(servers, options.database);
   if (!areApplicationsLockedOut(nodes))
     return printAndReturnExitCode("Applications are not locked out. Nothing was changed.", 0);

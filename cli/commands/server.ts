@@ -1,18 +1,18 @@
 import { Argument } from "commander";
 import { toShellWord } from "../../core/diff/author";
 import { getOperatorName } from "../../clients/git";
-import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { createRotationActions } from "../../operations/rotation/actions";
-import { drainServers, queryRotationStates, returnToRotation } from "../../operations/rotation/drain";
-import { resolveRotationTarget } from "../../operations/rotation/findServer";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
+import { createServerDrainActions } from "../../operations/rotation/actions";
+import { drainServers, queryBackendStatesByBalancer, returnToRotation } from "../../operations/rotation/drain";
+import { resolveDrainTargetServer } from "../../operations/rotation/findServer";
 import {
   listReachableBalancers,
   listBackendServers,
   describeUnreachableBalancers,
-  formatRotationTable,
+  formatBackendStatusTable,
 } from "../../operations/rotation/messages";
-import { readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
-import { formatRotationJson } from "../jsonOutput";
+import { readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import { formatBackendStatusJson } from "../jsonOutput";
 import {
   addStackOptions,
   jsonOption,
@@ -64,24 +64,24 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(stack.options.name), 2);
   // Run ssh in its own process session to survive Ctrl-C, so that a drain or undrain reaches every load balancer.
-  const fleet = openDeployedFleet(deployed, { ownSession: true });
+  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   try {
-    const actions = createRotationActions(fleet, deployed, (text) => console.log(text));
-    const rotations = await unlessInterrupted(queryRotationStates(actions));
+    const actions = createServerDrainActions(fleet, deployed, (text) => console.log(text));
+    const rotations = await awaitUnlessInterrupted(queryBackendStatesByBalancer(actions));
     if (listReachableBalancers(rotations).length === 0)
       return printAndReturnExitCode(describeUnreachableBalancers(rotations).join("\n"), 2);
-    const resolved = names.map((name) => resolveRotationTarget(name, deployed, listBackendServers(rotations)));
+    const resolved = names.map((name) => resolveDrainTargetServer(name, deployed, listBackendServers(rotations)));
     // A server may be named twice, by host name and by ID.
     const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
     const refusals = targets.flatMap(({ undrainableHint }) => undrainableHint ?? []);
     if (refusals.length > 0) return printAndReturnExitCode(refusals.join("\n"), 2);
     const servers = targets.map(({ server }) => server);
     if (action === "status") {
-      const format = options.json ? formatRotationJson : formatRotationTable;
+      const format = options.json ? formatBackendStatusJson : formatBackendStatusTable;
       console.log(format(rotations, servers.length === 0 ? listBackendServers(rotations) : servers));
       return describeUnreachableBalancers(rotations).length === 0 ? 0 : 1;
     }
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     if (action === "ready") return (await returnToRotation(servers, seconds, actions)) ? 0 : 1;
     const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: toShellWord(getOperatorName()) };
     const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));

@@ -28,10 +28,10 @@ Host keys are checked against the Pulumi state. Internal servers are reached thr
     [SSH_FAILURE_EXIT_CODE]: "the stack could not be read, or the connection failed",
   },
   errorExitCode: SSH_FAILURE_EXIT_CODE,
-  run: ssh,
+  run: runSshSubcommand,
 };
 
-async function ssh(options: SshOptions, [name, ...args]: string[]): Promise<number> {
+async function runSshSubcommand(options: SshOptions, [name, ...args]: string[]): Promise<number> {
   const command = args[0] === "--" ? args.slice(1) : args;
   if (command[0]?.startsWith("-"))
     throw new UsageError(`put ${command[0]} before the server name: ha-cluster ssh [options] ${name!} [command]`);

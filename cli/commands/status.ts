@@ -1,5 +1,5 @@
-import { unlessInterrupted } from "../../clients/interruption";
-import { openDeployedFleet, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { awaitUnlessInterrupted } from "../../clients/interruption";
+import { openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
 import { gatherStatus } from "../../operations/verify/status";
 import { formatStatus } from "../formatStatus";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
@@ -31,9 +31,9 @@ async function printStatus(options: StatusOptions): Promise<number> {
   const { name } = stack.options;
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
-  const fleet = openDeployedFleet(deployed);
+  const fleet = openSshToDeployedServers(deployed);
   try {
-    const status = await unlessInterrupted(gatherStatus(fleet, deployed));
+    const status = await awaitUnlessInterrupted(gatherStatus(fleet, deployed));
     console.log(
       options.json
         ? JSON.stringify({ version: 1, stack: name, ...status }, undefined, 2)

@@ -44,30 +44,30 @@ async function verifyCluster(options: VerifyOptions): Promise<number> {
   const { json, strict, replaceServers = false } = options;
   if (replaceServers && !options.repair) throw new UsageError("--replace-servers needs --repair");
   const stack = await openSelectedStack(options);
-  const printResult = ({ verdict, seconds }: TimedVerification): void => {
+  const printResult = ({ verifyResult: verdict, seconds }: TimedVerification): void => {
     const { name } = stack.options;
     console.log(json ? formatVerifyJson(name, verdict, strict) : formatVerifyTable(name, verdict, seconds));
   };
-  const first = await verifyAndTime(stack);
+  const first = await runTimedVerification(stack);
   if (!options.repair) {
     printResult(first);
-    return getVerifyExitCode(first.verdict.findings, strict);
+    return getVerifyExitCode(first.verifyResult.findings, strict);
   }
   if (hasRepairableFindings(first) && !json) printResult(first);
   const printProgress = (text: string): void => console.error(text);
   const echo = (text: string) => process.stderr.write(text);
   const { last, failed } = await repairUntilVerified(first, {
-    verify: () => verifyAndTime(stack),
+    verify: () => runTimedVerification(stack),
     repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, log: printProgress, echo }),
     log: printProgress,
   });
   printResult(last);
-  const { findings } = last.verdict;
+  const { findings } = last.verifyResult;
   return failed ? getVerifyExitCode(findings) || 1 : getVerifyExitCode(findings, strict);
 }
 
-async function verifyAndTime(stack: Stack): Promise<TimedVerification> {
+async function runTimedVerification(stack: Stack): Promise<TimedVerification> {
   const startedAt = Date.now();
   const verdict = await runVerification(stack);
-  return { verdict, seconds: (Date.now() - startedAt) / 1000 };
+  return { verifyResult: verdict, seconds: (Date.now() - startedAt) / 1000 };
 }

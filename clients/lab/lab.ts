@@ -7,7 +7,7 @@ export const LAB_SCRIPT = join(ROOT, "lab", "lab.sh");
 
 /** The OpenStack resource types to clean up, in deletion order, and the names of the built-in resources to keep. */
 const RESOURCE_TYPES = ["server", "server group", "keypair", "port", "network", "security group"];
-const INITIAL_RESOURCE_NAMES = ["external", "default"];
+const BUILT_IN_RESOURCE_NAMES = ["external", "default"];
 
 interface LabResource {
   kind: string;
@@ -54,20 +54,20 @@ export class Lab {
   }
 
   /** Runs a command in the network namespace that simulates clients on the internet. */
-  client(...command: string[]): Promise<ExecResult> {
+  runInClientNamespace(...command: string[]): Promise<ExecResult> {
     return exec(LAB_SCRIPT, ["client", ...command], { timeout: 120_000 });
   }
 
-  power(machine: string, state: "on" | "off" | "reset"): Promise<string> {
+  setServerPower(machine: string, state: "on" | "off" | "reset"): Promise<string> {
     return execOrThrow(LAB_SCRIPT, ["power", "--project", this.project, machine, state]);
   }
 
   /** Makes the server's next resize fail halfway, leaving the server powered off and in Nova's ERROR state. */
-  failNextAction(machine: string, action: "resize"): Promise<string> {
+  failNextServerAction(machine: string, action: "resize"): Promise<string> {
     return execOrThrow(LAB_SCRIPT, ["fail", "--project", this.project, machine, action]);
   }
 
-  async openstack<T>(...args: string[]): Promise<T> {
+  async queryOpenStack<T>(...args: string[]): Promise<T> {
     const text = await execOrThrow(LAB_SCRIPT, ["openstack", ...args, "-f", "json"], {
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
     });
@@ -124,7 +124,7 @@ export class Lab {
     return RESOURCE_TYPES.flatMap((kind, index) =>
       arrays[index]!.map(({ ID, Name }) => ({ kind, id: ID ?? Name, name: Name })),
     ).filter(({ name }) =>
-      namePrefix === undefined ? !INITIAL_RESOURCE_NAMES.includes(name) : name.startsWith(namePrefix),
+      namePrefix === undefined ? !BUILT_IN_RESOURCE_NAMES.includes(name) : name.startsWith(namePrefix),
     );
   }
 

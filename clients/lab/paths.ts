@@ -2,11 +2,11 @@ import { join } from "node:path";
 
 export const ROOT = join(__dirname, "..", "..");
 
-const LAB_STATE = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
+const LAB_STATE_FOLDER = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
 
 /** Returns the Pulumi state folder of a stack in the lab cloud, next to the lab cloud's own state folder. */
 export function getLabStackStateFolder(name: string): string {
-  return join(LAB_STATE, "..", `${name}-stack`);
+  return join(LAB_STATE_FOLDER, "..", `${name}-stack`);
 }
 
 /** The passphrase of lab stacks, which protects only test data. */

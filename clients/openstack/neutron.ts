@@ -42,7 +42,7 @@ const MAX_IDS_PER_REQUEST = 100;
 export class Neutron {
   constructor(private readonly session: CloudSession) {}
 
-  async listRules(groups: Iterable<string>): Promise<NeutronSecurityGroupRule[]> {
+  async listSecurityGroupRules(groups: Iterable<string>): Promise<NeutronSecurityGroupRule[]> {
     const responses = await this.queryInChunks<{ security_group_rules: NeutronSecurityGroupRule[] }>(
       "security-group-rules",
       "security_group_id",
@@ -51,7 +51,7 @@ export class Neutron {
     return responses.flatMap((each) => each.security_group_rules);
   }
 
-  async deleteRule(id: string): Promise<void> {
+  async deleteSecurityGroupRule(id: string): Promise<void> {
     await this.session.call("network", `v2.0/security-group-rules/${encodeURIComponent(id)}`, "DELETE");
   }
 

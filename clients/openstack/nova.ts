@@ -21,7 +21,7 @@ export const CAPACITY_PROBE_METADATA_KEY = "ha-cluster-room";
  * Identifies the temporary servers that `pulumi up` creates to test a zone's free capacity. Returns their Nova
  * metadata, the API path that lists them, and a predicate that recognizes them.
  */
-export function describeCapacityProbes(clusterName: string) {
+export function capacityTestServerSelector(clusterName: string) {
   return {
     metadata: { [CAPACITY_PROBE_METADATA_KEY]: clusterName },
     path: `servers/detail?name=${encodeURIComponent("-room$")}`,

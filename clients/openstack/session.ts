@@ -202,9 +202,9 @@ function readCloudsYaml(name: string, environment: NodeJS.ProcessEnv): CloudAcce
     "/etc/openstack/clouds.yaml",
   ];
   for (const file of candidates) {
-    const cloud = readCloudEntry(file, name);
+    const cloud = readCloudsYamlEntry(file, name);
     if (!cloud) continue;
-    const secret = readCloudEntry(file.replace(/clouds\.yaml$/, "secure.yaml"), name);
+    const secret = readCloudsYamlEntry(file.replace(/clouds\.yaml$/, "secure.yaml"), name);
     return {
       auth: { ...cloud.auth, ...secret?.auth },
       ...(cloud.region_name === undefined ? {} : { region: cloud.region_name }),
@@ -215,7 +215,7 @@ function readCloudsYaml(name: string, environment: NodeJS.ProcessEnv): CloudAcce
 }
 
 /** Logs in to the cloud that the stack was deployed to, using the configuration of its provider. */
-export function openCloud(
+export function openCloudSessionForStack(
   { options }: Stack,
   { cloud }: { cloud: { provider: Record<string, unknown> } },
 ): Promise<CloudSession> {
@@ -228,7 +228,7 @@ interface CloudsYamlEntry {
   interface?: string;
 }
 
-function readCloudEntry(path: string, name: string): CloudsYamlEntry | undefined {
+function readCloudsYamlEntry(path: string, name: string): CloudsYamlEntry | undefined {
   let text: string;
   try {
     text = readFileSync(path, "utf8");

@@ -4,7 +4,7 @@ import { type ClusterOutputs, Fleet, type FleetOptions } from "../ssh/fleet";
 import type { Stack } from "./stack";
 import { buildRecordByRole, type Role } from "../../core/plan/servers";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
-import { extractSharedTexts } from "../../core/render/bundle";
+import { extractSharedFileContents } from "../../core/render/bundle";
 import {
   parseScriptManifest,
   type Scripts,
@@ -14,7 +14,7 @@ import {
   computeScriptsVersion,
 } from "../../core/render/scripts";
 import { type DeploymentPart, parseBundleFiles, parseLegacyScripts, type PushedFile } from "./pushedFiles";
-import { type Connection, type SshAccess, buildSshAccess } from "./sshAccess";
+import { type RecordedSshConnection, type SshAccess, buildSshAccess } from "./sshAccess";
 import {
   unwrapSecrets,
   REMOTE_COMMAND_TYPE,
@@ -108,7 +108,7 @@ interface MachineResources {
   instance?: DecryptedStateResource;
   ports: DecryptedStateResource[];
   commands: Map<string, DecryptedStateResource>;
-  copy?: DecryptedStateResource;
+  scriptsUpload?: DecryptedStateResource;
 }
 
 /**
@@ -127,9 +127,9 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
   for (const id of planned.keys()) if (!pieces.has(id)) pieces.set(id, { ports: [], commands: new Map() });
 
   const [cluster] = ofType("ha-cluster:index:Cluster");
-  const scripts = readNewestScripts(cluster);
+  const scripts = readLastDeployedScripts(cluster);
   const machines: DeployedMachine[] = [];
-  const connections = new Map<string, Connection>();
+  const connections = new Map<string, RecordedSshConnection>();
   for (const [id, machineResources] of pieces) {
     const plan = planned.get(id);
     const role = machineResources.role ?? (plan?.role as Role | undefined);
@@ -172,7 +172,9 @@ interface RoleScriptBundles {
   allScriptsBundle: string;
 }
 
-function readNewestScripts(cluster: DecryptedStateResource | undefined): Record<Role, RoleScriptBundles> | undefined {
+function readLastDeployedScripts(
+  cluster: DecryptedStateResource | undefined,
+): Record<Role, RoleScriptBundles> | undefined {
   const [names, texts] = [asString(cluster?.inputs?.names), asString(cluster?.inputs?.texts)];
   if (names === undefined || texts === undefined) return undefined;
   const all = parseScriptManifest({ names, texts });
@@ -197,7 +199,7 @@ function groupResourcesByMachine(live: readonly DecryptedStateResource[]): Map<s
     pieces.role ??= getServerRoleFromUrn(each.urn);
     if (each.type === INSTANCE_TYPE) pieces.instance = each;
     if (each.type === PORT_TYPE) pieces.ports.push(each);
-    if (each.type === COPY_TO_REMOTE_TYPE && getUrnName(each.urn) === `${id}-copy`) pieces.copy = each;
+    if (each.type === COPY_TO_REMOTE_TYPE && getUrnName(each.urn) === `${id}-copy`) pieces.scriptsUpload = each;
     if (each.type === REMOTE_COMMAND_TYPE) pieces.commands.set(getUrnName(each.urn).slice(id.length + 1), each);
   }
   return machines;
@@ -211,7 +213,7 @@ function buildDeployedMachine(
   pieces: MachineResources,
   newest: RoleScriptBundles | undefined,
 ): DeployedMachine {
-  const { instance, copy } = pieces;
+  const { instance, scriptsUpload: copy } = pieces;
   const part = (partName: DeploymentPart): DecryptedStateResource | undefined => {
     const command = pieces.commands.get(partName);
     return command && didCommandRunOnInstance(command, instance) ? command : undefined;
@@ -234,7 +236,7 @@ function buildDeployedMachine(
       ...parseBundleFiles(
         readCommandStdin(part("config")),
         "config",
-        extractSharedTexts(newest?.allScriptsBundle ?? ""),
+        extractSharedFileContents(newest?.allScriptsBundle ?? ""),
       ),
     ],
     ...(version !== undefined && { scripts: version }),
@@ -309,9 +311,9 @@ function listDeployedPorts(
 }
 
 /** Returns the SSH connection last used to deploy to a server, even if the server was recreated since. */
-function findSshConnection({ commands }: MachineResources): Connection | undefined {
+function findSshConnection({ commands }: MachineResources): RecordedSshConnection | undefined {
   const command = commands.get("config") ?? commands.get("secrets") ?? commands.get("scripts");
-  return unwrapSecrets(command?.inputs?.connection) as Connection | undefined;
+  return unwrapSecrets(command?.inputs?.connection) as RecordedSshConnection | undefined;
 }
 
 function readCommandStdin(command: DecryptedStateResource | undefined): string {
@@ -319,6 +321,6 @@ function readCommandStdin(command: DecryptedStateResource | undefined): string {
 }
 
 /** Opens SSH access to the servers, using the connections recorded in the state. */
-export function openDeployedFleet({ sshAccess, urls = [] }: DeployedCluster, options?: FleetOptions): Fleet {
+export function openSshToDeployedServers({ sshAccess, urls = [] }: DeployedCluster, options?: FleetOptions): Fleet {
   return Fleet.fromOutputs({ ...sshAccess, urls, vips: {}, servers: {}, listeners: {} }, options);
 }

@@ -5,13 +5,13 @@ import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
 export type SshAccess = Pick<ClusterOutputs, "ssh" | "sshPrivateKey" | "sshKnownHosts">;
 
 /** The SSH connection that a Command resource used to deploy to a server. */
-export interface Connection {
+export interface RecordedSshConnection {
   host: string;
   port?: number;
   user: string;
   hostKey: string;
   privateKey: string;
-  proxy?: Connection;
+  proxy?: RecordedSshConnection;
 }
 
 /**
@@ -19,7 +19,7 @@ export interface Connection {
  *
  * @param connections keyed by host name
  */
-export function buildSshAccess(connections: ReadonlyMap<string, Connection>): SshAccess {
+export function buildSshAccess(connections: ReadonlyMap<string, RecordedSshConnection>): SshAccess {
   const all = [...connections.values()].flatMap((each) => (each.proxy ? [each, each.proxy] : [each]));
   return {
     ssh: Object.fromEntries([...connections].map(([name, connection]) => [name, formatSshCommand(connection)])),
@@ -30,14 +30,14 @@ export function buildSshAccess(connections: ReadonlyMap<string, Connection>): Ss
   };
 }
 
-function formatSshCommand({ proxy, ...self }: Connection): string {
+function formatSshCommand({ proxy, ...self }: RecordedSshConnection): string {
   const { host, port = 22, user } = self;
   const jump = proxy ? ["-J", formatJumpDestination(proxy)] : [];
   return ["ssh", ...jump, ...(port === 22 ? [] : ["-p", String(port)]), `${user}@${host}`].join(" ");
 }
 
 /** Formats a destination for the -J option of ssh. */
-function formatJumpDestination({ user, host, port = 22 }: Connection): string {
+function formatJumpDestination({ user, host, port = 22 }: RecordedSshConnection): string {
   const address = host.includes(":") ? `[${host}]` : host;
   return `${user}@${address}${port === 22 ? "" : `:${port}`}`;
 }

@@ -45,7 +45,7 @@ export class Stack {
   }
 
   /** Opens an existing stack, by default the selected one. It does not create or select a stack. */
-  static async existing(options: Omit<StackOptions, "name"> & { name?: string }): Promise<Stack> {
+  static async openExisting(options: Omit<StackOptions, "name"> & { name?: string }): Promise<Stack> {
     const env = await buildPulumiEnvironment(options);
     const name = options.name ?? (await readSelectedStack(options.checkout ?? findProjectFolder(), env));
     return new Stack({ ...options, name }, env);

@@ -1,15 +1,15 @@
 import type { ExecResult } from "../exec";
-import { type Fleet, type ScriptOptions, SSH_FAILURE_EXIT_CODE } from "./fleet";
+import { type Fleet, type SshScriptOptions, SSH_FAILURE_EXIT_CODE } from "./fleet";
 
 /** The result of an SSH command on a server, and a function to run more commands through the same jump host. */
-export interface ServerRoute {
+export interface ServerSshRoute {
   /** The result of the SSH command that was used to find a working jump host. */
   firstResult: ExecResult;
   /**
    * Runs another command through the same jump host. The timeout is long, because SSH keepalives detect a lost
    * connection.
    */
-  run: (command: string, streams?: Pick<ScriptOptions, "input" | "echo">) => Promise<ExecResult>;
+  run: (command: string, streams?: Pick<SshScriptOptions, "input" | "echo">) => Promise<ExecResult>;
 }
 
 const COMMAND_TIMEOUT_SECONDS = { first: 120, later: 24 * 3600 };
@@ -23,7 +23,7 @@ export async function runViaAnyJumpHost(
   machines: readonly { name: string; role: string }[],
   name: string,
   command: string,
-): Promise<ServerRoute> {
+): Promise<ServerSshRoute> {
   const routes = machines.filter(({ role }) => role === "load-balancer").map(({ name }) => ({ jumpHost: name }));
   for (let route = {}; ;) {
     const firstResult = await fleet.run(name, command, { seconds: COMMAND_TIMEOUT_SECONDS.first, ...route });

@@ -16,7 +16,7 @@ export interface ClusterOutputs extends ClusterSummary {
   sshKnownHosts: string[];
 }
 
-export interface ScriptOptions {
+export interface SshScriptOptions {
   /** The script's standard input. */
   input?: ExecOptions["input"];
   /** The timeout in seconds. Default: 60. */
@@ -61,7 +61,7 @@ export class Fleet {
    */
   static fromOutputs(outputs: ClusterOutputs, { ownSession = false, keys = [] }: FleetOptions = {}): Fleet {
     const fleet = new Fleet(outputs, createPrivateFolder("fleet"), ownSession);
-    fleet.writeClientConfig([outputs.sshPrivateKey, ...keys]);
+    fleet.writeSshClientConfig([outputs.sshPrivateKey, ...keys]);
     return fleet;
   }
 
@@ -75,7 +75,7 @@ export class Fleet {
   run(
     name: string,
     script: string,
-    { input = "", seconds = 60, echo, jumpHost }: ScriptOptions = {},
+    { input = "", seconds = 60, echo, jumpHost }: SshScriptOptions = {},
   ): Promise<ExecResult> {
     const args = [...this.sshArguments(name, jumpHost), `sudo -n sh -c ${quoteForShell(script)}`];
     const { ownSession } = this;
@@ -100,7 +100,7 @@ export class Fleet {
   }
 
   /** Runs a script as root on a server and returns stdout. Throws on a non-zero exit code. */
-  runOrThrow(name: string, script: string, { input = "", seconds = 60 }: ScriptOptions = {}): Promise<string> {
+  runOrThrow(name: string, script: string, { input = "", seconds = 60 }: SshScriptOptions = {}): Promise<string> {
     const args = [...this.sshArguments(name), `sudo -n sh -c ${quoteForShell(script)}`];
     return execOrThrow("ssh", args, { input, timeout: seconds * 1000 });
   }
@@ -134,7 +134,7 @@ export class Fleet {
     return ["-F", join(this.folder, "config"), ...sshWords];
   }
 
-  private writeClientConfig(keys: readonly string[]): void {
+  private writeSshClientConfig(keys: readonly string[]): void {
     const knownHostsFile = join(this.folder, "known_hosts");
     const files = keys.map((key, index) => {
       const file = join(this.folder, `key-${index}`);

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { exec, execOrThrow } from "../exec";
 import { SSH_FAILURE_EXIT_CODE } from "./fleet";
 import { createPrivateFolder } from "../privateFolder";
-import { interruption } from "../interruption";
+import { interruptSignal } from "../interruption";
 import type { SshAccess } from "../pulumi/sshAccess";
 
 /** How long ssh-agent keeps the private key, even if this process is killed. The key is only needed to log in. */
-const KEY_LIFETIME_SECONDS = 120;
+const SSH_AGENT_KEY_LIFETIME_SECONDS = 120;
 
 export interface SshTarget {
   server: string;
@@ -34,13 +34,16 @@ export async function runSshSession(reach: SshAccess, target: SshTarget): Promis
     // Wait for ssh-agent's first output, which shows that its socket is ready.
     await Promise.race([once(agent.stdout, "data"), waitForExit(agent)]);
     const env = { ...process.env, SSH_AUTH_SOCK: socket };
-    await execOrThrow("ssh-add", ["-t", String(KEY_LIFETIME_SECONDS), "-"], { env, input: reach.sshPrivateKey });
+    await execOrThrow("ssh-add", ["-t", String(SSH_AGENT_KEY_LIFETIME_SECONDS), "-"], {
+      env,
+      input: reach.sshPrivateKey,
+    });
     const config = ["-F", writeSshConfig(folder, socket, reach.sshKnownHosts)];
     const route = await findWorkingSshRoute(reach, target, config);
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     const args = [...config, ...(target.forceTty ? ["-t"] : []), ...route, "--", ...target.command];
     const ssh = spawn("ssh", args, { stdio: "inherit" });
-    interruption.addEventListener("abort", () => ssh.kill());
+    interruptSignal.addEventListener("abort", () => ssh.kill());
     return await waitForExit(ssh);
   } finally {
     agent.kill();
@@ -64,7 +67,7 @@ async function findWorkingSshRoute(
   if (jumpIndex === 0) return usual;
   const others = jumpHosts.flatMap((name) => ssh[name]?.split(" ").at(-1) ?? []);
   for (const jumpHost of new Set([usual[jumpIndex]!, ...others])) {
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     const route = usual.with(jumpIndex, jumpHost);
     if ((await exec("ssh", [...config, ...route, "true"])).code !== SSH_FAILURE_EXIT_CODE) return route;
   }

@@ -7,7 +7,7 @@ import {
   type PlannedLoadBalancer,
   listServers,
 } from "../../core/plan/plan";
-import { renderTakeoverSettings, renderAppTakeoverSettings } from "../../core/render/existing";
+import { renderBalancerAdoptionSettings, renderAppHostAdoptionSettings } from "../../core/render/existing";
 import { renderServerFiles } from "../../core/render/files";
 import type { SampleAppFiles } from "../../core/tiers/app/samples";
 import type { SshConnection, Machine, MachineSource } from "./machine";
@@ -29,14 +29,14 @@ export class ExistingMachines implements MachineSource {
   }
 
   loadBalancer(node: PlannedLoadBalancer): Machine {
-    return this.machine(requireExistingHost(node), renderTakeoverSettings(this.plan, node));
+    return this.machine(requireExistingHost(node), renderBalancerAdoptionSettings(this.plan, node));
   }
 
   internalServer(node: InternalServer): Machine {
     if (node.role !== "app-server") throw new Error("databases and stores cannot be managed on existing hosts");
     return this.machine(
       requireExistingHost(node),
-      renderAppTakeoverSettings(node, renderServerFiles(this.plan, node, this.samples)),
+      renderAppHostAdoptionSettings(node, renderServerFiles(this.plan, node, this.samples)),
     );
   }
 

@@ -18,7 +18,7 @@ import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
 import type { BeforeServerStopHook, SshConnection, Machine, MachineSource } from "./machine";
 import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall";
-import type { ServerPair } from "../../core/diff/matched";
+import type { PlannedAndDeployedServer } from "../../core/diff/matched";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
 export class OpenStackMachines implements MachineSource {
@@ -120,7 +120,7 @@ export class OpenStackMachines implements MachineSource {
     before: BeforeServerStopHook,
     parent: pulumi.Resource,
   ): Machine {
-    const isThisServer = ({ planned }: ServerPair): boolean => planned.id === node.id;
+    const isThisServer = ({ planned }: PlannedAndDeployedServer): boolean => planned.id === node.id;
     const { replaced, recreatedUnfinished, postponed, kept, images, firstHostKeys } = this.change;
     const isProtected = this.change.protectedServers.includes(node.id);
     const { image } = node;

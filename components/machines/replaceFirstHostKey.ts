@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
 import { sshFingerprint, toOpenSshPrivateKey, type KeyPair } from "../../core/secrets/openssh";
 import { sudoPrefix } from "../remote";
-import { hostKeyCommand, prependHostKeyToScript } from "../oneTimeCommands";
+import { buildHostKeyScriptCommand, prependHostKeyToScript } from "../oneTimeCommands";
 import type { SshConnection } from "./machine";
 
 // User data stays readable for a server's lifetime: in Nova, on the config drive and in /var/lib/cloud. The host key in
@@ -22,7 +22,7 @@ export interface HostKeyReplacement {
 }
 
 /** How long to wait for SSH on a booting server. Pulumi's remote commands wait equally long. */
-const BOOT_SECONDS = 270;
+const SSH_BOOT_TIMEOUT_SECONDS = 270;
 
 const HOST_KEY_ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
 
@@ -34,7 +34,7 @@ const HOST_KEY_ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha
  */
 export async function replaceFirstHostKey(
   replacement: HostKeyReplacement,
-  { seconds = BOOT_SECONDS, waits }: { seconds?: number; waits?: (reason: string) => Promise<void> },
+  { seconds = SSH_BOOT_TIMEOUT_SECONDS, waits }: { seconds?: number; waits?: (reason: string) => Promise<void> },
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
@@ -56,22 +56,27 @@ async function tryReplaceHostKey({
   const { Client } = await import("ssh2");
   const [jump, server] = [new Client(), new Client()];
   try {
-    if (ssh.jump) await logIn(jump, ssh.jump);
+    if (ssh.jump) await connectAndVerifyHostKey(jump, ssh.jump);
     const sock = ssh.jump && (await promisify(jump.forwardOut.bind(jump))("", 0, ssh.host, ssh.port ?? 22));
-    if ((await logIn(server, ssh, firstBootFingerprint, sock)) !== firstBootFingerprint) return;
+    if ((await connectAndVerifyHostKey(server, ssh, firstBootFingerprint, sock)) !== firstBootFingerprint) return;
     await execOverSsh(
       server,
-      sudoPrefix(ssh) + hostKeyCommand("beside", permanentKey.kind),
+      sudoPrefix(ssh) + buildHostKeyScriptCommand("beside", permanentKey.kind),
       prependHostKeyToScript(permanentKey, script),
     );
-    await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("alone", permanentKey.kind), script);
+    await execOverSsh(server, sudoPrefix(ssh) + buildHostKeyScriptCommand("alone", permanentKey.kind), script);
   } finally {
     for (const each of [server, jump]) each.destroy();
   }
 }
 
 /** @returns the fingerprint of the host key that the server presented: the connection's key, or `other` */
-function logIn(client: Client, ssh: SshConnection, other?: string, sock?: ClientChannel): Promise<string> {
+function connectAndVerifyHostKey(
+  client: Client,
+  ssh: SshConnection,
+  other?: string,
+  sock?: ClientChannel,
+): Promise<string> {
   const isOwnKind = (algorithm: string): number => Number(ssh.hostKey.startsWith(algorithm));
   return new Promise((resolve, reject) => {
     let presented = "";

@@ -2,7 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import {
   type FirewallRule,
-  type RuleSource,
+  type SecurityGroupRuleSource,
   listRuleSources,
   type FirewallZone,
   listFirewallZones,
@@ -56,7 +56,7 @@ export class SecurityGroups extends pulumi.ComponentResource {
     }
   }
 
-  private declareRule(name: string, zone: FirewallZone, flow: FirewallRule, sender: RuleSource): void {
+  private declareRule(name: string, zone: FirewallZone, flow: FirewallRule, sender: SecurityGroupRuleSource): void {
     new openstack.networking.SecGroupRule(
       name,
       {

@@ -49,10 +49,17 @@ export interface PortArgs {
   waitsFor: pulumi.Resource[];
 }
 
-const IMAGE_INPUTS = ["imageName", "imageId"];
+const IMAGE_INPUT_NAMES = ["imageName", "imageId"];
 
 // keyPair is listed for servers of earlier ha-cluster versions: Nova reports the key pair's name for as long as the server exists.
-const CREATION_TIME_INPUTS = [...IMAGE_INPUTS, "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
+const CREATE_ONLY_INSTANCE_INPUTS = [
+  ...IMAGE_INPUT_NAMES,
+  "userData",
+  "metadata",
+  "keyPair",
+  "schedulerHints",
+  "availabilityZone",
+];
 
 /** One Nova server with its Neutron ports. */
 export class NovaServer extends pulumi.ComponentResource {
@@ -109,13 +116,13 @@ export class NovaServer extends pulumi.ComponentResource {
         // `ha-cluster verify --repair` attaches a recreated port to a server that is kept; a recreated server gets the
         // current ports.
         ignoreChanges: [
-          ...(args.mayRecreate ? [] : CREATION_TIME_INPUTS),
+          ...(args.mayRecreate ? [] : CREATE_ONLY_INSTANCE_INPUTS),
           ...(args.held && !args.mayRecreate ? ["networks"] : []),
           ...(args.defersResize ? ["flavorName"] : []),
         ],
         // Replace the server when its image changes. The provider would otherwise rebuild it in place, which empties
         // the disk but keeps the Nova ID, so Pulumi would not reinstall the configuration.
-        ...(args.mayRecreate ? { replaceOnChanges: IMAGE_INPUTS } : {}),
+        ...(args.mayRecreate ? { replaceOnChanges: IMAGE_INPUT_NAMES } : {}),
         // The new server reuses the Neutron port and its IP address, so the old server must be deleted first.
         deleteBeforeReplace: true,
         dependsOn: args.before,

@@ -27,7 +27,7 @@ export const defineStackKeyEffect = (effect: ChangeEffectKind, details: string):
 /**
  * Describes what changing a host's SSH settings in the stack file does. `effect` applies when the SSH host key changes.
  */
-export const defineSshSettingEffects = (host: string, effect: ChangeEffectKind): Record<string, StackKeyEffect> => ({
+export const describeSshSettingChanges = (host: string, effect: ChangeEffectKind): Record<string, StackKeyEffect> => ({
   ...Object.fromEntries(
     ["address", "user", "port"].map((key) => [
       `${host}.${key}`,

@@ -13,7 +13,7 @@ export interface FieldDescription {
   range?: number[];
 }
 
-export const fields = z.registry<FieldDescription>();
+export const fieldDescriptions = z.registry<FieldDescription>();
 
 /**
  * The documentation of a stack file key, for the configuration reference and the JSON Schema. The text is Markdown,
@@ -71,7 +71,7 @@ export function text(what: string, example: string) {
         };
       }),
     )
-    .register(fields, { what, example });
+    .register(fieldDescriptions, { what, example });
 }
 
 /** Builds a schema for multi-line text, such as a certificate. */
@@ -83,7 +83,7 @@ export function multilineStringSchema(what: string, example: string) {
         value.trim() === "" ? { cause: `has no value; ${what} belongs here`, hint: `write ${example}` } : undefined,
       ),
     )
-    .register(fields, { what, example, hidden: true });
+    .register(fieldDescriptions, { what, example, hidden: true });
 }
 
 /** Builds a schema for text that matches a pattern. The error message omits the value, which may be a secret. */
@@ -95,11 +95,13 @@ export function patternStringSchema(pattern: RegExp, what: string, example: stri
         pattern.test(value) ? undefined : { cause: `is not ${what}`, hint: `write for example \`${example}\`` },
       ),
     )
-    .register(fields, { what, example, hidden: true });
+    .register(fieldDescriptions, { what, example, hidden: true });
 }
 
 export function secret(what: string, example: string) {
-  return z.union([z.string(), z.instanceof(EncryptedSecret)]).register(fields, { what, example, secret: true });
+  return z
+    .union([z.string(), z.instanceof(EncryptedSecret)])
+    .register(fieldDescriptions, { what, example, secret: true });
 }
 
 export function wholeNumber(noun: string, min: number, max: number, example: number) {
@@ -115,7 +117,7 @@ export function wholeNumber(noun: string, min: number, max: number, example: num
         };
       }),
     )
-    .register(fields, { what, example: String(example), range: [min, max] });
+    .register(fieldDescriptions, { what, example: String(example), range: [min, max] });
 }
 
 export function portSchema(example: number) {
@@ -123,14 +125,14 @@ export function portSchema(example: number) {
 }
 
 export function booleanSchema() {
-  return z.boolean().register(fields, { what: "a yes/no value", example: "true" });
+  return z.boolean().register(fieldDescriptions, { what: "a yes/no value", example: "true" });
 }
 
 /** Builds a schema that accepts one value for all datacenters, or a map with one value per datacenter. */
 export function perDatacenterSchema<T extends z.ZodType>(value: T, what: string, example: string) {
   const either = z.union([value, z.record(z.string(), value)]);
   // `register` cannot be used here: its type does not resolve for a generic T.
-  fields.add(either, { what: `${what}, or a map with one per datacenter,`, example });
+  fieldDescriptions.add(either, { what: `${what}, or a map with one per datacenter,`, example });
   return either;
 }
 

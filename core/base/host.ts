@@ -1,26 +1,26 @@
 import { z } from "zod";
-import { docs, fields, type StackKeyDocs, portSchema, text } from "./fields";
+import { docs, fieldDescriptions, type StackKeyDocs, portSchema, text } from "./fields";
 
-const sshUser = () => text("the name of a user with sudo", "ubuntu");
-const hostKey = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');
+const sshUserSchema = () => text("the name of a user with sudo", "ubuntu");
+const sshHostKeySchema = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');
 
-const jump = z
+const jumpHostSchema = z
   .strictObject({
     host: text("the jump host's address or name", "203.0.113.9").register(docs, {
       description: "The address or name of an SSH jump host",
       default: "none",
     }),
-    user: sshUser().register(docs, {
+    user: sshUserSchema().register(docs, {
       description: "The SSH user on the jump host",
       default: "**required** with `jump`",
     }),
     port: portSchema(22).default(22).register(docs, { description: "The SSH port of the jump host" }),
-    hostKey: hostKey().register(docs, {
+    hostKey: sshHostKeySchema().register(docs, {
       description: "The public key of the jump host",
       default: "**required** with `jump`",
     }),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map that describes the jump host",
     example: '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
   });
@@ -38,12 +38,15 @@ export function buildExistingHostSchemaFields(roleDocs: Record<"release" | "inte
     address: text("the address that SSH reaches the host at", "198.51.100.11")
       .optional()
       .register(docs, roleDocs.address),
-    user: sshUser().register(docs, { description: "The SSH user", limits: "root, or a user with passwordless `sudo`" }),
+    user: sshUserSchema().register(docs, {
+      description: "The SSH user",
+      limits: "root, or a user with passwordless `sudo`",
+    }),
     port: portSchema(22).default(22).register(docs, { description: "The SSH port" }),
-    hostKey: hostKey().register(docs, {
+    hostKey: sshHostKeySchema().register(docs, {
       description: "The host's public key, which is verified at every login",
       limits: "one line, as in `ssh_host_ed25519_key.pub`",
     }),
-    jump: jump.optional(),
+    jump: jumpHostSchema.optional(),
   };
 }

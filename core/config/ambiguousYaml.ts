@@ -1,6 +1,6 @@
 import { isAlias, isMap, isScalar, isSeq, Scalar } from "yaml";
 import type { Problem } from "./problems";
-import { fieldAt, isHidden } from "./schema/introspect";
+import { findFieldDescription, mustRedactValueAtPath } from "./schema/introspect";
 import { stackFileSchema } from "./schema/stackFile";
 import { formatKeyPath, type KeyPathSegment } from "./schema/messages";
 
@@ -21,7 +21,7 @@ export interface AmbiguousYamlValue {
  * The only stack file key that takes a date. Pulumi and other YAML parsers read the same day, so its value is never
  * reported as ambiguous.
  */
-const DATE_KEY = "quorumRisk.on";
+const QUORUM_RISK_DATE_KEY = "quorumRisk.on";
 
 /**
  * Finds ambiguous values in a YAML node, recursively.
@@ -80,7 +80,7 @@ function* checkScalarAmbiguity(
     pulumiValue === value && (!expectsString || typeof value !== "number" || String(value) === source);
   if (
     (isUnambiguous && value !== Infinity && value !== -Infinity) ||
-    (keyPath === DATE_KEY && typeof pulumiValue === "string")
+    (keyPath === QUORUM_RISK_DATE_KEY && typeof pulumiValue === "string")
   )
     return;
   yield {
@@ -115,8 +115,8 @@ function describeAmbiguity(source: string, value: unknown, engine: unknown, secr
  * the key may be a secret's misspelled name.
  */
 function isSecret(path: KeyPathSegment[]): boolean {
-  const field = fieldAt(stackFileSchema, path);
-  return field ? (field.secret ?? field.hidden ?? false) : isHidden(stackFileSchema, path);
+  const field = findFieldDescription(stackFileSchema, path);
+  return field ? (field.secret ?? field.hidden ?? false) : mustRedactValueAtPath(stackFileSchema, path);
 }
 
 const TIMESTAMP_PATTERN = /^(\d{4})-(\d\d?)-(\d\d?)([Tt ].*)?$/;

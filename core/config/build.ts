@@ -47,7 +47,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
   return {
     customer,
     clusterName: file.clusterName ?? customer,
-    machines: buildMachines(file.machines),
+    machines: buildServerSourceSpec(file.machines),
     datacenters: all.filter((each) => each !== witness),
     ...(witness && { witness }),
     ...(file.quorumRisk && {
@@ -60,7 +60,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     internal: buildInternalNetworkSpec(file.internal, deployed),
     vips: buildVips(file.vips),
     services: sortedEntries(file.services).map(([name, service]) => buildService(name, service, file)),
-    clients: { ...file.clients, unlimited: canonicalRanges(file.clients.unlimited) },
+    clients: { ...file.clients, unlimited: normalizeAndSortCidrs(file.clients.unlimited) },
     certificates: sortedEntries(file.certificates).map(([name, { certificate }]) => ({
       name,
       certificate: normalizePem(certificate),
@@ -108,13 +108,13 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     vrrp: buildVrrp(file),
     ssh: {
       user: file.ssh.user,
-      allowedFrom: canonicalRanges(file.ssh.allowedFrom),
+      allowedFrom: normalizeAndSortCidrs(file.ssh.allowedFrom),
       authorizedKeys: sortedEntries(file.ssh.authorizedKeys).map(([name, line]) => ({
         name,
         key: stripKeyComment(line),
       })),
     },
-    monitoring: { from: canonicalRanges(file.monitoring.from) },
+    monitoring: { from: normalizeAndSortCidrs(file.monitoring.from) },
     interfaces: file.interfaces,
     mayReplace: [...file.mayReplace].sort(),
     mayDelete: [...file.mayDelete].sort(),
@@ -222,24 +222,24 @@ function buildExternalNetworkSpec({
     ipv4: {
       cidr: canonicalNetwork(ipv4.cidr),
       gateway: canonicalIp(ipv4.gateway),
-      ...(ipv4.loadBalancers && { loadBalancers: expandAssignedAddresses(ipv4.loadBalancers) }),
-      ...buildFormerNetwork(ipv4),
+      ...(ipv4.loadBalancers && { loadBalancers: expandLoadBalancerIpRanges(ipv4.loadBalancers) }),
+      ...buildPreviousSubnetSetting(ipv4),
     },
     ...(ipv6 && {
       ipv6: {
         prefix: canonicalNetwork(ipv6.prefix),
         gateway: canonicalIp(ipv6.gateway),
         ...(ipv6.firstSubnet !== undefined && { firstSubnet: canonicalNetwork(ipv6.firstSubnet) }),
-        ...buildFormerNetwork(ipv6),
+        ...buildPreviousSubnetSetting(ipv6),
       },
     }),
     reserveVips,
-    vipRanges: canonicalRanges(vipRanges),
+    vipRanges: normalizeAndSortCidrs(vipRanges),
   };
 }
 
 /** Expands the load balancers' address ranges into single addresses, and keeps the first three: one per datacenter. */
-function expandAssignedAddresses(spans: string[]): string[] {
+function expandLoadBalancerIpRanges(spans: string[]): string[] {
   const found: string[] = [];
   for (const { family, first, last } of spans.map((text) => parseAddressRange(text)!))
     for (let value = first; value <= last && found.length < MAX_DATACENTERS; value++)
@@ -247,7 +247,7 @@ function expandAssignedAddresses(spans: string[]): string[] {
   return found;
 }
 
-function buildFormerNetwork({ former }: { former?: string | undefined }): { former?: string } {
+function buildPreviousSubnetSetting({ former }: { former?: string | undefined }): { former?: string } {
   return former === undefined ? {} : { former: canonicalNetwork(former) };
 }
 
@@ -301,7 +301,7 @@ function buildService(name: string, service: StackFile["services"][string], file
     healthCheck: buildHealthCheck(service.healthCheck),
     ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),
     underscoresInHeaders: service.underscoresInHeaders ?? false,
-    trustedProxies: canonicalRanges(service.trustedProxies ?? []),
+    trustedProxies: normalizeAndSortCidrs(service.trustedProxies ?? []),
   };
 }
 
@@ -319,7 +319,7 @@ function canonicalNetwork(text: string): string {
 }
 
 /** Normalizes a list of networks whose order is irrelevant: removes duplicates and sorts by address, IPv4 first. */
-function canonicalRanges(texts: string[]): string[] {
+function normalizeAndSortCidrs(texts: string[]): string[] {
   const ranges = texts.map((text) => parseNetwork(text)!);
   ranges.sort(
     (a, b) =>
@@ -333,7 +333,7 @@ type StackFileLoadBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>
 
 type StackFileAppHosts = StackFile["appServers"][string]["hosts"];
 
-function buildMachines(machines: StackFile["machines"]): Machines {
+function buildServerSourceSpec(machines: StackFile["machines"]): Machines {
   const { source, configureIpv6, acceptLostRules, loadBalancers } = machines;
   if (source !== "existing") return { source: "openstack" };
   const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { PULUMI_CONFIG_PREFIX } from "./engineValues";
-import { describeKey, fieldAt } from "./schema/introspect";
+import { getStackKeyDocs, findFieldDescription } from "./schema/introspect";
 import { stackFileSchema } from "./schema/stackFile";
 
 const ENCRYPTED_VALUE = { type: "object", properties: { secure: { type: "string" } }, required: ["secure"] } as const;
@@ -9,7 +9,7 @@ const ENCRYPTED_VALUE = { type: "object", properties: { secure: { type: "string"
  * Returns a stack file key's documentation without links and bold text, which editors would show as Markdown source.
  */
 function describeInPlainText(schema: z.ZodType): string | undefined {
-  const row = describeKey(schema);
+  const row = getStackKeyDocs(schema);
   if (!row) return undefined;
   const markdown = `${row.description}. Default: ${row.default}${row.limits && `. Limits: ${row.limits}`}`;
   return markdown.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").replaceAll("**", "");
@@ -26,7 +26,7 @@ export function buildStackFileSchema(): object {
     unrepresentable: "any",
     override: ({ zodSchema, jsonSchema }) => {
       const schema = zodSchema as unknown as z.ZodType;
-      const field = fieldAt(schema, []);
+      const field = findFieldDescription(schema, []);
       if (!field) return;
       jsonSchema.description = `${describeInPlainText(schema) ?? field.what.replace(/,$/, "")}. Example: ${field.example}`;
       if (field.secret) Object.assign(jsonSchema, { anyOf: undefined }, ENCRYPTED_VALUE);

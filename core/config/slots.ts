@@ -54,7 +54,7 @@ export function assignAddressSlots(
   const slots = allocateAddressSlots(
     mapValues(Object.fromEntries(inOrder), ({ slot }) => ({
       configured: slot === undefined ? [] : [slot],
-      wanted: 1,
+      requiredSlotCount: 1,
     })),
     mapValues(deployed.datacenters, (slot) => [slot]),
     MAX_DATACENTERS,
@@ -62,9 +62,9 @@ export function assignAddressSlots(
   return {
     datacenters: mapValues(slots, ([slot]) => slot!),
     groups: allocateAddressSlots(
-      mapValues(sortUsedGroupsFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
+      mapValues(sortAppGroupsWithServicesFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
         const maxPerDatacenter = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
-        return { configured: given, wanted: Math.ceil(maxPerDatacenter / SERVERS_PER_ADDRESS_SLOT) };
+        return { configured: given, requiredSlotCount: Math.ceil(maxPerDatacenter / SERVERS_PER_ADDRESS_SLOT) };
       }),
       {
         // Include groups that are being removed: their addresses stay in use until the end of the update.
@@ -80,7 +80,7 @@ export function assignAddressSlots(
  * Sorts application groups by name, with the groups that a service uses first. Pulumi does not preserve the order in
  * the file.
  */
-function sortUsedGroupsFirst(
+function sortAppGroupsWithServicesFirst(
   groups: StackFile["appServers"],
   services: StackFile["services"],
 ): StackFile["appServers"] {
@@ -98,7 +98,7 @@ interface AddressSlotRequest {
   /** The address slot numbers that the stack file sets explicitly. */
   configured: number[];
   /** The number of address slots required. Slots that are already assigned beyond this number stay assigned. */
-  wanted: number;
+  requiredSlotCount: number;
 }
 
 function allocateAddressSlots(
@@ -118,7 +118,7 @@ function allocateAddressSlots(
     for (let slot = 1; slot <= highest; slot++) if (!taken.has(slot) && !avoided.has(slot)) return slot;
     return undefined;
   };
-  for (const [name, { wanted }] of Object.entries(requests)) {
+  for (const [name, { requiredSlotCount: wanted }] of Object.entries(requests)) {
     const slots = assigned[name]!;
     while (slots.length < wanted) {
       // The slot numbers run out only if there are too many datacenters, which validation rejects.

@@ -3,7 +3,7 @@ import { checkBackup } from "./checks/backup";
 import { checkExistingHosts } from "./checks/existing";
 import { checkExternalNetwork, checkLoadBalancerAddressCount } from "./checks/external";
 import { checkDestructiveChangeConfirmations } from "./checks/confirmations";
-import { checkAccessAndNameservers, checkInternalNetwork } from "./checks/internal";
+import { checkAllowlistsAndNameservers, checkInternalNetwork } from "./checks/internal";
 import { checkServerSettings } from "./checks/machines";
 import { checkNames } from "./checks/names";
 import { checkAddressSlotsUnique } from "./checks/slots";
@@ -66,8 +66,12 @@ function* runAllChecks(
   yield* checkDatacenters(draft);
   yield* checkAddressSlotsUnique(draft);
   const external = yield* checkExternalNetwork(draft);
-  const internal = yield* checkInternalNetwork(draft, [external.networks.ipv4, external.former.ipv4], builtAs);
-  yield* checkAccessAndNameservers(draft);
+  const internal = yield* checkInternalNetwork(
+    draft,
+    [external.networks.ipv4, external.previousNetworks.ipv4],
+    builtAs,
+  );
+  yield* checkAllowlistsAndNameservers(draft);
   yield* checkVips(draft, external);
   yield* checkServices(draft);
   yield* checkPorts(draft);

@@ -1,14 +1,14 @@
-import type { NetworkUsage } from "../plan/lint/tenants";
+import type { DeployedAddressUsage } from "../plan/lint/tenants";
 import type { Deployed } from "./deployed";
 import { fileInBundle } from "./files";
 
 /** The VIPs and external addresses in the last configuration pushed to the load balancers, including existing hosts. */
-export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): NetworkUsage {
+export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): DeployedAddressUsage {
   const pushed = Object.values(bundles);
   return {
     isDeployed: pushed.length > 0,
     addresses: new Set([
-      ...pushed.flatMap(parseBundleVips),
+      ...pushed.flatMap(parseVipsFromConfigFiles),
       ...pushed.flatMap((text) =>
         captureAll(fileInBundle(text, "/etc/ha-cluster/networks"), /^external-ipv[46] (\S+) /gm),
       ),
@@ -17,7 +17,7 @@ export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): NetworkU
 }
 
 /** Lists all VIPs in a load balancer's configuration files, including the internal VIP. */
-export function parseBundleVips(text: string): string[] {
+export function parseVipsFromConfigFiles(text: string): string[] {
   return captureAll(fileInBundle(text, "/etc/ha-cluster/vips"), /^\S+ (\S+)\/\d+$/gm);
 }
 

@@ -66,7 +66,11 @@ export function getPlannedVrrpSettings({ instances, release }: SyncGroup): VrrpS
 }
 
 /** Selects the VRRP settings that may temporarily differ from the plan during a two-step rollout. */
-export function pickAdvertFields({ routerId, addresses, transport }: VrrpAdvertOverride): VrrpAdvertOverride {
+export function pickOverridableVrrpSettings({
+  routerId,
+  addresses,
+  transport,
+}: VrrpAdvertOverride): VrrpAdvertOverride {
   return { routerId, addresses, transport };
 }
 
@@ -120,7 +124,9 @@ function listCandidateVrrpSettings(
 ): VrrpSettingsByInstance[] {
   let all: { adverts: VrrpSettingsByInstance; differences: number }[] = [{ adverts: {}, differences: 0 }];
   for (const [name, want] of Object.entries(wanted)) {
-    const current = found.flatMap((each) => (each[name] ? [{ ...want, ...pickAdvertFields(each[name]) }] : []));
+    const current = found.flatMap((each) =>
+      each[name] ? [{ ...want, ...pickOverridableVrrpSettings(each[name]) }] : [],
+    );
     const choices = [...new Map([want, ...current].map((each) => [JSON.stringify(each), each])).values()];
     all = all.flatMap(({ adverts, differences }) =>
       choices.map((each, index) => ({

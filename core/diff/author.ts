@@ -15,7 +15,7 @@ export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): str
  */
 export function assignConfigAuthors(
   texts: Readonly<Record<string, string>>,
-  { bundles, bundleAuthors }: Pick<Deployed, "bundles" | "bundleAuthors">,
+  { bundles, configAuthors: bundleAuthors }: Pick<Deployed, "bundles" | "configAuthors">,
   by: RunAuthor,
 ): Record<string, string> {
   return Object.fromEntries(

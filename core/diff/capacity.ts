@@ -4,7 +4,7 @@ import { renderRuntimeFiles, getAppRuntime } from "../tiers/app/runtimes";
 import type { Deployed } from "./deployed";
 import { fileInBundle } from "./files";
 import { listPossiblyDeployedConfigs } from "./pushedBundles";
-import type { ServerPair } from "./matched";
+import type { PlannedAndDeployedServer } from "./matched";
 
 /*
  * The load balancers are configured with the number of concurrent requests that an application can handle. If they send
@@ -15,7 +15,7 @@ import type { ServerPair } from "./matched";
 /** Reads how many concurrent requests the application handles, from each configuration that the server may have. */
 export function parseRequestCapacities(node: PlannedAppServer, texts: readonly string[]): number[] {
   const paths = renderRuntimeFiles(node).map(({ path }) => path);
-  const { capacityPatterns, capacity } = getAppRuntime(node);
+  const { processThreadCountPatterns: capacityPatterns, capacity } = getAppRuntime(node);
   return texts.map((text) => {
     const settings = paths.map((path) => fileInBundle(text, path)).join("");
     const configured = capacityPatterns.reduce((product, pattern) => product * Number(pattern.exec(settings)?.[1]), 1);
@@ -46,7 +46,7 @@ export function describeCapacityDecrease(node: PlannedAppServer, texts: readonly
 }
 
 /** Summary lines that say, for each group, whether the applications or the load balancers are updated first. */
-export function describeCapacityChanges(kept: readonly ServerPair[], deployed: Deployed): string[] {
+export function describeCapacityChanges(kept: readonly PlannedAndDeployedServer[], deployed: Deployed): string[] {
   const lines = kept.flatMap(({ planned, current }) => {
     if (planned.role !== "app-server") return [];
     const texts = listPossiblyDeployedConfigs(current, deployed);

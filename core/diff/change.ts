@@ -2,12 +2,12 @@ import { type Plan, type PlannedServer, listServers } from "../plan/plan";
 import {
   type Deployed,
   type DeployedServer,
-  PRE_CONFIG_STEPS,
-  type PreConfigStep,
+  STEPS_BEFORE_CONFIG_PUSH,
+  type StepBeforeConfigPush,
   type ActiveSecretVersions,
 } from "./deployed";
 import { computePushTrigger } from "./pushTriggers";
-import { type HealthTransition, planHealthTransition } from "./healthTransition";
+import { type HealthCheckRelaxation, planHealthCheckRelaxation } from "./healthTransition";
 import {
   type SshAccessChanges,
   planSshAccess,
@@ -15,26 +15,26 @@ import {
   parseSshUserAndKeyVersions,
 } from "./logins";
 import {
-  type ServerTransition,
-  planTransitions,
+  type TemporaryServerConfig,
+  planTemporaryConfigs,
   type ConnectionDrainPause,
   planConnectionDrainPause,
 } from "./transitions";
 import { findServersWithRelease } from "./releases";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
-import { isDecommissioned, isBlockedByPeer, REMOVAL_REASON } from "./departures";
+import { isDecommissioned, mayBeBlockedByPeerFirewall, REMOVAL_REASON } from "./departures";
 import { findOutdatedPrefixLengths } from "./sshRoutes";
-import type { MatchedServers, ServerPair } from "./matched";
+import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 
 /** A server that will be resized or recreated. */
-export interface Replacement extends ServerPair {
+export interface ServerResizeOrReplacement extends PlannedAndDeployedServer {
   /** One text for each difference between the deployed and the configured flavor, image or zone. */
   reasons: string[];
 }
 
 /** What the operator has explicitly allowed or reported for this `pulumi up`. */
-export interface OperatorIntent {
+export interface OperatorOverrides {
   /**
    * The `database.tls` mode that the servers already use, according to the operator. Overrides the state; see
    * checks/tls.ts.
@@ -72,12 +72,12 @@ export interface CloudFacts {
   stoppedServers?: readonly string[];
 }
 
-export const DEFAULT_OPERATOR_INTENT: OperatorIntent = { mayDelete: [], mayReplace: [], mayRepair: [] };
+export const NO_OPERATOR_OVERRIDES: OperatorOverrides = { mayDelete: [], mayReplace: [], mayRepair: [] };
 
 export const NO_CLOUD_FACTS: CloudFacts = { images: {}, zones: {} };
 
 /** What one `pulumi up` would do to the servers, computed from the plan and the state. */
-export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorIntent, "mayReplace"> {
+export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorOverrides, "mayReplace"> {
   /** Whether the stack has no servers yet. */
   isFirstDeployment: boolean;
   /** IDs of all servers and existing hosts that have received a configuration. */
@@ -96,15 +96,15 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    */
   unreachable: string[];
   /** The deployed servers that Nova stops in order to resize them. */
-  resized: Replacement[];
+  resized: ServerResizeOrReplacement[];
   /** The deployed servers that are deleted and recreated, in replacement order. */
-  replaced: Replacement[];
+  replaced: ServerResizeOrReplacement[];
   /** The replaced load balancers and databases that move to a new zone. */
   zoneMoves: ZoneMovePlan;
   /** The servers whose resize or replacement waits until every missing or partly configured server is in service. */
-  postponed: Replacement[];
+  postponed: ServerResizeOrReplacement[];
   /** The servers that were never fully configured, and are recreated because their image or zone changed. */
-  recreatedUnfinished: Replacement[];
+  recreatedUnfinished: ServerResizeOrReplacement[];
   /** Glance IDs of the queried images, by name. Two builds of an image may share a name. */
   images: Record<string, string>;
   /**
@@ -140,12 +140,12 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorI
    * Texts that change after an interrupted `pulumi up`, so that Pulumi repeats the steps before each configuration
    * push, such as the script upload. Keyed by step and server ID; includes partly configured servers.
    */
-  preliminaryPushTriggers: Record<PreConfigStep, Record<string, string>>;
+  preliminaryPushTriggers: Record<StepBeforeConfigPush, Record<string, string>>;
   /** Each server's temporary configuration in the current or most recent two-step rollout, by server ID. */
-  transitions: Record<string, ServerTransition>;
+  transitions: Record<string, TemporaryServerConfig>;
   /** The wait for old connections to close, after the load balancers are updated and before the applications are. */
   pause?: ConnectionDrainPause;
-  healthTransition?: HealthTransition;
+  healthTransition?: HealthCheckRelaxation;
   versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
   password?: PasswordRotation;
@@ -157,7 +157,7 @@ export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
   const planned = managedServers(plan);
   const deployedById = new Map(deployed.servers.map((each) => [each.id, each]));
   const ids = new Set(planned.map(({ id }) => id));
-  const pairs = planned.flatMap((node): ServerPair[] => {
+  const pairs = planned.flatMap((node): PlannedAndDeployedServer[] => {
     const found = deployedById.get(node.id);
     return found ? [{ planned: node, current: found }] : [];
   });
@@ -171,10 +171,10 @@ export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
   };
 }
 
-export function computeChange(
+export function computeClusterChange(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, lostServers = [], rebuilt = [], unhealthy = [] }: OperatorIntent = DEFAULT_OPERATOR_INTENT,
+  { mayReplace, mayRepair, lostServers = [], rebuilt = [], unhealthy = [] }: OperatorOverrides = NO_OPERATOR_OVERRIDES,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Change {
   const servers = matchServers(plan, deployed);
@@ -183,19 +183,21 @@ export function computeChange(
     ...created.filter(({ id }) => deployed.serversWithoutInstance.includes(id)),
     ...unfinished.map((pair) => pair.planned),
   ];
-  const wanted = kept.flatMap((pair): Replacement[] => {
+  const wanted = kept.flatMap((pair): ServerResizeOrReplacement[] => {
     const reasons = mayReplace.includes(pair.planned.id) ? describeImageAndZoneChanges(pair, cloud) : [];
     return reasons.length > 0 ? [{ ...pair, reasons }] : [];
   });
-  const toResize = kept.flatMap((pair): Replacement[] =>
+  const toResize = kept.flatMap((pair): ServerResizeOrReplacement[] =>
     pair.planned.flavor === pair.current.flavor || wanted.some((each) => each.planned.id === pair.planned.id)
       ? []
       : [{ ...pair, reasons: [`${pair.current.flavor} to ${pair.planned.flavor ?? ""}`] }],
   );
-  const isBeingRepaired = ({ current }: ServerPair): boolean => mayRepair.includes(current.hostname);
+  const isBeingRepaired = ({ current }: PlannedAndDeployedServer): boolean => mayRepair.includes(current.hostname);
   const [replaced, resized, postponed] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
   const zoneMoves = planZoneMoves(kept, replaced, cloud.zones, cloud.zoneCapacity ?? {});
-  const forgotten = leaving.filter((each) => isDecommissioned(each, deployed) && isBlockedByPeer(each, kept, deployed));
+  const forgotten = leaving.filter(
+    (each) => isDecommissioned(each, deployed) && mayBeBlockedByPeerFirewall(each, kept, deployed),
+  );
   const decommissionReasons: Record<string, string> = {
     ...Object.fromEntries(
       kept.flatMap(({ current: { id, decommissionReason } }) =>
@@ -214,9 +216,9 @@ export function computeChange(
     ...Object.fromEntries(leaving.map((current) => [current.id, distinctDecommissionReason(REMOVAL_REASON, current)])),
     ...Object.fromEntries(forgotten.map(({ id, decommissionReason }) => [id, decommissionReason!])),
   };
-  const transitions = planTransitions(plan, kept, deployed);
+  const transitions = planTemporaryConfigs(plan, kept, deployed);
   const pause = planConnectionDrainPause(transitions, kept, deployed);
-  const healthTransition = planHealthTransition(plan, deployed);
+  const healthTransition = planHealthCheckRelaxation(plan, deployed);
   const existing = [...kept, ...unfinished];
   const reachable = existing.filter((pair) => !isBeingRepaired(pair));
   const keys = existing.flatMap(({ current: { user } }) =>
@@ -254,7 +256,7 @@ export function computeChange(
     replaced: applyZoneMoveOrder(replaced, zoneMoves.steps, ({ planned }) => planned.id),
     zoneMoves,
     postponed,
-    recreatedUnfinished: unfinished.flatMap((pair): Replacement[] => {
+    recreatedUnfinished: unfinished.flatMap((pair): ServerResizeOrReplacement[] => {
       const reasons = pair.current.adopted ? [] : describeImageAndZoneChanges(pair, cloud, { byName: true });
       return reasons.length > 0 ? [{ ...pair, reasons }] : [];
     }),
@@ -276,7 +278,7 @@ export function computeChange(
       ];
     }),
     preliminaryPushTriggers: Object.fromEntries(
-      PRE_CONFIG_STEPS.map((what) => [
+      STEPS_BEFORE_CONFIG_PUSH.map((what) => [
         what,
         computeTriggers(deployed.preliminaryPushTriggers[what], () => [[], false]),
       ]),
@@ -292,7 +294,10 @@ export function computeChange(
 }
 
 /** The servers that `ha-cluster replace` deletes and recreates. */
-export function serversToRepair({ kept, protectedServers }: Pick<Change, "kept" | "protectedServers">): ServerPair[] {
+export function serversToRepair({
+  kept,
+  protectedServers,
+}: Pick<Change, "kept" | "protectedServers">): PlannedAndDeployedServer[] {
   return kept.filter(({ planned }) => !protectedServers.includes(planned.id));
 }
 
@@ -303,7 +308,7 @@ export function serversToRepair({ kept, protectedServers }: Pick<Change, "kept" 
  * server
  */
 export function describeImageAndZoneChanges(
-  { planned, current }: ServerPair,
+  { planned, current }: PlannedAndDeployedServer,
   { images, zones }: CloudFacts,
   { byName = false }: { byName?: boolean } = {},
 ): string[] {

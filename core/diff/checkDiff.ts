@@ -1,7 +1,7 @@
 import { firstProblemPerPath, type Problem } from "../config/problems";
 import type { Secrets } from "../config/spec";
 import type { Plan } from "../plan/plan";
-import { type Change, type CloudFacts, type OperatorIntent, NO_CLOUD_FACTS } from "./change";
+import { type Change, type CloudFacts, type OperatorOverrides, NO_CLOUD_FACTS } from "./change";
 import { checkAddressConflicts } from "./checks/addresses";
 import { checkDatacenterRemoval } from "./checks/departures";
 import { checkServiceContinuity } from "./checks/endpoints";
@@ -9,13 +9,13 @@ import { checkHostChanges } from "./checks/hosts";
 import {
   checkDatabaseEngineUnchanged,
   checkInternalNetwork,
-  checkInternalAddresses,
+  checkInternalIpsUnchanged,
   checkClusterNameUnchanged,
   checkAppRuntimesUnchanged,
   refuseSwitchToExistingHosts,
   checkSshUser,
 } from "./checks/identity";
-import { checkConcurrentStops, checkFailedServers, checkDecommissionSupport } from "./checks/machines";
+import { checkServerStopConflicts, checkFailedServers, checkDecommissionSupport } from "./checks/machines";
 import {
   checkPasswordVersionCount,
   checkHostKeyRotation,
@@ -31,9 +31,9 @@ import {
 } from "./checks/stores";
 import { checkTlsChange } from "./checks/tls";
 import {
-  checkAppSettingsInTransition,
+  checkAppEditsInTwoStepRollout,
   checkReadPortReuse,
-  checkTransitionPrerequisites,
+  checkTwoStepRolloutPrerequisites,
   checkVrrpTransition,
   checkVrrpChangeOnHosts,
 } from "./checks/transitions";
@@ -47,7 +47,7 @@ import { checkRootSecret } from "./rootSecret";
  */
 export function checkDiff(
   plan: Plan,
-  { mayDelete, deployedDatabaseTls }: Pick<OperatorIntent, "mayDelete" | "deployedDatabaseTls">,
+  { mayDelete, deployedDatabaseTls }: Pick<OperatorOverrides, "mayDelete" | "deployedDatabaseTls">,
   secrets: Secrets,
   deployed: Deployed,
   change: Change,
@@ -67,7 +67,7 @@ export function checkDiff(
   return [
     ...checkClusterNameUnchanged(plan, deployed),
     ...network,
-    ...(network.length > 0 ? [] : checkInternalAddresses(change)),
+    ...(network.length > 0 ? [] : checkInternalIpsUnchanged(change)),
     ...checkAppRuntimesUnchanged(change, deployed),
     ...checkDatabaseEngineUnchanged(plan, deployed),
     ...checkSshUser(plan, deployed, change),
@@ -87,13 +87,13 @@ export function checkDiff(
     ...firstProblemPerPath(checkStoreRestarts(change, deployed)),
     ...checkServiceContinuity(plan, deployed, change),
     ...checkVrrpTransition(plan, deployed, change),
-    ...checkTransitionPrerequisites(plan, deployed, change),
+    ...checkTwoStepRolloutPrerequisites(plan, deployed, change),
     ...checkReadPortReuse(plan, change),
-    ...firstProblemPerPath(checkAppSettingsInTransition(deployed, change)),
+    ...firstProblemPerPath(checkAppEditsInTwoStepRollout(deployed, change)),
     ...checkAddressConflicts(plan, deployed, change),
     ...checkFailedServers(change),
     ...checkDecommissionSupport(change),
-    ...checkConcurrentStops(change),
+    ...checkServerStopConflicts(change),
     ...firstProblemPerPath([...checkZoneChanges(change, cloud), ...checkZoneCapacity(change, cloud)]),
   ];
 }

@@ -15,7 +15,7 @@ export interface MissingGitHistory {
  */
 export const REFUSAL_WARNING_PREFIX = "`pulumi up` will be refused:";
 
-interface RunNote {
+interface CloudDeploymentNote {
   text: string;
   number: number;
   who: string;
@@ -85,10 +85,10 @@ export function checkOverwrite(
 function findRunMissingFromState(
   { number, note }: Pick<LastRollout, "number" | "note">,
   notes: readonly string[],
-): RunNote | undefined {
+): CloudDeploymentNote | undefined {
   if (note !== undefined && notes.includes(note)) return undefined;
   return notes
-    .flatMap((text): RunNote[] => {
+    .flatMap((text): CloudDeploymentNote[] => {
       const run = parseRunNote(text);
       return run ? [{ text, ...run }] : [];
     })

@@ -5,7 +5,7 @@ import { fileInBundle } from "./files";
  * Summary lines for behaviour changes that clients or applications notice. Each is printed when its pattern first
  * appears in haproxy.cfg.
  */
-const CLIENT_NOTICES: { line: RegExp; message: string }[] = [
+const HAPROXY_BEHAVIOR_CHANGE_NOTICES: { line: RegExp; message: string }[] = [
   {
     line: /del-header (\[\^A-Za-z0-9-\]|x-forwarded_for)/,
     message:
@@ -61,7 +61,7 @@ export function describeClientImpact(deployed: Deployed, bundles: Record<string,
   const pairs = Object.entries(deployed.bundles).map(([id, before]) =>
     [before, bundles[id] ?? ""].map((text) => fileInBundle(text, "/etc/haproxy/haproxy.cfg")),
   );
-  const added = CLIENT_NOTICES.filter(({ line }) =>
+  const added = HAPROXY_BEHAVIOR_CHANGE_NOTICES.filter(({ line }) =>
     pairs.some(([before, after]) => before !== "" && !line.test(before!) && line.test(after!)),
   ).map(({ message }) => message);
   return [...added, ...new Set(pairs.flatMap(([before, after]) => describeLiftedUploadLimits(before!, after!)))];

@@ -19,7 +19,7 @@ export function readStringInput(resource: StateResource | undefined, key: string
 }
 
 /** Reads a Pulumi Command's label: the trailing shell comment that gives the reason for its last run. */
-export function readCommandLabel(commands: CommandsByName, name: string): string | undefined {
+export function readCommandTrailingComment(commands: CommandsByName, name: string): string | undefined {
   return / # (.*)$/.exec(readStringInput(commands.get(name), "create"))?.[1];
 }
 
@@ -54,7 +54,7 @@ export function supportsDecommission(scripts: StateResource | undefined): boolea
  *
  * @param expand restores the file contents that the state stores only by reference; see core/render/bundle.ts
  */
-export function readBundles(
+export function readPushedConfigFiles(
   commands: CommandsByName,
   step: string,
   expand: (text: string) => string,
@@ -107,7 +107,7 @@ export function readCommandTargetIds(commands: CommandsByName, step: string): Re
 }
 
 /** Reads the events that last forced each `<server ID>-<step>` Command to run again, by server ID. */
-export function readPushTriggers(commands: CommandsByName, step: string): Record<string, string | undefined> {
+export function readCommandRerunReasons(commands: CommandsByName, step: string): Record<string, string | undefined> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
       name.endsWith(`-${step}`)
@@ -142,7 +142,7 @@ export function findInterruptedCommands(
  * existing hosts, `GROUP-HOSTNAME`. Every part may contain hyphens, so the datacenter or host name is read from the
  * server's configuration files.
  */
-export function findBootstrappedGroups(commands: CommandsByName): string[] {
+export function findEverConfiguredAppGroups(commands: CommandsByName): string[] {
   const groups = [...commands.values()].flatMap((each) => {
     if (!each.urn.includes("$ha-cluster:index:AppServer$")) return [];
     const host = getExistingHostAppGroup(resourceName(each).replace(/-config$/, ""), readStringInput(each, "stdin"));

@@ -1,7 +1,7 @@
 import { getStoreNameOfServer } from "../tiers/store/stores";
 import type { Deployed, DeployedServer } from "./deployed";
 import { fileInBundle } from "./files";
-import type { ServerPair } from "./matched";
+import type { PlannedAndDeployedServer } from "./matched";
 import { listPossiblyDeployedConfigs } from "./pushedBundles";
 
 /** The reason recorded when a server is taken out of service for good. Stored in the state, so it must never change. */
@@ -16,9 +16,13 @@ export function isDecommissioned({ id, decommissionReason }: DeployedServer, { p
 }
 
 /** Whether the firewall of a remaining peer may already block this database, witness or store server. */
-export function isBlockedByPeer(server: DeployedServer, kept: readonly ServerPair[], deployed: Deployed): boolean {
+export function mayBeBlockedByPeerFirewall(
+  server: DeployedServer,
+  kept: readonly PlannedAndDeployedServer[],
+  deployed: Deployed,
+): boolean {
   const { role, addresses } = server;
-  const isPeer = ({ current }: ServerPair): boolean =>
+  const isPeer = ({ current }: PlannedAndDeployedServer): boolean =>
     role === "store"
       ? current.role === role && getStoreNameOfServer(current) === getStoreNameOfServer(server)
       : current.role === "database" && (role === "database" || role === "witness");

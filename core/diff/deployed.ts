@@ -42,11 +42,11 @@ export interface Deployed {
   /** The CIDR of the internal network's first subnet, which stays the same when the network is enlarged. */
   internalCidr?: string;
   /** The highest number of allowed address pairs on any external Neutron port. */
-  pairs: number;
+  maxAllowedAddressPairs: number;
   /** Neutron ID of the provider network to which the load balancers are attached. */
   externalNetwork?: string;
   /** Names of the ports that reserve the VIPs in Neutron; see {@link vipPortName}. */
-  reserved: string[];
+  vipReservationPortNames: string[];
   /**
    * The SSH user in the stack outputs. A failed `up` also updates the outputs, so use this value only for servers with
    * no recorded user.
@@ -58,7 +58,7 @@ export interface Deployed {
    */
   pause?: string;
   /** The password versions that each step of a database password rotation last set, as text; see secretVersions.ts. */
-  passwords: Partial<Record<PasswordRotationStep, string>>;
+  passwordRotationLabels: Partial<Record<PasswordRotationStep, string>>;
   /**
    * The program's SSH public key, recorded at the start of the last run. For earlier ha-cluster versions, it is read from the Nova
    * key pair.
@@ -76,9 +76,9 @@ export interface Deployed {
   /**
    * Who last changed each server's configuration, by server ID. Earlier ha-cluster versions did not record this; see author.ts.
    */
-  bundleAuthors: Record<string, string>;
+  configAuthors: Record<string, string>;
   /** The temporary configuration files that each server last received during a two-step rollout, by server ID. */
-  transitionalBundles: Record<string, string>;
+  temporaryConfigFiles: Record<string, string>;
   /** IDs of the load balancers whose health checks an earlier run temporarily relaxed; see healthTransition.ts. */
   relaxedChecks?: string[];
   /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
@@ -86,16 +86,16 @@ export interface Deployed {
   /** The events, such as a resize, that last forced a server's configuration push and health check, by server ID. */
   pushTriggers: Record<string, string | undefined>;
   /** The events that last forced a rerun of each step before the configuration push, by step and server ID. */
-  preliminaryPushTriggers: Record<PreConfigStep, Record<string, string | undefined>>;
+  preliminaryPushTriggers: Record<StepBeforeConfigPush, Record<string, string | undefined>>;
   rollout: LastRollout;
   /** The application release that the last `pulumi up` deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
   uploadedReleases: Record<string, string>;
   /** The machine that received each release upload, by server ID: a Nova ID, or the host key of a pre-existing host. */
-  uploadTargets: Record<string, string>;
+  releaseUploadMachineIds: Record<string, string>;
   /** The script version on each server, by server ID. Undefined for scripts from an older ha-cluster version. */
-  versions: Record<string, string | undefined>;
+  scriptVersions: Record<string, string | undefined>;
 }
 
 /**
@@ -256,6 +256,6 @@ export type PasswordRotationStep = "database-passwords" | "database-password";
  * The steps that run before a server receives its configuration files, in order. `adoption` saves the original
  * configuration of a pre-existing host, and does not run on cloud servers.
  */
-export const PRE_CONFIG_STEPS = ["scripts", "adoption", "secrets"] as const;
+export const STEPS_BEFORE_CONFIG_PUSH = ["scripts", "adoption", "secrets"] as const;
 
-export type PreConfigStep = (typeof PRE_CONFIG_STEPS)[number];
+export type StepBeforeConfigPush = (typeof STEPS_BEFORE_CONFIG_PUSH)[number];

@@ -8,7 +8,14 @@ import type { Deployed, DeployedServer } from "./deployed";
  * Derives the slots (positions in the internal address range) of datacenters and application groups from the deployed
  * servers' IP addresses.
  */
-export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): DeployedLayout {
+export function deployedLayout({
+  servers,
+  internalCidr,
+  customer,
+  bundles,
+  rollout,
+  maxAllowedAddressPairs: pairs,
+}: Deployed): DeployedLayout {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
   const built = Object.keys(bundles).length > 0;
   // Earlier ha-cluster versions did not record the certificates.

@@ -3,7 +3,7 @@ import {
   defineStackKeyEffect,
   IMAGE_CHANGE_EFFECT,
   type StackKeyEffect,
-  defineSshSettingEffects,
+  describeSshSettingChanges,
 } from "../base/effect";
 import { BACKUP_SETTING_CHANGE_EFFECTS } from "../tiers/backup/schema";
 import { ENGINE_SETTING_CHANGE_EFFECTS } from "../tiers/database/schema";
@@ -58,7 +58,7 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
     "handover",
     "The stack file must match the host's internal address. Stop keepalived and change the address on the host first",
   ),
-  ...defineSshSettingEffects("machines.loadBalancers.<name>", "handover"),
+  ...describeSshSettingChanges("machines.loadBalancers.<name>", "handover"),
 
   "datacenters.<name>.availabilityZone": {
     effect: "replace",

@@ -4,7 +4,7 @@ import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../render/bundle";
 import { renderServerFiles } from "../render/files";
 
 /** Renders each server's configuration files and joins them into one text bundle, by server ID. */
-export function renderBundles(plan: Plan, samples: SampleAppFiles): Record<string, string> {
+export function renderConfigTextByServer(plan: Plan, samples: SampleAppFiles): Record<string, string> {
   return Object.fromEntries(
     listServers(plan).map((node) => [node.id, bundleFiles(renderServerFiles(plan, node, samples))]),
   );

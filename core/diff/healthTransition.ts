@@ -16,7 +16,7 @@ import type { HttpCheck } from "../plan/health";
  * therefore first accept any HTTP status, then the application servers switch, each validated against the new check, and only then
  * the load balancers get their planned configuration.
  */
-export interface HealthTransition {
+export interface HealthCheckRelaxation {
   /** Names of the HAProxy backends whose health checks accept any HTTP status during this run. May be empty. */
   backends: string[];
   /**
@@ -28,7 +28,7 @@ export interface HealthTransition {
   label: string;
 }
 
-export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTransition | undefined {
+export function planHealthCheckRelaxation(plan: Plan, deployed: Deployed): HealthCheckRelaxation | undefined {
   const { bundles, rollout, relaxedChecks: previouslyTransitioned = [] } = deployed;
   // After an interrupted run, a server may also have the files which that run was pushing.
   const possibleBundles = (id: string): string[] =>
@@ -43,7 +43,7 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
           possibleBundles(id).some(
             (text) =>
               !readBundledFileLines(text, TARGET_RELEASE_FILE).includes(release) &&
-              isHealthCheckNewToRelease(check, text),
+              mayDeployedAppFailHealthCheck(check, text),
           ),
       ),
   ).map(({ name }) => name);
@@ -54,7 +54,7 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
 /**
  * Whether the deployed application release may fail this health check, because it was only tested with other checks.
  */
-function isHealthCheckNewToRelease(check: HttpCheck, bundle: string): boolean {
+function mayDeployedAppFailHealthCheck(check: HttpCheck, bundle: string): boolean {
   if (fileInBundle(bundle, HEALTH_CHECKS_FILE) === "") return false;
   if (!readBundledFileLines(bundle, HEALTH_CHECKS_FILE).includes(formatHealthCheckLine(check))) return true;
   const wasDefault = parseDefaultCheckHosts(fileInBundle(bundle, HEALTH_SETTINGS_FILE)).includes(check.host);
@@ -65,12 +65,15 @@ function readBundledFileLines(bundle: string, path: string): string[] {
   return fileInBundle(bundle, path).split("\n");
 }
 
-export function mustRelaxHealthChecks(transition: HealthTransition | undefined): boolean {
+export function mustRelaxHealthChecks(transition: HealthCheckRelaxation | undefined): boolean {
   return transition !== undefined && transition.backends.length > 0;
 }
 
 /** Returns a copy of the load balancer in which the affected backends' health checks accept any HTTP status. */
-export function withRelaxedHealthChecks(node: PlannedLoadBalancer, transition: HealthTransition): PlannedLoadBalancer {
+export function withRelaxedHealthChecks(
+  node: PlannedLoadBalancer,
+  transition: HealthCheckRelaxation,
+): PlannedLoadBalancer {
   const backends = node.haproxy.backends.map((backend) =>
     backend.check.kind === "http" && transition.backends.includes(backend.name)
       ? { ...backend, check: { ...backend.check, accepts: "any" as const } }
@@ -80,7 +83,7 @@ export function withRelaxedHealthChecks(node: PlannedLoadBalancer, transition: H
 }
 
 /** Returns a preview line for each service whose health check accepts any HTTP status during this `pulumi up`. */
-export function describeHealthTransition(transition: HealthTransition | undefined): string[] {
+export function describeRelaxedHealthChecks(transition: HealthCheckRelaxation | undefined): string[] {
   return (transition?.backends ?? [])
     .filter((name) => !isWebSocketBackend(name))
     .map(

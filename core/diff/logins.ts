@@ -1,18 +1,19 @@
 import type { Plan } from "../plan/plan";
 import { type SecretVersion, parseSecretVersion } from "../plan/versions";
 import type { DeployedServer, ActiveSecretVersions } from "./deployed";
-import type { ServerPair } from "./matched";
+import type { PlannedAndDeployedServer } from "./matched";
+import { makeLabelDifferFromLast } from "./secretVersions";
 
 /** Changes to SSH access on the deployed servers. */
 export interface SshAccessChanges {
   /** The pending or most recent authorization of a new SSH user or key, by server ID. */
   logins: Record<string, SshAccessStep>;
   /** The SSH keys to revoke at the end of the run, by server ID. */
-  clientKeyRemovals: Record<string, KeyRemoval>;
+  clientKeyRemovals: Record<string, SshKeyRemoval>;
   /** The pending or most recent addition of a host key, by server ID. */
   hostKeys: Record<string, SshAccessStep>;
   /** The host keys to remove at the end of the run, by server ID. */
-  hostKeyRemovals: Record<string, KeyRemoval>;
+  hostKeyRemovals: Record<string, SshKeyRemoval>;
   /** Fingerprints of the temporary host keys from user data that are still trusted, by server ID. */
   firstHostKeys: Record<string, string>;
 }
@@ -28,12 +29,16 @@ export function planSshAccess(
     existing,
     reachable,
     rebuilt,
-  }: { existing: readonly ServerPair[]; reachable: readonly ServerPair[]; rebuilt: readonly string[] },
+  }: {
+    existing: readonly PlannedAndDeployedServer[];
+    reachable: readonly PlannedAndDeployedServer[];
+    rebuilt: readonly string[];
+  },
 ): SshAccessChanges {
   return {
-    logins: planLoginSteps(login, reachable),
+    logins: planSshAuthorizations(login, reachable),
     clientKeyRemovals: planKeyRemovals("sshKey", versions, existing),
-    hostKeys: planHostKeySteps(login, reachable),
+    hostKeys: planHostKeyAdditions(login, reachable),
     hostKeyRemovals: planKeyRemovals("hostKeys", versions, existing),
     firstHostKeys: trustedTemporaryHostKeys(existing, rebuilt),
   };
@@ -72,7 +77,10 @@ export function parseSshUserAndKeyVersions(login: string): {
  * The steps that authorize a new SSH user or key, by server ID. Each step is planned from its own server's Pulumi
  * state, because a run may have been interrupted after any server.
  */
-function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<string, SshAccessStep> {
+function planSshAuthorizations(
+  login: string,
+  pairs: readonly PlannedAndDeployedServer[],
+): Record<string, SshAccessStep> {
   const describeLogin = (each: string): string => {
     const { user, sshKey } = parseSshUserAndKeyVersions(each);
     return sshKey === 1 ? user : `${user} with key ${sshKey}`;
@@ -83,7 +91,10 @@ function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<str
 }
 
 /** The steps that add a new host key next to the current one, by server ID. */
-function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<string, SshAccessStep> {
+function planHostKeyAdditions(
+  login: string,
+  pairs: readonly PlannedAndDeployedServer[],
+): Record<string, SshAccessStep> {
   const { hostKeys: wanted } = parseSshUserAndKeyVersions(login);
   return planSshAccessSteps(login, pairs, "hostKeyAdditionLabel", (by) => {
     const { hostKeys } = parseSshUserAndKeyVersions(by);
@@ -91,7 +102,10 @@ function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<s
   });
 }
 
-function trustedTemporaryHostKeys(pairs: readonly ServerPair[], rebuilt: readonly string[]): Record<string, string> {
+function trustedTemporaryHostKeys(
+  pairs: readonly PlannedAndDeployedServer[],
+  rebuilt: readonly string[],
+): Record<string, string> {
   return Object.fromEntries(
     pairs.flatMap(({ current: { id, hostname, firstHostKey, isHostKeyUnconfirmed } }) =>
       firstHostKey !== undefined && (isHostKeyUnconfirmed ?? rebuilt.includes(hostname)) ? [[id, firstHostKey]] : [],
@@ -101,7 +115,7 @@ function trustedTemporaryHostKeys(pairs: readonly ServerPair[], rebuilt: readonl
 
 function planSshAccessSteps(
   login: string,
-  pairs: readonly ServerPair[],
+  pairs: readonly PlannedAndDeployedServer[],
   property: "login" | "hostKeyAdditionLabel",
   labelFor: (by: string) => string | undefined,
 ): Record<string, SshAccessStep> {
@@ -109,22 +123,14 @@ function planSshAccessSteps(
     pairs.flatMap(({ planned: { id }, current: { user: by, [property]: last } }): [string, SshAccessStep][] => {
       const label = by === undefined ? undefined : labelFor(by);
       if (label !== undefined)
-        return [[id, { previousLogin: by!, label: distinctStepLabel(label, last), isDue: true }]];
+        return [[id, { previousLogin: by!, label: makeLabelDifferFromLast(label, last), isDue: true }]];
       return last === undefined ? [] : [[id, { previousLogin: login, label: last, isDue: false }]];
     }),
   );
 }
 
-/**
- * Appends ", again" to an unchanged command label, so that Pulumi reruns the command. The earlier SSH change may have
- * been undone since.
- */
-function distinctStepLabel(label: string, last: string | undefined): string {
-  return last === label ? `${label}, again` : label;
-}
-
 /** Old SSH keys or host keys to remove from a server once the new keys work on all servers. */
-export interface KeyRemoval {
+export interface SshKeyRemoval {
   versions: SecretVersion[];
   /** The shell comment appended to the key removal command. The text changes only when the command must run again. */
   label: string;
@@ -140,14 +146,16 @@ const KEY_REMOVAL_LABELS = {
 function planKeyRemovals(
   kind: keyof typeof KEY_REMOVAL_LABELS,
   { [kind]: known }: ActiveSecretVersions,
-  pairs: readonly ServerPair[],
-): Record<string, KeyRemoval> {
+  pairs: readonly PlannedAndDeployedServer[],
+): Record<string, SshKeyRemoval> {
   const { property, label: prefix } = KEY_REMOVAL_LABELS[kind];
   const versions = known.slice(0, -1);
   return Object.fromEntries(
-    pairs.flatMap(({ planned: { id }, current: { [property]: last } }): [string, KeyRemoval][] => {
+    pairs.flatMap(({ planned: { id }, current: { [property]: last } }): [string, SshKeyRemoval][] => {
       if (versions.length === 0) return last === undefined ? [] : [[id, { versions, label: last, isDue: false }]];
-      return [[id, { versions, label: distinctStepLabel(`${prefix} ${versions.join(" and ")}`, last), isDue: true }]];
+      return [
+        [id, { versions, label: makeLabelDifferFromLast(`${prefix} ${versions.join(" and ")}`, last), isDue: true }],
+      ];
     }),
   );
 }

@@ -2,7 +2,7 @@ import type { PlannedServer } from "../plan/plan";
 import type { DeployedServer } from "./deployed";
 
 /** A server that is both in the plan and in the state. */
-export interface ServerPair {
+export interface PlannedAndDeployedServer {
   planned: PlannedServer;
   current: DeployedServer;
 }
@@ -11,11 +11,11 @@ export interface ServerPair {
 export interface MatchedServers {
   created: PlannedServer[];
   /** The deployed servers that stay in the plan and have been fully configured at least once. */
-  kept: ServerPair[];
+  kept: PlannedAndDeployedServer[];
   /** Servers that were created but never fully configured. They serve no traffic yet. */
-  unfinished: ServerPair[];
+  unfinished: PlannedAndDeployedServer[];
   /** Servers that are no longer in the plan. They are deleted at the end of the run. */
   leaving: DeployedServer[];
   /** The deployed servers whose availability zone in the stack file differs from the zone in the Pulumi state. */
-  rezoned: ServerPair[];
+  rezoned: PlannedAndDeployedServer[];
 }

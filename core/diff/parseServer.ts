@@ -5,11 +5,11 @@ import {
   supportsDecommission,
   resourceName,
   extractProviderErrorCause,
-  readCommandLabel,
+  readCommandTrailingComment,
 } from "./commands";
 import { ADOPTED_METADATA_KEY, HOST_KEY_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata";
 import type { DeployedServer, PortName, StateResource } from "./deployed";
-import { parseBundleAddresses } from "./sshRoutes";
+import { parseServerIpsFromConfig } from "./sshRoutes";
 
 /** Parses a Nova instance from the state. Returns undefined if the instance is not a cluster server. */
 export function parseDeployedServer(
@@ -25,11 +25,11 @@ export function parseDeployedServer(
     const found = ports.get(`${id}-${portName}`)?.outputs?.["allFixedIps"];
     return Array.isArray(found)
       ? found.map(String)
-      : (parseBundleAddresses(role, readStringInput(commands.get(`${id}-config`), "stdin"))[portName] ?? []);
+      : (parseServerIpsFromConfig(role, readStringInput(commands.get(`${id}-config`), "stdin"))[portName] ?? []);
   };
   const expectedPorts: PortName[] = role === "load-balancer" ? ["external", "internal"] : ["internal"];
   const externalPort = role === "load-balancer" ? ports.get(`${id}-external`)?.id : undefined;
-  const labelOf = (step: string): string | undefined => readCommandLabel(commands, `${id}-${step}`);
+  const labelOf = (step: string): string | undefined => readCommandTrailingComment(commands, `${id}-${step}`);
   const user = readSshUserAndKeyVersions(instance, commands.get(`${id}-scripts`));
   const failed = instance.initErrors
     ?.filter((error) => error !== INCOMPLETE_RECOVERY_MARKER)

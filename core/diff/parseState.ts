@@ -1,25 +1,31 @@
 import {
-  readPushTriggers,
+  readCommandRerunReasons,
   findPendingCreates,
   readUploadedReleases,
-  readBundles,
+  readPushedConfigFiles,
   COMMAND_TYPE,
   findInterruptedCommands,
-  findBootstrappedGroups,
+  findEverConfiguredAppGroups,
   readStringInput,
   isDatabaseBootstrapped,
   readCommandTargetIds,
   resourceName,
-  readCommandLabel,
+  readCommandTrailingComment,
   readConfigAuthors,
   readScriptVersions,
 } from "./commands";
-import { extractSharedTexts, expandBundle } from "../render/bundle";
+import { extractSharedFileContents, expandBundle } from "../render/bundle";
 import type { RecordedReleases } from "../tiers/app/release";
-import { type RolloutRecord, mapRecordBundles, readLastRollout } from "./rollout";
+import { type RolloutRecord, mapConfigTextsInRolloutRecord, readLastRollout } from "./rollout";
 import { omitUndefined, parseDeployedServer, readStringProperty } from "./parseServer";
 import { chooseSshAddress } from "./sshRoutes";
-import { type Deployed, PRE_CONFIG_STEPS, type PendingOperation, type StateResource, vipPortName } from "./deployed";
+import {
+  type Deployed,
+  STEPS_BEFORE_CONFIG_PUSH,
+  type PendingOperation,
+  type StateResource,
+  vipPortName,
+} from "./deployed";
 
 /** Parses the resources of a Pulumi state. Secrets may stay encrypted, because none is read. */
 export function parseDeployedState(
@@ -44,9 +50,12 @@ export function parseDeployedState(
   const [external] = externalPorts;
   const [root] = ofType("pulumi:pulumi:Stack").values();
   const [cluster] = ofType("ha-cluster:index:Cluster").values();
-  const texts = extractSharedTexts(readStringInput(cluster, "texts"));
+  const texts = extractSharedFileContents(readStringInput(cluster, "texts"));
   const expand = (bundle: string): string => expandBundle(bundle, texts);
-  const [bundles, pushTriggers] = [readBundles(commands, "config", expand), readPushTriggers(commands, "config")];
+  const [bundles, pushTriggers] = [
+    readPushedConfigFiles(commands, "config", expand),
+    readCommandRerunReasons(commands, "config"),
+  ];
   const transitionLabels = Object.fromEntries(
     servers.flatMap(({ id, transitionLabel }) => (transitionLabel === undefined ? [] : [[id, transitionLabel]])),
   );
@@ -62,11 +71,11 @@ export function parseDeployedState(
     serversWithoutInstance: [
       ...new Set([...ports.keys()].map((name) => name.replace(/-(external|internal)$/, ""))),
     ].filter((id) => !id.startsWith(vipPortName("")) && !servers.some((each) => each.id === id)),
-    pairs: Math.max(
+    maxAllowedAddressPairs: Math.max(
       0,
       ...externalPorts.map(({ outputs }) => (outputs?.["allowedAddressPairs"] as unknown[] | undefined)?.length ?? 0),
     ),
-    reserved: [...ports.keys()].filter((name) => name.startsWith(vipPortName(""))),
+    vipReservationPortNames: [...ports.keys()].filter((name) => name.startsWith(vipPortName(""))),
     ...omitUndefined({
       customer: readNameWithoutSuffix(ofType("openstack:networking/network:Network").get("internal"), "-internal"),
       clusterName: readNameWithoutSuffix(
@@ -76,7 +85,7 @@ export function parseDeployedState(
       internalCidr: internal && readStringProperty(internal, "cidr"),
       sshUser: /(\S+)@\S+$/.exec(logins[0] ?? "")?.[1],
       externalNetwork: external && readStringProperty(external, "networkId"),
-      pause: readCommandLabel(commands, "ports-pause"),
+      pause: readCommandTrailingComment(commands, "ports-pause"),
       publicKey: keySource && readStringProperty(keySource, "publicKey"),
     }),
     serverGroups: Object.fromEntries(
@@ -85,27 +94,27 @@ export function parseDeployedState(
         id,
       ]),
     ),
-    passwords: omitUndefined({
-      "database-passwords": readCommandLabel(commands, "database-passwords"),
-      "database-password": readCommandLabel(commands, "database-password"),
+    passwordRotationLabels: omitUndefined({
+      "database-passwords": readCommandTrailingComment(commands, "database-passwords"),
+      "database-password": readCommandTrailingComment(commands, "database-password"),
     }),
     isBootstrapped: isDatabaseBootstrapped(commands),
-    bootstrappedGroups: findBootstrappedGroups(commands),
+    bootstrappedGroups: findEverConfiguredAppGroups(commands),
     bundles,
-    bundleAuthors: readConfigAuthors(commands),
-    transitionalBundles: readBundles(commands, "between", expand),
+    configAuthors: readConfigAuthors(commands),
+    temporaryConfigFiles: readPushedConfigFiles(commands, "between", expand),
     ...(relaxedChecks.length > 0 && { relaxedChecks }),
     pendingCreates: findPendingCreates(pending, resources),
-    versions: readScriptVersions(commands),
+    scriptVersions: readScriptVersions(commands),
     releases: (cluster?.inputs?.["releases"] ?? {}) as RecordedReleases,
     uploadedReleases: readUploadedReleases(commands),
-    uploadTargets: readCommandTargetIds(commands, "release"),
+    releaseUploadMachineIds: readCommandTargetIds(commands, "release"),
     pushTriggers,
     preliminaryPushTriggers: Object.fromEntries(
-      PRE_CONFIG_STEPS.map((what) => [what, readPushTriggers(commands, what)]),
+      STEPS_BEFORE_CONFIG_PUSH.map((what) => [what, readCommandRerunReasons(commands, what)]),
     ) as Deployed["preliminaryPushTriggers"],
     rollout: readLastRollout(
-      record && mapRecordBundles(record, expand),
+      record && mapConfigTextsInRolloutRecord(record, expand),
       protection?.outputs?.["rollout"] as number | undefined,
       findInterruptedCommands(pending, commands),
       { bundles, transitionLabels, after: pushTriggers },

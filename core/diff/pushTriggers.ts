@@ -16,7 +16,7 @@ export function computePushTrigger(
   { number, isComplete }: Pick<LastRollout, "number" | "isComplete">,
 ): string | undefined {
   const known = previous?.split("; ") ?? [];
-  const wanted = isComplete ? events : [...events, interruptedRunTrigger(number)];
+  const wanted = isComplete ? events : [...events, rerunReasonAfterInterruption(number)];
   if (!isDue && wanted.every((each) => known.includes(each))) return previous;
   const trigger = wanted.join("; ");
   return trigger === previous ? `${trigger}; again` : trigger;
@@ -26,6 +26,6 @@ export function computePushTrigger(
  * Returns the text that makes Pulumi repeat a configuration push after an interrupted run. The text is stored in the
  * state and compared later, so it must never change.
  */
-export function interruptedRunTrigger(number: number): string {
+export function rerunReasonAfterInterruption(number: number): string {
   return `rollout ${number} was cut`;
 }

@@ -17,7 +17,7 @@ export function listPossiblyDeployedConfigs(
   deployed: Deployed,
 ): string[] {
   const { id } = server;
-  const { bundles, transitionalBundles, rollout } = deployed;
+  const { bundles, temporaryConfigFiles: transitionalBundles, rollout } = deployed;
   const known = hasTemporaryConfig(server, deployed) ? transitionalBundles[id] : bundles[id];
   return [known, ...(rollout.isComplete ? [] : (rollout.possibleBundles[id] ?? []))].filter(
     (each) => each !== undefined,

@@ -2,13 +2,16 @@ import type { Plan, PlannedAppServer } from "../plan/plan";
 import type { Deployed } from "./deployed";
 import { MIGRATION_COMMAND_PATH } from "../tiers/app/release";
 import { fileInBundle } from "./files";
-import type { MatchedServers, ServerPair } from "./matched";
+import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 
 /**
  * Chooses the server of each group that runs `migrate`: the one that ran it last if it still exists, otherwise another
  * deployed server. A new server is the last choice, because it is configured after the others already run the release.
  */
-export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Deployed, "servers" | "bundles">): Plan {
+export function assignDbMigrationServers(
+  plan: Plan,
+  { servers, bundles }: Pick<Deployed, "servers" | "bundles">,
+): Plan {
   const chosen = new Map<string, string>();
   // The Pulumi state can still hold a deleted server's configuration files, so check the server list instead.
   const deployedIds = new Set(servers.flatMap(({ id, pushed }) => (pushed ? [id] : [])));
@@ -60,10 +63,10 @@ function rolloutRank(isDeployed: boolean, migrates: boolean): number {
  * @param recreated kept servers that will be recreated, and so lose their release
  */
 export function findServersWithRelease(
-  kept: readonly ServerPair[],
-  recreated: readonly ServerPair[],
+  kept: readonly PlannedAndDeployedServer[],
+  recreated: readonly PlannedAndDeployedServer[],
   { appServers }: Pick<Plan, "appServers">,
-  { uploadedReleases, uploadTargets }: Pick<Deployed, "uploadedReleases" | "uploadTargets">,
+  { uploadedReleases, releaseUploadMachineIds: uploadTargets }: Pick<Deployed, "uploadedReleases" | "releaseUploadMachineIds">,
 ): string[] {
   const hosts = appServers.filter(
     ({ id, host, release }) =>

@@ -2,15 +2,15 @@ import type { SampleAppFiles } from "../tiers/app/samples";
 import { digestPem } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
 import { bundleFiles } from "../render/bundle";
-import { interruptedRunTrigger } from "./pushTriggers";
+import { rerunReasonAfterInterruption } from "./pushTriggers";
 import type { Change } from "./change";
 import type { Deployed, StateResource, LastRollout, ActiveSecretVersions } from "./deployed";
-import { renderBundles, diffBundles, applyBundleDiff } from "./files";
+import { renderConfigTextByServer, diffBundles, applyBundleDiff } from "./files";
 import { sortAppServersForRollout } from "./releases";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
 import { selectSecretVersionsToRecord } from "./secretVersions";
 import { getStoreNameOfServer } from "../tiers/store/stores";
-import { renderTransitionFiles } from "./transitions";
+import { renderTemporaryConfigFiles } from "./transitions";
 import { jumpHostDatacenterOf } from "../plan/servers";
 
 /**
@@ -81,7 +81,7 @@ export function readLastRollout(
   if (record) {
     const { number, by, note, versions, certificates, secrets } = record;
     const isComplete = number === end;
-    const possibleBundles = findPossiblyPushedBundles(record, arrived);
+    const possibleBundles = findPossiblyPushedConfigs(record, arrived);
     const served = certificates && possiblyServedCertificates(certificates, isComplete);
     return {
       ...{ number, isComplete, possibleBundles, ...selectSecretVersionsToRecord(versions, isComplete) },
@@ -118,7 +118,10 @@ export function compactRolloutRecord(record: RolloutRecord, { bundles }: Pick<De
 }
 
 /** Applies a function to every bundle of configuration files in a rollout record. */
-export function mapRecordBundles(record: RolloutRecord, transform: (text: string) => string): RolloutRecord {
+export function mapConfigTextsInRolloutRecord(
+  record: RolloutRecord,
+  transform: (text: string) => string,
+): RolloutRecord {
   const left = Object.entries(record.left).map(([id, texts]) => [id, texts.map(transform)]);
   return {
     ...record,
@@ -127,7 +130,7 @@ export function mapRecordBundles(record: RolloutRecord, transform: (text: string
   };
 }
 
-function findPossiblyPushedBundles(
+function findPossiblyPushedConfigs(
   { number, left, made, ...record }: RolloutRecord,
   { bundles, transitionLabels, after }: CompletedPushes,
 ): LastRollout["possibleBundles"] {
@@ -144,15 +147,15 @@ function findPossiblyPushedBundles(
       return arrived(each) || (before >= number && chain !== name);
     });
   const reached = new Set(steps.filter(arrived).map(({ id }) => id));
-  const newCertificates = Object.fromEntries(
+  const configsByServer = Object.fromEntries(
     Object.entries(left).filter(
-      ([id]) => !reached.has(id) && !(after[id] ?? "").split("; ").includes(interruptedRunTrigger(number - 1)),
+      ([id]) => !reached.has(id) && !(after[id] ?? "").split("; ").includes(rerunReasonAfterInterruption(number - 1)),
     ),
   );
   for (const { id, text } of steps.filter((step, index) => mayHaveBegun(step, index) && !arrived(step)))
-    newCertificates[id] = [...new Set([...(newCertificates[id] ?? []), text])];
-  for (const id of made) if (bundles[id] === undefined) newCertificates[id] = [];
-  return newCertificates;
+    configsByServer[id] = [...new Set([...(configsByServer[id] ?? []), text])];
+  for (const id of made) if (bundles[id] === undefined) configsByServer[id] = [];
+  return configsByServer;
 }
 
 /**
@@ -172,7 +175,7 @@ export function mustUpdateRolesSerially({
  * Whether the server is reachable at the start of the run: its SSH jump host is deployed, and its datacenter is not
  * new.
  */
-function isReachableAtStart(
+function isSshReachableBeforeRollout(
   node: PlannedServer,
   { kept, configuredServers }: Pick<Change, "kept" | "configuredServers">,
 ): boolean {
@@ -192,7 +195,7 @@ export function shouldUpdateWitnessFirst(
   const isHealthy = ({ id }: PlannedServer): boolean =>
     change.protectedServers.includes(id) && !change.unhealthy.includes(id);
   if (!witness || isHealthy(witness) || change.rejoining.includes(witness.id)) return false;
-  return isReachableAtStart(witness, change) && databases.every(isHealthy);
+  return isSshReachableBeforeRollout(witness, change) && databases.every(isHealthy);
 }
 
 /**
@@ -205,7 +208,7 @@ export function partitionByReachability<Node extends PlannedServer>(
 ): [reached: Node[], others: Node[]] {
   const isDeployed = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
   const ordered = sortForUpdate(nodes, change);
-  const reached = ordered.filter((node) => isDeployed(node.id) && isReachableAtStart(node, change));
+  const reached = ordered.filter((node) => isDeployed(node.id) && isSshReachableBeforeRollout(node, change));
   const others = ordered.filter((node) => !reached.includes(node));
   return [reached, [...others.filter(({ id }) => isDeployed(id)), ...others.filter(({ id }) => !isDeployed(id))]];
 }
@@ -224,7 +227,7 @@ export function orderStoreServers<Node extends PlannedServer>(
     !change.kept.some(
       ({ planned }) => getStoreNameOfServer(planned) === getStoreNameOfServer(node) && planned.role === "store",
     );
-  const reached = all.filter((node) => !isNew(node) && isReachableAtStart(node, change));
+  const reached = all.filter((node) => !isNew(node) && isSshReachableBeforeRollout(node, change));
   const isProtected = ({ id }: Node): boolean => change.protectedServers.includes(id);
   return [
     [...reached.filter((node) => !isProtected(node)), ...reached.filter(isProtected)],
@@ -251,10 +254,10 @@ export function createRolloutRecord(
   for (const { planned: node } of change.kept) {
     const move = change.transitions[node.id];
     if (move?.isDue !== true || !change.protectedServers.includes(node.id)) continue;
-    const text = bundleFiles(renderTransitionFiles(plan, node, move, samples));
+    const text = bundleFiles(renderTemporaryConfigFiles(plan, node, move, samples));
     steps.push({ id: node.id, between: move.label, chain: [0, "between"], text });
   }
-  const texts = renderBundles(plan, samples);
+  const texts = renderConfigTextByServer(plan, samples);
   const keptIds = new Set(change.kept.map(({ planned }) => planned.id));
   // SSH reaches a database server through its datacenter's load balancer, so update the server last if that load
   // balancer is new.

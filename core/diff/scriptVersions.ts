@@ -1,10 +1,14 @@
 import { type Plan, listServers, serverSoftwareOf } from "../plan/plan";
 import { groupBy } from "../plan/lint/report";
-import { type AllScripts, selectScriptsForRole, computeScriptsVersion } from "../render/scripts";
+import { type ScriptsWithRoles, selectScriptsForRole, computeScriptsVersion } from "../render/scripts";
 import type { Deployed } from "./deployed";
 
 /** Returns preview lines for servers that get new scripts: one per role and runtime, database engine or store. */
-export function describeScriptUpgrade(all: AllScripts, plan: Plan, { versions }: Pick<Deployed, "versions">): string[] {
+export function describeScriptUpgrade(
+  all: ScriptsWithRoles,
+  plan: Plan,
+  { scriptVersions: versions }: Pick<Deployed, "scriptVersions">,
+): string[] {
   const servers = listServers(plan).filter(({ id }) => id in versions);
   const kinds = [...groupBy(servers, (each) => [each.role, serverSoftwareOf(plan, each)].join()).values()];
   return kinds.flatMap((members) => {

@@ -1,5 +1,5 @@
 import type { Secrets } from "../config/spec";
-import { parseCertificates, formatIsoDate, digestPem, earliestExpiry } from "../plan/lint/chain";
+import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry } from "../plan/lint/chain";
 import type { Plan } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import type { Deployed, SecretFingerprints } from "./deployed";
@@ -26,7 +26,7 @@ export function fingerprintSecrets(
       users: Object.fromEntries(
         Object.entries(userPasswords).map(([name, password]) => [
           name,
-          fingerprint(fingerprintInput(USERS_KEY, name, password)),
+          fingerprint(fingerprintInput(DATABASE_USERS_STACK_KEY, name, password)),
         ]),
       ),
     }),
@@ -37,7 +37,7 @@ export function fingerprintSecrets(
 }
 
 const ROOT_FINGERPRINT_INPUT = "root secret";
-const USERS_KEY = "database.users";
+const DATABASE_USERS_STACK_KEY = "database.users";
 
 /** Prefixes a value with its location, so that equal secrets get different fingerprints. */
 function fingerprintInput(group: string, name: string, value: string): string {
@@ -62,7 +62,7 @@ export function describeSecretChanges(
   const samePassword =
     vrrpPassword === undefined ? before.vrrpPassword === undefined : isUnchanged(vrrpPassword, before.vrrpPassword);
   return [
-    ...(samePassword ? [] : [`vrrp.password: changed; ${HANDOVER_NOTICE}`]),
+    ...(samePassword ? [] : [`vrrp.password: changed; ${LOAD_BALANCER_UPDATE_NOTICE}`]),
     ...(["password", "privateKey"] as const)
       .filter((key) => backup && before.backup && !isUnchanged(backup[key], before.backup[key]))
       .map((key) => `backup.${key}: changed; each database tests the new value before using it; nothing stops`),
@@ -71,11 +71,11 @@ export function describeSecretChanges(
         ([name, password]) =>
           before.users &&
           Object.hasOwn(before.users, name) &&
-          !isUnchanged(fingerprintInput(USERS_KEY, name, password), before.users[name]),
+          !isUnchanged(fingerprintInput(DATABASE_USERS_STACK_KEY, name, password), before.users[name]),
       )
       .map(
         ([name]) =>
-          `${USERS_KEY}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
+          `${DATABASE_USERS_STACK_KEY}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
       ),
     ...Object.entries(before.environments).flatMap(([group, fingerprints]) => {
       const values = environments[group] ?? {};
@@ -106,9 +106,9 @@ export function describeCertificateChanges(
     .filter(({ certificate }) => !served.includes(digestPem(certificate)))
     .map(
       ({ name, certificate }) =>
-        `certificates.${name}: changed, valid until ${formatIsoDate(earliestExpiry(parseCertificates(certificate)))}; ${HANDOVER_NOTICE}`,
+        `certificates.${name}: changed, valid until ${formatIsoDate(earliestCertificateExpiry(parseCertificates(certificate)))}; ${LOAD_BALANCER_UPDATE_NOTICE}`,
     );
 }
 
-const HANDOVER_NOTICE =
+const LOAD_BALANCER_UPDATE_NOTICE =
   "the load balancers are updated one at a time, and the active one hands over the VIPs first; nothing stops";

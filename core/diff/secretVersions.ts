@@ -69,7 +69,7 @@ export interface PasswordRotation {
 
 export function planPasswordRotation(
   { databasePassword: versions }: ActiveSecretVersions,
-  { passwords }: Pick<Deployed, "passwords">,
+  { passwordRotationLabels: passwords }: Pick<Deployed, "passwordRotationLabels">,
 ): PasswordRotation | undefined {
   const { "database-passwords": both, "database-password": one } = passwords;
   if (versions.length === 1) {

@@ -4,13 +4,13 @@ import type { Role } from "../plan/servers";
 import type { Deployed, DeployedServer, PortName } from "./deployed";
 import { fileInBundle } from "./files";
 import { listPossiblyDeployedConfigs } from "./pushedBundles";
-import type { MatchedServers, ServerPair } from "./matched";
+import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 
 /**
  * Reads a server's IP addresses from its configuration files, by Neutron port. The internal address is listed last; see
  * core/render/network.ts.
  */
-export function parseBundleAddresses(role: Role, bundle: string): Partial<Record<PortName, string[]>> {
+export function parseServerIpsFromConfig(role: Role, bundle: string): Partial<Record<PortName, string[]>> {
   const all = [...fileInBundle(bundle, "/etc/ha-cluster/addresses").matchAll(/^\S+ ([0-9a-f.:]+)\/\d+ \S+$/gm)].map(
     ([, address]) => address!,
   );
@@ -25,19 +25,22 @@ export function chooseSshAddress(server: DeployedServer, found: Deployed): strin
   const portAddresses = (server.addresses.external ?? []).filter((each) => !each.includes(":"));
   if (server.lostPorts.includes("external")) return undefined;
   const texts = listPossiblyDeployedConfigs(server, found).map(
-    (text) => parseBundleAddresses(server.role, text).external ?? [],
+    (text) => parseServerIpsFromConfig(server.role, text).external ?? [],
   );
   return portAddresses.find((each) => texts.length > 0 && texts.every((all) => all.includes(each))) ?? portAddresses[0];
 }
 
 /** The deployed servers that stay in the plan, and the IDs of the unreachable servers. */
-type KeptServers = Pick<MatchedServers, "kept"> & { unreachable: readonly string[] };
+type ServerReachability = Pick<MatchedServers, "kept"> & { unreachable: readonly string[] };
 
 /**
  * Returns a lookup for a datacenter's SSH jump host at the start of a run: its own load balancer or, if that is
  * unreachable, another one.
  */
-export function jumpHostLookup({ kept, unreachable }: KeptServers): (datacenter: string) => DeployedServer | undefined {
+export function jumpHostLookup({
+  kept,
+  unreachable,
+}: ServerReachability): (datacenter: string) => DeployedServer | undefined {
   const balancers = kept
     .map(({ current }) => current)
     .filter(
@@ -48,7 +51,7 @@ export function jumpHostLookup({ kept, unreachable }: KeptServers): (datacenter:
 
 /** The database on which a password rotation starts, and the load balancer through which it is reached. */
 export function findPasswordRotationTarget(
-  change: KeptServers,
+  change: ServerReachability,
 ): { database: DeployedServer; jumpHost: DeployedServer } | undefined {
   const found = change.kept.find(
     ({ planned: { id, role } }) => role === "database" && !change.unreachable.includes(id),
@@ -60,10 +63,10 @@ export function findPasswordRotationTarget(
 /** Lists the IDs of the deployed servers that may have an outdated prefix length for the internal network. */
 export function findOutdatedPrefixLengths(
   { internal }: Plan,
-  kept: readonly ServerPair[],
+  kept: readonly PlannedAndDeployedServer[],
   deployed: Deployed,
 ): string[] {
-  const prefixLengths = ({ planned, current }: ServerPair): string[] =>
+  const prefixLengths = ({ planned, current }: PlannedAndDeployedServer): string[] =>
     listPossiblyDeployedConfigs(current, deployed).flatMap((text) =>
       [...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ ([0-9.]+)\/(\d+) \S+$/gm)].flatMap(
         ([, address, length]) => (address === planned.internal ? [length!] : []),

@@ -4,7 +4,7 @@ import { describeClientImpact } from "./clientImpact";
 import type { Change } from "./change";
 import type { Deployed } from "./deployed";
 import { changedFiles } from "./files";
-import { describeHealthTransition } from "./healthTransition";
+import { describeRelaxedHealthChecks } from "./healthTransition";
 import type { PlannedServer } from "../plan/plan";
 import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
@@ -19,7 +19,9 @@ const APP_RESTART_FILES = [
   "/etc/ha-cluster/app.env",
   "/etc/ha-cluster/environment",
   "/etc/systemd/system/app.service.d/environment.conf",
-  ...Object.values(RUNTIMES).flatMap(({ capacity, files }) => files(capacity).map(({ path }) => path)),
+  ...Object.values(RUNTIMES).flatMap(({ capacity, renderConfigFiles: files }) =>
+    files(capacity).map(({ path }) => path),
+  ),
 ];
 
 /** For each role, the files whose change causes a restart, and the summary text for that restart. */
@@ -97,7 +99,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     ]),
     ...pushed.map(({ planned, files }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: ${describeFileChanges(planned, files)}${describeTransition(change, planned)}`,
+      `${planned.id}: ${describeFileChanges(planned, files)}${describeTwoStepUpdate(change, planned)}`,
     ]),
     ...change.kept.flatMap(({ planned: { id, datacenter }, current: { lostPorts } }): [string, string][] =>
       lostPorts.length === 0 || replaced.has(id)
@@ -109,7 +111,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
             ],
           ],
     ),
-    ...describeRepeatedPushes(change, deployed, [
+    ...describeResumedConfigUpdates(change, deployed, [
       ...replaced,
       ...[...change.resized, ...pushed].map(({ planned }) => planned.id),
     ]),
@@ -130,10 +132,10 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
   const others = [
     ...describeInterruptedRollout(deployed),
     ...describeOutdatedImages(change),
-    ...describeLeftoverMayReplace(change),
+    ...describeStaleReplacePermissions(change),
     ...describeZoneMoves(change),
     ...describeCapacityChanges(change.kept, deployed),
-    ...describeHealthTransition(change.healthTransition),
+    ...describeRelaxedHealthChecks(change.healthTransition),
     ...describePasswordOverlap(change),
     ...describeKeyRemovals(change),
     ...describeClientImpact(deployed, bundles),
@@ -178,7 +180,7 @@ function describeOutdatedImages({ kept, replaced, postponed }: Change): string[]
 }
 
 /** Warns about leftover `mayReplace` entries, which would recreate the servers when the provider updates the image. */
-function describeLeftoverMayReplace({ leftoverMayReplace: ids }: Change): string[] {
+function describeStaleReplacePermissions({ leftoverMayReplace: ids }: Change): string[] {
   if (ids.length === 0) return [];
   return [
     `mayReplace: ${ids.join(", ")} already ${ids.length === 1 ? "matches" : "match"} the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild`,
@@ -245,7 +247,7 @@ function describeKeyRemovals({ clientKeyRemovals, hostKeyRemovals }: Change): st
 }
 
 /** Describes a load balancer's transitional configuration, which it keeps until the servers behind it are updated. */
-function describeTransition({ transitions }: Change, { id, role }: PlannedServer): string {
+function describeTwoStepUpdate({ transitions }: Change, { id, role }: PlannedServer): string {
   const move = transitions[id];
   return role === "load-balancer" && move?.isDue === true
     ? `; updated in two steps (transitional configuration: ${move.label})`
@@ -256,7 +258,7 @@ function describeTransition({ transitions }: Change, { id, role }: PlannedServer
  * Lists the servers whose planned files are unchanged, but which an interrupted run left with a transitional
  * configuration.
  */
-function describeRepeatedPushes(
+function describeResumedConfigUpdates(
   { kept, pushTriggers }: Change,
   deployed: Deployed,
   others: readonly string[],

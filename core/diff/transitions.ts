@@ -2,10 +2,10 @@ import type { InterfaceAddress, Plan, PlannedAppServer, PlannedLoadBalancer, Pla
 import { applyRolloutOverrides, type RolloutOverrides } from "../plan/transition";
 import { type Bind, isWebSocketBackend } from "../plan/haproxy";
 import { parseRequestCapacities, describeCapacityDecrease, describeCapacityIncrease } from "./capacity";
-import { requestsPerService } from "../tiers/app/capacity";
+import { maxConcurrentRequestsPerService } from "../tiers/app/capacity";
 import { requireDatabaseCluster } from "../tiers/database/cluster";
 import {
-  pickAdvertFields,
+  pickOverridableVrrpSettings,
   type VrrpSettingsByInstance,
   parseVrrpAdvertSettings,
   getPlannedVrrpSettings,
@@ -15,7 +15,7 @@ import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, planned
 import type { Deployed } from "./deployed";
 import { fileInBundle } from "./files";
 import { hasTemporaryConfig, listPossiblyDeployedConfigs } from "./pushedBundles";
-import type { ServerPair } from "./matched";
+import type { PlannedAndDeployedServer } from "./matched";
 import type { SampleAppFiles } from "../tiers/app/samples";
 import type { ConfigFile } from "../base/file";
 import { renderAppServerFiles, renderServerFiles } from "../render/files";
@@ -28,7 +28,7 @@ import { renderAppServerFiles, renderServerFiles } from "../render/files";
  * First the load balancers support both the old and the new value. Then the servers behind them are updated, with
  * applications also answering on their old port. Finally every server gets its planned configuration.
  */
-export interface ServerTransition {
+export interface TemporaryServerConfig {
   /** An application server's old TCP ports, to which the load balancers may still connect. Empty for other roles. */
   previousPorts: number[];
   /** The old settings that a load balancer keeps supporting during the rollout. Absent for other roles. */
@@ -50,15 +50,15 @@ export interface ConnectionDrainPause {
 }
 
 /** The ports, addresses, limits and VRRP settings that may currently be in effect, collected from all servers. */
-interface CurrentSettings {
+interface DeployedConnectionSettings {
   /** The ports to which the load balancers connect, by application address. */
   backendPorts: ReadonlyMap<string, ReadonlySet<number>>;
   /** Database endpoints in use that differ from the planned one. */
-  endpoints: Bind[];
-  readers: Bind[] | undefined;
+  oldDatabaseEndpoints: Bind[];
+  oldDatabaseReadEndpoints: Bind[] | undefined;
   gateways: string[];
   /** The TCP port on which each application answers now, by IP address, if it may not use the planned port yet. */
-  ports: Record<string, number>;
+  appPortsByAddress: Record<string, number>;
   /**
    * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
    */
@@ -69,16 +69,16 @@ interface CurrentSettings {
 }
 
 /** Plans the temporary configuration that each deployed server needs for a two-step rollout, by server ID. */
-export function planTransitions(
+export function planTemporaryConfigs(
   plan: Plan,
-  kept: readonly ServerPair[],
+  kept: readonly PlannedAndDeployedServer[],
   deployed: Deployed,
-): Record<string, ServerTransition> {
-  const found = collectCurrentSettings(plan, kept, deployed);
+): Record<string, TemporaryServerConfig> {
+  const found = collectConnectionSettings(plan, kept, deployed);
   return Object.fromEntries(
-    kept.flatMap(({ planned, current }): [string, ServerTransition][] => {
+    kept.flatMap(({ planned, current }): [string, TemporaryServerConfig][] => {
       const { transitionLabel } = current;
-      const { why, ...own } = planServerTransition(
+      const { why, ...own } = planTemporaryServerConfig(
         planned,
         listPossiblyDeployedConfigs(current, deployed),
         plan,
@@ -102,7 +102,11 @@ export function planTransitions(
   );
 }
 
-function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deployed: Deployed): CurrentSettings {
+function collectConnectionSettings(
+  plan: Plan,
+  kept: readonly PlannedAndDeployedServer[],
+  deployed: Deployed,
+): DeployedConnectionSettings {
   const [balancers, backendBundles] = [true, false].map((isBalancer) =>
     kept
       .filter(({ planned }) => (planned.role === "load-balancer") === isBalancer)
@@ -111,10 +115,10 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
   const backendPorts = parseBackendPorts(balancers);
   return {
     backendPorts,
-    endpoints: findOldDatabaseEndpoints(backendBundles, plan),
-    readers: findOldReadEndpoints(backendBundles, plan),
+    oldDatabaseEndpoints: findOldDatabaseEndpoints(backendBundles, plan),
+    oldDatabaseReadEndpoints: findOldReadEndpoints(backendBundles, plan),
     gateways: findOldGateways(backendBundles, plan),
-    ports: Object.fromEntries(
+    appPortsByAddress: Object.fromEntries(
       kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
         const listeningPorts = parseListeningPorts(listPossiblyDeployedConfigs(current, deployed));
@@ -132,7 +136,7 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
         );
         return describeCapacityIncrease(planned, texts).map(() => [
           planned.internal,
-          requestsPerService(Math.min(...parseRequestCapacities(planned, texts)), backends.length),
+          maxConcurrentRequestsPerService(Math.min(...parseRequestCapacities(planned, texts)), backends.length),
         ]);
       }),
     ),
@@ -142,7 +146,10 @@ function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deploye
 }
 
 /** The old external addresses of each load balancer, in the address families that it keeps. */
-function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): CurrentSettings["previousAddresses"] {
+function findOldAddresses(
+  kept: readonly PlannedAndDeployedServer[],
+  deployed: Deployed,
+): DeployedConnectionSettings["previousAddresses"] {
   const found = kept.flatMap(({ planned, current }): [string, InterfaceAddress[]][] => {
     if (planned.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = planned.external;
@@ -157,21 +164,21 @@ function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): Curr
 }
 
 /** Plans one server's temporary configuration. `why` lists the reasons, and is empty if the server needs none. */
-function planServerTransition(
+function planTemporaryServerConfig(
   node: PlannedServer,
   texts: readonly string[],
   plan: Plan,
   {
     backendPorts,
-    endpoints,
-    readers,
+    oldDatabaseEndpoints: endpoints,
+    oldDatabaseReadEndpoints: readers,
     gateways,
-    ports,
+    appPortsByAddress: ports,
     connectionLimits,
     adverts: currentAdverts,
     previousAddresses,
-  }: CurrentSettings,
-): Pick<ServerTransition, "previousPorts" | "transition"> & { why: string[] } {
+  }: DeployedConnectionSettings,
+): Pick<TemporaryServerConfig, "previousPorts" | "transition"> & { why: string[] } {
   const planned = plannedReadEndpoint(plan);
   if (node.role === "load-balancer") {
     const adverts = planTemporaryVrrpSettings(node, currentAdverts);
@@ -219,20 +226,23 @@ function planServerTransition(
  * Describes a load balancer's part in a change of external IP addresses. A load balancer that already has only its new
  * address also gets a description, because its peers still change theirs.
  */
-function describeAddressChange(id: string, previousAddresses: CurrentSettings["previousAddresses"]): string[] {
+function describeAddressChange(
+  id: string,
+  previousAddresses: DeployedConnectionSettings["previousAddresses"],
+): string[] {
   const own = previousAddresses[id];
   if (own === undefined) return [];
   return [own.length > 0 ? `${own.map(({ address }) => address).join(" and ")} as well` : "neighbours that move"];
 }
 
 /** Whether a two-step rollout in this run changes the external IP addresses of this load balancer or of a peer. */
-export function changesLoadBalancerAddresses(move: ServerTransition | undefined): boolean {
+export function changesLoadBalancerAddresses(move: TemporaryServerConfig | undefined): boolean {
   return move?.isDue === true && Object.keys(move.transition?.previousAddresses ?? {}).length > 0;
 }
 
 export function planConnectionDrainPause(
-  moves: Record<string, ServerTransition>,
-  kept: readonly ServerPair[],
+  moves: Record<string, TemporaryServerConfig>,
+  kept: readonly PlannedAndDeployedServer[],
   deployed: Deployed,
 ): ConnectionDrainPause | undefined {
   const { pause: last } = deployed;
@@ -261,7 +271,7 @@ function planTemporaryVrrpSettings(
   const transitional = findCompatibleVrrpSettings(found, wanted) ?? wanted;
   return Object.fromEntries(
     Object.entries(transitional).flatMap(([name, advert]) =>
-      JSON.stringify(advert) === JSON.stringify(wanted[name]) ? [] : [[name, pickAdvertFields(advert)]],
+      JSON.stringify(advert) === JSON.stringify(wanted[name]) ? [] : [[name, pickOverridableVrrpSettings(advert)]],
     ),
   );
 }
@@ -287,7 +297,10 @@ function parseListeningPorts(bundles: readonly string[]): number[] {
   return first.filter((port) => others.every((each) => each.includes(port)));
 }
 
-function findOldPorts({ internal, port }: PlannedAppServer, backendPorts: CurrentSettings["backendPorts"]): number[] {
+function findOldPorts(
+  { internal, port }: PlannedAppServer,
+  backendPorts: DeployedConnectionSettings["backendPorts"],
+): number[] {
   return [...(backendPorts.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
 }
 
@@ -300,10 +313,10 @@ function findOldGateways(bundles: readonly string[], { internal }: Plan): string
 }
 
 /** Renders a server's temporary configuration files for the first step of a two-step rollout. */
-export function renderTransitionFiles(
+export function renderTemporaryConfigFiles(
   plan: Plan,
   node: PlannedServer,
-  move: ServerTransition,
+  move: TemporaryServerConfig,
   samples: SampleAppFiles,
 ): ConfigFile[] {
   // Leave out the application release, which a later step deploys.

@@ -1,6 +1,6 @@
 import type { Role } from "../plan/servers";
 import type { PlannedServer } from "../plan/plan";
-import type { ServerPair } from "./matched";
+import type { PlannedAndDeployedServer } from "./matched";
 
 /** A load balancer or database that moves to another zone. */
 export interface ZoneMove {
@@ -81,8 +81,8 @@ export function planRoleZoneMoves(
 
 /** Orders the zone moves of all replaced load balancers and databases. */
 export function planZoneMoves(
-  kept: readonly ServerPair[],
-  replaced: readonly ServerPair[],
+  kept: readonly PlannedAndDeployedServer[],
+  replaced: readonly PlannedAndDeployedServer[],
   zones: Readonly<Record<string, string>>,
   capacity: ZoneCapacity,
 ): ZoneMovePlan {

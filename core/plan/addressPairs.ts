@@ -12,15 +12,17 @@ export function planVipAddressPairs({ vips, external }: Pick<Spec, "vips" | "ext
   for (const family of ["ipv4", "ipv6"] as const) pairs[family] = vips.flatMap((vip) => vip[family] ?? []);
   for (const family of ["ipv6", "ipv4"] as const) {
     if (pairs.ipv4.length + pairs.ipv6.length <= (external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS)) break;
-    const ranges = external.vipRanges.filter((range) => pairs[family].some((address) => rangeContains(range, address)));
-    const widest = ranges.filter((range) => !ranges.some((other) => other !== range && rangeContains(other, range)));
+    const ranges = external.vipRanges.filter((range) =>
+      pairs[family].some((address) => ipRangeContains(range, address)),
+    );
+    const widest = ranges.filter((range) => !ranges.some((other) => other !== range && ipRangeContains(other, range)));
     if (widest.length < pairs[family].length) pairs[family] = widest;
   }
   return [...pairs.ipv4, ...pairs.ipv6];
 }
 
 /** Whether `inner`, an address or a range, is contained in `range`. */
-export function rangeContains(range: string, inner: string): boolean {
+export function ipRangeContains(range: string, inner: string): boolean {
   const ip = parseIp(inner);
   return ip
     ? networkContainsIp(parseNetworkOrThrow(range), ip)

@@ -33,7 +33,7 @@ export interface ServerPosition {
   row: number;
 }
 
-function addressOffset(role: Role, { slot, row }: ServerPosition): bigint {
+function serverAddressOffset(role: Role, { slot, row }: ServerPosition): bigint {
   return BigInt(
     (role === "store" ? STORE_ADDRESS_OFFSETS[row]! : FIRST_ADDRESS_OFFSET_BY_ROLE[role] + row * MAX_DATACENTERS) +
       slot -
@@ -42,7 +42,7 @@ function addressOffset(role: Role, { slot, row }: ServerPosition): bigint {
 }
 
 /**
- * Finds the server position that an internal IP address belongs to: the inverse of {@link internalAddress}. `builtAs`
+ * Finds the server position that an internal IP address belongs to: the inverse of {@link computeInternalAddress}. `builtAs`
  * is the internal network's original range, which may have been enlarged since.
  */
 export function serverPositionOfAddress(
@@ -72,15 +72,15 @@ function serverPositionAtOffset(
  * Computes an application server's position in the internal IP address range from the address blocks (`slots`) of its
  * group. `index` counts the group's servers in one datacenter from 0.
  */
-export function appServerAddressRow({ slots }: Pick<AppServers, "slots">, index: number): number {
+export function appServerAddressIndex({ slots }: Pick<AppServers, "slots">, index: number): number {
   return (
     (slots[Math.floor(index / SERVERS_PER_ADDRESS_SLOT)]! - 1) * SERVERS_PER_ADDRESS_SLOT +
     (index % SERVERS_PER_ADDRESS_SLOT)
   );
 }
 
-export function internalAddress(spec: Spec, role: Role, place: ServerPosition): string {
-  return formatIp(nthUsableAddress(spec.internal, addressOffset(role, place)));
+export function computeInternalAddress(spec: Spec, role: Role, place: ServerPosition): string {
+  return formatIp(nthUsableAddress(spec.internal, serverAddressOffset(role, place)));
 }
 
 /**
@@ -131,11 +131,11 @@ function countUsableAddresses(subnet: Network): bigint {
  * A load balancer's own external addresses. IPv4 is the address that the provider assigned, or else is computed from
  * the server's offset. IPv6 is the first address of the server's /64.
  */
-export function externalAddress(spec: Spec, place: ServerPosition): { ipv4: string; ipv6?: string } {
+export function computeExternalAddresses(spec: Spec, place: ServerPosition): { ipv4: string; ipv6?: string } {
   const { cidr, loadBalancers } = spec.external.ipv4;
   const ipv4 =
     loadBalancers?.[place.slot - 1] ??
-    formatIp(nthIp(parseNetworkOrThrow(cidr), addressOffset("load-balancer", place)));
+    formatIp(nthIp(parseNetworkOrThrow(cidr), serverAddressOffset("load-balancer", place)));
   const subnet = serverIpv6Subnet(spec, "load-balancer", place);
   return subnet === undefined ? { ipv4 } : { ipv4, ipv6: formatIp(nthIp(parseNetworkOrThrow(subnet), 1n)) };
 }
@@ -152,7 +152,7 @@ export function serverIpv6Subnet({ external }: Spec, role: Role, place: ServerPo
     firstSubnet === undefined
       ? nthSubnet(parseNetworkOrThrow(prefix), 64, BigInt(first))
       : parseNetworkOrThrow(firstSubnet);
-  return formatNetwork(nthSubnet(start, 64, addressOffset(role, place) - BigInt(first)));
+  return formatNetwork(nthSubnet(start, 64, serverAddressOffset(role, place) - BigInt(first)));
 }
 
 export function parseNetworkOrThrow(text: string): Network {

@@ -4,7 +4,7 @@ import type { AppServers, ExistingMachines, Spec } from "../config/spec";
 import type { HaproxyPlan } from "./haproxy";
 import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
-import { getStoreDefinition, storeVariableName } from "../tiers/store/stores";
+import { getStoreDefinition, storeEnvironmentVariableName } from "../tiers/store/stores";
 
 /** Plans the load balancers on pre-existing hosts, which keep their own IP addresses. Sorted by datacenter number. */
 export function planExistingLoadBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
@@ -69,14 +69,14 @@ export function planExistingAppServers(spec: Spec): AppServer[] {
       availabilityZone: zones.get(host.datacenter)!,
       internal: host.internal,
       internalInterface: spec.interfaces.server,
-      ...planApplication(spec, group),
+      ...planAppGroupSettings(spec, group),
       host,
     })),
   );
 }
 
 /** The application settings that all servers of a group share. */
-export function planApplication(
+export function planAppGroupSettings(
   { internal }: Spec,
   group: AppServers,
 ): Omit<AppServer, "role" | "host" | keyof Server> {
@@ -94,8 +94,8 @@ export function planApplication(
     environment: [
       ...group.environment,
       ...group.uses.flatMap((name): [string, string][] => [
-        [storeVariableName(name, "HOST"), internal.vip],
-        [storeVariableName(name, "PORT"), String(getStoreDefinition(name).port)],
+        [storeEnvironmentVariableName(name, "HOST"), internal.vip],
+        [storeEnvironmentVariableName(name, "PORT"), String(getStoreDefinition(name).port)],
       ]),
     ],
     hasSecrets: group.secrets.length > 0 || group.uses.some((name) => getStoreDefinition(name).usesPasswords),

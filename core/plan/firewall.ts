@@ -42,12 +42,12 @@ export interface FirewallRule {
 }
 
 /** The source of one security group rule; Neutron accepts one per rule. Without either field, any source is allowed. */
-export interface RuleSource {
+export interface SecurityGroupRuleSource {
   zone?: FirewallZone;
   cidr?: string;
 }
 
-export function listRuleSources({ from, fromZone }: FirewallRule): RuleSource[] {
+export function listRuleSources({ from, fromZone }: FirewallRule): SecurityGroupRuleSource[] {
   if (fromZone !== undefined) return [{ zone: fromZone }];
   return from.length === 0 ? [{}] : from.map((text) => ({ cidr: formatNetwork(parseNetwork(text)!) }));
 }
@@ -76,12 +76,12 @@ export interface RestrictedPorts {
 export const SSH_PORT = 22;
 
 export function planFirewall(spec: Spec, servers: ServersByRole, database: DatabaseCluster | undefined): Firewall {
-  const balancers: RuleSources = { from: servers.balancers.map((node) => node.internal).sort() };
+  const balancers: FirewallRuleSources = { from: servers.balancers.map((node) => node.internal).sort() };
   const voters = servers.databases.map((node) => node.internal).concat(database?.witness?.address ?? []);
-  const databases: RuleSources = { from: voters.sort(), fromZone: "database" };
-  const apps: RuleSources = { from: servers.apps.map((node) => node.internal).sort(), fromZone: "app" };
-  const internal: RuleSources = { from: [spec.internal.cidr] };
-  const tcp = (port: number, senders: RuleSources, why: string): FirewallRule => ({
+  const databases: FirewallRuleSources = { from: voters.sort(), fromZone: "database" };
+  const apps: FirewallRuleSources = { from: servers.apps.map((node) => node.internal).sort(), fromZone: "app" };
+  const internal: FirewallRuleSources = { from: [spec.internal.cidr] };
+  const tcp = (port: number, senders: FirewallRuleSources, why: string): FirewallRule => ({
     family: "ipv4",
     protocol: "tcp",
     port,
@@ -94,7 +94,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
       { ...tcp(RELAY_VXLAN_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
-      ...(database && getDatabaseEngine(database).writer === "sticky"
+      ...(database && getDatabaseEngine(database).writerSelection === "sticky"
         ? [tcp(HAPROXY_PEERS_PORT, balancers, "haproxy peers, which share the database writer")]
         : []),
       ...(database ? databasePortsOf(database) : []).map((port) => databaseFrontendRule(port, spec.internal.cidr)),
@@ -159,7 +159,7 @@ export function databaseFrontendRule(port: number, cidr: string): FirewallRule {
   return { family: "ipv4", protocol: "tcp", port, from: [cidr], why: "database frontend" };
 }
 
-type RuleSources = Pick<FirewallRule, "from" | "fromZone">;
+type FirewallRuleSources = Pick<FirewallRule, "from" | "fromZone">;
 
 function planExternalFirewallRules(spec: Spec, servers: ServersByRole): FirewallRule[] {
   const families = spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const);

@@ -103,7 +103,7 @@ export interface UploadLimits {
 export interface Backend {
   name: string;
   mode: "http" | "tcp";
-  check: HttpCheck | { kind: "tcp" } | StatusCheck | ProtocolCheck;
+  check: HttpCheck | { kind: "tcp" } | DatabaseStatusCheck | StoreProtocolCheck;
   /** How haproxy treats client-identifying headers such as X-Forwarded-For. Absent in TCP mode. */
   headers?: ClientHeaders;
   /** The protection against slow uploads. Set if the servers have a connection limit, or the service limits uploads. */
@@ -136,7 +136,7 @@ export interface Backend {
  * An HTTP health check that haproxy sends to a database node's status port. Intervals are in seconds; `fastInter`
  * applies after the first unexpected response.
  */
-export interface StatusCheck {
+export interface DatabaseStatusCheck {
   kind: "status";
   port: number;
   /** The HTTP method and path of the health check request. */
@@ -151,7 +151,7 @@ export interface StatusCheck {
  * A haproxy `tcp-check` that speaks a data store's protocol, such as Redis commands. One successful check marks the
  * server up.
  */
-export interface ProtocolCheck {
+export interface StoreProtocolCheck {
   kind: "dialogue";
   steps: TcpCheckStep[];
   /** The interval between health checks, in seconds. */
@@ -184,7 +184,7 @@ export function metricsBinds({ address, port, external }: MetricsListener): Bind
   return [address, ...external].map((each) => ({ address: each, port }));
 }
 
-export function peerBinds({ peers }: HaproxyPlan): Bind[] {
+export function listHaproxyPeerBinds({ peers }: HaproxyPlan): Bind[] {
   return peers?.members.filter(({ name }) => name === peers.local) ?? [];
 }
 

@@ -2,13 +2,18 @@ import type { ExistingHost } from "../config/hosts";
 import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import {
-  externalAddress,
-  internalAddress,
+  computeExternalAddresses,
+  computeInternalAddress,
   type ServerPosition,
-  appServerAddressRow,
+  appServerAddressIndex,
   serverIpv6Subnet,
 } from "./addresses";
-import { planApplication, planExistingAppServers, planUnmanagedBackends, planExistingLoadBalancers } from "./existing";
+import {
+  planAppGroupSettings,
+  planExistingAppServers,
+  planUnmanagedBackends,
+  planExistingLoadBalancers,
+} from "./existing";
 import { planFirewall, type Firewall } from "./firewall";
 import type { HaproxyPlan } from "./haproxy";
 import { planHaproxy } from "./planHaproxy";
@@ -215,7 +220,7 @@ function planLoadBalancers(spec: Spec): LoadBalancer[] {
       role: "load-balancer" as const,
       externalInterface: spec.interfaces.external,
       internalInterface: spec.interfaces.internal,
-      external: externalAddress(spec, place),
+      external: computeExternalAddresses(spec, place),
       basePriority: basePriority(datacenter.slot),
       release: CLOUD_SERVER_OS_RELEASE,
       configureIpv6: true,
@@ -271,7 +276,7 @@ function planCloudAppServers(spec: Spec): AppServer[] {
   return spec.appServers.flatMap((group) =>
     spec.datacenters.flatMap((datacenter) =>
       Array.from({ length: group.count[datacenter.name] ?? 0 }, (_, index) => {
-        const place = { slot: datacenter.slot, row: appServerAddressRow(group, index) };
+        const place = { slot: datacenter.slot, row: appServerAddressIndex(group, index) };
         return {
           ...planCloudServer(
             spec,
@@ -283,7 +288,7 @@ function planCloudAppServers(spec: Spec): AppServer[] {
           ),
           role: "app-server" as const,
           internalInterface: spec.interfaces.server,
-          ...planApplication(spec, group),
+          ...planAppGroupSettings(spec, group),
         };
       }),
     ),
@@ -307,7 +312,7 @@ function planCloudServer(
     availabilityZone: datacenter.availabilityZone,
     flavor: flavor[datacenter.name]!,
     image,
-    internal: internalAddress(spec, role, place),
+    internal: computeInternalAddress(spec, role, place),
     ...(subnet === undefined ? {} : { ipv6Subnet: subnet }),
   };
 }
@@ -374,7 +379,7 @@ function planStoreServers(spec: Spec, servers: readonly StoreServer[]): PlannedS
       isBootstrapNode: members[0] === node,
       peers: members.filter((each) => each !== node).map(({ internal }) => internal),
       possiblePeers: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
-        internalAddress(spec, "store", { slot: index + 1, row }),
+        computeInternalAddress(spec, "store", { slot: index + 1, row }),
       ),
     };
   });

@@ -1,6 +1,6 @@
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
-import { countConcurrentRequests, requestsPerService } from "../tiers/app/capacity";
+import { countConcurrentRequests, maxConcurrentRequestsPerService } from "../tiers/app/capacity";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { planDatabaseBackends, planDatabaseFrontends, planHaproxyPeers } from "./database/haproxy";
@@ -21,7 +21,7 @@ import { planHttpCheck } from "./health";
 import { type HaproxyFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./releases";
 import { compareBySpecificity, listRequestMatches } from "./routing";
 import type { BackendServer, LoadBalancer, ServersByRole } from "./servers";
-import { HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
+import { HAPROXY_TIMERS, STORE_HAPROXY_TIMERS } from "./timers";
 import { getStoreBackendName, getStoreDefinition } from "../tiers/store/stores";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
 
@@ -216,13 +216,13 @@ function planStoreFrontend({ internal }: Spec, name: string): Frontend {
     name: `${name}.in`,
     mode: "tcp",
     binds: [{ address: internal.vip, port: getStoreDefinition(name).port }],
-    waitsFor: { backend, seconds: STORE_TIMERS.wait },
+    waitsFor: { backend, seconds: STORE_HAPROXY_TIMERS.wait },
     rules: [{ service: name, action: { backend } }],
   };
 }
 
 function planStoreBackend({ name, settings }: Spec["stores"][number], { stores }: ServersByRole): Backend {
-  const { check, port } = getStoreDefinition(name);
+  const { healthCheckSteps: check, port } = getStoreDefinition(name);
   const silence = getStoreDefinition(name).checkTimeoutSeconds?.(settings);
   return {
     name: getStoreBackendName(name),
@@ -230,7 +230,7 @@ function planStoreBackend({ name, settings }: Spec["stores"][number], { stores }
     check: {
       kind: "dialogue",
       steps: check,
-      inter: STORE_TIMERS.inter,
+      inter: STORE_HAPROXY_TIMERS.inter,
       ...(silence !== undefined && { timeout: silence / HAPROXY_TIMERS.fall }),
     },
     servers: stores
@@ -249,7 +249,7 @@ function planServerConnectionLimit(
   if (configured !== undefined) return configured === "unlimited" ? {} : { maxConnections: configured };
   if (!capacity) return {};
   return {
-    maxConnections: requestsPerService(
+    maxConnections: maxConcurrentRequestsPerService(
       countConcurrentRequests(capacity),
       spec.services.filter(({ servers }) => servers === group).length,
     ),

@@ -7,7 +7,7 @@ import type { LoadBalancer } from "./servers";
  * load balancer announces that it is draining connections.
  */
 export const RELAY_VXLAN_PORT = 4789;
-export const DRAIN_PORT = 8405;
+export const DRAIN_ANNOUNCEMENT_PORT = 8405;
 
 /**
  * A VXLAN tunnel between the load balancers that keeps connections alive when the VIPs move. The new master forwards

@@ -87,7 +87,7 @@ export const ELECTED_WRITER_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2 };
  * haproxy's timers for data stores, in seconds: the health check interval, and how long a client waits while no server
  * is up (about one failover).
  */
-export const STORE_TIMERS = { inter: 0.2, wait: 3 };
+export const STORE_HAPROXY_TIMERS = { inter: 0.2, wait: 3 };
 
 /** The timers of keepalived's track scripts, in seconds. keepalived does not start a script that is still running. */
 export const TRACK_SCRIPT_TIMERS = { interval: 1, timeout: 2 };

@@ -130,7 +130,7 @@ function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: Loa
   if (!first) return [];
   return [
     {
-      ...commonIpv4Settings(spec, node, balancers, (each) => each.external.ipv4),
+      ...commonIpv4VrrpSettings(spec, node, balancers, (each) => each.external.ipv4),
       name: "EXTERN",
       interface: device,
       routerId: spec.vrrp.routerIds.ipv4,
@@ -151,7 +151,7 @@ function planInternalVrrpInstance(spec: Spec, node: LoadBalancer, balancers: Loa
   const device = spec.interfaces.internal;
   const isCloudServer = spec.machines.source === "openstack";
   return {
-    ...commonIpv4Settings(spec, node, balancers, (each) => each.internal),
+    ...commonIpv4VrrpSettings(spec, node, balancers, (each) => each.internal),
     ...(isCloudServer ? { version: 3 as const, authentication: false } : {}),
     name: "INTERN",
     interface: device,
@@ -167,7 +167,7 @@ type CommonVrrpSettings = Pick<
   "priority" | "advertInterval" | "version" | "authentication" | "sourceIp" | "transport" | "peers" | "onLinkPeers"
 >;
 
-function commonIpv4Settings(
+function commonIpv4VrrpSettings(
   { vrrp }: Spec,
   node: LoadBalancer,
   balancers: LoadBalancer[],

@@ -8,7 +8,7 @@ import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
  * Plans the connectivity monitor that speeds up failover on a database or data store server. Returns at most one, and
  * none if the load balancers choose the node that receives writes.
  */
-export function planFailoverWatchdogs(
+export function planConnectivityMonitors(
   plan: Plan,
   node: PlannedDatabase | PlannedStoreServer,
 ): ConnectivityMonitorSettings[] {
@@ -16,7 +16,10 @@ export function planFailoverWatchdogs(
   const [failover, members] =
     node.role === "store"
       ? [getStoreDefinition(node.store).failover?.(node.settings), node.peers]
-      : [getDatabaseEngine(cluster).failover(cluster.settings), cluster.nodes.map(({ address }) => address)];
+      : [
+          getDatabaseEngine(cluster).getFailoverGuarantee(cluster.settings),
+          cluster.nodes.map(({ address }) => address),
+        ];
   const peers = members.filter((each) => each !== node.internal);
   // Close connections to a dead peer only in a cluster of three servers: with two, the survivor may have no quorum.
   if (failover?.closesDeadConnections && peers.length > 1)

@@ -13,7 +13,7 @@ export class HaproxyAclBuilder {
   /** A condition that is true if `criterion`, with its flags, matches any of the values. */
   anyOf(criterion: string, values: readonly string[]): string {
     const inline = `{ ${criterion} ${values.join(" ")} }`;
-    const lines = splitIntoLines(values);
+    const lines = splitAclValuesIntoLines(values);
     if (lines.length <= 1) return inline;
     let name = this.names.get(inline);
     if (name === undefined) {
@@ -25,7 +25,7 @@ export class HaproxyAclBuilder {
   }
 }
 
-function splitIntoLines(values: readonly string[]): string[][] {
+function splitAclValuesIntoLines(values: readonly string[]): string[][] {
   const lines: string[][] = [];
   for (const value of values) {
     const line = lines.at(-1);

@@ -48,7 +48,7 @@ export function isScript(name: string): boolean {
  * Extracts the static files that are uploaded together with the server scripts, by name. {@link compactBundle} replaces
  * copies of these files with references.
  */
-export function extractSharedTexts(scripts: string): Record<string, string> {
+export function extractSharedFileContents(scripts: string): Record<string, string> {
   return Object.fromEntries(Object.entries(parseBundleFileContents(scripts)).filter(([name]) => !isScript(name)));
 }
 

@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../base/file";
 import { BOOT_ROLLBACK_UNIT } from "./recoverService";
 import { DRAIN_SYSTEMD_UNIT, RELAY_SYSTEMD_UNIT } from "./relay";
-import type { AllScripts, ServerRolesByScript } from "./scripts";
+import type { ScriptsWithRoles, ServerRolesByScript } from "./scripts";
 import { renderAutoUpgradeExclusions } from "./updates";
 import { renderReleaseTransferService } from "./app/files";
 import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
@@ -17,7 +17,7 @@ import { HAPROXY_AGENT_UNIT_FILE } from "../tiers/app/agent";
  * uploaded with the server scripts, so the Pulumi state stores them once instead of twice per server; see
  * {@link compactBundle}. A changed text gets a new name, which triggers a push to the servers that use it.
  */
-export function collectSharedTexts(samples: SampleAppFiles): AllScripts {
+export function collectSharedFileContents(samples: SampleAppFiles): ScriptsWithRoles {
   const filesByOwner: Record<string, ConfigFile[]> = {
     "load-balancer": [
       file("ha-cluster-recover.service", BOOT_ROLLBACK_UNIT),
@@ -30,17 +30,17 @@ export function collectSharedTexts(samples: SampleAppFiles): AllScripts {
       HAPROXY_AGENT_UNIT_FILE,
     ],
   };
-  for (const [name, { commonFiles: common, heldPackages, services }] of Object.entries(DATABASE_ENGINES))
+  for (const [name, { staticConfigFiles: common, heldPackages, services }] of Object.entries(DATABASE_ENGINES))
     filesByOwner[`database/${name}`] = [...common, ...renderAutoUpgradeExclusions(heldPackages, services)];
-  for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
+  for (const [name, { capacity, renderConfigFiles: files }] of Object.entries(RUNTIMES))
     filesByOwner[`app-server/${name}`] = [...files(capacity), ...renderSampleAppFiles(name, samples)];
   const owners: ServerRolesByScript = {};
   for (const [owner, files] of Object.entries(filesByOwner))
-    for (const name of files.map(sharedTextName)) owners[name] = [owners[name] ?? [], owner].flat().join();
+    for (const name of files.map(fileNameWithContentHash)) owners[name] = [owners[name] ?? [], owner].flat().join();
   const all = [...renderAutoUpgradeExclusions(), ...Object.values(filesByOwner).flat()];
-  return { scripts: Object.fromEntries(all.map((each) => [sharedTextName(each), each.text])), owners };
+  return { scripts: Object.fromEntries(all.map((each) => [fileNameWithContentHash(each), each.text])), owners };
 }
 
-function sharedTextName({ path, text }: ConfigFile): string {
+function fileNameWithContentHash({ path, text }: ConfigFile): string {
   return `${basename(path)}-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
 }

@@ -2,7 +2,7 @@ import { type ConfigFile, file, secretFile } from "../base/file";
 import type { Plan } from "../plan/plan";
 import type { Role } from "../plan/servers";
 import type { DerivedSecrets } from "../secrets/derive";
-import { CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tiers/database/tls";
+import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tiers/database/tls";
 import { DATABASE_CA_FILE } from "./app/environment";
 
 type DatabaseCertificates = Pick<DerivedSecrets, "databaseCaCertificate" | "databaseCertificates">;
@@ -14,6 +14,6 @@ type DatabaseCertificates = Pick<DerivedSecrets, "databaseCaCertificate" | "data
 export function renderDatabaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
   if (!database || !isTlsLevelAtLeast(database, "offered")) return [];
   if (role === "database" || role === "witness")
-    return [secretFile(CERTIFICATES_FILE, secrets.databaseCertificates(database.address))];
+    return [secretFile(DATABASE_CERTIFICATES_FILE, secrets.databaseCertificates(database.address))];
   return role === "app-server" ? [file(DATABASE_CA_FILE, secrets.databaseCaCertificate())] : [];
 }

@@ -6,8 +6,8 @@ import { DAEMON_FEATURES_BY_OS_RELEASE } from "../plan/releases";
 import type { ConfigFile } from "../base/file";
 import { renderCertificateLists } from "./haproxy";
 import { VRRP_PASSWORD_FILE } from "./keepalived";
-import { SECRET_ENVIRONMENT_FILE, SECRET_SETTINGS_FILE } from "./app/environment";
-import { loadBalancerInterfaceStanzas, renderAddresses, renderInterfaceStanzas } from "./network";
+import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "./app/environment";
+import { loadBalancerInterfaceStanzas, renderInterfaceAddressList, renderInterfaceStanzas } from "./network";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
 import { getAppRuntime } from "../tiers/app/runtimes";
 
@@ -50,7 +50,10 @@ export function selectExistingHostFiles(
     ...files.filter(({ path }) => MANAGED_PATHS.includes(path)),
     ...renderCertificateLists(node.haproxy),
     ...(stanzas.length > 0
-      ? [text(ADDRESSES_FILE, renderAddresses(stanzas)), text(MANAGED_INTERFACES_FILE, renderInterfaceStanzas(stanzas))]
+      ? [
+          text(ADDRESSES_FILE, renderInterfaceAddressList(stanzas)),
+          text(MANAGED_INTERFACES_FILE, renderInterfaceStanzas(stanzas)),
+        ]
       : []),
   ];
 }
@@ -59,7 +62,7 @@ export function selectExistingHostFiles(
  * Renders the input of adopt.sh, which puts a pre-existing load balancer under ha-cluster's management: the expected OS
  * release, the features of its daemons, and every path that ha-cluster will manage.
  */
-export function renderTakeoverSettings(plan: Plan, node: PlannedLoadBalancer): string {
+export function renderBalancerAdoptionSettings(plan: Plan, node: PlannedLoadBalancer): string {
   const { keepalived, haproxy } = DAEMON_FEATURES_BY_OS_RELEASE[node.release];
   const yesOrNo = (value: boolean): string => (value ? "yes" : "no");
   const paths = [
@@ -85,14 +88,14 @@ ${Object.entries(defaultTimeoutsInUse(node.haproxy))
  *
  * @param files all files that the host gets, except secrets
  */
-export function renderAppTakeoverSettings(node: PlannedAppServer, files: readonly ConfigFile[]): string {
+export function renderAppHostAdoptionSettings(node: PlannedAppServer, files: readonly ConfigFile[]): string {
   const { host, internal, port } = node;
   const { cacheDirectory } = getAppRuntime(node);
   return `ROLE=app-server
 RELEASE=${host!.release}
 ADDRESS=${internal}
 PORTS=${port} ${RELEASE_TRANSFER_PORT} ${HAPROXY_AGENT_PORT}
-${cacheDirectory === undefined ? "" : `FOLDER=${cacheDirectory}\n`}${renderManagedPaths([...files.map(({ path }) => path), SECRET_SETTINGS_FILE, SECRET_ENVIRONMENT_FILE])}`;
+${cacheDirectory === undefined ? "" : `FOLDER=${cacheDirectory}\n`}${renderManagedPaths([...files.map(({ path }) => path), APP_DATABASE_CREDENTIALS_FILE, SECRET_ENVIRONMENT_FILE])}`;
 }
 
 function renderManagedPaths(paths: readonly string[]): string {

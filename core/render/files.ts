@@ -1,4 +1,4 @@
-import { certificatePath, metricsBinds, peerBinds } from "../plan/haproxy";
+import { certificatePath, metricsBinds, listHaproxyPeerBinds } from "../plan/haproxy";
 import type {
   InternalServer,
   Plan,
@@ -9,7 +9,7 @@ import type {
 } from "../plan/plan";
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file, secretFile, PINNED_PACKAGES_PATH } from "../base/file";
 import { renderSandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVERRIDES } from "../base/confinement";
-import { planFailoverWatchdogs } from "../plan/writerWatches";
+import { planConnectivityMonitors } from "../plan/writerWatches";
 import { renderConnectivityMonitorUnit } from "../tiers/elected/elected";
 import { selectExistingHostFiles } from "./existing";
 import { renderCertificateLists, renderHaproxy } from "./haproxy";
@@ -22,7 +22,7 @@ import {
   loadBalancerInterfaceStanzas,
   BASE_SYSCTLS,
   APP_SERVER_SYSCTLS,
-  renderAddresses,
+  renderInterfaceAddressList,
   renderInterfaces,
   renderNameServers,
   renderPingTargets,
@@ -47,7 +47,7 @@ import {
   renderResourceLimitFiles,
   renderEnvironmentVariables,
   SECRET_ENVIRONMENT_FILE,
-  SECRET_SETTINGS_FILE,
+  APP_DATABASE_CREDENTIALS_FILE,
 } from "./app/environment";
 import {
   APP_OOM_POLICY_FILE,
@@ -99,7 +99,7 @@ export function renderServerFiles(plan: Plan, node: PlannedServer, samples: Samp
       return [
         ...renderInternalServerFiles(plan, node),
         ...renderStoreServerFiles(node),
-        ...planFailoverWatchdogs(plan, node).map(renderConnectivityMonitorUnit),
+        ...planConnectivityMonitors(plan, node).map(renderConnectivityMonitorUnit),
         ...renderStoreBackupFiles(plan, node),
       ];
     case "app-server":
@@ -148,12 +148,12 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
   const [external, internal] = [node.externalInterface, node.internalInterface];
   const files = [
     ...renderBootNetworkFiles(plan, stanzas),
-    file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
+    file("/etc/ha-cluster/addresses", renderInterfaceAddressList(stanzas)),
     file("/etc/ha-cluster/vips", renderVips(node)),
     file("/etc/ha-cluster/networks", renderPingTargets(node)),
     file(
       "/etc/ha-cluster/listeners",
-      [...binds, ...metricsBinds(node.haproxy.metrics), ...peerBinds(node.haproxy)]
+      [...binds, ...metricsBinds(node.haproxy.metrics), ...listHaproxyPeerBinds(node.haproxy)]
         .map(({ address, port }) => `${address} ${port}\n`)
         .join(""),
     ),
@@ -204,8 +204,8 @@ export function renderDatabaseFiles(plan: Plan, node: PlannedDatabase): ConfigFi
   const cluster = requireDatabaseCluster(plan);
   return [
     ...renderQuorumMemberFiles(plan, node),
-    ...getDatabaseEngine(cluster).files(cluster, getDatabaseNode(cluster, node.id)),
-    ...planFailoverWatchdogs(plan, node).map(renderConnectivityMonitorUnit),
+    ...getDatabaseEngine(cluster).renderConfigFiles(cluster, getDatabaseNode(cluster, node.id)),
+    ...planConnectivityMonitors(plan, node).map(renderConnectivityMonitorUnit),
     ...renderBackupConfigFiles(cluster),
     ...renderDatabaseUserFiles(cluster.access),
   ];
@@ -251,7 +251,7 @@ function renderInternalServerFiles(plan: Plan, node: InternalServer, extras?: Nf
   const stanzas = internalServerInterfaceStanzas(plan, node);
   return [
     ...renderBootNetworkFiles(plan, stanzas),
-    file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
+    file("/etc/ha-cluster/addresses", renderInterfaceAddressList(stanzas)),
     file(SYSCTL_FILE, SYSCTLS_BY_ROLE[node.role] ?? BASE_SYSCTLS),
     file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[firewallZoneOf(node)]! }], extras)),
     CONNTRACK_DROP_IN,
@@ -330,7 +330,7 @@ export function renderAppServerSecretFiles(
   const { user, password } = account ?? {};
   const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
-    secretFile(SECRET_SETTINGS_FILE, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
+    secretFile(APP_DATABASE_CREDENTIALS_FILE, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
     ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderEnvironmentVariables(variables))] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]

@@ -3,7 +3,7 @@ import type {
   Backend,
   Bind,
   ConnectionLimits,
-  ProtocolCheck,
+  StoreProtocolCheck,
   Frontend,
   HaproxyPlan,
   RoutingRule,
@@ -143,7 +143,7 @@ function renderRoutingRules(all: RoutingRule[], release: HaproxyFeatures): strin
         action,
         condition: destinations ? ` if ${renderDestinationCondition(destinations, acls)}` : "",
       }));
-  const selection = routesByHostOrPath ? renderServiceSelection(all, release, acls) : "";
+  const selection = routesByHostOrPath ? renderHostAndPathRules(all, release, acls) : "";
   return [
     acls.declarations,
     selection,
@@ -166,7 +166,7 @@ const HOST_HEADER_EXPRESSION = "hdr(host),field(1,:),regsub([.]$,)";
  * Renders the haproxy rules that assign a request to the first service whose host and path match. `Host` may include a
  * port. A slash is appended to the path, so that /api does not match /apis.
  */
-function renderServiceSelection(
+function renderHostAndPathRules(
   all: RoutingRule[],
   { supportsHttpRequestReturn }: HaproxyFeatures,
   acls: HaproxyAclBuilder,
@@ -277,7 +277,7 @@ function renderBackend(back: Backend, { release, abortOnClose }: HaproxyPlan): s
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderBackendCheck(back, release)}${back.uploads ? renderUploadLimits(back.uploads) : ""}${back.headers ? renderClientHeaders(back.headers) : ""}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderBackendCheck(back, release)}${back.uploads ? renderUploadLimits(back.uploads) : ""}${back.headers ? renderClientHeaderRules(back.headers) : ""}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
 function renderServerCheckOptions({ check, agent }: Backend): string {
@@ -290,7 +290,7 @@ function renderServerCheckOptions({ check, agent }: Backend): string {
 }
 
 /** Renders the rules that keep clients from spoofing headers such as X-Forwarded-For; see {@link ClientHeaders}. */
-function renderClientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
+function renderClientHeaderRules({ dropped, trustedProxies }: ClientHeaders): string {
   const hasTrustedProxies = trustedProxies.length > 0;
   const [unlessForwarded, unlessTrusted] = hasTrustedProxies
     ? [" !{ req.hdr(X-Forwarded-Proto) -m found }", " unless trusted-proxy"]
@@ -357,7 +357,7 @@ function renderExpectedStatus(check: HttpCheck): string {
  * Renders one send/expect step of a `tcp-check`. Without `min-recv`, haproxy waits until `timeout check` for more data
  * after a response that does not match.
  */
-function renderTcpCheckStep({ send, expect, binary }: ProtocolCheck["steps"][number]): string {
+function renderTcpCheckStep({ send, expect, binary }: StoreProtocolCheck["steps"][number]): string {
   const [sent, as] = binary ? [`send-binary ${send}`, "binary"] : [`send "${send}\\r\\n"`, "rstring"];
   return [sent, ...expect.map((each) => `expect min-recv 1 ${as} ${each}`)]
     .map((line) => `    tcp-check ${line}\n`)

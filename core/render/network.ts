@@ -86,7 +86,7 @@ ${gateway === undefined ? "" : `    gateway ${gateway}\n`}${dns}`;
 }
 
 /** Renders the addresses for network.sh, which applies them to a running server without taking an interface down. */
-export function renderAddresses(stanzas: readonly InterfaceStanza[]): string {
+export function renderInterfaceAddressList(stanzas: readonly InterfaceStanza[]): string {
   return stanzas.map((each) => `${each.device} ${each.address}/${each.prefixLength} ${each.gateway ?? "-"}\n`).join("");
 }
 

@@ -1,5 +1,5 @@
 import { type FirewallRule, type RestrictedPorts, SSH_PORT } from "../plan/firewall";
-import { DRAIN_PORT, RELAY_VXLAN_PORT } from "../plan/relay";
+import { DRAIN_ANNOUNCEMENT_PORT, RELAY_VXLAN_PORT } from "../plan/relay";
 
 /** The input rules of one interface, or of all interfaces if `device` is absent. */
 export interface InputRules {
@@ -43,10 +43,10 @@ ${CONNTRACK_TIMEOUTS}${gateway ? renderNotrackChains(gateway) : ""}    chain inp
         # Routes and addresses are static. These rules come first, because conntrack treats some of these packets as related.
         icmpv6 type { nd-router-advert, nd-redirect } drop
         icmp type redirect drop
-${gateway ? DROP_ROUTED_ADVERTS : ""}        ct state established,related accept
+${gateway ? DROP_ROUTED_VRRP_RULES : ""}        ct state established,related accept
 ${gateway ? ACCEPT_OPEN_SSH_SESSIONS : ""}        iifname "lo" accept
 ${SET_CONNTRACK_TIMEOUTS}        icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
-${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${renderInputRule(flow, device)}\n`)).join("")}${gateway ? DROP_UNKNOWN_ADVERTS : ""}    }
+${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${renderInputRule(flow, device)}\n`)).join("")}${gateway ? DROP_UNKNOWN_VRRP_SENDER_RULE : ""}    }
 ${renderOutputChain(reserved)}${redirects ? renderRedirectChains(redirects) : ""}${gateway ? renderGatewayChains(gateway) : ""}}
 `;
 }
@@ -70,7 +70,7 @@ const SET_CONNTRACK_TIMEOUTS = `        ct state new meta nfproto ipv4 meta l4pr
  * server, and draining. Forwarded traffic is never exempt, because masquerading needs conntrack.
  */
 function renderNotrackChains({ external, masquerade: internal }: GatewaySettings): string {
-  const drain = `ip daddr ${internal} udp dport { ${RELAY_VXLAN_PORT}, ${DRAIN_PORT} } notrack`;
+  const drain = `ip daddr ${internal} udp dport { ${RELAY_VXLAN_PORT}, ${DRAIN_ANNOUNCEMENT_PORT} } notrack`;
   return `    chain untracked_in {
         type filter hook prerouting priority raw; policy accept;
         meta l4proto vrrp notrack
@@ -93,7 +93,7 @@ const ACCEPT_OPEN_SSH_SESSIONS = `        # Keep open SSH sessions, even when a 
 `;
 
 /** Drops VRRP adverts that were routed. `ha-cluster verify` reads the counters. */
-const DROP_ROUTED_ADVERTS = `        # Drop VRRP advertisements from outside the link: a routed packet has a TTL below 255.
+const DROP_ROUTED_VRRP_RULES = `        # Drop VRRP advertisements from outside the link: a routed packet has a TTL below 255.
         meta l4proto vrrp ip ttl != 255 counter drop
         meta l4proto vrrp ip6 hoplimit != 255 counter drop
 `;
@@ -102,7 +102,7 @@ const DROP_ROUTED_ADVERTS = `        # Drop VRRP advertisements from outside the
  * Counts and drops unicast VRRP adverts from unknown senders. Multicast adverts are not counted, because other clusters
  * on the provider's network use them.
  */
-const DROP_UNKNOWN_ADVERTS = `        meta l4proto vrrp meta pkttype host counter drop
+const DROP_UNKNOWN_VRRP_SENDER_RULE = `        meta l4proto vrrp meta pkttype host counter drop
 `;
 
 /**

@@ -1,5 +1,5 @@
 import type { Bind } from "../plan/haproxy";
-import { DRAIN_PORT, RELAY_VXLAN_PORT, type ConnectionRelay } from "../plan/relay";
+import { DRAIN_ANNOUNCEMENT_PORT, RELAY_VXLAN_PORT, type ConnectionRelay } from "../plan/relay";
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../base/file";
 import { renderSystemdSandbox } from "../base/confinement";
 
@@ -35,7 +35,7 @@ PORT=${RELAY_VXLAN_PORT}
 MTU_OF=${relay.externalInterface}
 FAMILIES="${relay.services.ipv6.length > 0 ? "4 6" : "4"}"
 DELIVER_MARK=${PACKET_MARKS.deliver}
-DRAIN_PORT=${DRAIN_PORT}
+DRAIN_PORT=${DRAIN_ANNOUNCEMENT_PORT}
 `;
 }
 
@@ -65,8 +65,8 @@ table inet ha_cluster_relay {
     }
     chain prerouting {
         type filter hook prerouting priority mangle; policy accept;
-        iifname { "${relay.internalInterface}", "lo" } ip saddr { ${[relay.self, ...relay.peers].map((end) => end.internal).join(", ")} } udp dport ${DRAIN_PORT} meta mark set ${PACKET_MARKS.relay} update @draining { meta mark } drop
-${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderServiceRule("ip", ipv4)}${renderServiceRule("ip6", ipv6)}${renderNeighbourAdvertRule(ipv6)}        iifname "${RELAY_VXLAN_DEVICE}" drop
+        iifname { "${relay.internalInterface}", "lo" } ip saddr { ${[relay.self, ...relay.peers].map((end) => end.internal).join(", ")} } udp dport ${DRAIN_ANNOUNCEMENT_PORT} meta mark set ${PACKET_MARKS.relay} update @draining { meta mark } drop
+${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderGotoServiceChainRule("ip", ipv4)}${renderGotoServiceChainRule("ip6", ipv6)}${renderNeighbourAdvertRule(ipv6)}        iifname "${RELAY_VXLAN_DEVICE}" drop
     }
     chain service {
         # Replies take the path of the client's last packet, because cloud port security drops replies to packets that it
@@ -114,7 +114,7 @@ ${renderPacketDuplicationTable(
   }`;
 }
 
-function renderServiceRule(family: "ip" | "ip6", binds: readonly Bind[]): string {
+function renderGotoServiceChainRule(family: "ip" | "ip6", binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
   return `        ${family} daddr . tcp dport { ${formatEndpointSet(binds)} } goto service\n`;
 }

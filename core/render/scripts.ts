@@ -12,7 +12,7 @@ export type Scripts = Record<string, string>;
 export type ServerRolesByScript = Partial<Record<string, string>>;
 
 /** The scripts for all server roles, and the roles on which each script is installed. */
-export interface AllScripts {
+export interface ScriptsWithRoles {
   scripts: Scripts;
   owners: ServerRolesByScript;
 }
@@ -23,7 +23,7 @@ export interface AllScripts {
  *
  * @param tier the name of the runtime, engine or store; if absent, the scripts for all of them are included
  */
-export function selectScriptsForRole(all: AllScripts, role: Role, tier?: string): Scripts {
+export function selectScriptsForRole(all: ScriptsWithRoles, role: Role, tier?: string): Scripts {
   const selectedTiers = [undefined, ...(tier === undefined ? listSoftwareWithScripts(all, role) : [tier])];
   return Object.fromEntries(
     Object.entries(all.scripts).filter(([name]) =>
@@ -33,7 +33,7 @@ export function selectScriptsForRole(all: AllScripts, role: Role, tier?: string)
 }
 
 /** Lists the runtimes, database engines or data stores that have their own scripts for a server role. */
-export function listSoftwareWithScripts({ owners }: AllScripts, role: Role): string[] {
+export function listSoftwareWithScripts({ owners }: ScriptsWithRoles, role: Role): string[] {
   return [...new Set(Object.values(owners).flatMap((each) => parseSoftwareForRole(each, role)))].filter(
     (each) => each !== undefined,
   );
@@ -68,12 +68,12 @@ export interface ScriptManifest {
   texts: string;
 }
 
-export function createScriptManifest({ scripts, owners }: AllScripts, directory: string): ScriptManifest {
+export function createScriptManifest({ scripts, owners }: ScriptsWithRoles, directory: string): ScriptManifest {
   return {
     names: sortedScriptNames(scripts)
       .map(
         (name) =>
-          `${sha256Hex(withNewline(scripts[name]!)).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`,
+          `${sha256Hex(withTrailingNewline(scripts[name]!)).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`,
       )
       .join(""),
     texts: bundleFiles(
@@ -86,7 +86,7 @@ export function createScriptManifest({ scripts, owners }: AllScripts, directory:
  * Parses a manifest back into the server scripts and their roles. Manifests of earlier ha-cluster versions record no
  * roles, because those versions installed every script on every server.
  */
-export function parseScriptManifest({ names, texts }: ScriptManifest): AllScripts {
+export function parseScriptManifest({ names, texts }: ScriptManifest): ScriptsWithRoles {
   const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role] as const);
   return { scripts: parseBundleFileContents(texts), owners: Object.fromEntries(owned) };
 }
@@ -95,7 +95,9 @@ export function parseScriptManifest({ names, texts }: ScriptManifest): AllScript
  * The version that identifies a set of scripts: a digest of all names and contents. upgrade.sh computes the same value.
  */
 export function computeScriptsVersion(scripts: Scripts): string {
-  const lines = sortedScriptNames(scripts).map((name) => `${sha256Hex(withNewline(scripts[name]!))}  ${name}\n`);
+  const lines = sortedScriptNames(scripts).map(
+    (name) => `${sha256Hex(withTrailingNewline(scripts[name]!))}  ${name}\n`,
+  );
   return sha256Hex(lines.join("")).slice(0, 12);
 }
 
@@ -126,7 +128,7 @@ umask 022
 rm -rf ${directory}.new
 mkdir -p ${directory}.new
 cd ${directory}.new
-${names.map((name) => `cat >${name} <<'${HEREDOC_DELIMITER}'\n${withNewline(scripts[name]!)}${HEREDOC_DELIMITER}\n`).join("")}chmod 0755 -- *
+${names.map((name) => `cat >${name} <<'${HEREDOC_DELIMITER}'\n${withTrailingNewline(scripts[name]!)}${HEREDOC_DELIMITER}\n`).join("")}chmod 0755 -- *
 code=0
 sh ./upgrade.sh "$@" || code=$?
 if [ -e ${directory}.new ]; then
@@ -148,6 +150,6 @@ function sha256Hex(text: string): string {
 }
 
 /** Ensures a final newline, because the delimiter of a here-document must be on its own line. */
-function withNewline(text: string): string {
+function withTrailingNewline(text: string): string {
   return text.endsWith("\n") ? text : `${text}\n`;
 }

@@ -3,14 +3,14 @@ import type { SecretVersion } from "../plan/versions";
 import { type ConfigFile, file, secretFile } from "../base/file";
 import type { DerivedSecrets } from "../secrets/derive";
 import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, deriveUserNameFromPassword } from "../tiers/store/store";
-import { getStoreDefinition, storeVariableName } from "../tiers/store/stores";
+import { getStoreDefinition, storeEnvironmentVariableName } from "../tiers/store/stores";
 import { renderAptSourcesFile, type VendorSettings, renderPinnedVersionFile } from "../tiers/store/vendor";
 import type { BackupSecrets } from "../tiers/backup/backup";
 import { renderBackupConfigFiles, renderBackupSecretFiles } from "../tiers/backup/files";
 
 export function renderStoreServerFiles(node: PlannedStoreServer): ConfigFile[] {
   const store = getStoreDefinition(node.store);
-  const { port, packages, daemons, vendor } = store;
+  const { port, packages, daemons, vendorAptRepository: vendor } = store;
   const facts = `STORE=${node.store}
 NODE=${node.internal}
 PORT=${port}
@@ -36,9 +36,9 @@ export function renderStoreBackupFiles({ database }: Plan, { store, settings }: 
 
 /** Renders the data store's configuration files. A change to any of them restarts the data store. */
 export function renderStoreConfigFiles({ store, settings, internal, possiblePeers }: PlannedStoreServer): ConfigFile[] {
-  const { vendor } = getStoreDefinition(store);
+  const { vendorAptRepository: vendor } = getStoreDefinition(store);
   return [
-    ...getStoreDefinition(store).files(settings, internal, possiblePeers),
+    ...getStoreDefinition(store).renderConfigFiles(settings, internal, possiblePeers),
     ...(vendor ? [renderPinnedVersionFile(vendor, settings as VendorSettings)] : []),
   ];
 }
@@ -81,9 +81,9 @@ export function storePasswordVariables(uses: readonly string[], secrets: StorePa
       .filter((name) => getStoreDefinition(name).usesPasswords)
       .flatMap((name): [string, string][] => {
         const password = secrets.storePassword(name, "clients");
-        const passwordVariable: [string, string] = [storeVariableName(name, "PASSWORD"), password];
+        const passwordVariable: [string, string] = [storeEnvironmentVariableName(name, "PASSWORD"), password];
         return getStoreDefinition(name).userPerPassword
-          ? [[storeVariableName(name, "USER"), deriveUserNameFromPassword(password)], passwordVariable]
+          ? [[storeEnvironmentVariableName(name, "USER"), deriveUserNameFromPassword(password)], passwordVariable]
           : [passwordVariable];
       }),
   );

@@ -3,16 +3,16 @@ import { basename, dirname, join, relative, sep } from "node:path";
 import { isScript } from "../render/bundle";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { STORES } from "../tiers/store/stores";
-import { collectSharedTexts } from "../render/common";
-import type { AllScripts, ServerRolesByScript } from "../render/scripts";
+import { collectSharedFileContents } from "../render/common";
+import type { ScriptsWithRoles, ServerRolesByScript } from "../render/scripts";
 import { listSampleAppPaths, type SampleAppFiles } from "../tiers/app/samples";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
 
 /**
- * The scripts that are installed on servers, the static files uploaded with them ({@link collectSharedTexts}), and the
+ * The scripts that are installed on servers, the static files uploaded with them ({@link collectSharedFileContents}), and the
  * scripts that are run over SSH without being installed.
  */
-export interface NodeFiles extends AllScripts {
+export interface NodeFiles extends ScriptsWithRoles {
   /** The script that authorizes an SSH user. */
   login: string;
   /** The script that revokes an SSH client key. */
@@ -27,7 +27,7 @@ export interface NodeFiles extends AllScripts {
 const PROJECT_ROOT = join(__dirname, "..", "..");
 
 /** Folders of on-demand scripts, which are sent over SSH and never installed. */
-const ON_DEMAND_FOLDERS = ["inspect", "login", "preflight", "on-demand"];
+const NEVER_INSTALLED_SCRIPT_FOLDERS = ["inspect", "login", "preflight", "on-demand"];
 
 /** The folders whose scripts are installed only on certain roles. */
 const ROLES_BY_FOLDER: ServerRolesByScript = {
@@ -37,7 +37,7 @@ const ROLES_BY_FOLDER: ServerRolesByScript = {
   "core/tiers/backup": "database,store",
   "core/tiers/database": "database",
   "core/tiers/elected": Object.keys(DATABASE_ENGINES)
-    .filter((name) => DATABASE_ENGINES[name]!.writer === "elected")
+    .filter((name) => DATABASE_ENGINES[name]!.writerSelection === "elected")
     .map((name) => `database/${name}`)
     .concat("store")
     .join(),
@@ -77,7 +77,7 @@ export function readNodeFiles(): NodeFiles {
   const paths = listSampleAppPaths();
   const texts = readScripts(paths.map((path) => join(PROJECT_ROOT, "core/tiers/app", path)));
   const samples = Object.fromEntries(paths.map((path, index) => [path, texts[index]!]));
-  return { ...addServerScripts(collectSharedTexts(samples)), login, revokeKey, hostKey, passwords, samples };
+  return { ...addServerScripts(collectSharedFileContents(samples)), login, revokeKey, hostKey, passwords, samples };
 }
 
 /** Returns the path of a database engine's or data store's script that is run over SSH without being installed. */
@@ -85,14 +85,16 @@ export function onDemandScriptPath(tier: string, name: string): string {
   return join(PROJECT_ROOT, "core", "tiers", tier in DATABASE_ENGINES ? "database" : "store", tier, "on-demand", name);
 }
 
-function addServerScripts(texts: AllScripts): AllScripts {
+function addServerScripts(texts: ScriptsWithRoles): ScriptsWithRoles {
   const paths = ["core/scripts", "core/tiers"]
     .flatMap((folder) =>
       readdirSync(join(PROJECT_ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) =>
         join(PROJECT_ROOT, folder, path),
       ),
     )
-    .filter((path) => isScript(path) && ![...ON_DEMAND_FOLDERS, "sample"].includes(basename(dirname(path))));
+    .filter(
+      (path) => isScript(path) && ![...NEVER_INSTALLED_SCRIPT_FOLDERS, "sample"].includes(basename(dirname(path))),
+    );
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
   for (const [index, text] of readScripts(paths).entries()) {
     const name = basename(paths[index]!);

@@ -43,8 +43,8 @@ class RootSecret {
  */
 export class DerivedSecrets {
   private readonly root: RootSecret;
-  private readonly former: RootSecret | undefined;
-  private readonly pairs = new Map<string, KeyPair>();
+  private readonly previousRootSecret: RootSecret | undefined;
+  private readonly keyPairCache = new Map<string, KeyPair>();
 
   /**
    * @param cluster the unique name of the cluster, which cannot be changed after creation
@@ -57,7 +57,7 @@ export class DerivedSecrets {
     former?: string,
   ) {
     this.root = new RootSecret(root, cluster);
-    this.former = former === undefined ? undefined : new RootSecret(former, cluster);
+    this.previousRootSecret = former === undefined ? undefined : new RootSecret(former, cluster);
   }
 
   /** Creates the secrets of a stack. Existing hosts have no permanent cluster name, and need only the VRRP password. */
@@ -146,7 +146,7 @@ export class DerivedSecrets {
    * secret, and one for the previous root secret if there is one.
    */
   fingerprints(text: string): string[] {
-    return [this.root, this.former].flatMap((root) =>
+    return [this.root, this.previousRootSecret].flatMap((root) =>
       root ? [createHmac("sha256", root.deriveBytes("marks", 32)).update(text).digest("hex").slice(0, 16)] : [],
     );
   }
@@ -159,9 +159,9 @@ export class DerivedSecrets {
     const id = `${label} ${version}`;
     const [root, name] = [this.rootForVersion(version), versionedDerivationLabel(label, version)];
     const pair =
-      this.pairs.get(id) ??
+      this.keyPairCache.get(id) ??
       keyPairFromSeed(kind, root.deriveBytes(name, SEED_BYTES[kind]), root.deriveBytes(`${name}/check`, 4), comment);
-    this.pairs.set(id, pair);
+    this.keyPairCache.set(id, pair);
     return pair;
   }
 
@@ -176,9 +176,9 @@ export class DerivedSecrets {
 
   private rootForVersion(version: SecretVersion): RootSecret {
     if (rootSecretFingerprintOf(version) === rootSecretFingerprintOf(this.versions.sshKey)) return this.root;
-    if (!this.former)
+    if (!this.previousRootSecret)
       throw new Error(`secret version ${version} was derived from a root secret that is not in the stack file`);
-    return this.former;
+    return this.previousRootSecret;
   }
 }
 

@@ -117,7 +117,7 @@ async function checkCluster(steps: DemoSteps, families: IpFamily[], caFile: stri
     cluster.assertListeningOnAllVips(families),
   );
   await steps.runReadOnly("all VIPs and the gateway are on one load balancer", () =>
-    cluster.waitForMaster(cluster.addresses(families)),
+    cluster.waitForVrrpMaster(cluster.listVipAddresses(families)),
   );
   await steps.runReadOnly("a row written through one datacenter is read through another", async () => {
     const { written, read } = await cluster.writeAndReadAcrossDatacenters(`demo-${families.join("-")}`);
@@ -126,7 +126,7 @@ async function checkCluster(steps: DemoSteps, families: IpFamily[], caFile: stri
 }
 
 async function listServers(): Promise<string> {
-  const list = await lab.openstack<Record<"Name" | "Status" | "Availability Zone", string>[]>(
+  const list = await lab.queryOpenStack<Record<"Name" | "Status" | "Availability Zone", string>[]>(
     "server",
     "list",
     "--long",
@@ -162,22 +162,22 @@ async function demonstrateDriftRepair(stack: Stack): Promise<string> {
 }
 
 async function demonstrateFailover(): Promise<string> {
-  const addresses = cluster.addresses(BOTH_IP_FAMILIES);
-  const oldMaster = await cluster.waitForMaster(addresses);
+  const addresses = cluster.listVipAddresses(BOTH_IP_FAMILIES);
+  const oldMaster = await cluster.waitForVrrpMaster(addresses);
   const targets = BOTH_IP_FAMILIES.map((family) => ({ url: cluster.url(family, "/healthz") }));
   const traffic = Traffic.start(targets, { perSecond: 100, via: buildLabClientCommand });
   let newMaster: string;
   try {
-    await until("steady successful responses", () => Promise.resolve(traffic.isSteady(100)), Boolean);
-    await lab.power(oldMaster, "off");
-    newMaster = await cluster.waitForMaster(addresses);
-    await lab.power(oldMaster, "on");
+    await until("steady successful responses", () => Promise.resolve(traffic.hasConsecutiveSuccesses(100)), Boolean);
+    await lab.setServerPower(oldMaster, "off");
+    newMaster = await cluster.waitForVrrpMaster(addresses);
+    await lab.setServerPower(oldMaster, "on");
     await cluster.waitForVrrpBackupState(oldMaster);
-    await until("steady successful responses", () => Promise.resolve(traffic.isSteady(200)), Boolean);
+    await until("steady successful responses", () => Promise.resolve(traffic.hasConsecutiveSuccesses(200)), Boolean);
   } finally {
-    if ((await lab.ssh(oldMaster, "true")).code !== 0) await lab.power(oldMaster, "on");
+    if ((await lab.ssh(oldMaster, "true")).code !== 0) await lab.setServerPower(oldMaster, "on");
   }
-  const finalMaster = await cluster.waitForMaster(addresses);
+  const finalMaster = await cluster.waitForVrrpMaster(addresses);
   if (finalMaster !== newMaster) throw new Error(`the VIPs moved again, from ${newMaster} to ${finalMaster}`);
   const gaps = [...measureOutagesByUrl(await traffic.stop())].map(
     ([url, gap]) => `${url}: gap ${gap.longest} ms, ${gap.failed} of ${gap.sent} new connections failed`,

@@ -11,7 +11,7 @@ import {
   runBackupCommand,
   type BackupNode,
   type BackupNodes,
-  queryBackupFlags,
+  queryBackupNodeStatuses,
   type BackupServer,
   requireNodeWithRole,
 } from "./nodes";
@@ -50,7 +50,7 @@ export async function findImportTarget(
   if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
   const outdated = "the scripts installed on this server do not support database imports yet. Run pulumi up first.";
   const script = `[ -e ${SERVER_SCRIPTS_DIR}/import.sh ] || { echo '${outdated}' >&2; exit 1; }; ${SERVER_SCRIPTS_DIR}/backup.sh --engine ${deployed.name}`;
-  const nodes = scopeNodesToDatabase(database, await queryBackupFlags(fleet, machines, servers, script));
+  const nodes = scopeNodesToDatabase(database, await queryBackupNodeStatuses(fleet, machines, servers, script));
   return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
 }
 
@@ -82,12 +82,12 @@ export async function importDump(file: string, target: ImportTarget, options: Im
     await Promise.all(disconnects);
   } catch (error) {
     await writer.run(`import remove ${id}`);
-    throw await unlockAfterFailure((error as Error).message, target);
+    throw await unlockDatabaseAfterFailedImport((error as Error).message, target);
   }
   const { code, stderr } = await writer.run(`import replace ${id}${isEmpty ? "" : " force"}`, {
     echo: createStdoutLinePrinter(print),
   });
-  if (code === EXIT_DATA_UNCHANGED) throw await unlockAfterFailure(stderr.trim(), target);
+  if (code === EXIT_DATA_UNCHANGED) throw await unlockDatabaseAfterFailedImport(stderr.trim(), target);
   if (code === SSH_FAILURE_EXIT_CODE)
     throw new Error(
       `Lost the connection to ${writer.name}. If the server is running, it finishes the import and lets applications in. ` +
@@ -101,7 +101,7 @@ export async function importDump(file: string, target: ImportTarget, options: Im
 }
 
 /** Unblocks application connections to the database after an interrupted import. Returns the message to print. */
-export async function reopenDatabase({ database, nodes }: ImportTarget): Promise<string> {
+export async function unblockApplicationsAfterImport({ database, nodes }: ImportTarget): Promise<string> {
   if (!areApplicationsLockedOut(nodes)) return `Applications are not locked out of database ${database}.`;
   await readmitApplications(nodes);
   return `Applications can connect to database ${database} again.`;
@@ -135,7 +135,7 @@ async function uploadAndTestDump(
   const { print, signal, skipEndCheck } = options;
   const writer = requireNodeWithRole("writer", target.nodes);
   const size = checkDumpFile(file);
-  const adapter = target.engine.dump.createAdapter(target.database);
+  const adapter = target.engine.dumpFormat.createAdapter(target.database);
   let printedAt = Date.now();
   const onProgress = (bytes: number): void => {
     if (Date.now() < printedAt + PROGRESS_INTERVAL_MS) return;
@@ -169,7 +169,7 @@ async function uploadAndTestDump(
  * Unblocks application connections after a failed import, and returns the error to throw. A database that an earlier
  * restore or import had locked stays locked, because its data may be incomplete.
  */
-async function unlockAfterFailure(cause: string, { database, nodes }: ImportTarget): Promise<Error> {
+async function unlockDatabaseAfterFailedImport(cause: string, { database, nodes }: ImportTarget): Promise<Error> {
   const isOpen =
     !areApplicationsLockedOut(nodes) && (await requireNodeWithRole("writer", nodes).run("resume")).code === 0;
   const access = isOpen

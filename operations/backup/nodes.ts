@@ -1,4 +1,4 @@
-import { runViaAnyJumpHost, type ServerRoute } from "../../clients/ssh/anyJumpHost";
+import { runViaAnyJumpHost, type ServerSshRoute } from "../../clients/ssh/anyJumpHost";
 import type { ExecResult } from "../../clients/exec";
 import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
@@ -14,7 +14,7 @@ export interface BackupNode {
    * `shut` (application connections are blocked; `shut NAME` for an additional database).
    */
   flags: string[];
-  run: ServerRoute["run"];
+  run: ServerSshRoute["run"];
 }
 
 export interface BackupNodes {
@@ -57,12 +57,12 @@ export async function queryBackupNodes(
     throw new Error(
       "This cluster has no backups. Add `backup` to the stack file (docs/backups.md), then run: pulumi up",
     );
-  const nodes = await queryBackupFlags(fleet, machines, servers, `${SERVER_SCRIPTS_DIR}/backup.sh`);
+  const nodes = await queryBackupNodeStatuses(fleet, machines, servers, `${SERVER_SCRIPTS_DIR}/backup.sh`);
   return { ...(store !== undefined && { store }), ...nodes };
 }
 
 /** Reads each server's backup status flags over SSH. `script` is the backup.sh command, without a subcommand. */
-export async function queryBackupFlags(
+export async function queryBackupNodeStatuses(
   fleet: Pick<Fleet, "run">,
   machines: readonly BackupServer[],
   servers: readonly BackupServer[],

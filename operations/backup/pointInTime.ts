@@ -83,7 +83,7 @@ export function findLogChainForTime(
 }
 
 /** Formats the log replay arguments for backup.sh: the target time, the base backup's ID and the log segment IDs. */
-export function formatReplayArguments({ base, parts }: TransactionLogChain, targetTime: number): string {
+export function formatLogReplayArguments({ base, parts }: TransactionLogChain, targetTime: number): string {
   const needed = parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1);
   return [targetTime, base, ...needed.map(({ id }) => id)].join(" ");
 }
@@ -127,7 +127,7 @@ export async function createPointInTimeBackup(
   log(`replaying the transaction log of cluster ${chain.cluster} on ${backupNode.name}`);
   const output = await runBackupCommand(
     backupNode,
-    `moment ${chain.cluster} ${chain.data} ${formatReplayArguments(chain, targetTime)}`,
+    `moment ${chain.cluster} ${chain.data} ${formatLogReplayArguments(chain, targetTime)}`,
   );
   log(output);
   return parseNewSnapshotId(output);

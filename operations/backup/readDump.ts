@@ -38,13 +38,14 @@ export async function* readDump(
   if (head.startsWith(GZIP_MAGIC)) [head, chunks] = await peekStreamHeader(gunzip(file, chunks));
   if (UNSUPPORTED_FILE_SIGNATURES.test(head))
     throw new Error(`Cannot read ${file}: its format is not supported. Convert it to plain or gzipped SQL.`);
-  const isFrom = ({ header, archive }: DumpFormat) => header.test(head) || (archive && head.startsWith(archive.magic));
-  const origin = [engine, ...Object.values(DATABASE_ENGINES)].find(({ dump }) => isFrom(dump)) ?? engine;
+  const isFrom = ({ header, binaryFormat: archive }: DumpFormat) =>
+    header.test(head) || (archive && head.startsWith(archive.magic));
+  const origin = [engine, ...Object.values(DATABASE_ENGINES)].find(({ dumpFormat: dump }) => isFrom(dump)) ?? engine;
   if (origin !== engine)
     throw new Error(
       `${file} is a ${origin.title} dump, but this stack runs ${engine.title}. Check \`database.engine\`.`,
     );
-  const { archive, programs } = engine.dump;
+  const { binaryFormat: archive, dumpProgramNames: programs } = engine.dumpFormat;
   if (archive && head.startsWith(archive.magic)) chunks = convertArchiveToSql(file, archive, chunks);
 
   for await (const chunk of chunks) yield Buffer.from(adapter.push(chunk.toString("latin1")), "latin1");
@@ -89,7 +90,7 @@ async function* gunzip(file: string, chunks: ByteStream): ByteStream {
 
 async function* convertArchiveToSql(
   file: string,
-  archive: NonNullable<DumpFormat["archive"]>,
+  archive: NonNullable<DumpFormat["binaryFormat"]>,
   chunks: ByteStream,
 ): ByteStream {
   const [program, ...args] = archive.command;

@@ -9,7 +9,7 @@ const EXIT_DATA_UNCHANGED = 3;
  * Error texts that mean the disk is too full for a test restore. Some server scripts print "no room" instead of the
  * error code.
  */
-const DISK_FULL_MARKERS = [
+const DISK_FULL_ERROR_TEXTS = [
   readShellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"),
   "no room",
 ];
@@ -43,7 +43,7 @@ export async function restoreFromBackup(
     const resumed = areApplicationsLockedOut(nodes) ? undefined : await writer.run("resume");
     if (resumed?.code === 0) {
       const message = `${cause}\nThe ${target} is unchanged.`;
-      return new Error(`${message} ${(await reopenStoreReplicas(nodes)) ?? "Applications can connect again."}`);
+      return new Error(`${message} ${(await unblockStoreReplicaClients(nodes)) ?? "Applications can connect again."}`);
     }
     const status = resumed
       ? `This restore changed nothing, but access could not be reopened: ${describeBackupFailure(writer, resumed)}\n`
@@ -57,7 +57,7 @@ export async function restoreFromBackup(
   log(`${skipTestRestore ? "reading" : "test-restoring"} backup ${id} on ${testNode.name}`);
   await runBackupCommand(testNode, `${skipTestRestore ? "read" : "try"} ${id}`).catch((error: unknown) => {
     const { message } = error as Error;
-    const hint = DISK_FULL_MARKERS.some((marker) => message.includes(marker))
+    const hint = DISK_FULL_ERROR_TEXTS.some((marker) => message.includes(marker))
       ? ` To restore without a scratch instance, run: ${retryCommand} --skip-test-restore`
       : "";
     throw new Error(`${message}\nNothing was changed.${hint}`);
@@ -77,7 +77,7 @@ export async function restoreFromBackup(
   const result = await writer.run(`replace ${id}${discard ? " discard" : ""}`);
   if (result.code === 0) {
     log(result.stdout.trimEnd());
-    const stillLocked = await reopenStoreReplicas(nodes);
+    const stillLocked = await unblockStoreReplicaClients(nodes);
     if (stillLocked !== undefined) throw new Error(stillLocked);
     return;
   }
@@ -108,12 +108,12 @@ export function areApplicationsLockedOut(nodes: BackupNodes): boolean {
 /** Lets applications connect again, regardless of the state of the data. Throws while a restore is running. */
 export async function readmitApplications(nodes: BackupNodes): Promise<void> {
   await runBackupCommand(requireNodeWithRole("writer", nodes), "open");
-  const stillLocked = await reopenStoreReplicas(nodes);
+  const stillLocked = await unblockStoreReplicaClients(nodes);
   if (stillLocked !== undefined) throw new Error(stillLocked);
 }
 
 /** Unblocks application connections on a data store's replicas. Returns an error message if any stay blocked. */
-async function reopenStoreReplicas({ store, reachable }: BackupNodes): Promise<string | undefined> {
+async function unblockStoreReplicaClients({ store, reachable }: BackupNodes): Promise<string | undefined> {
   const replicas = store === undefined ? [] : reachable.filter(({ flags }) => !flags.includes("writer"));
   const stillLocked = await Promise.all(
     replicas.map(async ({ name, run }) => ((await run("follow")).code === 0 ? [] : name)),

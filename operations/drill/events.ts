@@ -1,4 +1,4 @@
-import type { DrillRecord, BalancerSample } from "../measure/record";
+import type { DrillRecord, BalancerStateSample } from "../measure/record";
 import { convertSamplesToTimeSpans } from "../measure/spans";
 import { formatMilliseconds } from "./markup";
 
@@ -31,7 +31,10 @@ export function listDrillEvents(record: DrillRecord): DrillEvent[] {
     .map((event) => ({ ...event, when: formatTimeOffset(event.at - record.startedAt) }));
 }
 
-function describeBalancerStateChanges(current: BalancerSample, previous: BalancerSample | undefined): string[] {
+function describeBalancerStateChanges(
+  current: BalancerStateSample,
+  previous: BalancerStateSample | undefined,
+): string[] {
   const descriptions: string[] = [];
   if (!previous) descriptions.push(`resumes reporting, in state ${formatVrrpState(current.state)}`);
   else if (previous.state !== current.state) descriptions.push(`becomes ${formatVrrpState(current.state)}`);

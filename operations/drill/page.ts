@@ -1,6 +1,6 @@
 import type { ClusterSummary } from "../../core/plan/describe";
 import type { DrillMetrics } from "../measure/figures";
-import type { Guarantee } from "../measure/guarantees";
+import type { FailoverGuaranteeResult } from "../measure/guarantees";
 import type { DrillResult } from "../measure/runTrial";
 import { COLOUR_STYLES } from "./colours";
 import { listDrillEvents } from "./events";
@@ -16,7 +16,7 @@ export interface DrillReport {
   servers: ClusterSummary["servers"];
   result: DrillResult;
   figures: DrillMetrics;
-  guarantees: Guarantee[];
+  guarantees: FailoverGuaranteeResult[];
   /** Seconds between VRRP advertisements. */
   advertInterval: number;
 }
@@ -26,7 +26,7 @@ export function renderDrillReport(report: DrillReport): string {
   const { stack, date, servers, result, figures, guarantees, advertInterval } = report;
   const { record, finalHealth } = result;
   const areGuaranteesMet = guarantees.every((guarantee) => guarantee.isMet);
-  const roles = { before: record.active, after: finalHealth.active, affectedServers: record.affectedServers };
+  const roles = { activeBeforeFault: record.active, activeAfterDrill: finalHealth.active, affectedServers: record.affectedServers };
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -105,11 +105,11 @@ function renderMetricCard(value: string, label: string): string {
   return `<div class="card"><b>${escapeMarkup(value)}</b><span>${escapeMarkup(label)}</span></div>`;
 }
 
-function renderGuarantee({ text, isMet }: Guarantee): string {
+function renderGuarantee({ text, isMet }: FailoverGuaranteeResult): string {
   return `<li class="${isMet ? "held" : "broken"}"><span class="hidden">${isMet ? "met:" : "not met:"}</span> ${escapeMarkup(text)}</li>`;
 }
 
-function renderMetricRow({ what, value, meaning }: ReturnType<typeof buildMetricRows>[number]): string {
+function renderMetricRow({ label: what, value, meaning }: ReturnType<typeof buildMetricRows>[number]): string {
   return `<tr><th scope="row">${escapeMarkup(what)}<small>${escapeMarkup(meaning)}</small></th><td>${escapeMarkup(value)}</td></tr>`;
 }
 

@@ -2,7 +2,7 @@ import type { DrillMetrics } from "../measure/figures";
 import { formatMilliseconds } from "./markup";
 
 export interface MetricRow {
-  what: string;
+  label: string;
   value: string;
   /** A short explanation of the metric for first-time readers. */
   meaning: string;
@@ -18,12 +18,12 @@ export function buildMetricRows(figures: DrillMetrics): MetricRow[] {
     ...(writes
       ? [
           {
-            what: "Gap writes",
+            label: "Gap writes",
             value: formatTime(writes.longest),
             meaning: "longest time without an acknowledged write",
           },
           {
-            what: "Lost writes",
+            label: "Lost writes",
             value: `${writes.lost ?? "?"} of ${writes.acknowledged}`,
             meaning:
               writes.lost === undefined
@@ -32,32 +32,32 @@ export function buildMetricRows(figures: DrillMetrics): MetricRow[] {
           },
         ]
       : []),
-    { what: "Gap IPv4", value: formatTime(ipv4?.longest), meaning: "longest time between two successful requests" },
-    { what: "Gap IPv6", value: formatTime(ipv6?.longest), meaning: "longest time between two successful requests" },
-    { what: "Failed IPv4", value: formatFailures(ipv4), meaning: "new connections, HTTP and HTTPS" },
-    { what: "Failed IPv6", value: formatFailures(ipv6), meaning: "new connections, HTTP and HTTPS" },
+    { label: "Gap IPv4", value: formatTime(ipv4?.longest), meaning: "longest time between two successful requests" },
+    { label: "Gap IPv6", value: formatTime(ipv6?.longest), meaning: "longest time between two successful requests" },
+    { label: "Failed IPv4", value: formatFailures(ipv4), meaning: "new connections, HTTP and HTTPS" },
+    { label: "Failed IPv6", value: formatFailures(ipv6), meaning: "new connections, HTTP and HTTPS" },
     {
-      what: "Gap gateway",
+      label: "Gap gateway",
       value: formatTime(figures.gateway),
       meaning: "longest outage of outbound pings from an internal server",
     },
     {
-      what: "Gap internal VIP",
+      label: "Gap internal VIP",
       value: formatTime(figures.internalVip),
       meaning: "longest outage of pings to the internal VIP",
     },
     {
-      what: "Two masters",
+      label: "Two masters",
       value: formatTime(figures.splitBrainMs),
       meaning: "a VIP was on more than one load balancer",
     },
     {
-      what: "IPv4/IPv6 split",
+      label: "IPv4/IPv6 split",
       value: formatTime(figures.familiesSplitMs),
       meaning: "IPv4 and IPv6 VIPs on different load balancers",
     },
     {
-      what: "Recovery",
+      label: "Recovery",
       value: formatTime(figures.heal),
       meaning: "from reverting the fault until the cluster was healthy",
     },

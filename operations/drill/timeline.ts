@@ -1,5 +1,5 @@
 import type { RequestAttempt } from "../traffic/gap";
-import { ipFamilyOfUrl, type BalancerSamples, type DrillRecord, type DrillVip } from "../measure/record";
+import { ipFamilyOfUrl, type BalancerStateHistory, type DrillRecord, type DrillVip } from "../measure/record";
 import { convertSamplesToTimeSpans } from "../measure/spans";
 import { COLOUR_STYLES, getBalancerColourClass } from "./colours";
 import { listDrillEvents, summarizeDrill } from "./events";
@@ -123,7 +123,7 @@ function renderLegend(y: number): string {
 }
 
 function renderBalancerRow(
-  lane: BalancerSamples,
+  lane: BalancerStateHistory,
   index: number,
   role: string,
   vips: readonly DrillVip[],

@@ -5,9 +5,9 @@ import { escapeMarkup } from "./markup";
 
 export interface HighlightedServers {
   /** The load balancer that held the VIPs before the fault. */
-  before: string;
+  activeBeforeFault: string;
   /** The load balancer that held the VIPs after the drill. */
-  after: string | undefined;
+  activeAfterDrill: string | undefined;
   /** The servers affected by the fault. */
   affectedServers: readonly string[];
 }
@@ -76,8 +76,8 @@ function createServerRenderer(balancers: readonly string[], roles: HighlightedSe
   return ([name, { role, internal, external }]: NamedServer, x: number, y: number): string => {
     const index = balancers.indexOf(name);
     const notes = [
-      ...(name === roles.before ? ["active before"] : []),
-      ...(name === roles.after ? ["active after"] : []),
+      ...(name === roles.activeBeforeFault ? ["active before"] : []),
+      ...(name === roles.activeAfterDrill ? ["active after"] : []),
       ...(roles.affectedServers.includes(name) ? ["affected"] : []),
     ];
     const stripe =
@@ -101,8 +101,8 @@ function describeTopology(
   );
   return [
     ...lists,
-    `${roles.before} was active before the fault`,
-    `${roles.after ?? "no load balancer"} is active after the drill`,
+    `${roles.activeBeforeFault} was active before the fault`,
+    `${roles.activeAfterDrill ?? "no load balancer"} is active after the drill`,
     `the fault affected ${roles.affectedServers.join(", ")}`,
   ].join(". ");
 }

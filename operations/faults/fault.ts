@@ -7,7 +7,7 @@ export interface FaultContext {
   /** Powers off and pauses servers. Only set if the cloud API is available. */
   cloud?: PowerControl;
   /** The load balancer that holds the VIPs. */
-  active: string;
+  activeBalancer: string;
   /** The primary database or data store server to disrupt. Set only for faults of the kind `writer`. */
   writer?: WriterServer;
 }

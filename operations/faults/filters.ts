@@ -6,7 +6,7 @@ export type MacAddresses = string[];
 const FAULT_NFTABLES_TABLE = "ha_cluster_fault";
 const NFTABLES_CHAIN_OPTIONS = "priority -300; policy accept;";
 
-const DELETE_TABLES_SCRIPT = ["inet", "netdev"]
+const DELETE_FAULT_NFTABLES_SCRIPT = ["inet", "netdev"]
   .map((family) => `nft delete table ${family} ${FAULT_NFTABLES_TABLE} 2>/dev/null || :`)
   .join("\n");
 
@@ -21,7 +21,7 @@ export function renderInterfaceLookup(address: string): string {
  */
 export function renderPacketFilterScripts(prepare: string, rules: { in: string; out: string }): FaultScripts {
   return {
-    begin: `${prepare}
+    injectScript: `${prepare}
 nft -f - <<END_OF_RULES
 table inet ${FAULT_NFTABLES_TABLE} {
     chain in {
@@ -34,22 +34,22 @@ table inet ${FAULT_NFTABLES_TABLE} {
     }
 }
 END_OF_RULES`,
-    end: DELETE_TABLES_SCRIPT,
+    revertScript: DELETE_FAULT_NFTABLES_SCRIPT,
   };
 }
 
 /** Shell code that sets `$devices` to all interfaces except loopback, in nftables list syntax. */
-const LIST_DEVICES_SCRIPT = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
+const LIST_NETWORK_INTERFACES_SCRIPT = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
 
 /** Returns scripts that add and remove an nftables netdev table, which filters Ethernet frames of every protocol. */
 function renderEthernetFilterScripts(chains: string): FaultScripts {
   return {
-    begin: `${LIST_DEVICES_SCRIPT}
+    injectScript: `${LIST_NETWORK_INTERFACES_SCRIPT}
 nft -f - <<END_OF_RULES
 table netdev ${FAULT_NFTABLES_TABLE} {
 ${chains}}
 END_OF_RULES`,
-    end: DELETE_TABLES_SCRIPT,
+    revertScript: DELETE_FAULT_NFTABLES_SCRIPT,
   };
 }
 
@@ -90,7 +90,7 @@ export function renderMacBlockScripts(macs: MacAddresses): FaultScripts {
 export function renderLinkDownScripts(address: string): FaultScripts {
   const stateDirectory = "/run/ha-cluster-fault";
   return {
-    begin: `${renderInterfaceLookup(address)}
+    injectScript: `${renderInterfaceLookup(address)}
 echo "$interface" >${stateDirectory}/interface
 ip -oneline -6 address show dev "$interface" scope global | awk '{ print $4 }' | while read -r each; do
     grep -qsF " $each" /etc/ha-cluster/vips || echo "$each"
@@ -98,7 +98,7 @@ done >${stateDirectory}/addresses
 ip -4 route show default dev "$interface" | sed 's/^/-4 /' >${stateDirectory}/routes
 ip -6 route show default dev "$interface" | sed 's/^/-6 /' >>${stateDirectory}/routes
 ip link set "$interface" down`,
-    end: `interface=$(cat ${stateDirectory}/interface)
+    revertScript: `interface=$(cat ${stateDirectory}/interface)
 ip link set "$interface" up
 while read -r each; do ip -6 address replace "$each" dev "$interface" nodad; done <${stateDirectory}/addresses
 while read -r family route; do

@@ -18,10 +18,10 @@ export async function createLabPowerControl(lab: Lab): Promise<PowerControl> {
   const tapsByMachine = new Map<string, TapDevice[]>();
   return {
     powerOff: async (machine) => {
-      await lab.power(machine, "off");
+      await lab.setServerPower(machine, "off");
     },
     powerOn: async (machine) => {
-      await lab.power(machine, "on");
+      await lab.setServerPower(machine, "on");
     },
     freeze: async (machine) => {
       const taps = await listTapDevices(lab, machine);
@@ -44,7 +44,7 @@ interface TapDevice {
 }
 
 async function listTapDevices(lab: Lab, machine: string): Promise<TapDevice[]> {
-  const ports = await lab.openstack<{ ID: string }[]>("port", "list", "--server", machine);
+  const ports = await lab.queryOpenStack<{ ID: string }[]>("port", "list", "--server", machine);
   return Promise.all(
     ports.map(async ({ ID }) => {
       const tap = `tap${ID.slice(0, 11)}`;

@@ -16,16 +16,16 @@ export const networkFaults: Fault[] = [
     name: "link-down",
     description: "the active load balancer's external interface goes down",
     kind: "crash",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ fleet, active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ fleet, activeBalancer: active }) =>
       assignScriptsToServers([active], renderLinkDownScripts(externalAddress(fleet, active))),
   }),
   defineScriptedFault({
     name: "ipv6-broken",
     description: "the active load balancer's external interface drops all IPv6 traffic, while IPv4 keeps working",
     kind: "other",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ fleet, active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ fleet, activeBalancer: active }) =>
       assignScriptsToServers(
         [active],
         renderPacketFilterScripts(renderInterfaceLookup(externalAddress(fleet, active)), {
@@ -38,8 +38,8 @@ export const networkFaults: Fault[] = [
     name: "vrrp-filtered",
     description: "a firewall drops only the VRRP traffic to and from the active load balancer",
     kind: "other",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ activeBalancer: active }) =>
       assignScriptsToServers(
         [active],
         renderPacketFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
@@ -49,8 +49,9 @@ export const networkFaults: Fault[] = [
     name: "datacenter-cut-off",
     description: "the active load balancer's datacenter is partitioned from all other networks",
     kind: "crash",
-    listAffectedServers: ({ fleet, active }) => listDatacenterServers(fleet, datacenterOf(fleet, active)),
-    scripts: async ({ fleet, active }) => {
+    listAffectedServers: ({ fleet, activeBalancer: active }) =>
+      listDatacenterServers(fleet, datacenterOf(fleet, active)),
+    scripts: async ({ fleet, activeBalancer: active }) => {
       const machines = listDatacenterServers(fleet, datacenterOf(fleet, active));
       const macs = await queryMacAddresses(fleet, machines);
       const addresses = machines.map((name) => fleet.outputs.servers[name]!.internal);
@@ -62,11 +63,11 @@ export const networkFaults: Fault[] = [
     description:
       "the active load balancer's datacenter is partitioned from the next one, while the third can reach both",
     kind: "other",
-    listAffectedServers: ({ fleet, active }) => [
+    listAffectedServers: ({ fleet, activeBalancer: active }) => [
       ...listDatacenterServers(fleet, datacenterOf(fleet, active)),
       ...listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!),
     ],
-    scripts: async ({ fleet, active }) => {
+    scripts: async ({ fleet, activeBalancer: active }) => {
       const activeSide = listDatacenterServers(fleet, datacenterOf(fleet, active));
       const otherSide = listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!);
       const [macs, otherMacs] = [await queryMacAddresses(fleet, activeSide), await queryMacAddresses(fleet, otherSide)];
@@ -80,8 +81,8 @@ export const networkFaults: Fault[] = [
     name: "app-servers-gone",
     description: "all application servers in the active load balancer's datacenter stop responding",
     kind: "other",
-    listAffectedServers: ({ fleet, active }) => listAppServers(fleet, datacenterOf(fleet, active)),
-    scripts: ({ fleet, active }) =>
+    listAffectedServers: ({ fleet, activeBalancer: active }) => listAppServers(fleet, datacenterOf(fleet, active)),
+    scripts: ({ fleet, activeBalancer: active }) =>
       // Keep SSH open so that the fault can be reverted.
       assignScriptsToServers(
         listAppServers(fleet, datacenterOf(fleet, active)),

@@ -28,8 +28,8 @@ function definePowerFault(
     description,
     kind: "crash",
     needs: "cloud",
-    listAffectedServers: ({ active }) => [active],
-    async inject({ cloud, active }: FaultContext): Promise<RevertFault> {
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    async inject({ cloud, activeBalancer: active }: FaultContext): Promise<RevertFault> {
       if (!cloud) throw new Error(`the fault ${name} requires access to the cloud API that manages ${active}`);
       const startedAt = Date.now();
       let revertedAt: number | undefined;

@@ -9,50 +9,50 @@ export const processFaults: Fault[] = [
     description: "no fault is injected, to measure a baseline",
     kind: "planned",
     listAffectedServers: () => [],
-    scripts: ({ active }) => assignScriptsToServers([active], { begin: ":", end: ":" }),
+    scripts: ({ activeBalancer: active }) => assignScriptsToServers([active], { injectScript: ":", revertScript: ":" }),
   }),
   defineScriptedFault({
     name: "planned",
     description: "the active load balancer enters maintenance mode and hands over its VIPs",
     kind: "planned",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ activeBalancer: active }) =>
       assignScriptsToServers([active], {
-        begin: "mkdir -p /run/ha-cluster && touch /run/ha-cluster/maintenance",
-        end: "rm -f /run/ha-cluster/maintenance",
+        injectScript: "mkdir -p /run/ha-cluster && touch /run/ha-cluster/maintenance",
+        revertScript: "rm -f /run/ha-cluster/maintenance",
       }),
   }),
   defineScriptedFault({
     name: "keepalived-killed",
     description: "all keepalived processes on the active load balancer are killed (SIGKILL)",
     kind: "crash",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ activeBalancer: active }) =>
       assignScriptsToServers([active], {
-        begin: renderSystemctlKill("KILL", "keepalived"),
-        end: "systemctl start keepalived",
+        injectScript: renderSystemctlKill("KILL", "keepalived"),
+        revertScript: "systemctl start keepalived",
       }),
   }),
   defineScriptedFault({
     name: "haproxy-killed",
     description: "all HAProxy processes on the active load balancer are killed (SIGKILL)",
     kind: "other",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ activeBalancer: active }) =>
       assignScriptsToServers([active], {
-        begin: renderSystemctlKill("KILL", "haproxy"),
-        end: "systemctl start haproxy",
+        injectScript: renderSystemctlKill("KILL", "haproxy"),
+        revertScript: "systemctl start haproxy",
       }),
   }),
   defineScriptedFault({
     name: "haproxy-stopped",
     description: "HAProxy on the active load balancer hangs (SIGSTOP), keeping its sockets open without responding",
     kind: "other",
-    listAffectedServers: ({ active }) => [active],
-    scripts: ({ active }) =>
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: ({ activeBalancer: active }) =>
       assignScriptsToServers([active], {
-        begin: renderSystemctlKill("STOP", "haproxy"),
-        end: renderSystemctlKill("CONT", "haproxy"),
+        injectScript: renderSystemctlKill("STOP", "haproxy"),
+        revertScript: renderSystemctlKill("CONT", "haproxy"),
       }),
   }),
 ];

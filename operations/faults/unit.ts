@@ -1,8 +1,8 @@
 /** The shell scripts that inject and revert a fault. Both run as root. */
 export interface FaultScripts {
-  begin: string;
+  injectScript: string;
   /** The script that reverts the fault. Runs even if the injection failed halfway, so must tolerate missing state. */
-  end: string;
+  revertScript: string;
 }
 
 /** The server directory for a fault's scripts and timestamps. It is on tmpfs, so that no fault survives a reboot. */
@@ -13,7 +13,10 @@ const FAULT_SYSTEMD_UNIT = "ha-cluster-fault.service";
  * Returns shell code that installs a systemd unit for the fault. The unit reverts the fault after `seconds` or when
  * stopped, even if the server has become unreachable. See also {@link renderFaultStartScript}.
  */
-export function renderFaultSetupScript({ begin, end }: FaultScripts, seconds: number): string {
+export function renderFaultSetupScript(
+  { injectScript: begin, revertScript: end }: FaultScripts,
+  seconds: number,
+): string {
   const graceSeconds = 15;
   return `set -eu
 systemctl stop ${FAULT_SYSTEMD_UNIT} 2>/dev/null || :

@@ -6,12 +6,12 @@ import { renderSystemctlKill, type FaultScripts } from "./unit";
 /** Faults of the server that accepts writes for the database or a store. */
 export const writerFaults: Fault[] = [
   defineWriterFault("writer-killed", "all daemons of the writer are killed at once (SIGKILL)", (units) => ({
-    begin: renderSystemctlKill("KILL", units),
-    end: `systemctl start --no-block ${units}`,
+    injectScript: renderSystemctlKill("KILL", units),
+    revertScript: `systemctl start --no-block ${units}`,
   })),
   defineWriterFault("writer-stopped", "all daemons of the writer hang (SIGSTOP) and later resume", (units) => ({
-    begin: renderSystemctlKill("STOP", units),
-    end: renderSystemctlKill("CONT", units),
+    injectScript: renderSystemctlKill("STOP", units),
+    revertScript: renderSystemctlKill("CONT", units),
   })),
   defineWriterFault("writer-cut-off", "the writer is partitioned from its peers and clients", () =>
     // Keep SSH open so that the fault can be reverted.

@@ -1,6 +1,6 @@
 import { type OutageStatistics, measureOutage } from "../traffic/gap";
-import { ipFamilyOfUrl, type DrillRecord, type DrillVip, type WriteProbeResults } from "./record";
-import { mergeBalancerSpans, type TimeSpan } from "./spans";
+import { ipFamilyOfUrl, type DrillRecord, type DrillVip, type TestWriteResults } from "./record";
+import { mergeBalancerStatePeriods, type TimeSpan } from "./spans";
 
 /** The measured impact of a fault. Times are in milliseconds. */
 export interface DrillMetrics {
@@ -40,7 +40,7 @@ export interface WriteMetrics {
 
 export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
   const { startedAt, endedAt } = record;
-  const spans = mergeBalancerSpans(record, startedAt - 2000, endedAt);
+  const spans = mergeBalancerStatePeriods(record, startedAt - 2000, endedAt);
   const holdersOf = (vip: DrillVip, samples: (typeof spans)[number]["samples"]): string =>
     record.balancerSamples
       .filter((_, lane) => samples[lane]?.heldVips.includes(vip.address))
@@ -80,7 +80,7 @@ export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
  * lasts until the end of the drill.
  */
 export function computeWriteMetrics(
-  { attempts, kept }: Pick<WriteProbeResults, "attempts" | "kept">,
+  { attempts, kept }: Pick<TestWriteResults, "attempts" | "kept">,
   revertedAt: number,
 ): WriteMetrics {
   const acknowledged = attempts.filter(({ ok }) => ok);
@@ -118,7 +118,7 @@ function findLastFailureTime(record: DrillRecord): number {
   const failures = [...record.attempts, ...record.pings, ...(record.writes?.attempts ?? [])]
     .filter(({ ok }) => !ok)
     .map(({ at, milliseconds }) => at + milliseconds);
-  const unhealthySpanEnds = mergeBalancerSpans(record, record.startedAt, record.endedAt)
+  const unhealthySpanEnds = mergeBalancerStatePeriods(record, record.startedAt, record.endedAt)
     .filter(({ samples }) => !isVrrpHealthy(record, samples))
     .map(({ to }) => to);
   return [...failures, ...unhealthySpanEnds].reduce((latest, each) => Math.max(latest, each), -Infinity);
@@ -127,7 +127,7 @@ function findLastFailureTime(record: DrillRecord): number {
 /** Whether one load balancer holds every VIP and all others are ready to take over. */
 function isVrrpHealthy(
   record: DrillRecord,
-  samples: ReturnType<typeof mergeBalancerSpans>[number]["samples"],
+  samples: ReturnType<typeof mergeBalancerStatePeriods>[number]["samples"],
 ): boolean {
   const masters = samples.filter((each) => each?.state === "MASTER");
   return (

@@ -3,7 +3,7 @@ import type { DrillMetrics } from "./figures";
 import type { DrillResult } from "./runTrial";
 import { getWriteIntervalMs } from "./writes";
 
-export interface Guarantee {
+export interface FailoverGuaranteeResult {
   text: string;
   isMet: boolean;
   /** Set if the guarantee is a time limit, which heavily loaded servers can miss. */
@@ -37,9 +37,9 @@ export function checkFailoverGuarantees(
   figures: DrillMetrics,
   advertInterval: number,
   interval: number,
-): Guarantee[] {
+): FailoverGuaranteeResult[] {
   const families = [figures.ipv4, figures.ipv6].filter((each) => each !== undefined);
-  const guarantees: Guarantee[] = [
+  const guarantees: FailoverGuaranteeResult[] = [
     {
       text: "After the drill, one load balancer holds all VIPs and the others are ready",
       isMet: finalHealth.problems.length === 0,

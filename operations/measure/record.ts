@@ -15,9 +15,9 @@ export interface DrillRecord extends FaultTimes {
   /** The pings sent by an internal server. In each entry, `url` holds the pinged IP address. */
   pings: RequestAttempt[];
   /** The results of the test writes. Set only if the fault targets the primary of the database or a data store. */
-  writes?: WriteProbeResults;
+  writes?: TestWriteResults;
   /** The VRRP and HAProxy states that each load balancer recorded during the drill, sorted by host name. */
-  balancerSamples: BalancerSamples[];
+  balancerSamples: BalancerStateHistory[];
   /** When the drill stopped measuring, in milliseconds since the epoch. */
   endedAt: number;
   /** The longest delay of the traffic generator behind its schedule. Measured outages may be off by this much. */
@@ -25,7 +25,7 @@ export interface DrillRecord extends FaultTimes {
 }
 
 /** The results of test writes to the database or a store through the internal VIP. */
-export interface WriteProbeResults {
+export interface TestWriteResults {
   tier: string;
   guarantee: FailoverGuarantee;
   /** One entry per test write. The `url` field holds the written value. */
@@ -39,13 +39,13 @@ export interface DrillVip {
   kind: "ipv4" | "ipv6" | "internal";
 }
 
-export interface BalancerSamples {
+export interface BalancerStateHistory {
   machine: string;
-  samples: BalancerSample[];
+  samples: BalancerStateSample[];
 }
 
-/** A load balancer's state at one moment. Valid until the next sample, for at most {@link SAMPLE_TIMEOUT_MS}. */
-export interface BalancerSample {
+/** A load balancer's state at one moment. Valid until the next sample, for at most {@link MAX_STATE_SAMPLE_GAP_MS}. */
+export interface BalancerStateSample {
   at: number;
   /** The keepalived state: MASTER, BACKUP, FAULT or STOP. "-" if keepalived has no state yet or is not running. */
   state: string;
@@ -56,7 +56,7 @@ export interface BalancerSample {
 }
 
 /** A load balancer that records no state for this long is off, paused or booting. The usual interval is 200 ms. */
-export const SAMPLE_TIMEOUT_MS = 1500;
+export const MAX_STATE_SAMPLE_GAP_MS = 1500;
 
 /** Returns the IP family of a URL whose host is an IP address. */
 export function ipFamilyOfUrl(url: string): "ipv4" | "ipv6" {
@@ -67,7 +67,7 @@ export function ipFamilyOfUrl(url: string): "ipv4" | "ipv6" {
  * Parses the load balancer states recorded by probes/holders.pl. `offset` is how many milliseconds the server's clock
  * is ahead of the local one.
  */
-export function parseBalancerSamples(text: string, offset: number): BalancerSample[] {
+export function parseBalancerSamples(text: string, offset: number): BalancerStateSample[] {
   return splitCompleteLines(text).flatMap(([at, state, haproxy, ...holds]) =>
     state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", heldVips: holds }],
   );
@@ -75,17 +75,17 @@ export function parseBalancerSamples(text: string, offset: number): BalancerSamp
 
 /** Parses the ping results that probes/pings.pl recorded during a drill. */
 export function parsePings(text: string, offset: number): RequestAttempt[] {
-  return parseAttempts(splitCompleteLines(text), offset);
+  return parsePingOrWriteAttempts(splitCompleteLines(text), offset);
 }
 
 /** Parses the test write results that probes/writes.sh recorded during a drill. */
-export function parseWrites(text: string, offset: number): Pick<WriteProbeResults, "attempts" | "kept"> {
+export function parseTestWriteResults(text: string, offset: number): Pick<TestWriteResults, "attempts" | "kept"> {
   const all = splitCompleteLines(text);
   const kept = all.at(-1)?.[0] === "kept" ? all.pop()!.slice(1) : undefined;
-  return { attempts: parseAttempts(all, offset), ...(kept && { kept }) };
+  return { attempts: parsePingOrWriteAttempts(all, offset), ...(kept && { kept }) };
 }
 
-function parseAttempts(rows: readonly string[][], offset: number): RequestAttempt[] {
+function parsePingOrWriteAttempts(rows: readonly string[][], offset: number): RequestAttempt[] {
   return rows.flatMap(([at, url, elapsed]) =>
     elapsed === undefined
       ? []

@@ -4,9 +4,9 @@ import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
 import { type TrafficTarget, Traffic, type TrafficOptions } from "../traffic/traffic";
 import { type ClusterHealth, checkClusterHealth } from "./health";
-import { type BalancerSamples, type DrillRecord, SAMPLE_TIMEOUT_MS, type DrillVip } from "./record";
+import { type BalancerStateHistory, type DrillRecord, MAX_STATE_SAMPLE_GAP_MS, type DrillVip } from "./record";
 import { DrillMonitor } from "./watch";
-import { type DrilledDataService, findWriterServer } from "./writes";
+import { type DataServiceUnderTest, findWriterServer } from "./writes";
 
 /** The cluster to run a drill on, and how to measure it. */
 export interface DrillSetup {
@@ -21,7 +21,7 @@ export interface DrillSetup {
   /** The addresses that an internal server pings: an external one, and the gateway. */
   pings: string[];
   /** The database or data store whose primary server the drill disrupts. Set only for faults of the kind `writer`. */
-  tier?: DrilledDataService;
+  tier?: DataServiceUnderTest;
   /** The duration of the fault in seconds. See {@link faultDurationSeconds}. */
   hold?: number;
   /** Receives progress messages. */
@@ -64,7 +64,7 @@ export async function prepareFaultContext({
 }: Pick<DrillSetup, "fleet" | "cloud" | "vips" | "tier">): Promise<FaultContext> {
   const { active, problems } = await checkClusterHealth(fleet, vips);
   if (active === undefined || problems.length > 0) throw new UnhealthyClusterError(problems);
-  return { fleet, active, cloud, writer: tier && (await findWriterServer(fleet, active, tier)) };
+  return { fleet, activeBalancer: active, cloud, writer: tier && (await findWriterServer(fleet, active, tier)) };
 }
 
 /** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
@@ -72,7 +72,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
   const { fleet, vips, targets, tier, log = () => undefined } = setup;
   const hold = faultDurationSeconds(setup);
   const context = await prepareFaultContext(setup);
-  const { active } = context;
+  const { activeBalancer: active } = context;
   const affected = fault.listAffectedServers(context);
   const seconds = hold + RECOVERY_TIMEOUT_SECONDS + 120;
   const pingSource = choosePingSource(fleet, affected);
@@ -86,7 +86,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
     await until(
       "every address to respond for one second",
       () => Promise.resolve(listRecentErrors(traffic)),
-      () => traffic.isSteady(setup.perSecond ?? 50),
+      () => traffic.hasConsecutiveSuccesses(setup.perSecond ?? 50),
       { seconds: 30 },
     );
     log(`${fault.name}: ${fault.description} (${context.writer?.machine ?? active})`);
@@ -104,7 +104,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
       attempts,
       ...probeResults,
       endedAt: ended,
-      maxSendDelayMs: traffic.lag,
+      maxSendDelayMs: traffic.maxSendDelayMs,
     };
     // OpenStack powers off or pauses a server after a delay, so the last state that the server recorded dates the fault
     // more exactly than the API call does.
@@ -127,13 +127,14 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
 
 /** Returns when a load balancer last recorded its state before the fault powered it off or paused it. */
 function findLastSampleBeforeOutage(
-  balancerSamples: readonly BalancerSamples[],
+  balancerSamples: readonly BalancerStateHistory[],
   machine: string,
   { startedAt, healed }: FaultTimes,
 ): number | undefined {
   const { samples } = balancerSamples.find((lane) => lane.machine === machine)!;
   return samples.findLast(
-    ({ at }, index) => at >= startedAt && at < healed && (samples[index + 1]?.at ?? Infinity) - at > SAMPLE_TIMEOUT_MS,
+    ({ at }, index) =>
+      at >= startedAt && at < healed && (samples[index + 1]?.at ?? Infinity) - at > MAX_STATE_SAMPLE_GAP_MS,
   )?.at;
 }
 
@@ -169,7 +170,7 @@ async function waitForRecovery(
     ({ code }) => code === 0,
     { seconds: RECOVERY_TIMEOUT_SECONDS },
   );
-  await watch.restartProbeIfStopped(active, seconds);
+  await watch.restartMonitorIfStopped(active, seconds);
   const last = await waitUntilHealthy(fleet, vips);
   // Keep measuring after recovery: a second failover or a stale ARP/NDP entry takes a few seconds to affect requests.
   await sleepUnlessAborted(OBSERVE_AFTER_RECOVERY_SECONDS);

@@ -1,5 +1,5 @@
-import type { BalancerSamples, DrillRecord, BalancerSample } from "./record";
-import { SAMPLE_TIMEOUT_MS } from "./record";
+import type { BalancerStateHistory, DrillRecord, BalancerStateSample } from "./record";
+import { MAX_STATE_SAMPLE_GAP_MS } from "./record";
 
 /** A period of a drill during which a load balancer's state did not change. */
 export interface TimeSpan {
@@ -8,14 +8,18 @@ export interface TimeSpan {
 }
 
 /** A load balancer's state during one period of a drill. `sample` is undefined if the server recorded nothing. */
-export interface BalancerSpan extends TimeSpan {
-  sample: BalancerSample | undefined;
+export interface BalancerStatePeriod extends TimeSpan {
+  sample: BalancerStateSample | undefined;
 }
 
 /** Converts a load balancer's recorded states into consecutive periods of unchanged state, from `from` to `to`. */
-export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: number, to: number): BalancerSpan[] {
-  const spans: BalancerSpan[] = [];
-  const addSpan = (begin: number, end: number, sample: BalancerSample | undefined): void => {
+export function convertSamplesToTimeSpans(
+  { samples }: BalancerStateHistory,
+  from: number,
+  to: number,
+): BalancerStatePeriod[] {
+  const spans: BalancerStatePeriod[] = [];
+  const addSpan = (begin: number, end: number, sample: BalancerStateSample | undefined): void => {
     const span = { from: Math.max(begin, from), to: Math.min(end, to), sample };
     if (span.to <= span.from) return;
     const last = spans.at(-1);
@@ -26,7 +30,7 @@ export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: nu
   for (const [index, sample] of samples.entries()) {
     const next = samples[index + 1]?.at ?? to;
     // A load balancer records its state five times a second. Treat a long pause between records as server downtime.
-    const end = next - sample.at > SAMPLE_TIMEOUT_MS ? sample.at : next;
+    const end = next - sample.at > MAX_STATE_SAMPLE_GAP_MS ? sample.at : next;
     addSpan(sample.at, end, sample);
     addSpan(end, next, undefined);
   }
@@ -34,11 +38,11 @@ export function convertSamplesToTimeSpans({ samples }: BalancerSamples, from: nu
 }
 
 /** Combines the recorded states of all load balancers into periods during which none of them changed state. */
-export function mergeBalancerSpans(
+export function mergeBalancerStatePeriods(
   record: Pick<DrillRecord, "balancerSamples">,
   from: number,
   to: number,
-): (TimeSpan & { samples: (BalancerSample | undefined)[] })[] {
+): (TimeSpan & { samples: (BalancerStateSample | undefined)[] })[] {
   const balancerSamples = record.balancerSamples.map((lane) => convertSamplesToTimeSpans(lane, from, to));
   const boundaries = [
     ...new Set(balancerSamples.flatMap((spans) => spans.flatMap((span) => [span.from, span.to]))),
@@ -54,7 +58,7 @@ export function mergeBalancerSpans(
   }));
 }
 
-function isSameBalancerState(one: BalancerSample | undefined, other: BalancerSample | undefined): boolean {
+function isSameBalancerState(one: BalancerStateSample | undefined, other: BalancerStateSample | undefined): boolean {
   if (!one || !other) return one === other;
   return one.state === other.state && one.haproxy === other.haproxy && one.heldVips.join() === other.heldVips.join();
 }

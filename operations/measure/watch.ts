@@ -2,15 +2,15 @@ import { join } from "node:path";
 import { readScript } from "../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
-import { parsePings, parseBalancerSamples, parseWrites, type DrillRecord } from "./record";
-import { type DrilledDataService, buildWriteProbe } from "./writes";
+import { parsePings, parseBalancerSamples, parseTestWriteResults, type DrillRecord } from "./record";
+import { type DataServiceUnderTest, buildTestWriteScript } from "./writes";
 
 /**
  * The server directory for the output of a drill's monitoring scripts. It is on disk to survive a lost connection or
  * power loss, and its parent is not world-writable, so other users cannot create it first.
  */
-const PROBE_DIRECTORY = "/var/lib/ha-cluster-watch";
-const PROBE_SYSTEMD_UNIT = "ha-cluster-watch";
+const DRILL_MONITOR_DIRECTORY = "/var/lib/ha-cluster-watch";
+const DRILL_MONITOR_SYSTEMD_UNIT = "ha-cluster-watch";
 const SAMPLE_INTERVAL_MS = 40;
 const PING_INTERVAL_MS = 20;
 const PING_TIMEOUT_MS = 800;
@@ -24,19 +24,19 @@ export interface DrillMonitorOptions {
    * The database or data store that receives test writes, and the server that sends them. The sender is one of its own
    * servers, because those have a client program and the password.
    */
-  writeProbe?: { tier: DrilledDataService; from: string };
+  writeProbe?: { tier: DataServiceUnderTest; from: string };
   /** The maximum run time of the monitoring scripts on the servers, in seconds. */
   seconds: number;
 }
 
-interface ProbeScript {
+interface DrillMonitorScript {
   interpreter: "perl" | "sh";
   text: string;
   /** The monitoring script's extra arguments, which follow the output path and the run time. */
   args: readonly (string | number)[];
 }
 
-function loadPerlProbe(name: string, ...args: ProbeScript["args"]): ProbeScript {
+function loadPerlMonitorScript(name: string, ...args: DrillMonitorScript["args"]): DrillMonitorScript {
   return { interpreter: "perl", text: readScript(join(__dirname, "probes", name)), args };
 }
 
@@ -62,11 +62,17 @@ export class DrillMonitor {
       await Promise.all([
         ...fleet
           .listServers("load-balancer")
-          .map((name) => watch.startProbe(name, loadPerlProbe("holders.pl", SAMPLE_INTERVAL_MS), seconds)),
+          .map((name) =>
+            watch.startMonitorScript(name, loadPerlMonitorScript("holders.pl", SAMPLE_INTERVAL_MS), seconds),
+          ),
         pingSource === undefined ||
-          watch.startProbe(pingSource, loadPerlProbe("pings.pl", PING_INTERVAL_MS, PING_TIMEOUT_MS, ...pings), seconds),
+          watch.startMonitorScript(
+            pingSource,
+            loadPerlMonitorScript("pings.pl", PING_INTERVAL_MS, PING_TIMEOUT_MS, ...pings),
+            seconds,
+          ),
       ]);
-      if (writeProbe) await watch.startWriteProbe(writeProbe.tier, writeProbe.from, seconds);
+      if (writeProbe) await watch.startTestWrites(writeProbe.tier, writeProbe.from, seconds);
     } catch (error) {
       await watch.stop().catch(() => undefined);
       throw error;
@@ -75,9 +81,10 @@ export class DrillMonitor {
   }
 
   /** Restarts the monitoring script on a load balancer that lost power. Does nothing if the script is running. */
-  async restartProbeIfStopped(name: string, seconds: number): Promise<void> {
-    const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${PROBE_SYSTEMD_UNIT}`);
-    if (code !== 0) await this.startProbe(name, loadPerlProbe("holders.pl", SAMPLE_INTERVAL_MS), seconds, true);
+  async restartMonitorIfStopped(name: string, seconds: number): Promise<void> {
+    const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${DRILL_MONITOR_SYSTEMD_UNIT}`);
+    if (code !== 0)
+      await this.startMonitorScript(name, loadPerlMonitorScript("holders.pl", SAMPLE_INTERVAL_MS), seconds, true);
   }
 
   /** Stops the drill's monitoring scripts on all servers and returns their measurements. */
@@ -85,9 +92,9 @@ export class DrillMonitor {
     const { writeProbe } = this;
     const balancers = this.fleet.listServers("load-balancer");
     const [outputs, pings, writes] = await Promise.all([
-      Promise.all(balancers.map((name) => this.collectProbeOutput(name))),
-      this.pingSource === undefined ? "" : this.collectProbeOutput(this.pingSource),
-      writeProbe ? this.collectProbeOutput(writeProbe.from) : "",
+      Promise.all(balancers.map((name) => this.collectMonitorOutput(name))),
+      this.pingSource === undefined ? "" : this.collectMonitorOutput(this.pingSource),
+      writeProbe ? this.collectMonitorOutput(writeProbe.from) : "",
     ]);
     return {
       balancerSamples: balancers.map((machine, index) => ({
@@ -99,47 +106,48 @@ export class DrillMonitor {
         writes: {
           tier: writeProbe.tier.name,
           guarantee: writeProbe.tier.guarantee,
-          ...parseWrites(writes, this.clockOffsetsMs.get(writeProbe.from) ?? 0),
+          ...parseTestWriteResults(writes, this.clockOffsetsMs.get(writeProbe.from) ?? 0),
         },
       }),
     };
   }
 
   /** Starts the test writes and waits for the first acknowledgement, the starting point for measuring outages. */
-  private async startWriteProbe(tier: DrilledDataService, from: string, seconds: number): Promise<void> {
-    await this.startProbe(from, { interpreter: "sh", ...buildWriteProbe(tier) }, seconds);
+  private async startTestWrites(tier: DataServiceUnderTest, from: string, seconds: number): Promise<void> {
+    await this.startMonitorScript(from, { interpreter: "sh", ...buildTestWriteScript(tier) }, seconds);
     await until(
-      `a write to ${tier.name} from ${from} (see \`journalctl -u ${PROBE_SYSTEMD_UNIT}\` on that server)`,
+      `a write to ${tier.name} from ${from} (see \`journalctl -u ${DRILL_MONITOR_SYSTEMD_UNIT}\` on that server)`,
       async () =>
-        parseWrites((await this.fleet.run(from, `cat ${PROBE_DIRECTORY}/seen`)).stdout, 0).attempts.some(
-          ({ ok }) => ok,
-        ),
+        parseTestWriteResults(
+          (await this.fleet.run(from, `cat ${DRILL_MONITOR_DIRECTORY}/seen`)).stdout,
+          0,
+        ).attempts.some(({ ok }) => ok),
       Boolean,
       { seconds: 30 },
     );
   }
 
-  private async startProbe(
+  private async startMonitorScript(
     name: string,
-    { interpreter, text, args }: ProbeScript,
+    { interpreter, text, args }: DrillMonitorScript,
     seconds: number,
     keepOutput = false,
   ): Promise<void> {
     const script = `set -eu
-systemctl stop ${PROBE_SYSTEMD_UNIT} 2>/dev/null || :
-systemctl reset-failed ${PROBE_SYSTEMD_UNIT} 2>/dev/null || :
-${keepOutput ? "" : `rm -rf ${PROBE_DIRECTORY}`}
-mkdir -p -m 0700 ${PROBE_DIRECTORY}
-cat >${PROBE_DIRECTORY}/probe
-systemd-run --quiet --unit=${PROBE_SYSTEMD_UNIT} ${interpreter} ${PROBE_DIRECTORY}/probe ${PROBE_DIRECTORY}/seen ${seconds} ${args.join(" ")}`;
+systemctl stop ${DRILL_MONITOR_SYSTEMD_UNIT} 2>/dev/null || :
+systemctl reset-failed ${DRILL_MONITOR_SYSTEMD_UNIT} 2>/dev/null || :
+${keepOutput ? "" : `rm -rf ${DRILL_MONITOR_DIRECTORY}`}
+mkdir -p -m 0700 ${DRILL_MONITOR_DIRECTORY}
+cat >${DRILL_MONITOR_DIRECTORY}/probe
+systemd-run --quiet --unit=${DRILL_MONITOR_SYSTEMD_UNIT} ${interpreter} ${DRILL_MONITOR_DIRECTORY}/probe ${DRILL_MONITOR_DIRECTORY}/seen ${seconds} ${args.join(" ")}`;
     await this.fleet.runOrThrow(name, script, { input: text, seconds: 20 });
     this.clockOffsetsMs.set(name, await this.measureClockOffset(name));
   }
 
-  private async collectProbeOutput(name: string): Promise<string> {
-    const script = `systemctl stop ${PROBE_SYSTEMD_UNIT} 2>/dev/null || :
-cat ${PROBE_DIRECTORY}/seen
-rm -rf ${PROBE_DIRECTORY}`;
+  private async collectMonitorOutput(name: string): Promise<string> {
+    const script = `systemctl stop ${DRILL_MONITOR_SYSTEMD_UNIT} 2>/dev/null || :
+cat ${DRILL_MONITOR_DIRECTORY}/seen
+rm -rf ${DRILL_MONITOR_DIRECTORY}`;
     return this.fleet.runOrThrow(name, script, { seconds: 90 });
   }
 

@@ -10,7 +10,7 @@ import type { WriterServer } from "../faults/fault";
 import type { Fleet } from "../../clients/ssh/fleet";
 
 /** The database or data store that receives test writes while a drill disrupts its primary server. */
-export interface DrilledDataService {
+export interface DataServiceUnderTest {
   /** The name passed to `ha-cluster drill --of`: `database`, or the name of a data store. */
   name: string;
   /** The host names of the servers that run the database or data store. */
@@ -33,7 +33,7 @@ export function getWriteIntervalMs(guarantee: FailoverGuarantee): number {
 }
 
 /** Finds the database or data store to drill. Throws if the stack lacks it, or if disrupting its primary is unsafe. */
-export function resolveDrilledDataService(plan: Plan, name: string): DrilledDataService {
+export function findDataServiceUnderTest(plan: Plan, name: string): DataServiceUnderTest {
   const all = [...listDrillableDatabases(plan), ...listDrillableStores(plan)];
   const found = all.find((each) => each.name === name);
   if (!found) {
@@ -61,9 +61,9 @@ export function mayLoseWrites({ stores }: Plan, server: string): boolean {
   );
 }
 
-function listDrillableDatabases({ database }: Plan): DrilledDataService[] {
+function listDrillableDatabases({ database }: Plan): DataServiceUnderTest[] {
   if (!database) return [];
-  const { daemons, failover } = getDatabaseEngine(database);
+  const { daemons, getFailoverGuarantee: failover } = getDatabaseEngine(database);
   return [
     {
       name: "database",
@@ -78,7 +78,7 @@ function listDrillableDatabases({ database }: Plan): DrilledDataService[] {
   ];
 }
 
-function listDrillableStores({ stores, internal }: Plan): DrilledDataService[] {
+function listDrillableStores({ stores, internal }: Plan): DataServiceUnderTest[] {
   return [...new Map(stores.map(({ store, settings }) => [store, settings]))].flatMap(([name, settings]) => {
     const store = getStoreDefinition(name);
     if (!store.failover) return [];
@@ -103,7 +103,7 @@ function listDrillableStores({ stores, internal }: Plan): DrilledDataService[] {
 export async function findWriterServer(
   fleet: Pick<Fleet, "runOrThrow">,
   balancer: string,
-  tier: DrilledDataService,
+  tier: DataServiceUnderTest,
 ): Promise<WriterServer> {
   const servers = parseServerStatuses(await fleet.runOrThrow(balancer, SHOW_BACKENDS_COMMAND))
     .filter(({ backend }) => backend === tier.backend)
@@ -125,7 +125,7 @@ export async function findWriterServer(
 }
 
 /** Returns the script that sends test writes during a drill, with its interval, address and port arguments. */
-export function buildWriteProbe({ script, address, port, guarantee }: DrilledDataService): {
+export function buildTestWriteScript({ script, address, port, guarantee }: DataServiceUnderTest): {
   text: string;
   args: (string | number)[];
 } {

@@ -7,7 +7,7 @@ import { inspectServers } from "../verify/gather/machine";
 import { evaluateObservations } from "../verify/verify";
 import { type ServerUpdateStatus, parseServerUpdateStatus } from "./facts";
 import type { PatchTarget } from "./order";
-import { type PatchActions, type PatchHealth, EXIT_NOT_STARTED } from "./rollout";
+import { type PatchActions, type ClusterHealthDuringPatch, EXIT_NOT_STARTED } from "./rollout";
 
 /**
  * The `ha-cluster verify` checks that must pass before a server is patched. The `files` check is included because
@@ -28,7 +28,7 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
   const script = ({ role }: PatchTarget, args: string): string => `${SERVER_SCRIPTS_DIR}/patch.sh ${role} ${args}`;
   return {
     log,
-    health: () => checkClusterHealthForPatching(fleet, deployed),
+    queryClusterHealth: () => checkClusterHealthForPatching(fleet, deployed),
     run: async (server, rebootPolicy) => {
       // Overwrite the exit code of any earlier run, which would be mistaken for this run's result if the connection
       // dropped before patch.sh started. patch.sh removes the file when it starts.
@@ -38,7 +38,7 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
       const echo = createLineBuffer((line) => log(`${server.name}: ${line}`));
       return fleet.run(server.name, script(server, `run ${rebootPolicy}`), { seconds: PATCH_TIMEOUT_SECONDS, echo });
     },
-    state: async ({ name }) => {
+    readBootIdAndExitCode: async ({ name }) => {
       const command = `cat /proc/sys/kernel/random/boot_id; cat ${EXIT_CODE_FILE} 2>/dev/null || :`;
       const { code, stdout } = await fleet.run(name, command, { seconds: 20 });
       const [boot, exitCode] = stdout.trim().split("\n");
@@ -53,7 +53,10 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
 }
 
 /** Returns the update status of a server, or an error message if it cannot be determined. */
-export async function queryPatchFacts(fleet: Fleet, { name, role }: PatchTarget): Promise<ServerUpdateStatus | string> {
+export async function queryServerUpdateStatus(
+  fleet: Fleet,
+  { name, role }: PatchTarget,
+): Promise<ServerUpdateStatus | string> {
   const { code, stdout, stderr } = await fleet.run(name, `${SERVER_SCRIPTS_DIR}/patch.sh ${role} look`, {
     seconds: INSPECT_TIMEOUT_SECONDS,
   });
@@ -65,7 +68,10 @@ export async function queryPatchFacts(fleet: Fleet, { name, role }: PatchTarget)
   }
 }
 
-async function checkClusterHealthForPatching(fleet: Fleet, deployed: DeployedCluster): Promise<PatchHealth> {
+async function checkClusterHealthForPatching(
+  fleet: Fleet,
+  deployed: DeployedCluster,
+): Promise<ClusterHealthDuringPatch> {
   const observations = await inspectServers(fleet, deployed.machines);
   const findings = evaluateObservations(
     deployed,
@@ -73,7 +79,7 @@ async function checkClusterHealthForPatching(fleet: Fleet, deployed: DeployedClu
     new Date(),
   );
   const masters = observations.inspections.filter(({ facts }) =>
-    [...facts.markerFiles].some(([mark, state]) => mark.startsWith("group-") && state === "MASTER"),
+    [...facts.runtimeStatusFiles].some(([mark, state]) => mark.startsWith("group-") && state === "MASTER"),
   );
   const active = masters.length === 1 ? masters[0]!.machine.name : undefined;
   return {

@@ -4,13 +4,13 @@ export interface ServerUpdateStatus {
   boot: string;
   updates: PackageUpdate[];
   /** Packages that are held back, with the reason for each. */
-  held: HeldPackage[];
+  heldPackages: HeldPackage[];
   /** Packages that an earlier update left partly installed. */
   partlyInstalled: string[];
   /** The cluster daemons on this server that still use replaced binaries or libraries, and will be restarted. */
-  stale: string[];
+  daemonsNeedingRestart: string[];
   /** The reasons why the server needs a reboot. Empty if it needs none. */
-  reboot: string[];
+  rebootReasons: string[];
 }
 
 export interface PackageUpdate {
@@ -47,21 +47,23 @@ export function parseServerUpdateStatus(text: string): ServerUpdateStatus {
       to: to!,
       security: origin === "security",
     })),
-    held: fieldsOf("held").map(([name, installed, candidate, ...why]) => ({
+    heldPackages: fieldsOf("held").map(([name, installed, candidate, ...why]) => ({
       name: name!,
       installed: installed!,
       candidate: candidate!,
       why: why.join(" "),
     })),
     partlyInstalled: fieldsOf("half").map(([name]) => name!),
-    stale: [...new Set(fieldsOf("stale").flatMap(([owner, program]) => (owner === "own" ? [program!] : [])))],
-    reboot: valuesOf("reboot"),
+    daemonsNeedingRestart: [
+      ...new Set(fieldsOf("stale").flatMap(([owner, program]) => (owner === "own" ? [program!] : []))),
+    ],
+    rebootReasons: valuesOf("reboot"),
   };
 }
 
 /** Whether the server needs an update, a daemon restart or a reboot. Other servers are skipped. */
 export function needsPatching(
-  { updates, partlyInstalled, stale, reboot }: ServerUpdateStatus,
+  { updates, partlyInstalled, daemonsNeedingRestart: stale, rebootReasons: reboot }: ServerUpdateStatus,
   rebootPolicy: RebootPolicy,
 ): boolean {
   if (updates.length > 0 || partlyInstalled.length > 0 || stale.length > 0) return true;

@@ -38,7 +38,7 @@ function formatServerPlan(
   rebootPolicy: RebootPolicy,
   listAll: boolean,
 ): string[] {
-  const { updates, held, partlyInstalled, stale, reboot } = facts;
+  const { updates, heldPackages: held, partlyInstalled, daemonsNeedingRestart: stale, rebootReasons: reboot } = facts;
   const security = updates.filter((each) => each.security).length;
   const indent = (text: string): string => `       ${text}`;
   const lines = [
@@ -60,7 +60,7 @@ function formatServerPlan(
 
 function summarizeServerPlan(facts: ServerUpdateStatus, security: number, rebootPolicy: RebootPolicy): string {
   if (!needsPatching(facts, rebootPolicy)) return "nothing to do, skipped";
-  const { updates, reboot } = facts;
+  const { updates, rebootReasons: reboot } = facts;
   const count =
     updates.length === 0
       ? "no updates"

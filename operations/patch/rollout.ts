@@ -6,7 +6,7 @@ import { needsPatching, type RebootPolicy } from "./facts";
 import { nextServerToPatch } from "./order";
 import type { PlannedPatch } from "./formatPlan";
 
-export interface PatchHealth {
+export interface ClusterHealthDuringPatch {
   /** The load balancer that holds the VIPs. */
   active?: string;
   /** One message per problem. Empty if the cluster is healthy. */
@@ -15,14 +15,14 @@ export interface PatchHealth {
 
 /** The operations that a patch run performs on servers. */
 export interface PatchActions {
-  health: () => Promise<PatchHealth>;
+  queryClusterHealth: () => Promise<ClusterHealthDuringPatch>;
   /** Runs `patch.sh ROLE run`. Exit code 255 or 128 means that the connection was lost and the result is unknown. */
   run: (server: PlannedPatch, rebootPolicy: RebootPolicy) => Promise<ExecResult>;
   /**
    * Returns the server's boot ID and the exit code of patch.sh in this boot, which is {@link EXIT_NOT_STARTED} if the
    * script never started. Returns undefined while the server is unreachable.
    */
-  state: (server: PlannedPatch) => Promise<{ boot: string; ended?: number } | undefined>;
+  readBootIdAndExitCode: (server: PlannedPatch) => Promise<{ boot: string; ended?: number } | undefined>;
   /** Returns the reason why the server is not serving, or undefined if it is. */
   findHealthProblem: (server: PlannedPatch) => Promise<string | undefined>;
   log: (text: string) => void;
@@ -41,19 +41,19 @@ export interface PatchOutcome {
 /** Timeouts of a patch run, in seconds. */
 export interface PatchTimeouts {
   /** Seconds to wait for patch.sh to finish after the SSH connection was lost. */
-  lost: number;
+  afterConnectionLoss: number;
   /** Seconds to wait for a server to be reachable again after a reboot. */
   reboot: number;
   /** Seconds to wait for a patched server to be healthy, by role. A database may need a full state transfer first. */
-  serve: Record<Role, number>;
+  serverHealthyByRole: Record<Role, number>;
   /** Seconds to wait for the whole cluster to be healthy again after a server was patched. */
   clusterHealthy: number;
 }
 
 export const DEFAULT_PATCH_TIMEOUTS: PatchTimeouts = {
-  lost: 1800,
+  afterConnectionLoss: 1800,
   reboot: 600,
-  serve: { "load-balancer": 120, database: 1800, witness: 120, store: 600, "app-server": 120 },
+  serverHealthyByRole: { "load-balancer": 120, database: 1800, witness: 120, store: 600, "app-server": 120 },
   clusterHealthy: 180,
 };
 
@@ -72,7 +72,7 @@ export const EXIT_NOT_STARTED = 255;
 export async function runPatchRollout(
   planned: readonly PlannedPatch[],
   rebootPolicy: RebootPolicy,
-  health: PatchHealth,
+  health: ClusterHealthDuringPatch,
   actions: PatchActions,
   signal: AbortSignal,
   timeouts = DEFAULT_PATCH_TIMEOUTS,
@@ -129,9 +129,9 @@ async function patchServer(
     actions.log(`${server.name}: the connection was lost; waiting for patch.sh to finish`);
     const state = await until(
       `${server.name} to report the result of patch.sh`,
-      () => actions.state(server),
+      () => actions.readBootIdAndExitCode(server),
       (current) => current !== undefined && (current.boot !== server.facts.boot || current.ended !== undefined),
-      { seconds: timeouts.lost, intervalMs: 1000 },
+      { seconds: timeouts.afterConnectionLoss, intervalMs: 1000 },
     );
     isRebooting = state!.boot !== server.facts.boot;
     code = state!.ended ?? 0;
@@ -142,7 +142,7 @@ async function patchServer(
     actions.log(`${server.name}: rebooting`);
     await until(
       `${server.name} to be back from its reboot`,
-      () => actions.state(server),
+      () => actions.readBootIdAndExitCode(server),
       (state) => state !== undefined && state.boot !== server.facts.boot,
       { seconds: timeouts.reboot, intervalMs: 1000 },
     );
@@ -153,17 +153,20 @@ async function patchServer(
     `${server.name} to serve`,
     () => actions.findHealthProblem(server),
     (why) => why === undefined,
-    { seconds: timeouts.serve[server.role], intervalMs: 500 },
+    { seconds: timeouts.serverHealthyByRole[server.role], intervalMs: 500 },
   );
 }
 
 /**
  * Polls until the cluster is healthy, because health checks and peers take a few seconds to notice a server's return.
  */
-async function waitForHealthyCluster(actions: PatchActions, { clusterHealthy }: PatchTimeouts): Promise<PatchHealth> {
+async function waitForHealthyCluster(
+  actions: PatchActions,
+  { clusterHealthy }: PatchTimeouts,
+): Promise<ClusterHealthDuringPatch> {
   const deadline = Date.now() + clusterHealthy * 1000;
   for (;;) {
-    const health = await actions.health();
+    const health = await actions.queryClusterHealth();
     if (health.problems.length === 0 || Date.now() >= deadline) return health;
     await new Promise((resolve) => setTimeout(resolve, 500));
   }

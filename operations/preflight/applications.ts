@@ -3,7 +3,7 @@ import type { Fleet } from "../../clients/ssh/fleet";
 import type { ExpectedAppHost } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
 import {
-  bindOverlaps,
+  doesBindAddressCover,
   type HostFinding,
   checkHostReachable,
   checkHostPrerequisites,
@@ -46,7 +46,7 @@ export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
       "move it out of the way, or use another host",
     );
   for (const { address, port, process } of facts.listeners)
-    if (host.ports.includes(port) && bindOverlaps(address, host.internal))
+    if (host.ports.includes(port) && doesBindAddressCover(address, host.internal))
       problem(
         `${process} listens on ${formatEndpoint({ address, port })}, which the application or its helper services need`,
         `stop ${process}${port === host.ports[0] ? ", or choose another port for the group" : ""}`,

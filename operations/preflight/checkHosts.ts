@@ -4,7 +4,7 @@ import { type AppHostInspection, checkAppHost } from "./applications";
 import type { HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
 import {
-  bindOverlaps,
+  doesBindAddressCover,
   type HostFinding,
   checkHostReachable,
   checkHostPrerequisites,
@@ -122,7 +122,7 @@ function checkHostAddresses(
     });
   for (const bind of binds)
     for (const { address, port, process } of facts.listeners)
-      if (port === bind.port && process !== "haproxy" && bindOverlaps(address, bind.address))
+      if (port === bind.port && process !== "haproxy" && doesBindAddressCover(address, bind.address))
         problem(
           `${process} listens on ${formatEndpoint({ address, port })}, but haproxy must bind ${formatEndpoint(bind)}`,
           `stop ${process}, or bind it to the host's own address only`,

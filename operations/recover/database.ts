@@ -1,4 +1,4 @@
-import { runViaAnyJumpHost, type ServerRoute } from "../../clients/ssh/anyJumpHost";
+import { runViaAnyJumpHost, type ServerSshRoute } from "../../clients/ssh/anyJumpHost";
 import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { DatabaseEngine } from "../../core/tiers/database/engine";
@@ -11,7 +11,7 @@ type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "
 export interface DatabaseRecoveryActions {
   fleet: Pick<Fleet, "run">;
   /** Returns the Nova status of a server, or undefined if the server does not exist. */
-  statusOf: (server: string, name: string) => Promise<string | undefined>;
+  readNovaStatus: (server: string, name: string) => Promise<string | undefined>;
   /** The names or IDs of the servers that the operator declared lost with `--lost`. */
   lostServers: readonly string[];
   log: (text: string) => void;
@@ -115,7 +115,7 @@ export async function recoverDatabase(
 async function connectToWitness(
   machines: readonly RecoveryServer[],
   { fleet }: DatabaseRecoveryActions,
-): Promise<(RecoveryServer & ServerRoute & { unit: string }) | undefined> {
+): Promise<(RecoveryServer & ServerSshRoute & { unit: string }) | undefined> {
   for (const machine of machines) {
     const unit = detectWitnessDaemon(machine.files)?.unit;
     if (unit !== undefined)
@@ -133,7 +133,7 @@ async function checkServersAreDown(
   unreachable: readonly RecoveryServer[],
   runningServer: RecoveryServer,
   lost: DatabaseEngine["quorumRecovery"]["lost"],
-  { statusOf }: DatabaseRecoveryActions,
+  { readNovaStatus: statusOf }: DatabaseRecoveryActions,
 ): Promise<string | undefined> {
   if (unreachable.length === 0) return undefined;
   const queryStatus = async ({ server, name }: RecoveryServer): Promise<string> =>

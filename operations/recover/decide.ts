@@ -1,6 +1,6 @@
 import { CUSTOMER_METADATA_KEY } from "../../core/plan/serverMetadata";
 import { getUrnName } from "../../clients/pulumi/resources";
-import type { CloudInventory, InventoryServer } from "./inventory";
+import type { CloudInventory, ListedNovaServer } from "./inventory";
 import { RESOURCE_MATCHERS } from "./match";
 import type { ResourceToImport, ExportedDeployment, ExportedResource } from "./state";
 
@@ -92,7 +92,7 @@ export function assertStateMatchesCloud(deployment: ExportedDeployment, cloud: C
 }
 
 /** Whether a server created by ha-cluster failed before its first boot, and so cannot hold any data. */
-export function hasNeverBooted({ status, metadata, "OS-SRV-USG:launched_at": launched }: InventoryServer): boolean {
+export function hasNeverBooted({ status, metadata, "OS-SRV-USG:launched_at": launched }: ListedNovaServer): boolean {
   return status === "ERROR" && (launched ?? null) === null && CUSTOMER_METADATA_KEY in metadata;
 }
 

@@ -8,7 +8,7 @@ export interface CloudInventory {
   ports: (NamedCloudResource & { network_id: string; device_id: string; fixed_ips: { ip_address: string }[] })[];
   groups: NamedCloudResource[];
   rules: NeutronSecurityGroupRule[];
-  servers: InventoryServer[];
+  servers: ListedNovaServer[];
   /** The project's Nova server groups. Absent if the OpenStack user may not list them. */
   serverGroups?: Omit<NamedCloudResource, "description">[];
   /** The current OpenStack user's SSH key pairs, identified by name. Absent if the user may not list them. */
@@ -21,7 +21,7 @@ export interface NamedCloudResource {
   description?: string;
 }
 
-export interface InventoryServer {
+export interface ListedNovaServer {
   id: string;
   name: string;
   /** The server's Nova status, such as `ACTIVE`, `BUILD` or `ERROR`. */
@@ -51,7 +51,7 @@ export async function readInventory(session: CloudSession): Promise<CloudInvento
     listNeutron<CloudInventory["ports"][number]>("ports"),
     listNeutron<NamedCloudResource>("security-groups"),
     listNeutron<NeutronSecurityGroupRule>("security-group-rules"),
-    readAllPages<InventoryServer>(session, "compute", "servers/detail?", "servers"),
+    readAllPages<ListedNovaServer>(session, "compute", "servers/detail?", "servers"),
     session
       .read<{ server_groups: Omit<NamedCloudResource, "description">[] }>("compute", "os-server-groups")
       .catch(ignoreForbiddenOrNotFound),

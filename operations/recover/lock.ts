@@ -45,7 +45,7 @@ export function checkLockHolder(
   if (samePid.some(({ startedAt }) => !(startedAt > Date.parse(since) / 1000 + CLOCK_TOLERANCE_SECONDS)))
     return "works";
   if (samePid.length > 0) return "another";
-  return local.all && user === local.user ? "gone" : "unseen";
+  return local.areAllProcessesVisible && user === local.user ? "gone" : "unseen";
 }
 
 /** The local host name, user and running Pulumi processes, used to decide whether a stack lock is stale. */
@@ -53,7 +53,7 @@ export interface LocalProcesses {
   host: string;
   user: string;
   /** Whether all processes of the machine are visible, at least those of this user. */
-  all: boolean;
+  areAllProcessesVisible: boolean;
   /** Each running Pulumi process: its PID in each of its namespaces, and its start time in seconds since the epoch. */
   engines: { numbers: number[]; startedAt: number }[];
 }
@@ -68,7 +68,12 @@ function inspectLocalProcesses(): LocalProcesses {
     const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
     return [{ numbers: numbers.split(/\s+/).map(Number), startedAt: boot + readProcessStartSecondsSinceBoot(pid) }];
   });
-  return { host: hostname(), user: userInfo().username, all: readPidNamespace() === ROOT_PID_NAMESPACE, engines };
+  return {
+    host: hostname(),
+    user: userInfo().username,
+    areAllProcessesVisible: readPidNamespace() === ROOT_PID_NAMESPACE,
+    engines,
+  };
 }
 
 /**

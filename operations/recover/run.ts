@@ -1,7 +1,7 @@
-import { interruption } from "../../clients/interruption";
+import { interruptSignal } from "../../clients/interruption";
 import type { Stack } from "../../clients/pulumi/stack";
 import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata";
-import { type CloudSession, openCloud } from "../../clients/openstack/session";
+import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session";
 import { parseDeployedCluster } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
 import { REMOTE_COMMAND_TYPE, exportStackState, INSTANCE_TYPE, getUrnName } from "../../clients/pulumi/resources";
@@ -20,7 +20,7 @@ import { RESOURCE_MATCHERS } from "./match";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches";
 import { importCloudResourcesIntoState, MAX_RESOURCE_IMPORT_ROUNDS } from "./findInCloud";
 import { type ExportedDeployment, type ExportedResource, addImportedResourcesToState } from "./state";
-import { probeSecretVersions } from "./secretVersions";
+import { readSecretVersionsFromServers } from "./secretVersions";
 import { waitForServerBuilds, waitUntilServersDeleted, waitForPendingDeletes } from "./wait";
 
 /** The placeholder for an unknown value in a preview: `UnknownStringValue` in Pulumi's plugin protocol. */
@@ -75,7 +75,7 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
     log("The Pulumi state is empty. Importing the cluster's resources from the cloud.");
     initial = await exportState(stack);
   }
-  const session = await openCloud(stack, parseDeployedCluster(initial.deployment.resources ?? []));
+  const session = await openCloudSessionForStack(stack, parseDeployedCluster(initial.deployment.resources ?? []));
   let cloud = await waitForPendingDeletes(session, initial.deployment, log);
   assertStateMatchesCloud(initial.deployment, cloud);
   const { deployment, decision } = importCloudResourcesIntoState(initial.deployment, cloud);
@@ -109,7 +109,11 @@ async function recoverStateExclusively(stack: Stack, options: RecoverOptions): P
     await refreshImportedResources(stack, session, log);
   }
   const latest = await exportState(stack);
-  const { deployment: after = latest.deployment, lockedOut } = await probeSecretVersions(stack, latest.deployment, log);
+  const { deployment: after = latest.deployment, lockedOut } = await readSecretVersionsFromServers(
+    stack,
+    latest.deployment,
+    log,
+  );
   if (lockedOut) return { needsOperator: true, wasStateOutdated };
   if (after !== latest.deployment) {
     wasStateOutdated = true;
@@ -204,7 +208,7 @@ async function refreshImportedResources(
     log,
   );
   for (const server of servers) {
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     const { id, name } = server;
     if (hasNeverBooted(server)) {
       await session.call("compute", `servers/${id}`, "DELETE");
@@ -251,7 +255,7 @@ async function previewResourcesToCreate(stack: Stack): Promise<ExportedResource[
       )
       .filter(hasKnownInputs);
   } catch (error) {
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     return error instanceof Error ? error : new Error(String(error));
   }
 }

@@ -15,7 +15,7 @@ import { DerivedSecrets } from "../../core/secrets/derive";
 import {
   parseDeployedCluster as machinesOf,
   type DeployedMachine,
-  openDeployedFleet,
+  openSshToDeployedServers,
 } from "../../clients/pulumi/deployed";
 import { REMOTE_COMMAND_TYPE, getUrnName } from "../../clients/pulumi/resources";
 import type { ExportedDeployment, ExportedResource } from "./state";
@@ -45,7 +45,7 @@ export interface DetectedSecretVersions {
   versions: ActiveSecretVersions;
 }
 
-export interface SecretVersionProbeResult {
+export interface SecretVersionDetectionResult {
   /** The Pulumi state, updated with the secret versions found on the servers. Absent if no update is needed. */
   deployment?: ExportedDeployment;
   /** Whether load balancers are reachable, but none accepted any of the SSH keys that were tried. */
@@ -53,11 +53,11 @@ export interface SecretVersionProbeResult {
 }
 
 /** Detects which versions of the rotatable SSH key and passwords each server has. Changes nothing on the servers. */
-export async function probeSecretVersions(
+export async function readSecretVersionsFromServers(
   stack: Stack,
   deployment: ExportedDeployment,
   log: (line: string) => void,
-): Promise<SecretVersionProbeResult> {
+): Promise<SecretVersionDetectionResult> {
   const { resources = [] } = deployment;
   const all = machinesOf(resources);
   const machines = all.machines.filter(({ name }) => all.sshAccess.ssh[name] !== undefined);
@@ -68,7 +68,7 @@ export async function probeSecretVersions(
 
   const plan = withSecretVersions(loaded.plan, loaded.secrets, deployedState);
   const secrets = DerivedSecrets.of(loaded.secrets, plan);
-  const keys = listCandidateVersions(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(
+  const keys = listCandidateSecretVersions(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(
     0,
     MAX_SSH_KEY_ATTEMPTS,
   );
@@ -82,7 +82,7 @@ export async function probeSecretVersions(
         ([name, route]) => [name, route.replaceAll(/[^\s@]+@/g, userReplacement)] as const,
       ),
     );
-    const fleet = openDeployedFleet(
+    const fleet = openSshToDeployedServers(
       { ...all, sshAccess: { ...all.sshAccess, ssh, sshPrivateKey } },
       { keys: otherKeys },
     );
@@ -146,7 +146,7 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
 }
 
 /** Lists the versions of a secret to try, most likely first. */
-function listCandidateVersions(wanted: SecretVersion, known: readonly SecretVersion[] = [1]): SecretVersion[] {
+function listCandidateSecretVersions(wanted: SecretVersion, known: readonly SecretVersion[] = [1]): SecretVersion[] {
   const mark = rootSecretFingerprintOf(wanted);
   // Skip secret versions from a different `rootSecret`, because the current stack file cannot derive them.
   const derivable = known.filter((version) => rootSecretFingerprintOf(version) === mark);
@@ -180,7 +180,7 @@ export function detectSecretVersions(
   };
   const all = [...answers.values()].map(({ text }) => text).join("\n");
   const findVersions = (kind: keyof ActiveSecretVersions): { version: SecretVersion; text: string }[] =>
-    listCandidateVersions(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
+    listCandidateSecretVersions(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
       const text = renderers[kind]?.(version);
       return text !== undefined && all.includes(text) ? [{ version, text }] : [];
     });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { interruption } from "../../clients/interruption";
+import { interruptSignal } from "../../clients/interruption";
 import type { CloudSession } from "../../clients/openstack/session";
-import { type CloudInventory, readInventory, type InventoryServer } from "./inventory";
+import { type CloudInventory, readInventory, type ListedNovaServer } from "./inventory";
 import type { ExportedDeployment } from "./state";
 
 type LineLogger = (line: string) => void;
@@ -15,12 +15,12 @@ const NOVA_TIMEOUT_MS = 600_000;
 async function waitForNova(
   session: CloudSession,
   action: string,
-  isBusy: (server: InventoryServer) => boolean,
+  isBusy: (server: ListedNovaServer) => boolean,
   log: LineLogger,
 ): Promise<{ cloud: CloudInventory; busy: string[] }> {
   let hasLogged = false;
   for (const deadline = Date.now() + NOVA_TIMEOUT_MS; ;) {
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     const cloud = await readInventory(session);
     const busy = cloud.servers.filter(isBusy).map(({ name }) => name);
     if (busy.length === 0 || Date.now() > deadline) return { cloud, busy };
@@ -40,7 +40,7 @@ export async function waitForPendingDeletes(
   log: LineLogger,
 ): Promise<CloudInventory> {
   const known = new Set(resources.map(({ id }) => id));
-  const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: InventoryServer): boolean =>
+  const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: ListedNovaServer): boolean =>
     task === "deleting" && known.has(id);
   const { cloud, busy } = await waitForNova(session, "delete", isBeingDeleted, log);
   if (busy.length > 0)
@@ -55,9 +55,9 @@ export async function waitForServerBuilds(
   session: CloudSession,
   ids: readonly string[],
   log: LineLogger,
-): Promise<InventoryServer[]> {
+): Promise<ListedNovaServer[]> {
   if (ids.length === 0) return [];
-  const isBuilding = ({ id, status }: InventoryServer): boolean => ids.includes(id) && status === "BUILD";
+  const isBuilding = ({ id, status }: ListedNovaServer): boolean => ids.includes(id) && status === "BUILD";
   const { cloud, busy } = await waitForNova(session, "build", isBuilding, log);
   if (busy.length > 0)
     throw new Error(`waited ${NOVA_TIMEOUT_MS / 60_000} minutes for Nova to build ${busy.join(", ")}`);
@@ -67,11 +67,11 @@ export async function waitForServerBuilds(
 /** Waits until the servers no longer exist. Throws on timeout. */
 export async function waitUntilServersDeleted(
   session: CloudSession,
-  servers: readonly InventoryServer[],
+  servers: readonly ListedNovaServer[],
   log: LineLogger,
 ): Promise<void> {
   if (servers.length === 0) return;
-  const stillExists = ({ id }: InventoryServer): boolean => servers.some((each) => each.id === id);
+  const stillExists = ({ id }: ListedNovaServer): boolean => servers.some((each) => each.id === id);
   const { busy } = await waitForNova(session, "delete", stillExists, log);
   if (busy.length > 0)
     throw new Error(`waited ${NOVA_TIMEOUT_MS / 60_000} minutes for Nova to delete ${busy.join(", ")}`);

@@ -1,23 +1,23 @@
 import type { Fleet } from "../../clients/ssh/fleet";
-import { interruption } from "../../clients/interruption";
+import { interruptSignal } from "../../clients/interruption";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
-import type { RotationActions } from "./drain";
+import type { ServerDrainActions } from "./drain";
 
 /** The time limit for one `rotation.sh` call. Must exceed the script's wait for a deployment in progress. */
-const ROTATION_TIMEOUT_SECONDS = 150;
+const DRAIN_SCRIPT_TIMEOUT_SECONDS = 150;
 
 /** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */
-export function createRotationActions(
+export function createServerDrainActions(
   fleet: Fleet,
   { machines }: Pick<DeployedCluster, "machines">,
-  log: RotationActions["log"],
-): RotationActions {
+  log: ServerDrainActions["log"],
+): ServerDrainActions {
   return {
     balancers: machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name),
     runRotationScript: (balancer, args) =>
-      fleet.run(balancer, `${SERVER_SCRIPTS_DIR}/rotation.sh ${args}`, { seconds: ROTATION_TIMEOUT_SECONDS }),
+      fleet.run(balancer, `${SERVER_SCRIPTS_DIR}/rotation.sh ${args}`, { seconds: DRAIN_SCRIPT_TIMEOUT_SECONDS }),
     log,
-    signal: interruption,
+    signal: interruptSignal,
   };
 }

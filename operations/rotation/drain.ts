@@ -7,12 +7,12 @@ import {
   describeDrainRecord,
   findDrainRecord,
   countOpenConnections,
-  type RotationStates,
+  type BackendStatesByBalancer,
   describeFailedChecks,
 } from "./messages";
 
 /** The load balancers of a stack and the operations needed to drain servers on them. */
-export interface RotationActions {
+export interface ServerDrainActions {
   balancers: readonly string[];
   /** Runs core/scripts/balancer/rotation.sh on a load balancer with the given arguments. */
   runRotationScript: (balancer: string, args: string) => Promise<ExecResult>;
@@ -34,19 +34,19 @@ const EXIT_LAST_HEALTHY_SERVER = 3;
 /** The shell's exit code for a missing script. Servers deployed by an earlier release have no `rotation.sh`. */
 const EXIT_SCRIPT_MISSING = 127;
 
-export async function queryRotationStates({
+export async function queryBackendStatesByBalancer({
   balancers,
   runRotationScript,
-}: Pick<RotationActions, "balancers" | "runRotationScript">): Promise<RotationStates> {
+}: Pick<ServerDrainActions, "balancers" | "runRotationScript">): Promise<BackendStatesByBalancer> {
   return new Map(
     await Promise.all(
-      balancers.map(async (name) => [name, parseRotationResult(await runRotationScript(name, "show"))] as const),
+      balancers.map(async (name) => [name, parseBackendStatesOrError(await runRotationScript(name, "show"))] as const),
     ),
   );
 }
 
 /** Parses a load balancer's backend server states from `rotation.sh show`, or returns an error message. */
-function parseRotationResult(result: ExecResult): RotationState | string {
+function parseBackendStatesOrError(result: ExecResult): RotationState | string {
   if (result.code !== 0) return describeScriptFailure(result);
   try {
     return parseRotationState(result.stdout);
@@ -68,9 +68,9 @@ function describeScriptFailure({ code, stderr }: ExecResult): string {
 export async function drainServers(
   records: readonly DrainRecord[],
   { seconds, force }: DrainOptions,
-  actions: RotationActions,
+  actions: ServerDrainActions,
 ): Promise<boolean> {
-  const before = await queryRotationStates(actions);
+  const before = await queryBackendStatesByBalancer(actions);
   const servers = records.map(({ server }) => server);
   const names = servers.join(", ");
   const emptiedBackends = force ? [] : describeBackendsLeftWithoutServers(before, servers);
@@ -115,7 +115,7 @@ function formatStillDrainedMessage(servers: readonly string[]): string {
 const FORCE_DRAIN_HINT = `Run \`${formatServerCommand("status")}\` to see why the other servers are not up, or add --force to drain anyway.`;
 
 /** Returns one message per load balancer on which draining `servers` would leave a backend without a healthy server. */
-function describeBackendsLeftWithoutServers(states: RotationStates, servers: readonly string[]): string[] {
+function describeBackendsLeftWithoutServers(states: BackendStatesByBalancer, servers: readonly string[]): string[] {
   return listReachableBalancers(states).flatMap(([name, { backendServers }]) => {
     const up = backendServers.filter(isUp);
     const backends = new Set(up.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
@@ -133,8 +133,8 @@ function describeBackendsLeftWithoutServers(states: RotationStates, servers: rea
 async function drainOnEachBalancer(
   record: DrainRecord,
   force: boolean,
-  { before, notNotified: failures }: { before: RotationStates; notNotified: Map<string, string> },
-  actions: RotationActions,
+  { before, notNotified: failures }: { before: BackendStatesByBalancer; notNotified: Map<string, string> },
+  actions: ServerDrainActions,
 ): Promise<boolean> {
   const { server } = record;
   const existing = findDrainRecord(before, server);
@@ -162,7 +162,7 @@ async function drainOnEachBalancer(
   return true;
 }
 
-function hasDrainRecord(states: RotationStates, balancer: string, server: string): boolean {
+function hasDrainRecord(states: BackendStatesByBalancer, balancer: string, server: string): boolean {
   const rotation = states.get(balancer);
   return typeof rotation === "object" && rotation.drained.some((each) => each.server === server);
 }
@@ -171,7 +171,7 @@ function hasDrainRecord(states: RotationStates, balancer: string, server: string
 async function runOnBalancers(
   balancers: readonly string[],
   args: string,
-  { runRotationScript }: RotationActions,
+  { runRotationScript }: ServerDrainActions,
 ): Promise<[string, string][]> {
   const results = await Promise.all(
     balancers.map(async (name) => ({ name, result: await runRotationScript(name, args) })),
@@ -182,9 +182,9 @@ async function runOnBalancers(
 async function waitForConnectionsToClose(
   servers: readonly string[],
   seconds: number,
-  actions: RotationActions,
+  actions: ServerDrainActions,
 ): Promise<boolean> {
-  const remaining = await pollUntilResolved(actions, seconds, (states) =>
+  const remaining = await pollUntilNoBackendProblems(actions, seconds, (states) =>
     servers.flatMap((server) => describeOpenConnections(states, server)),
   );
   if (remaining.length === 0) actions.log(`${servers.join(", ")}: all connections are closed`);
@@ -195,7 +195,7 @@ async function waitForConnectionsToClose(
   return remaining.length === 0;
 }
 
-function describeOpenConnections(states: RotationStates, server: string): string[] {
+function describeOpenConnections(states: BackendStatesByBalancer, server: string): string[] {
   const open = listReachableBalancers(states).map(([name, rotation]) => ({
     name,
     count: countOpenConnections(rotation, server),
@@ -205,7 +205,7 @@ function describeOpenConnections(states: RotationStates, server: string): string
 }
 
 /** Warns about each server that is now the only healthy one in its backend, because restarting it causes an outage. */
-function warnAboutLastHealthyServers(states: RotationStates, servers: readonly string[]): string[] {
+function warnAboutLastHealthyServers(states: BackendStatesByBalancer, servers: readonly string[]): string[] {
   const others = listReachableBalancers(states).flatMap(([, { backendServers }]) => {
     const backends = new Set(
       backendServers.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend),
@@ -231,7 +231,7 @@ function warnAboutLastHealthyServers(states: RotationStates, servers: readonly s
 export async function returnToRotation(
   servers: readonly string[],
   seconds: number,
-  actions: RotationActions,
+  actions: ServerDrainActions,
 ): Promise<boolean> {
   const failures = new Map<string, string>();
   for (const server of servers)
@@ -242,7 +242,7 @@ export async function returnToRotation(
       `${name}: ${cause}. Drained servers stay drained on this load balancer. Fix the error, then rerun: ${formatServerCommand("ready", ...servers)}`,
     );
   if (failures.size === actions.balancers.length) return false;
-  const remaining = await pollUntilResolved(actions, seconds, (states) =>
+  const remaining = await pollUntilNoBackendProblems(actions, seconds, (states) =>
     servers.flatMap((server) => describeFailedChecks(states, server)),
   );
   if (remaining.length === 0) actions.log(`${servers.join(", ")}: up on every reachable load balancer`);
@@ -251,15 +251,15 @@ export async function returnToRotation(
 }
 
 /** Polls until no problem remains, the timeout expires or the operator interrupts. Returns the remaining problems. */
-async function pollUntilResolved(
-  actions: RotationActions,
+async function pollUntilNoBackendProblems(
+  actions: ServerDrainActions,
   seconds: number,
-  findRemaining: (states: RotationStates) => string[],
+  findRemaining: (states: BackendStatesByBalancer) => string[],
 ): Promise<string[]> {
   let remaining: string[] = [];
   await until(
     "the servers to finish draining or to pass their health checks",
-    async () => (remaining = findRemaining(await queryRotationStates(actions))),
+    async () => (remaining = findRemaining(await queryBackendStatesByBalancer(actions))),
     () => remaining.length === 0 || actions.signal.aborted,
     { seconds, intervalMs: 500 },
   ).catch(() => undefined);
@@ -267,7 +267,7 @@ async function pollUntilResolved(
 }
 
 /** Merges the reachable load balancers' lists of drained servers, with one entry per server. */
-export function collectDrainRecords(states: RotationStates): DrainRecord[] {
+export function collectDrainRecords(states: BackendStatesByBalancer): DrainRecord[] {
   return [
     ...new Map(
       listReachableBalancers(states).flatMap(([, { drained }]) => drained.map((each) => [each.server, each])),
@@ -279,11 +279,11 @@ export function collectDrainRecords(states: RotationStates): DrainRecord[] {
  * Updates the lists of drained servers after a server was recreated. A new load balancer receives the other load
  * balancers' list. Any other new server is put back into rotation.
  */
-export async function syncRotationAfterReplace(
+export async function syncDrainedServersAfterReplace(
   { name, role }: { name: string; role: string },
-  actions: RotationActions,
+  actions: ServerDrainActions,
 ): Promise<void> {
-  const all = collectDrainRecords(await queryRotationStates(actions));
+  const all = collectDrainRecords(await queryBackendStatesByBalancer(actions));
   if (role === "load-balancer")
     for (const { server, since, who, machine } of all) {
       const [failures] = await runOnBalancers([name], `drain ${server} ${since} ${who} ${machine} force`, actions);

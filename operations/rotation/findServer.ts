@@ -2,7 +2,7 @@ import { findClosestMatch } from "../../core/config/schema/messages";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 
-export interface RotationTarget {
+export interface DrainTargetServer {
   server: string;
   /** The cloud ID of the server, or `-` if this stack does not manage it. */
   machine: string;
@@ -20,11 +20,11 @@ export interface RotationTarget {
  * @param known the names of all servers in the HAProxy configuration
  * @throws if HAProxy has no such server
  */
-export function resolveRotationTarget(
+export function resolveDrainTargetServer(
   name: string,
   { machines }: Pick<DeployedCluster, "machines">,
   known: readonly string[],
-): RotationTarget {
+): DrainTargetServer {
   const found = machines.find((each) => each.id === name || each.name === name);
   const server = found?.name ?? name;
   if (found?.role === "load-balancer")
@@ -38,7 +38,7 @@ export function resolveRotationTarget(
       undrainableHint: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   // The database's leader election ignores HAProxy's drain state, so a drained server could become the primary.
-  if (found && detectDeployedDatabaseEngine(found.files)?.engine.writer === "elected")
+  if (found && detectDeployedDatabaseEngine(found.files)?.engine.writerSelection === "elected")
     return {
       ...{ server, machine: "-" },
       undrainableHint: `${server} cannot be drained, because the database servers elect their writer and manage their own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,

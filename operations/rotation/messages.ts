@@ -3,7 +3,7 @@ import { type DrainRecord, isUp, type BackendServerStatus, type RotationState } 
 import { isWriterBackend } from "../../core/tiers/store/stores";
 
 /** The backend server states by load balancer name, or an error message if that load balancer could not be queried. */
-export type RotationStates = ReadonlyMap<string, RotationState | string>;
+export type BackendStatesByBalancer = ReadonlyMap<string, RotationState | string>;
 
 export function formatServerCommand(action: "drain" | "ready" | "status", ...servers: readonly string[]): string {
   return ["ha-cluster server", action, ...servers].join(" ");
@@ -11,7 +11,7 @@ export function formatServerCommand(action: "drain" | "ready" | "status", ...ser
 
 /** Returns the load balancers that responded, each with the states of its backend servers. */
 export function listReachableBalancers(
-  statesByBalancer: RotationStates,
+  statesByBalancer: BackendStatesByBalancer,
 ): (readonly [balancer: string, rotation: RotationState])[] {
   return [...statesByBalancer].flatMap(([name, rotation]) =>
     typeof rotation === "string" ? [] : [[name, rotation] as const],
@@ -19,7 +19,7 @@ export function listReachableBalancers(
 }
 
 /** Returns the sorted names of all servers configured on any load balancer. */
-export function listBackendServers(statesByBalancer: RotationStates): string[] {
+export function listBackendServers(statesByBalancer: BackendStatesByBalancer): string[] {
   return [
     ...new Set(
       listReachableBalancers(statesByBalancer).flatMap(([, { backendServers }]) =>
@@ -29,7 +29,7 @@ export function listBackendServers(statesByBalancer: RotationStates): string[] {
   ].sort();
 }
 
-export function findDrainRecord(statesByBalancer: RotationStates, server: string): DrainRecord | undefined {
+export function findDrainRecord(statesByBalancer: BackendStatesByBalancer, server: string): DrainRecord | undefined {
   return listReachableBalancers(statesByBalancer)
     .flatMap(([, { drained }]) => drained)
     .find((each) => each.server === server);
@@ -40,7 +40,10 @@ export function describeDrainRecord({ who, since }: Pick<DrainRecord, "who" | "s
 }
 
 /** Formats a table with a row per server and a column per load balancer, followed by details of any problems. */
-export function formatRotationTable(statesByBalancer: RotationStates, servers: readonly string[]): string {
+export function formatBackendStatusTable(
+  statesByBalancer: BackendStatesByBalancer,
+  servers: readonly string[],
+): string {
   const rows = servers.map((server) => [
     server,
     ...[...statesByBalancer.values()].map((rotation) => formatStatusCell(rotation, server)),
@@ -53,7 +56,7 @@ export function formatRotationTable(statesByBalancer: RotationStates, servers: r
 }
 
 /** Returns an error message for each load balancer that could not be queried. */
-export function describeUnreachableBalancers(statesByBalancer: RotationStates): string[] {
+export function describeUnreachableBalancers(statesByBalancer: BackendStatesByBalancer): string[] {
   return [...statesByBalancer].flatMap(([name, error]) =>
     typeof error === "string" ? [`Cannot query ${name}: ${error}`] : [],
   );
@@ -96,7 +99,7 @@ export function countOpenConnections({ backendServers, oldProcessConnections }: 
   return now + (oldProcessConnections.get(server) ?? 0);
 }
 
-function describeServerIssues(statesByBalancer: RotationStates, server: string): string[] {
+function describeServerIssues(statesByBalancer: BackendStatesByBalancer, server: string): string[] {
   const record = findDrainRecord(statesByBalancer, server);
   const outOfSync = listReachableBalancers(statesByBalancer).filter(([, rotation]) => !isDrained(rotation, server));
   return [
@@ -113,7 +116,7 @@ function describeServerIssues(statesByBalancer: RotationStates, server: string):
 }
 
 /** Describes the failing HAProxy health checks of a server, per load balancer and backend. */
-export function describeFailedChecks(statesByBalancer: RotationStates, server: string): string[] {
+export function describeFailedChecks(statesByBalancer: BackendStatesByBalancer, server: string): string[] {
   return listReachableBalancers(statesByBalancer).flatMap(([name, { backendServers }]) =>
     backendServers
       .filter(

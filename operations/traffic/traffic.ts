@@ -41,12 +41,12 @@ const LOAD_GENERATOR_ARGUMENTS = IS_INSTALLED_PACKAGE
 /**
  * Generates continuous traffic from a child process. Each request uses a new connection without TLS resumption, and is
  * sent at a fixed rate without waiting for earlier responses (open loop). If the client falls behind, it catches up,
- * and {@link lag} reports the delay.
+ * and {@link maxSendDelayMs} reports the delay.
  */
 export class Traffic {
   readonly attempts: RequestAttempt[] = [];
   /** The CPU time that the load generator process has used so far, in seconds. */
-  cpu = 0;
+  cpuSeconds = 0;
   /** The number of successful requests since the last failure, for each target URL. */
   private readonly consecutiveSuccesses: number[];
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
@@ -100,12 +100,12 @@ export class Traffic {
   }
 
   /** Whether the last `count` requests to every target succeeded. */
-  isSteady(count: number): boolean {
+  hasConsecutiveSuccesses(count: number): boolean {
     return this.consecutiveSuccesses.every((streak) => streak >= count);
   }
 
   /** The load generator's longest delay in sending a request, in milliseconds. Outage times may be off by this much. */
-  get lag(): number {
+  get maxSendDelayMs(): number {
     return this.attempts.reduce((worst, { sendDelayMs }) => Math.max(worst, sendDelayMs), 0);
   }
 
@@ -118,7 +118,7 @@ export class Traffic {
   }
 
   private recordBatch({ rows, cpu }: RequestResultBatch): void {
-    this.cpu = cpu;
+    this.cpuSeconds = cpu;
     for (const [target, at, sendDelayMs, milliseconds, error] of rows) {
       const ok = error === undefined;
       this.consecutiveSuccesses[target] = ok ? this.consecutiveSuccesses[target]! + 1 : 0;

@@ -11,7 +11,7 @@ export interface DatabaseReplicaState {
   /** The ID of the database cluster that the server's data belongs to. */
   cluster?: string;
   /** The number of nodes in the cluster, as reported by this node. */
-  size: number;
+  reportedClusterSize: number;
 }
 
 /** Returns the state of every database server whose configuration has been deployed. */
@@ -29,7 +29,7 @@ export function listDatabaseReplicaStates(
         isInspected: status !== undefined,
         synced: state?.problems.length === 0,
         ...(state?.cluster !== undefined && { cluster: state.cluster }),
-        size: state?.dataNodeCount ?? 0,
+        reportedClusterSize: state?.dataNodeCount ?? 0,
       };
     });
 }
@@ -51,7 +51,7 @@ export function describeDataLossRisk(copies: readonly DatabaseReplicaState[]): s
   }
   // Estimate the number of partitions: each node of an n-node partition counts as 1/n. The sum can be fractional,
   // because nodes notice a joining node at different times.
-  const components = synced.reduce((sum, { size }) => sum + 1 / Math.max(size, 1), 0);
+  const components = synced.reduce((sum, { reportedClusterSize: size }) => sum + 1 / Math.max(size, 1), 0);
   if (components >= 1.5)
     return `the databases accept writes in separate partitions (split brain): ${joinDatabaseServerNames(synced)}`;
   return undefined;

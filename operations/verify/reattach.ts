@@ -1,18 +1,18 @@
 import type { Fleet } from "../../clients/ssh/fleet";
-import { interruption } from "../../clients/interruption";
+import { interruptSignal } from "../../clients/interruption";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import {
   type DeployedCluster,
   type DeployedMachine,
   readDeployedCluster,
-  openDeployedFleet,
+  openSshToDeployedServers,
 } from "../../clients/pulumi/deployed";
-import { openCloud } from "../../clients/openstack/session";
+import { openCloudSessionForStack } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 
 /** A server and the IDs of the Neutron ports that it should have, in network interface order. */
-export interface ServerPorts {
+export interface ServerNeutronPorts {
   name: string;
   server: string;
   ports: readonly string[];
@@ -45,7 +45,7 @@ const STOP_START_TIMEOUT_SECONDS = 300;
  * @throws the cloud's error. If attaching or detaching fails, the server is still started with the ports that it has.
  */
 export async function reattachPorts(
-  { name, server, ports }: ServerPorts,
+  { name, server, ports }: ServerNeutronPorts,
   nova: Pick<Nova, "status" | "start" | "stop" | "portsOf" | "attach" | "detach">,
   intervalMs = 500,
 ): Promise<void> {
@@ -94,14 +94,14 @@ export async function reattachPorts(
  *
  * @throws if a port was not created, a cloud request fails, or a server is unreachable afterwards
  */
-export async function restoreServerPorts(stack: Stack, names: readonly string[]): Promise<void> {
+export async function reattachPortsOfServers(stack: Stack, names: readonly string[]): Promise<void> {
   const deployed = await readDeployedCluster(stack);
-  const nova = new Nova(await openCloud(stack, deployed));
-  const fleet = openDeployedFleet(deployed);
+  const nova = new Nova(await openCloudSessionForStack(stack, deployed));
+  const fleet = openSshToDeployedServers(deployed);
   try {
     const errors: unknown[] = [];
     for (const name of names) {
-      interruption.throwIfAborted();
+      interruptSignal.throwIfAborted();
       const machine = deployed.machines.find((each) => each.name === name)!;
       try {
         await reattachPorts(getServerPorts(machine), nova);
@@ -124,7 +124,7 @@ export async function restoreServerPorts(stack: Stack, names: readonly string[])
   }
 }
 
-function getServerPorts({ name, server, ports }: DeployedMachine): ServerPorts {
+function getServerPorts({ name, server, ports }: DeployedMachine): ServerNeutronPorts {
   const untracked = ports.filter(({ urn }) => urn === undefined).map((port) => port.name);
   if (server === undefined || untracked.length > 0)
     throw new Error(

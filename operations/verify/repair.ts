@@ -5,12 +5,12 @@ import { SYSTEMD_ACTIVE_STATE } from "./checks/daemons";
 import { describePlannedServerActions, listPlannedServerActions, checkRepairSafety } from "./consequences";
 import { listDatabaseReplicaStates, describeDataLossRisk } from "./databaseCopies";
 import { type Finding, LAST_RUN_FINDING_SUBJECT, DATABASE_OUTAGE_HINT, PULUMI_STATE_FINDING_SUBJECT } from "./finding";
-import { openCloud } from "../../clients/openstack/session";
-import { type DeployedCluster, type DeployedMachine, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { openCloudSessionForStack } from "../../clients/openstack/session";
+import { type DeployedCluster, type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
 import { Neutron } from "../../clients/openstack/neutron";
 import { INSTANCE_TYPE, PORT_TYPE } from "../../clients/pulumi/resources";
-import { restoreServerPorts } from "./reattach";
+import { reattachPortsOfServers } from "./reattach";
 import type { VerifyResult } from "./verify";
 import { ROLES } from "../../core/plan/servers";
 
@@ -155,11 +155,11 @@ export async function runRepairRound(stack: Stack, verdict: VerifyResult, option
   }
   for (const name of attach) options.log(`repair: ${describePortRepair(name, findings)}`);
   if (rules.length > 0) {
-    const neutron = new Neutron(await openCloud(stack, deployed));
-    for (const id of rules) await neutron.deleteRule(id);
+    const neutron = new Neutron(await openCloudSessionForStack(stack, deployed));
+    for (const id of rules) await neutron.deleteSecurityGroupRule(id);
   }
   if (inMaintenance.length > 0) {
-    const fleet = openDeployedFleet(deployed);
+    const fleet = openSshToDeployedServers(deployed);
     try {
       for (const name of inMaintenance) await fleet.runOrThrow(name, "rm -f /run/ha-cluster/maintenance");
     } finally {
@@ -168,7 +168,7 @@ export async function runRepairRound(stack: Stack, verdict: VerifyResult, option
   }
   if (up !== undefined)
     await stack.up(up, { ...options, env: { ...stack.env, ...buildRepairEnvironment(findings, { up, attach }) } });
-  if (attach.length > 0) await restoreServerPorts(stack, attach);
+  if (attach.length > 0) await reattachPortsOfServers(stack, attach);
 }
 
 /**

@@ -4,7 +4,7 @@ import type { VerifyResult } from "./verify";
 
 /** The result of a verification and its duration. */
 export interface TimedVerification {
-  verdict: VerifyResult;
+  verifyResult: VerifyResult;
   seconds: number;
 }
 
@@ -25,7 +25,7 @@ const MAX_REPAIR_ROUNDS = 3;
 /** Time for a repaired cluster to settle: health checks must pass and databases must catch up. */
 const REPAIR_SETTLE_SECONDS = 30;
 
-export function hasRepairableFindings({ verdict }: TimedVerification): boolean {
+export function hasRepairableFindings({ verifyResult: verdict }: TimedVerification): boolean {
   return verdict.findings.some((finding) => finding.repair !== undefined);
 }
 
@@ -39,16 +39,16 @@ export async function repairUntilVerified(
   settleSeconds = REPAIR_SETTLE_SECONDS,
 ): Promise<{ last: TimedVerification; failed: boolean }> {
   let last = initial;
-  const skipped = describeSkippedDatabases(initial.verdict);
+  const skipped = describeSkippedDatabases(initial.verifyResult);
   if (skipped !== undefined) log(skipped);
   for (let round = 0; round < MAX_REPAIR_ROUNDS && hasRepairableFindings(last); round++) {
-    const refused = describeRepairRefusal(last.verdict.findings);
+    const refused = describeRepairRefusal(last.verifyResult.findings);
     if (refused !== undefined) {
       log(refused);
       return { last, failed: true };
     }
     try {
-      await repair(last.verdict);
+      await repair(last.verifyResult);
     } catch (error) {
       log(error instanceof Error ? error.message : String(error));
       // Verify again, because a deployment step can fail after it has fixed the drift.
@@ -56,13 +56,13 @@ export async function repairUntilVerified(
     }
     last = await verifyUntilSettled(verify, settleSeconds);
   }
-  return { last, failed: describeSkippedDatabases(last.verdict) !== undefined };
+  return { last, failed: describeSkippedDatabases(last.verifyResult) !== undefined };
 }
 
 async function verifyUntilSettled(verify: RepairActions["verify"], seconds: number): Promise<TimedVerification> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
     const result = await verify();
-    if (getVerifyExitCode(result.verdict.findings) !== 1 || Date.now() >= deadline) return result;
+    if (getVerifyExitCode(result.verifyResult.findings) !== 1 || Date.now() >= deadline) return result;
   }
 }

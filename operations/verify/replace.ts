@@ -8,7 +8,7 @@ import { listDrainedServers } from "./checks/drained";
 import { describePlannedServerActions, listPlannedServerActions } from "./consequences";
 import { type DatabaseReplicaState, listDatabaseReplicaStates, describeDataLossRisk } from "./databaseCopies";
 import { DATABASE_OUTAGE_HINT, AVAILABILITY_CHECKS } from "./finding";
-import { type DeployedCluster, type DeployedMachine, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { type DeployedCluster, type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
 import { describeStackMismatch } from "./repair";
 import type { ClusterObservations, VerifyResult } from "./verify";
@@ -137,7 +137,7 @@ export function checkReplacementSafety(
 /** Whether a synced database node reports a cluster size larger than the number of synced nodes in `copies`. */
 function hasUnaccountedDatabaseMembers(copies: readonly DatabaseReplicaState[]): boolean {
   const synced = copies.filter((each) => each.synced);
-  return synced.some(({ size }) => size > synced.length);
+  return synced.some(({ reportedClusterSize: size }) => size > synced.length);
 }
 
 /** Whether any load balancer sends requests to the server. Also true if the server is in no load-balanced backend. */
@@ -264,7 +264,7 @@ async function decommissionServer(
   deployed: DeployedCluster,
   log: (text: string) => void,
 ): Promise<boolean> {
-  const fleet = openDeployedFleet(deployed, { ownSession: true });
+  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   try {
     const { code } = await fleet.run(target.name, "test -x /opt/ha-cluster/farewell.sh", { seconds: 20 });
     if (code === 0) {

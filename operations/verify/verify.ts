@@ -1,5 +1,5 @@
 import type { Fleet } from "../../clients/ssh/fleet";
-import { interruption } from "../../clients/interruption";
+import { interruptSignal } from "../../clients/interruption";
 import type { Stack } from "../../clients/pulumi/stack";
 import { WrongCloudError } from "../recover/decide";
 import { listPendingRecoverySteps } from "../recover/pendingRecovery";
@@ -11,7 +11,7 @@ import {
   createCloudMismatchFinding,
   checkLeftoverCapacityTestServers,
   checkUnmanagedSecurityGroupRules,
-  checkOutdatedState,
+  checkOutdatedPulumiState,
 } from "./checks/cloud";
 import { checkDaemons } from "./checks/daemons";
 import { checkDeployedFiles, checkUnfinishedDeploymentSteps } from "./checks/files";
@@ -49,8 +49,8 @@ import {
   SERVER_FINDING_SUBJECT,
   PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding";
-import { openCloud } from "../../clients/openstack/session";
-import { type DeployedCluster, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { openCloudSessionForStack } from "../../clients/openstack/session";
+import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { readPendingChanges, readDrift, type PreviewStep } from "../../clients/pulumi/previewSteps";
 import { exportStackState } from "../../clients/pulumi/resources";
 import { inspectServers, type UnreachableServer } from "./gather/machine";
@@ -85,11 +85,11 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
   if (deployed.machines.length === 0) {
     throw new Error(`Stack ${stack.options.name} has no machines yet. Run pulumi up to create the cluster`);
   }
-  const fleet = openDeployedFleet(deployed);
+  const fleet = openSshToDeployedServers(deployed);
   try {
     const observations = await observeCluster(stack, fleet, deployed);
     // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.
-    interruption.throwIfAborted();
+    interruptSignal.throwIfAborted();
     return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
   } finally {
     await fleet.close();
@@ -133,12 +133,12 @@ async function queryCloudResources(
   stack: Stack,
   deployed: DeployedCluster,
 ): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "unknown">> {
-  const session = await resolveToValueOrError(openCloud(stack, deployed));
+  const session = await resolveToValueOrError(openCloudSessionForStack(stack, deployed));
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
   const { machines, cloud } = deployed;
   const neutron = new Neutron(session);
   const [rules, servers, ports, unknown] = await Promise.all([
-    resolveToValueOrError(neutron.listRules(cloud.groups.keys())),
+    resolveToValueOrError(neutron.listSecurityGroupRules(cloud.groups.keys())),
     resolveToValueOrError(new Nova(session).servers()),
     resolveToValueOrError(
       neutron.listPorts(
@@ -234,7 +234,7 @@ export function evaluateObservations(
       new Set(machines.map(({ name }) => name)),
     ),
     ...(ports ? checkNeutronPorts(machines, ports) : []),
-    ...checkOutdatedState(getListUnlessError(observations.unknown) ?? []),
+    ...checkOutdatedPulumiState(getListUnlessError(observations.unknown) ?? []),
     ...checkOrReportError("stack", "stack", "stack file and program", observations.pendingSteps, (steps) =>
       checkPendingChanges(ports ? steps.filter((step) => !isStepCreatingMissingPort(step, machines, ports)) : steps),
     ),

@@ -3,7 +3,7 @@ import {
   type Change,
   type CloudFacts,
   managedServers,
-  type OperatorIntent,
+  type OperatorOverrides,
   serversToRepair,
 } from "../../core/diff/change";
 import { configKeyForFlavor, configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines";
@@ -15,12 +15,12 @@ import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 import { checkSubnetExists } from "../cloud/portAddresses";
-import { findImageId, checkImageReleases } from "./images";
+import { findImageId, checkImageOsReleases } from "./images";
 import { checkAppProcessesFitMemory } from "./memory";
 import { checkQuotas } from "./quota";
 import { checkTakenAddresses } from "./takenAddresses";
 import { providerErrorMessage } from "../cloud/providerError";
-import type { MatchedServers, ServerPair } from "../../core/diff/matched";
+import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 
@@ -31,7 +31,7 @@ import type { MatchedServers, ServerPair } from "../../core/diff/matched";
 export async function queryImagesAndZones(
   plan: Plan,
   { created, kept, unfinished, rezoned }: MatchedServers,
-  { mayReplace, mayRepair }: Pick<OperatorIntent, "mayReplace" | "mayRepair">,
+  { mayReplace, mayRepair }: Pick<OperatorOverrides, "mayReplace" | "mayRepair">,
 ): Promise<{ cloud: CloudFacts; problems: Problem[] }> {
   const replaceable = kept.filter(
     ({ planned, current }) => mayReplace.includes(planned.id) || mayRepair.includes(current.hostname),
@@ -121,7 +121,7 @@ export async function checkCloudResources(
   const failed = change.kept.filter(
     ({ planned, current }) => current.failed !== undefined && change.protectedServers.includes(planned.id),
   );
-  const releases = checkImageReleases(plan, deployed, change);
+  const releases = checkImageOsReleases(plan, deployed, change);
   const [addressProblems, quotaProblems, memoryProblems, network, ...problems] = await Promise.all([
     checkTakenAddresses(plan, deployed, change),
     checkQuotas(plan, deployed, change, openSession),
@@ -170,7 +170,7 @@ async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }:
   return found.flatMap((each) => each ?? []);
 }
 
-function zoneQueryFailedProblem({ planned, current }: ServerPair, reason: string): Problem {
+function zoneQueryFailedProblem({ planned, current }: PlannedAndDeployedServer, reason: string): Problem {
   return {
     path: configKeyForAvailabilityZone(planned),
     cause: `is ${planned.availabilityZone}, but the state records ${current.zone}, and querying Nova for the zone of ${current.hostname} failed: ${reason}`,
@@ -179,7 +179,7 @@ function zoneQueryFailedProblem({ planned, current }: ServerPair, reason: string
 }
 
 /** Detects a failed server resize. The Pulumi state records the new flavor even then, so Pulumi would not retry it. */
-async function checkFailedResize({ planned, current }: ServerPair): Promise<Problem | undefined> {
+async function checkFailedResize({ planned, current }: PlannedAndDeployedServer): Promise<Problem | undefined> {
   const server = await queryNovaServer(current.machine);
   if (typeof server !== "string" && server.flavorName === current.flavor) return undefined;
   const detail = typeof server === "string" ? server : `it still has ${server.flavorName}`;
@@ -198,7 +198,7 @@ async function checkFailedResize({ planned, current }: ServerPair): Promise<Prob
  * repaired
  */
 async function checkFlavor(
-  { planned, current }: ServerPair,
+  { planned, current }: PlannedAndDeployedServer,
   { onDisk, lost = false }: { onDisk: boolean; lost?: boolean },
 ): Promise<Problem | undefined> {
   const wanted = planned.flavor ?? "";

@@ -18,7 +18,7 @@ type PortState = "open" | "refused" | "none";
  */
 export async function checkDepartingLoadBalancers(
   { leaving, unreachable }: Pick<Change, "leaving" | "unreachable">,
-  probe: (host: string) => Promise<PortState> = (host) => probePort(host, 22),
+  probe: (host: string) => Promise<PortState> = (host) => probeTcpPort(host, 22),
 ): Promise<Problem[]> {
   const problems = leaving.map(async ({ id, role, pushed, sshAddress: address, hostname }): Promise<Problem[]> => {
     if (role !== "load-balancer" || !pushed || address === undefined) return [];
@@ -48,7 +48,7 @@ export async function checkDepartingLoadBalancers(
   return (await Promise.all(problems)).flat();
 }
 
-export function probePort(host: string, port: number): Promise<PortState> {
+export function probeTcpPort(host: string, port: number): Promise<PortState> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
     const end = (state: PortState): void => {

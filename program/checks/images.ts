@@ -6,7 +6,7 @@ import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
-import type { ServerPair } from "../../core/diff/matched";
+import type { PlannedAndDeployedServer } from "../../core/diff/matched";
 import { getDatabaseEngine } from "../../core/tiers/database/engines";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
@@ -24,7 +24,7 @@ export async function findImageId(name: string): Promise<{ id?: string; why?: st
  * versions do not exist in a different release either. Images without release properties pass: at worst the new server
  * fails to join or to be configured, while the others keep serving.
  */
-export async function checkImageReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
+export async function checkImageOsReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
   const { packages } = plan;
   const { created, recreatedUnfinished } = change;
   const replaced = [...change.replaced, ...serversToRepair(change)];
@@ -40,7 +40,7 @@ export async function checkImageReleases(plan: Plan, { bundles }: Deployed, chan
         const pinned = packages
           .map(({ name, version }) => `${name} ${version}`)
           .filter((line) => deployedLines.includes(line));
-        return pinned.length > 0 ? checkPinnedVersions(pair, pinned) : undefined;
+        return pinned.length > 0 ? checkPinnedPackageVersions(pair, pinned) : undefined;
       }),
   ]);
   return problems.flatMap((each) => each ?? []);
@@ -75,7 +75,7 @@ function listDeployedPeers(node: PlannedServer, { kept }: Change): DeployedServe
  */
 async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, change: Change) {
   if (node.role !== "database" || !database) return undefined;
-  const { upgrade, title } = getDatabaseEngine(database);
+  const { supportedDebianUpgrade: upgrade, title } = getDatabaseEngine(database);
   const peers = listDeployedPeers(node, change);
   if (!upgrade || peers.length === 0) return undefined;
   try {
@@ -114,8 +114,8 @@ async function checkSameOsRelease(node: PlannedServer, peer: DeployedServer): Pr
   };
 }
 
-async function checkPinnedVersions(
-  { planned, current }: ServerPair,
+async function checkPinnedPackageVersions(
+  { planned, current }: PlannedAndDeployedServer,
   versions: readonly string[],
 ): Promise<Problem | undefined> {
   const wanted = await findDifferentOsRelease(planned.image!, current.imageId);

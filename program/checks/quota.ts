@@ -107,7 +107,7 @@ function countNewNetworkResources(
   const servers = created.filter(({ id }) => !deployed.serversWithoutInstance.includes(id));
   const vips = (plan.external.reserveVips ? plan.vips : [])
     .flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6])
-    .filter((address) => address !== undefined && !deployed.reserved.includes(vipPortName(address)));
+    .filter((address) => address !== undefined && !deployed.vipReservationPortNames.includes(vipPortName(address)));
   const ports = vips.length + servers.reduce((sum, { role }) => sum + (role === "load-balancer" ? 2 : 1), 0);
   const isFirst = deployed.customer === undefined;
   const isNew = (zone: string): boolean => {

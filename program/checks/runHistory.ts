@@ -8,7 +8,7 @@ import { RunNotes } from "../cloud/runNotes";
 import { isTiedToDatacenter } from "../../core/plan/servers";
 
 /** Who started this `pulumi up`, and the problems to report if it would overwrite a newer deployment. */
-export interface RunHistory {
+export interface DeploymentHistoryCheck {
   author: RunAuthor;
   problems: Problem[];
   /**
@@ -30,12 +30,12 @@ export async function checkRunHistory(
   stack: string,
   overwriteRun: string | undefined,
   openSession: () => Promise<CloudSession>,
-): Promise<RunHistory> {
+): Promise<DeploymentHistoryCheck> {
   const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
   const ids = servers.filter(isTiedToDatacenter).map(({ machine }) => machine);
   const [author, notes] = await Promise.all([
     readDeploymentAuthor(folder, file),
-    ids.length === 0 ? undefined : tryReadRunNotes(ids, openSession),
+    ids.length === 0 ? undefined : tryReadDeploymentRecords(ids, openSession),
   ]);
   const missing =
     rollout.by === undefined
@@ -43,7 +43,7 @@ export async function checkRunHistory(
       : await findMissingHistory(folder, file, author, rollout.by);
   return {
     author,
-    problems: checkOverwrite(rollout, author, missing, notes?.texts ?? [], overwriteRun),
+    problems: checkOverwrite(rollout, author, missing, notes?.deploymentRecords ?? [], overwriteRun),
     recordRunInCloud: async () => {
       const text = formatRunNote(rollout.number + 1, author);
       return (await notes?.write(text)) === true ? text : rollout.note;
@@ -55,7 +55,7 @@ export async function checkRunHistory(
  * Reads the deployment records from the Nova server descriptions. Returns undefined on failure, which must not block a
  * deployment.
  */
-async function tryReadRunNotes(
+async function tryReadDeploymentRecords(
   ids: readonly string[],
   openSession: () => Promise<CloudSession>,
 ): Promise<RunNotes | undefined> {

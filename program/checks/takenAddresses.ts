@@ -6,7 +6,7 @@ import type { Plan } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { MatchedServers } from "../../core/diff/matched";
 
-export interface NewAddress {
+export interface NewExternalAddress {
   path: string;
   address: string;
   /**
@@ -19,11 +19,11 @@ export interface NewAddress {
 /** Lists the addresses on the provider's network that the plan needs and the cluster does not have yet. */
 export function newExternalAddresses(
   plan: Plan,
-  { reserved, serversWithoutInstance: traces }: Deployed,
+  { vipReservationPortNames: reserved, serversWithoutInstance: traces }: Deployed,
   { created, kept }: Pick<MatchedServers, "created" | "kept">,
-): NewAddress[] {
+): NewExternalAddress[] {
   const vips = plan.vips.flatMap(({ name, ...vip }) =>
-    (["ipv4", "ipv6"] as const).flatMap((family): NewAddress[] => {
+    (["ipv4", "ipv6"] as const).flatMap((family): NewExternalAddress[] => {
       const address = vip[family];
       return address === undefined || reserved.includes(vipPortName(address))
         ? []
@@ -38,10 +38,10 @@ export function newExternalAddresses(
       machine: current.machine,
     })),
   ];
-  const balancerAddresses = balancers.flatMap(({ node, has: assigned, ...owner }): NewAddress[] => {
+  const balancerAddresses = balancers.flatMap(({ node, has: assigned, ...owner }): NewExternalAddress[] => {
     if (node.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = node.external;
-    const all: NewAddress[] = [
+    const all: NewExternalAddress[] = [
       { path: "external.ipv4.loadBalancers", address: ipv4, ...owner },
       ...(ipv6 === undefined ? [] : [{ path: "external.ipv6.firstSubnet", address: ipv6, ...owner }]),
     ];
@@ -77,7 +77,7 @@ export async function checkTakenAddresses(
 }
 
 async function checkAddressIsFree(
-  { path, address, machine }: NewAddress,
+  { path, address, machine }: NewExternalAddress,
   networkId: string,
 ): Promise<Problem | undefined> {
   const { ids } = await openstack.networking.getPortIds({ networkId, fixedIp: address });

@@ -5,13 +5,13 @@ import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
 import { networkContainsIp, parseIp } from "../../core/config/ip";
 import type { Problem } from "../../core/config/problems";
 import { parseNetworkOrThrow } from "../../core/plan/addresses";
-import { rangeContains } from "../../core/plan/addressPairs";
+import { ipRangeContains } from "../../core/plan/addressPairs";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Neutron, type Subnet } from "../../clients/openstack/neutron";
 import { providerErrorMessage } from "./providerError";
 
-interface AddressChange {
+interface LoadBalancerAddressChange {
   node: PlannedLoadBalancer;
   /** The id of the load balancer's Neutron port on the external network. */
   portId: string;
@@ -53,7 +53,7 @@ export async function addPortAddresses(
   { kept, transitions }: Pick<Change, "kept" | "transitions">,
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
-  const changes = kept.flatMap(({ planned: node, current }): AddressChange[] => {
+  const changes = kept.flatMap(({ planned: node, current }): LoadBalancerAddressChange[] => {
     const move = transitions[node.id];
     if (node.role !== "load-balancer" || current.externalPort === undefined || !changesLoadBalancerAddresses(move))
       return [];
@@ -92,7 +92,7 @@ export async function addPortAddresses(
  */
 async function addAddressesToPort(
   neutron: Neutron,
-  { node, portId: id, deployedAddresses, formerAddresses }: AddressChange,
+  { node, portId: id, deployedAddresses, formerAddresses }: LoadBalancerAddressChange,
 ): Promise<() => Promise<void>> {
   const port = await neutron.getPort(id);
   const subnets = await neutron.listSubnets(port.network_id);
@@ -106,7 +106,7 @@ async function addAddressesToPort(
   ].filter((each) => !keptIps.some(({ ip_address }) => ip_address === each));
   // Drop the allowed address pairs that a planned CIDR range covers, because Neutron limits the pairs per port.
   const pairs = port.allowed_address_pairs.filter(
-    ({ ip_address: pair }) => !node.externalPairs.some((each) => each !== pair && rangeContains(each, pair)),
+    ({ ip_address: pair }) => !node.externalPairs.some((each) => each !== pair && ipRangeContains(each, pair)),
   );
   const newPairs = node.externalPairs.filter((each) => !pairs.some(({ ip_address }) => ip_address === each));
   await neutron.updatePort(id, {

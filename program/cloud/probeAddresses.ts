@@ -3,13 +3,13 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
-import type { NewAddress } from "../checks/takenAddresses";
+import type { NewExternalAddress } from "../checks/takenAddresses";
 import { providerErrorMessage } from "./providerError";
 
 /** Matches Neutron's error for an address in use. The error does not name the project that holds it. */
 const ADDRESS_IN_USE_PATTERN = /already allocated/i;
 const USE_ASSIGNED_ADDRESS_HINT = "use an address that the provider has assigned to this customer";
-const MEMBER_ROLE_HINT =
+const MISSING_MEMBER_ROLE_HINT =
   "the cloud user (openstack:cloud) needs the role member, and the provider must allow fixed IP addresses and allowed address pairs; see docs/build-a-cluster.md";
 
 /** A security group id that does not exist. */
@@ -21,7 +21,7 @@ const NONEXISTENT_SECURITY_GROUP_ID = "00000000-0000-4000-8000-000000000000";
  */
 export async function checkCloudUserRole(
   { source }: Pick<Plan, "source">,
-  addresses: readonly NewAddress[],
+  addresses: readonly NewExternalAddress[],
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (source === "existing" || addresses.length === 0) return [];
@@ -30,7 +30,9 @@ export async function checkCloudUserRole(
   } catch {
     return []; // probeAddresses reports a failed login.
   }
-  return [{ path: "external.network", cause: "the cloud user has only the role reader", hint: MEMBER_ROLE_HINT }];
+  return [
+    { path: "external.network", cause: "the cloud user has only the role reader", hint: MISSING_MEMBER_ROLE_HINT },
+  ];
 }
 
 /**
@@ -42,14 +44,14 @@ export async function checkCloudUserRole(
  */
 export async function probeAddresses(
   plan: Plan,
-  addresses: readonly NewAddress[],
+  addresses: readonly NewExternalAddress[],
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (plan.source === "existing" || addresses.length === 0) return [];
   const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
   try {
     const session = await openSession();
-    const probe = (subset: readonly NewAddress[]) => probePortCreation(session, network, plan, subset);
+    const probe = (subset: readonly NewExternalAddress[]) => probePortCreation(session, network, plan, subset);
     if ((await probe(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
       const [{ path, address, machine }, rejection] = [each, await probe([each])];
@@ -59,7 +61,7 @@ export async function probeAddresses(
       if (machine !== undefined && !ADDRESS_IN_USE_PATTERN.test(why)) return [];
       if (!ADDRESS_IN_USE_PATTERN.test(why))
         return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, hint: hintForHttpStatus(status) }];
-      if (await isPortVisible(session, network, address)) return [];
+      if (await canProjectSeePortWithAddress(session, network, address)) return [];
       return [
         { path, cause: `${address} is taken by a port that this project cannot see`, hint: USE_ASSIGNED_ADDRESS_HINT },
       ];
@@ -89,7 +91,7 @@ async function probePortCreation(
   session: CloudSession,
   network: string,
   { clusterName, loadBalancers: [balancer] }: Plan,
-  addresses: readonly NewAddress[],
+  addresses: readonly NewExternalAddress[],
 ): Promise<{ why: string; status: number | undefined } | undefined> {
   const pairs = addresses.every(({ path }) => path.startsWith("vips.")) ? undefined : balancer?.externalPairs;
   const port = {
@@ -118,13 +120,13 @@ async function probePortCreation(
  * Whether this OpenStack project can see the Neutron port that holds the address. If so, checkTakenAddresses handles
  * the port, which may be the cluster's own, from an interrupted run.
  */
-async function isPortVisible(session: CloudSession, network: string, address: string): Promise<boolean> {
+async function canProjectSeePortWithAddress(session: CloudSession, network: string, address: string): Promise<boolean> {
   const query = new URLSearchParams({ network_id: network, fixed_ips: `ip_address=${address}` });
   return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;
 }
 
 function hintForHttpStatus(status = 0): string {
   return status >= 400 && status < 500
-    ? MEMBER_ROLE_HINT
+    ? MISSING_MEMBER_ROLE_HINT
     : "check with `openstack port list` that Neutron works, then try again";
 }

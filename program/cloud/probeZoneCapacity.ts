@@ -7,7 +7,7 @@ import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/di
 import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { CloudSession } from "../../clients/openstack/session";
-import { describeCapacityProbes, type NovaServer } from "../../clients/openstack/nova";
+import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova";
 
 /** The first Nova microversion that accepts `networks: "none"`. */
 const NO_NETWORK_MICROVERSION = "2.37";
@@ -16,10 +16,10 @@ const NO_NETWORK_MICROVERSION = "2.37";
  * How long to wait for the temporary server that tests a zone's capacity. Its hypervisor may have to fetch the image
  * first.
  */
-const PROBE_TIMEOUT_MS = 600_000;
+const TEST_SERVER_TIMEOUT_MS = 600_000;
 
 /** Matches Nova's fault when the scheduler, or the hypervisor that it chose, has no capacity. */
-const NO_CAPACITY_FAULT = /no valid host|affinity/i;
+const NO_CAPACITY_FAULT_PATTERN = /no valid host|affinity/i;
 
 /**
  * Finds out whether the target zones have capacity for the servers that are to move. Tenants cannot list hypervisors,
@@ -64,10 +64,10 @@ export async function probeZoneCapacity(
         flavor: flavorId,
       });
     }
-    await prober?.deleteProbes();
+    await prober?.deleteTestServers();
     return { zoneCapacity: capacity, problems: [] };
   } catch (error) {
-    await prober?.deleteProbes().catch(() => undefined);
+    await prober?.deleteTestServers().catch(() => undefined);
     return { zoneCapacity: capacity, problems: step ? [capacityProbeFailedProblem(step, error)] : [] };
   } finally {
     for (const signal of signals) process.off(signal, stop);
@@ -92,13 +92,13 @@ class CapacityProber {
 
   static async start(...args: ConstructorParameters<typeof CapacityProber>): Promise<CapacityProber> {
     const prober = new CapacityProber(...args);
-    await prober.deleteProbes();
+    await prober.deleteTestServers();
     return prober;
   }
 
   /**
    * Creates a temporary server in the target zone and returns whether it started. The server keeps using the zone's
-   * capacity until {@link deleteProbes}.
+   * capacity until {@link deleteTestServers}.
    */
   async hasCapacityFor({ planned }: ZoneMove, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
     const server = {
@@ -107,18 +107,18 @@ class CapacityProber {
       flavorRef: flavor,
       availability_zone: planned.availabilityZone,
       networks: "none",
-      metadata: describeCapacityProbes(this.clusterName).metadata,
+      metadata: capacityTestServerSelector(this.clusterName).metadata,
     };
     const body = { server, "os:scheduler_hints": { group } };
     const response = await this.session.call("compute", "servers", "POST", {
       body,
       microversion: NO_NETWORK_MICROVERSION,
     });
-    return await this.waitForProbe(((await response.json()) as { server: { id: string } }).server.id);
+    return await this.waitForTestServerToStart(((await response.json()) as { server: { id: string } }).server.id);
   }
 
-  private async waitForProbe(id: string): Promise<boolean> {
-    for (const deadline = Date.now() + PROBE_TIMEOUT_MS; Date.now() < deadline;) {
+  private async waitForTestServerToStart(id: string): Promise<boolean> {
+    for (const deadline = Date.now() + TEST_SERVER_TIMEOUT_MS; Date.now() < deadline;) {
       if (this.stopped.aborted) throw new Error("interrupted");
       const { server } = await this.session.read<{ server: NovaServer }>("compute", `servers/${id}`);
       if (server.status === "ACTIVE") return true;
@@ -127,20 +127,20 @@ class CapacityProber {
         continue;
       }
       const reason = server.fault?.message ?? "no reason given";
-      if (NO_CAPACITY_FAULT.test(reason)) return false;
+      if (NO_CAPACITY_FAULT_PATTERN.test(reason)) return false;
       throw new Error(`the capacity test server is in state ERROR: ${reason}`);
     }
-    throw new Error(`the capacity test server did not start within ${PROBE_TIMEOUT_MS / 60_000} minutes`);
+    throw new Error(`the capacity test server did not start within ${TEST_SERVER_TIMEOUT_MS / 60_000} minutes`);
   }
 
   /**
    * Deletes all temporary servers that tested a zone's capacity, including any whose creation was never confirmed, and
    * waits until their capacity is released.
    */
-  async deleteProbes(): Promise<void> {
-    const { path, are: isProbe } = describeCapacityProbes(this.clusterName);
+  async deleteTestServers(): Promise<void> {
+    const { path, are: isProbe } = capacityTestServerSelector(this.clusterName);
     const deleting = new Set<string>();
-    for (const deadline = Date.now() + PROBE_TIMEOUT_MS; Date.now() < deadline;) {
+    for (const deadline = Date.now() + TEST_SERVER_TIMEOUT_MS; Date.now() < deadline;) {
       const { servers } = await this.session.read<{ servers: NovaServer[] }>("compute", path);
       const remaining = servers.filter(isProbe);
       if (remaining.length === 0) return;

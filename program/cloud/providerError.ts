@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 
 /** Matches the Pulumi OpenStack provider's error when it cannot reach the cloud or log in. */
-const CLIENT_CREATION_ERROR = /^Error creating OpenStack .*?client: (.+)$/;
+const CLOUD_LOGIN_ERROR_PATTERN = /^Error creating OpenStack .*?client: (.+)$/;
 
 /**
  * Extracts the cloud's own message from a provider error, as one line.
@@ -13,7 +13,7 @@ export function providerErrorMessage(error: unknown): string {
   // The provider prefixes the message with the function's name and the number of errors.
   const [, detail = text] = /^\s*\* ([^]+)$/m.exec(text) ?? [];
   const message = detail.trim().replace(/\s+/g, " ");
-  const [, loginError] = CLIENT_CREATION_ERROR.exec(message) ?? [];
+  const [, loginError] = CLOUD_LOGIN_ERROR_PATTERN.exec(message) ?? [];
   if (loginError === undefined) return message;
   throw new pulumi.RunError(
     `Cannot connect to the cloud: ${loginError}. Nothing was changed. Check openstack:cloud or OS_CLOUD and clouds.yaml, or OS_AUTH_URL and the related variables. \`openstack token issue\` tests the same login`,

@@ -42,7 +42,7 @@ export class RunNotes {
   }
 
   /** The distinct deployment records in the server descriptions: several if a run could not update every server. */
-  get texts(): string[] {
+  get deploymentRecords(): string[] {
     const texts = this.servers.flatMap(({ description }) =>
       description?.startsWith(SERVER_DESCRIPTION_PREFIX) === true
         ? [description.slice(SERVER_DESCRIPTION_PREFIX.length)]

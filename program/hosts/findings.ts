@@ -61,7 +61,7 @@ export function checkHostPrerequisites(
 }
 
 /** Whether a socket bound to `address` also occupies the same port on `other`. */
-export function bindOverlaps(address: string, other: string): boolean {
+export function doesBindAddressCover(address: string, other: string): boolean {
   if (address === "*" || address === "::") return true;
   return address === other || (address === "0.0.0.0" && !other.includes(":"));
 }

@@ -79,14 +79,14 @@ describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
 
   test("after the database writer loses power, every post is still there, and new posts can be published", async () => {
     const writer = await query("SELECT @@hostname");
-    await lab.power(writer, "off");
+    await lab.setServerPower(writer, "off");
     const currentWriter = (): Promise<string> => query("SELECT @@hostname").catch(() => writer);
     const next = await until("a new writer", currentWriter, (name) => name !== writer, { seconds: 60 });
     for (const family of FAMILIES) assert.deepEqual(await browser(family).postTitles(), posts.toSorted());
     await browser("ipv6").publish("After the failover");
     posts.push("After the failover");
 
-    await lab.power(writer, "on");
+    await lab.setServerPower(writer, "on");
     const verifier = new Verifier(stack);
     await until(
       "the former writer to rejoin",

@@ -89,7 +89,7 @@ export class Browser {
 
   async request(path: string, ...curlArguments: string[]): Promise<{ status: number; body: string }> {
     const { vip, caFile, cookieFile } = this.options;
-    const { stdout } = await this.lab.client(
+    const { stdout } = await this.lab.runInClientNamespace(
       ...["curl", "--silent", "--globoff", "--max-time", "30", "--write-out", "\n%{http_code}", "--cacert", caFile],
       ...["--resolve", `${HOST}:443:${vip.includes(":") ? `[${vip}]` : vip}`],
       ...["--cookie", cookieFile, "--cookie-jar", cookieFile, ...curlArguments, `https://${HOST}${path}`],

@@ -4,7 +4,7 @@ import { until } from "../../clients/poll";
 import { METRICS_PORT } from "../../core/plan/haproxy";
 import { createPlan, type Plan } from "../../core/plan/plan";
 import { renderServerFiles } from "../../core/render/files";
-import { checkRendered } from "../../core/render/lint/lint";
+import { checkRenderedFiles } from "../../core/render/lint/lint";
 import { appHost, stackOnExistingHosts, type RawStack, specOf } from "../support/specs";
 import { HaproxySandbox, VIP } from "./releases/haproxySandbox";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./releases/roots";
@@ -52,7 +52,9 @@ for (const release of TESTABLE_RELEASES) {
 
   const open = async (t: TestContext, planned: Plan): Promise<HaproxySandbox> => {
     assert.deepEqual(
-      checkRendered(planned, (node) => (node.role === "load-balancer" ? renderServerFiles(planned, node, {}) : [])),
+      checkRenderedFiles(planned, (node) =>
+        node.role === "load-balancer" ? renderServerFiles(planned, node, {}) : [],
+      ),
       [],
     );
     const sandbox = await HaproxySandbox.open(planned, roots[release]);

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { tlsOptionsForUrl } from "../../harness/cluster";
-import { requestFromClient, requestFromHost } from "../../harness/http";
+import { requestFromClient, requestFromLabHost } from "../../harness/http";
 import type { Stack } from "../../clients/pulumi/stack";
 import { CERTIFICATE } from "../support/specs";
 import { readStateResources } from "./deployedResources";
@@ -49,7 +49,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("one load balancer, one database and one application server in each zone", async () => {
-    const servers = await lab.openstack<{ Name: string; Status: string; "Availability Zone": string }[]>(
+    const servers = await lab.queryOpenStack<{ Name: string; Status: string; "Availability Zone": string }[]>(
       "server",
       "list",
       "--long",
@@ -78,7 +78,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
       "--output",
       "/dev/null",
     ];
-    const { stdout } = await lab.client(
+    const { stdout } = await lab.runInClientNamespace(
       "curl",
       ...host,
       "--write-out",
@@ -86,13 +86,20 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
       "https://www.example.com/healthz",
     );
     assert.equal(stdout, "2");
-    const old = await lab.client("curl", ...host, "--tlsv1.1", "--tls-max", "1.1", "https://www.example.com/healthz");
+    const old = await lab.runInClientNamespace(
+      "curl",
+      ...host,
+      "--tlsv1.1",
+      "--tls-max",
+      "1.1",
+      "https://www.example.com/healthz",
+    );
     assert.notEqual(old.code, 0);
     assert.equal((await requestFromClient(lab, url, tlsOptionsForUrl(url, caFile))).status, 200);
   });
 
   test("the lab host reaches a VIP from outside the cluster", async () => {
-    assert.equal((await requestFromHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
+    assert.equal((await requestFromLabHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
   });
 
   test("a row written through one datacenter is read through another", async () => {
@@ -109,12 +116,12 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("one load balancer holds all VIPs, including the internal VIP", async () => {
-    await cluster.waitForMaster(cluster.addresses(["ipv4"]));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4"]));
   });
 
   test("a Neutron port reserves each VIP, so no other port can use it", async () => {
     for (const { ipv4 } of Object.values(VIPS)) {
-      const { device_id: device, status } = await lab.openstack<{ device_id: string; status: string }>(
+      const { device_id: device, status } = await lab.queryOpenStack<{ device_id: string; status: string }>(
         ...["port", "show", `test-vip-${ipv4}`],
       );
       assert.deepEqual([device, status], ["", "DOWN"]);
@@ -187,7 +194,13 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("an external client cannot connect directly to an application server", async () => {
-    const direct = await lab.client("curl", "--silent", "--max-time", "2", "http://198.51.100.159:8080/healthz");
+    const direct = await lab.runInClientNamespace(
+      "curl",
+      "--silent",
+      "--max-time",
+      "2",
+      "http://198.51.100.159:8080/healthz",
+    );
     assert.notEqual(direct.code, 0);
   });
 
@@ -197,7 +210,13 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
       "curl --silent --max-time 5 http://198.51.100.139:8404/metrics | grep -c ^haproxy_",
     );
     assert.ok(Number(inside) > 10);
-    const outside = await lab.client("curl", "--silent", "--max-time", "2", "http://203.0.113.203:8404/metrics");
+    const outside = await lab.runInClientNamespace(
+      "curl",
+      "--silent",
+      "--max-time",
+      "2",
+      "http://203.0.113.203:8404/metrics",
+    );
     assert.notEqual(outside.code, 0);
   });
 

@@ -64,7 +64,7 @@ describe("the IPv6 rollout", () => {
   }
 
   test("one load balancer holds the IPv4, IPv6 and internal VIPs", async () => {
-    await cluster.waitForMaster(cluster.addresses(BOTH_FAMILIES));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(BOTH_FAMILIES));
   });
 
   test("haproxy listens on both families on every load balancer, without ip_nonlocal_bind", async () => {
@@ -75,7 +75,7 @@ describe("the IPv6 rollout", () => {
     for (const [index, name] of cluster.loadBalancers.entries()) {
       const interfaces = await lab.sshOrThrow(name, "cat /etc/network/interfaces");
       assert.ok(interfaces.includes(`2001:db8:46:${(11 + index).toString(16)}::1/48`));
-      for (const vip of cluster.addresses(BOTH_FAMILIES)) assert.ok(!interfaces.includes(vip));
+      for (const vip of cluster.listVipAddresses(BOTH_FAMILIES)) assert.ok(!interfaces.includes(vip));
     }
   });
 

@@ -54,7 +54,7 @@ describe("Neutron port security", () => {
     const stolen = "203.0.113.250";
     try {
       await lab.sshOrThrow("test-lb-dc1", `ip address add ${stolen}/32 dev eth0`);
-      const { code } = await lab.client("ping", "-c", "1", "-W", "1", stolen);
+      const { code } = await lab.runInClientNamespace("ping", "-c", "1", "-W", "1", stolen);
       assert.notEqual(code, 0);
     } finally {
       await lab.sshOrThrow("test-lb-dc1", `ip address del ${stolen}/32 dev eth0`);

@@ -6,7 +6,11 @@ import { faultByName } from "../../operations/faults";
 import { conductDrill, type DrillResult } from "../../operations/measure/runTrial";
 import { computeDrillMetrics } from "../../operations/measure/figures";
 import { checkClusterHealth } from "../../operations/measure/health";
-import { NO_FAILED_REQUESTS_TEXT, type Guarantee, checkFailoverGuarantees } from "../../operations/measure/guarantees";
+import {
+  NO_FAILED_REQUESTS_TEXT,
+  type FailoverGuaranteeResult,
+  checkFailoverGuarantees,
+} from "../../operations/measure/guarantees";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { RequestAttempt } from "../../operations/traffic/gap";
@@ -46,7 +50,10 @@ describe("failover", () => {
     folder.remove();
   });
 
-  async function drillWithRetries(t: TestContext, name: string): Promise<{ trial: DrillResult; broken: Guarantee[] }> {
+  async function drillWithRetries(
+    t: TestContext,
+    name: string,
+  ): Promise<{ trial: DrillResult; broken: FailoverGuaranteeResult[] }> {
     for (let number = 1; ; number++) {
       const health = (): Promise<string[]> =>
         checkClusterHealth(setting.fleet, setting.vips).then(({ problems }) => problems);

@@ -102,6 +102,6 @@ describe("preflight", () => {
       await stack.up(["--refresh"]);
     }
     assert.deepEqual(await preflight(), { code: 0, findings: [] });
-    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });
 });

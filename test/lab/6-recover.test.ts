@@ -55,6 +55,6 @@ describe("adding and removing an application group whose name sorts first", () =
     await withoutFailedRequests(t, () => stack.up());
     assert.deepEqual(await snapshotServers(), originalServers);
     await stack.up(["--expect-no-changes"]);
-    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });
 });

@@ -17,7 +17,7 @@ describe("`ha-cluster replace`", () => {
 
   test("the active load balancer hands over before it is recreated, and no request fails", async (t) => {
     const before = await snapshotServers();
-    const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    const active = await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
     const { output } = await withoutFailedRequests(t, async () => {
       const { code, stdout, stderr } = await runCli("replace", stack, "--yes", active);
       assert.equal(code, 0, stdout + stderr);

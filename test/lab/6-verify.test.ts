@@ -6,7 +6,7 @@ import { temporaryFolder } from "../support/folder";
 import { cluster, runCliOrFail, openTestStack, stackFile, runCli } from "./support";
 import { Verifier } from "./verifier";
 
-const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
+const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 
 describe("`ha-cluster verify`, `status` and `ssh`", () => {
   const folder = temporaryFolder();
@@ -22,7 +22,7 @@ describe("`ha-cluster verify`, `status` and `ssh`", () => {
   test("`verify` reports nothing on an unmodified cluster", () => verifier.waitUntilClean());
 
   test("`status` shows the VIP holder, the backends, the database roles and the certificate", async () => {
-    const master = await cluster.waitForMaster(ADDRESSES);
+    const master = await cluster.waitForVrrpMaster(ADDRESSES);
     const status = JSON.parse(await runCliOrFail("status", stack, "--json")) as ClusterStatus;
     assert.deepEqual(
       status.vips.map(({ address, holders }) => `${address} ${holders.join()}`).sort(),

@@ -18,12 +18,12 @@ describe("`pulumi destroy`", () => {
     await stack.up();
     assert.ok(await new RandomInterruptions(2018).interrupt(t, stack, "destroy", { at: /Instance \S+ deleting/ }));
     await stack.destroy();
-    assert.deepEqual(await lab.openstack("server", "list"), []);
-    assert.deepEqual(await lab.openstack("port", "list"), []);
-    assert.deepEqual(await lab.openstack("keypair", "list"), []);
-    assert.deepEqual(await lab.openstack("server", "group", "list"), []);
+    assert.deepEqual(await lab.queryOpenStack("server", "list"), []);
+    assert.deepEqual(await lab.queryOpenStack("port", "list"), []);
+    assert.deepEqual(await lab.queryOpenStack("keypair", "list"), []);
+    assert.deepEqual(await lab.queryOpenStack("server", "group", "list"), []);
     const names = async (...command: string[]): Promise<string[]> =>
-      (await lab.openstack<{ Name: string }[]>(...command)).map((each) => each.Name).sort();
+      (await lab.queryOpenStack<{ Name: string }[]>(...command)).map((each) => each.Name).sort();
     assert.deepEqual(await names("network", "list"), ["external"]);
     assert.deepEqual(await names("subnet", "list"), ["external-ipv4", "external-ipv6"]);
     assert.deepEqual(await names("security", "group", "list"), ["default"]);

@@ -221,7 +221,7 @@ describe("taking over existing hosts", () => {
       ["--globoff", `http://[${VIP.ipv6}]/`],
       [...secure, url],
     ]) {
-      const { stdout } = await lab.client("curl", "--silent", "--max-time", "5", ...args);
+      const { stdout } = await lab.runInClientNamespace("curl", "--silent", "--max-time", "5", ...args);
       assert.ok(NAMES.includes(stdout.trim()), `${args.join(" ")}: ${stdout}`);
     }
   });
@@ -255,7 +255,7 @@ describe("taking over existing hosts", () => {
     const attempts = await traffic.stop();
     const { sent, slowest, retransmitted } = summarizeAttempts(attempts);
     t.diagnostic(
-      `${sent} requests, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(traffic.lag)} ms late`,
+      `${sent} requests, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(traffic.maxSendDelayMs)} ms late`,
     );
     t.diagnostic(`reset while the VIP moved: ${assertOnlyVipMoveResets(attempts, moves)}`);
   });

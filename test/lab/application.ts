@@ -29,7 +29,7 @@ export async function withDatacenterOutage(
   duringOutage: (powerOff: () => Promise<unknown>) => Promise<void>,
 ): Promise<void> {
   const serverNames = [...(await snapshotServers()).keys()].filter((name) => name.includes(datacenter));
-  const power = (state: "on" | "off") => Promise.all(serverNames.map((name) => lab.power(name, state)));
+  const power = (state: "on" | "off") => Promise.all(serverNames.map((name) => lab.setServerPower(name, state)));
   await duringOutage(() => power("off")).finally(() => power("on"));
   const runVerify = () => runCli("verify", stack);
   await until("`verify` to pass", runVerify, ({ code }) => code === 0, { seconds: 300 });
@@ -54,7 +54,7 @@ export async function testWriterDatacenterOutage(
     const recorded = (await lab.sshOrThrow("test-lb-dc1", buildShowDatabaseWriterCommand(writerBackend))).trim();
     const lost = (up.find(({ server }) => server === recorded) ?? up[0]!).server.slice(-3);
     const survivors = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
-    const master = () => cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    const master = () => cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
     for (const action of ["stop", "start"]) {
       for (const each of survivors) await lab.sshOrThrow(`test-lb-${each}`, `systemctl ${action} keepalived`);
       await until("the VIPs to move to the writer's datacenter", master, (name) => name.endsWith(lost));

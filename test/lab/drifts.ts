@@ -86,7 +86,7 @@ export function listDrifts(master: string, first: string, second: string, folder
       kind: "a rule of a security group removed",
       where: "cloud",
       apply: async () => {
-        const rules = await lab.openstack<{ ID: string; "Port Range": string; Ethertype: string }[]>(
+        const rules = await lab.queryOpenStack<{ ID: string; "Port Range": string; Ethertype: string }[]>(
           ...["security", "group", "rule", "list", "test-lb-external", "--protocol", "tcp"],
         );
         await lab.runOpenStackCommand(

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { exec } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { until } from "../../clients/poll";
-import { readInventory, type InventoryServer } from "../../operations/recover/inventory";
+import { readInventory, type ListedNovaServer } from "../../operations/recover/inventory";
 import { RESOURCE_MATCHERS } from "../../operations/recover/match";
 import { CloudSession, resolveCloudAccess } from "../../clients/openstack/session";
 import { getUrnType } from "../../clients/pulumi/resources";
@@ -144,7 +144,7 @@ export async function isServerDeleting(stack: Stack, name: string): Promise<bool
 /** Returns a server's Nova task state: null if it is idle, and undefined if it does not exist. */
 async function readTaskState(stack: Stack, name: string): Promise<string | null | undefined> {
   const session = await openCloudSession(stack);
-  const { servers } = await session.read<{ servers: InventoryServer[] }>("compute", `servers/detail?name=^${name}$`);
+  const { servers } = await session.read<{ servers: ListedNovaServer[] }>("compute", `servers/detail?name=^${name}$`);
   return servers.map((each) => each["OS-EXT-STS:task_state"] ?? null)[0];
 }
 

@@ -66,7 +66,7 @@ export class ProviderRouter {
         );
       // The lab host and the client are on the same link, so they need a route but no new address.
       await ip("route", "add", cidr, "dev", "halab-test");
-      await lab.client("ip", "route", "add", cidr, "dev", "eth1");
+      await lab.runInClientNamespace("ip", "route", "add", cidr, "dev", "eth1");
       const subnet = ["--network", "external", "--ip-version", version, "--subnet-range", cidr, "--gateway", gateway];
       await lab.runOpenStackCommand("subnet", "create", ...subnet, "--no-dhcp", name);
     }
@@ -76,10 +76,10 @@ export class ProviderRouter {
   async remove(): Promise<void> {
     await exec("ip", ["netns", "del", ROUTER_NAMESPACE]);
     await exec("ip", ["-n", "ha-lab-hv", "link", "del", BRIDGE_INTERFACE]);
-    const subnets = await lab.openstack<{ Name: string }[]>("subnet", "list");
+    const subnets = await lab.queryOpenStack<{ Name: string }[]>("subnet", "list");
     for (const { name, cidr } of this.extraSubnets) {
       await exec("ip", ["route", "del", cidr, "dev", "halab-test"]);
-      await lab.client("ip", "route", "del", cidr, "dev", "eth1");
+      await lab.runInClientNamespace("ip", "route", "del", cidr, "dev", "eth1");
       if (subnets.some(({ Name }) => Name === name)) await lab.runOpenStackCommand("subnet", "delete", name);
     }
   }

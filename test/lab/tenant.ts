@@ -33,7 +33,7 @@ export class Tenant {
     await lab.runAsAdmin("project", "create", name);
     await lab.runAsAdmin("user", "create", "--project", name, "--password", this.password, name);
     await lab.runAsAdmin("role", "add", "--project", name, "--user", name, "member");
-    const { id } = await lab.openstack<{ id: string }>("network", "show", "external");
+    const { id } = await lab.queryOpenStack<{ id: string }>("network", "show", "external");
     const shared = ["--type", "network", "--action", "access_as_shared", "--target-project", name];
     await lab.runAsAdmin("network", "rbac", "create", ...shared, id);
   }

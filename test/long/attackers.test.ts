@@ -34,7 +34,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
   before(async () => {
     await deployMonitorRelease(cluster);
     await admin.deleteResources(ATTACKER.name);
-    const { id } = await lab.openstack<{ id: string }>("network", "show", "external");
+    const { id } = await lab.queryOpenStack<{ id: string }>("network", "show", "external");
     const fixed = [ATTACKER.ipv4, ATTACKER.ipv6].flatMap((address) => ["--fixed-ip", `ip-address=${address}`]);
     await lab.runAsAdmin("port", "create", "--network", id, ...fixed, ATTACKER.name);
     const made = ["--image", "debian-12", "--flavor", "m1.small", "--port", ATTACKER.name, "--config-drive", "True"];
@@ -128,7 +128,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
   });
 
   test("a SYN flood from forged addresses causes no failed request", async (t) => {
-    const master = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    const master = await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
     const to = (await lab.sshOrThrow(master, "cat /sys/class/net/eth0/address")).trim();
     const begun = Array.from({ length: SOURCES }, (_, index) => {
       const source = `2001:db8:bad::${index.toString(16)}`;

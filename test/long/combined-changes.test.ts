@@ -48,7 +48,7 @@ describe("several changes in one run", () => {
   }
 
   async function zoneOf(name: string): Promise<unknown> {
-    return (await lab.openstack<Record<string, unknown>>("server", "show", name))["OS-EXT-AZ:availability_zone"];
+    return (await lab.queryOpenStack<Record<string, unknown>>("server", "show", name))["OS-EXT-AZ:availability_zone"];
   }
 
   test("changing flavor, image and zone resizes or recreates one server at a time, without a failed request", async (t) => {
@@ -118,7 +118,7 @@ describe("several changes in one run", () => {
         `${next!} after ${id!}`,
       );
     for (const name of resized.map((id) => `test-${id}`)) {
-      const { flavor } = await lab.openstack<{ flavor: unknown }>("server", "show", name);
+      const { flavor } = await lab.queryOpenStack<{ flavor: unknown }>("server", "show", name);
       assert.match(JSON.stringify(flavor), new RegExp(LARGER_FLAVOR));
     }
   });

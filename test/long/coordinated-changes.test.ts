@@ -111,7 +111,7 @@ async function assertApplicationPort(port: number, old: number): Promise<void> {
     assert.match(rules, new RegExp(`:${port} `));
     assert.doesNotMatch(rules, new RegExp(`\\b${old}\\b`));
   }
-  const groups = await lab.openstack<{ "Port Range": string }[]>("security", "group", "rule", "list");
+  const groups = await lab.queryOpenStack<{ "Port Range": string }[]>("security", "group", "rule", "list");
   const ranges = groups.map((each) => each["Port Range"]);
   assert.deepEqual([ranges.includes(`${port}:${port}`), ranges.includes(`${old}:${old}`)], [true, false]);
 }

@@ -13,7 +13,7 @@ test("no write is lost when the Galera writer's datacenter loses power", async (
   testWriterDatacenterOutage(t, await opened(), "galera"));
 
 test("a waiting database client without a timeout gets an error after its load balancer dies", async () => {
-  const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+  const active = await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   const lost = active.slice(-3);
   const client = appShellIn(lost === "dc1" ? "dc2" : "dc1");
   const sql = (statement: string) =>
@@ -26,7 +26,7 @@ test("a waiting database client without a timeout gets an error after its load b
   );
   await withDatacenterOutage(await opened(), lost, async (lose) => {
     // Power off the load balancer first. Otherwise it would close the connection when the database dies.
-    await lab.power(active, "off");
+    await lab.setServerPower(active, "off");
     await lose();
     assert.match(
       await until("the client to report an error", () => client("cat /run/waiting"), Boolean, { seconds: 150 }),

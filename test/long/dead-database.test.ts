@@ -35,7 +35,7 @@ describe("dead database servers", () => {
     } finally {
       await lab.sshOrThrow(other, "systemctl start mariadb");
     }
-    await lab.power(broken, "off");
+    await lab.setServerPower(broken, "off");
     await until(
       `Galera to evict ${broken}`,
       () => lab.sshOrThrow(other, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_%'"`),
@@ -60,10 +60,11 @@ describe("dead database servers", () => {
     const row = async () => (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status;
     const recover = (...more: string[]) => runCli("recover", stack, "database", "--yes", ...more);
     assert.match((await recover()).stdout, /accepts writes, so no recovery is needed/);
-    await Promise.all(lost.map((name) => lab.power(name, "off")));
+    await Promise.all(lost.map((name) => lab.setServerPower(name, "off")));
     await until("the remaining node to lose quorum", row, (status) => status === 503);
     await lab.runOpenStackCommand("server", "stop", ...lost).catch(String);
-    const statuses = () => Promise.all(lost.map((name) => lab.openstack<{ status: string }>("server", "show", name)));
+    const statuses = () =>
+      Promise.all(lost.map((name) => lab.queryOpenStack<{ status: string }>("server", "show", name)));
     await until(
       "Nova to report both servers as SHUTOFF",
       statuses,
@@ -94,7 +95,7 @@ describe("dead database servers", () => {
     const token = "written-before-the-datacenter-died";
     await cluster.writeAndReadAcrossDatacenters(token);
     const before = await snapshotServers();
-    for (const name of gone) await lab.power(name, "off");
+    for (const name of gone) await lab.setServerPower(name, "off");
     const two = stackFile()
       .set("datacenters", { dc1: {}, dc2: {} })
       .set("quorumRisk", { acceptedBy: "the tests", on: "2026-12-22" })

@@ -49,7 +49,7 @@ describe("npm run demo in a terminal", () => {
     const begun = (): Promise<unknown> =>
       until(
         "a server to enter the BUILD state",
-        () => lab.openstack<{ Status: string }[]>("server", "list"),
+        () => lab.queryOpenStack<{ Status: string }[]>("server", "list"),
         (servers) => servers.some(({ Status }) => Status === "BUILD"),
         { seconds: 300 },
       );

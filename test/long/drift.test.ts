@@ -7,7 +7,7 @@ import { cluster, openTestStack, stackFile } from "../lab/support";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 
-const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
+const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 
 test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async (t) => {
   const folder = temporaryFolder();
@@ -15,7 +15,7 @@ test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async
   const stack = await openTestStack(stackFile(), folder.path);
   const verifier = new Verifier(stack);
   await verifier.waitUntilClean();
-  const master = await cluster.waitForMaster(ADDRESSES);
+  const master = await cluster.waitForVrrpMaster(ADDRESSES);
   const [first, second] = cluster.loadBalancers.filter((name) => name !== master) as [string, string];
   const drifts = listDrifts(master, first, second, folder.path);
   await Promise.all(drifts.map(({ apply }) => apply()));
@@ -35,5 +35,5 @@ test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async
   await verifier.waitUntilClean();
   const { code: same, stdout: preview } = await stack.preview(["--refresh", "--expect-no-changes"]);
   assert.equal(same, 0, preview);
-  await cluster.waitForMaster(ADDRESSES);
+  await cluster.waitForVrrpMaster(ADDRESSES);
 });

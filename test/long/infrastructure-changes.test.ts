@@ -188,7 +188,7 @@ describe("infrastructure changes under load", () => {
 
   test("`monitoring.from` opens the metrics port to an external client, and removing it closes the port", async (t) => {
     const ask = (): Promise<ExecResult> =>
-      lab.client("curl", "--silent", "--max-time", "2", "http://203.0.113.203:8404/metrics");
+      lab.runInClientNamespace("curl", "--silent", "--max-time", "2", "http://203.0.113.203:8404/metrics");
     await changeUnderLoad(t, { name: "opening and closing the metrics port" }, async () => {
       await (await stackOf(stackFile().set("monitoring", { from: [CLIENT.ipv4] }))).up();
       assert.match((await ask()).stdout, /^haproxy_server_status\{/m);

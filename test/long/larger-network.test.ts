@@ -96,7 +96,7 @@ async function listGaleraConnections(): Promise<string[]> {
 }
 
 async function subnets(): Promise<string[]> {
-  const list = await lab.openstack<{ Name: string; Subnet: string }[]>("subnet", "list");
+  const list = await lab.queryOpenStack<{ Name: string; Subnet: string }[]>("subnet", "list");
   return list
     .filter(({ Name }) => Name.includes("internal"))
     .map(({ Subnet }) => Subnet)

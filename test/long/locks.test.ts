@@ -77,7 +77,7 @@ describe("two `pulumi up`s on the same stack", () => {
     await stack.runOrThrow(["cancel", "--yes", "--stack", STACK_NAME]);
     await stack.up();
     await stack.up(["--expect-no-changes"]);
-    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });
 
   test("a push continues after its SSH connection drops, and `up` with the old stack file reverts it", async () => {
@@ -95,7 +95,7 @@ describe("two `pulumi up`s on the same stack", () => {
     await stack.up();
     assert.doesNotMatch(await asked(), /broken/);
     await stack.up(["--expect-no-changes"]);
-    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });
 
   test("`recover run` deletes the empty attributes file that a kill during a state write leaves behind", async () => {

@@ -8,7 +8,7 @@ import { snapshotServers } from "../lab/deployedResources";
 import { cluster, lab, openTestStack, stackFile, runCli } from "../lab/support";
 import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 
-const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
+const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 const NO_PORT_SECURITY = ["--no-security-group", "--disable-port-security"];
 
 describe("deleted Neutron ports", () => {
@@ -32,7 +32,7 @@ describe("deleted Neutron ports", () => {
   }
 
   async function portId(name: string): Promise<string> {
-    return (await lab.openstack<{ id: string }>("port", "show", name)).id;
+    return (await lab.queryOpenStack<{ id: string }>("port", "show", name)).id;
   }
 
   /** Deletes a port as the cloud administrator, because only that role may delete an attached port. */
@@ -66,7 +66,7 @@ describe("deleted Neutron ports", () => {
     await until("`verify` to report no finding", findings, (found) => found.length === 0, { seconds: 90 });
     const { code, stdout } = await stack.preview(["--refresh", "--expect-no-changes"]);
     assert.equal(code, 0, stdout);
-    await cluster.waitForMaster(ADDRESSES);
+    await cluster.waitForVrrpMaster(ADDRESSES);
   }
 
   test("--repair recreates and attaches a database server's port, and keeps its data", async (t) => {
@@ -102,11 +102,11 @@ describe("deleted Neutron ports", () => {
   test("--repair restores the active load balancer's external and internal ports", async (t) => {
     const before = await ids();
     for (const which of ["external", "internal"]) {
-      const lost = await cluster.waitForMaster(ADDRESSES);
+      const lost = await cluster.waitForVrrpMaster(ADDRESSES);
       await deletePort(`${lost}-${which}`);
       await until(
         "another load balancer to become active",
-        () => cluster.waitForMaster(ADDRESSES),
+        () => cluster.waitForVrrpMaster(ADDRESSES),
         (active) => active !== lost,
       );
       const found = (await findings()).filter(({ where }) => where === lost);
@@ -138,7 +138,7 @@ describe("deleted Neutron ports", () => {
 
   test("--repair attaches the ports after an interrupted repair", async (t) => {
     const before = await ids();
-    const active = await cluster.waitForMaster(ADDRESSES);
+    const active = await cluster.waitForVrrpMaster(ADDRESSES);
     const lost = cluster.loadBalancers.find((name) => name !== active)!;
     await deletePort(`${lost}-external`);
     await stack.up(["--refresh"]);
@@ -146,7 +146,7 @@ describe("deleted Neutron ports", () => {
     await lab.runOpenStackCommand("server", "stop", lost);
     await until(
       "the server to stop",
-      () => lab.openstack<{ status: string }>("server", "show", lost),
+      () => lab.queryOpenStack<{ status: string }>("server", "show", lost),
       ({ status }) => status === "SHUTOFF",
     );
     await lab.runOpenStackCommand("server", "remove", "port", lost, await portId(`${lost}-internal`));
@@ -156,7 +156,7 @@ describe("deleted Neutron ports", () => {
 
   test("`verify` reports a manually recreated port with the commands to remove it, and no server is replaced", async (t) => {
     const [lost, before] = ["test-app-dc3-1", await ids()];
-    const { fixed_ips: fixed, network_id: network } = await lab.openstack<{
+    const { fixed_ips: fixed, network_id: network } = await lab.queryOpenStack<{
       fixed_ips: { ip_address: string }[];
       network_id: string;
     }>("port", "show", `${lost}-internal`);

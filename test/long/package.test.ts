@@ -29,7 +29,11 @@ describe("in an empty folder, `ha-cluster init` and `pulumi up` build a serving 
     test(`installed from ${name === "git" ? "a git URL" : "the tarball"}`, async () => {
       const project = join(folder.path, name);
       await installPackage(await findSource(), project);
-      const { env } = await Stack.existing({ name: NAME, passphrase: LAB_PASSPHRASE, environment: guest.environment });
+      const { env } = await Stack.openExisting({
+        name: NAME,
+        passphrase: LAB_PASSPHRASE,
+        environment: guest.environment,
+      });
       const haCluster = async (...args: string[]): Promise<string> => {
         const { code, stdout, stderr } = await runInstalled(project, args, env);
         assert.equal(code, 0, stdout + stderr);

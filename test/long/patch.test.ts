@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { localRepositoryScript } from "../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../harness/packages";
 import type { ExecResult } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
@@ -22,7 +22,7 @@ describe("`ha-cluster patch`", () => {
     // Update a package that serves no traffic, so that servers of one role keep the same daemon versions.
     await Promise.all(
       PATCHED_SERVERS.map((name) =>
-        lab.sshOrThrow(name, localRepositoryScript([{ package: "hostname", suffix: "+patched" }])),
+        lab.sshOrThrow(name, buildLocalAptRepositoryScript([{ package: "hostname", suffix: "+patched" }])),
       ),
     );
   });

@@ -51,14 +51,14 @@ describe("a resize that fails", () => {
   }
 
   async function flavorOf(name: string): Promise<string> {
-    return JSON.stringify((await lab.openstack<{ flavor: unknown }>("server", "show", name)).flavor);
+    return JSON.stringify((await lab.queryOpenStack<{ flavor: unknown }>("server", "show", name)).flavor);
   }
 
   async function hardReboot(name: string): Promise<void> {
     await lab.runOpenStackCommand("server", "reboot", "--hard", name);
     await until(
       `${name} to be active`,
-      () => lab.openstack<{ status: string }>("server", "show", name),
+      () => lab.queryOpenStack<{ status: string }>("server", "show", name),
       ({ status }) => status === "ACTIVE",
       { seconds: 60 },
     );
@@ -115,14 +115,14 @@ describe("a resize that fails", () => {
       stops: { loadBalancers: 3, databases: 2 },
     };
     await changeUnderLoad(t, row, async () => {
-      await lab.failNextAction(LOAD_BALANCER, "resize");
+      await lab.failNextServerAction(LOAD_BALANCER, "resize");
       let stack = await wide();
       await assertUpFails(stack, /lb-dc2[^]*ERROR/);
       assert.match(await flavorOf(DATABASE), /m1\.small/, "the next server must not be resized");
       await hardReboot(LOAD_BALANCER);
       await refresh(stack);
 
-      await lab.failNextAction(DATABASE, "resize");
+      await lab.failNextServerAction(DATABASE, "resize");
       await assertUpFails(stack, /db-dc2[^]*ERROR/);
       assert.match(
         await flavorOf(LOAD_BALANCER),

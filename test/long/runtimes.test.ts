@@ -204,14 +204,14 @@ describe("a group of application servers for each runtime, in one cluster", () =
       const worker = `main=$(systemctl show -p MainPID --value ${unit}); kill -9 $(pgrep -o -P $main || echo $main)`;
       for (const [what, fault] of Object.entries({
         killed: () => lab.sshOrThrow(first, worker),
-        off: () => lab.power(first, "off"),
+        off: () => lab.setServerPower(first, "off"),
       })) {
         const { attempts } = await withTraffic(runtime, async () => {
           await fault();
           if (what === "off") await waitForBackendStatus(first, "DOWN");
           return "";
         });
-        if (what === "off") await lab.power(first, "on");
+        if (what === "off") await lab.setServerPower(first, "on");
         await waitForBackendStatus(first, "UP");
         const failed = attempts.filter(({ ok }) => !ok).map(({ at }) => at);
         const span = failed.length === 0 ? 0 : Math.round(Math.max(...failed) - Math.min(...failed));

@@ -138,7 +138,7 @@ describe("rotating derived secrets", () => {
     await lab.runOpenStackCommand("server", "stop", "test-db-dc3");
     await until(
       "Nova to stop db-dc3",
-      () => lab.openstack<{ status: string }>("server", "show", "test-db-dc3"),
+      () => lab.queryOpenStack<{ status: string }>("server", "show", "test-db-dc3"),
       ({ status }) => status === "SHUTOFF",
       { seconds: 120 },
     );

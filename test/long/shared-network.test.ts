@@ -120,13 +120,13 @@ describe("two isolated projects on one external network", () => {
   });
 
   test("a failover in one cluster does not move the other cluster's VIPs", async () => {
-    const mine = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
-    const theirs = await other.waitForMaster(other.addresses(["ipv4", "ipv6"]));
-    await other.lab.power(theirs, "off");
-    const next = await other.waitForMaster(other.addresses(["ipv4", "ipv6"]));
+    const mine = await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
+    const theirs = await other.waitForVrrpMaster(other.listVipAddresses(["ipv4", "ipv6"]));
+    await other.lab.setServerPower(theirs, "off");
+    const next = await other.waitForVrrpMaster(other.listVipAddresses(["ipv4", "ipv6"]));
     assert.notEqual(next, theirs);
-    assert.equal(await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"])), mine);
-    await other.lab.power(theirs, "on");
+    assert.equal(await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"])), mine);
+    await other.lab.setServerPower(theirs, "on");
     await other.waitForVrrpBackupState(theirs);
   });
 

@@ -68,12 +68,12 @@ describe("rotating secrets that the operator supplies", () => {
     assert.match(said, /\(EXTERN\) received an invalid passwd/);
     for (const at of [1, 2, 3])
       assert.match(await lab.sshOrThrow(`test-lb-dc${at}`, "cat /etc/keepalived/password.conf"), /auth_pass s3cond\n/);
-    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });
 
   test("changing the stack passphrase invalidates the old one and changes no server", async (t) => {
     const old = await opened();
-    const now = await Stack.existing({ ...old.options, passphrase: "another one" });
+    const now = await Stack.openExisting({ ...old.options, passphrase: "another one" });
     // change-secrets-provider has no --config-file option. It uses the stack file next to Pulumi.yaml.
     copyFileSync(join(ROOT, "Pulumi.yaml"), join(folder.path, "Pulumi.yaml"));
     const changePassphrase = (stack: Stack, input: string): Promise<string> =>

@@ -18,14 +18,14 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
 
   test("reports a powered-off server, and still inspects the others", async () => {
     const lost = "test-app-dc1-1";
-    await lab.power(lost, "off");
+    await lab.setServerPower(lost, "off");
     try {
       const { code, found } = await verifier.findings();
       assert.equal(code, 1);
       assert.ok(found.some(({ check, where }) => check === "reachability" && where === lost));
       assert.ok(!found.some(({ check, where }) => check === "reachability" && where !== lost));
     } finally {
-      await lab.power(lost, "on");
+      await lab.setServerPower(lost, "on");
     }
     await verifier.waitUntilClean();
   });
@@ -33,10 +33,10 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
   test("a server in ERROR, an empty disk and a lost port are one finding each; --repair deletes no server", async (t) => {
     const [failed, rebuilt, cut] = ["test-app-dc1-1", "test-app-dc2-1", "test-app-dc3-1"];
     const idOf = async (name: string): Promise<string> =>
-      (await lab.openstack<{ id: string }>("server", "show", name)).id;
+      (await lab.queryOpenStack<{ id: string }>("server", "show", name)).id;
     const asAdmin = (...args: string[]): Promise<void> => lab.runOpenStackCommand("--os-cloud", "lab-admin", ...args);
     const [failedId, rebuiltId, cutId] = await Promise.all([failed, rebuilt, cut].map(idOf));
-    const port = await lab.openstack<{ id: string }>("port", "show", `${cut}-internal`);
+    const port = await lab.queryOpenStack<{ id: string }>("port", "show", `${cut}-internal`);
     await Promise.all([
       asAdmin("server", "set", "--auto-approve", "--state", "error", failedId!),
       lab.runOpenStackCommand("server", "rebuild", "--wait", rebuiltId!),

@@ -6,7 +6,7 @@ import { temporaryFolder } from "../support/folder";
 import { cluster, lab, openTestStack, stackFile, runCli, VIPS } from "../lab/support";
 import { type JsonFinding, Verifier } from "../lab/verifier";
 
-const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
+const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 
 describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
   const folder = temporaryFolder();
@@ -22,7 +22,7 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
   test("if the operator's machine has no IPv6, the IPv6 VIPs are checked from a load balancer", async () => {
     const elsewhere = new Verifier(stack, ["perl", join(__dirname, "without-ipv6.pl")]);
     await elsewhere.waitUntilClean();
-    const master = await cluster.waitForMaster(ADDRESSES);
+    const master = await cluster.waitForVrrpMaster(ADDRESSES);
     const chain = "add chain ip6 deaf input { type filter hook input priority -200; }";
     await lab.sshOrThrow(
       master,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { LabCluster } from "../../harness/cluster";
-import { localRepositoryScript } from "../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../harness/packages";
 import { appShellIn, withDatacenterOutage } from "../lab/application";
 import { interruptRun, recoverRun } from "../lab/interruptRun";
 import { runDrill } from "../lab/runDrill";
@@ -78,7 +78,7 @@ describe("a witness for a running cluster with two datacenters", () => {
     const originalServers = await snapshotServers();
     await lab.sshOrThrow(
       "test-witness-dc3",
-      localRepositoryScript([{ package: "galera-arbitrator-4", suffix: "+patched" }]),
+      buildLocalAptRepositoryScript([{ package: "galera-arbitrator-4", suffix: "+patched" }]),
     );
     await withoutFailedRequests(
       t,

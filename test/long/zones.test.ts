@@ -37,7 +37,7 @@ describe("two datacenters exchange their zones", () => {
   }
 
   async function zones(): Promise<Record<string, string>> {
-    const list = await lab.openstack<{ Name: string; "Availability Zone": string }[]>("server", "list", "--long");
+    const list = await lab.queryOpenStack<{ Name: string; "Availability Zone": string }[]>("server", "list", "--long");
     return Object.fromEntries(list.map((each) => [each.Name, each["Availability Zone"]]));
   }
 

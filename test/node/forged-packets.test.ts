@@ -117,7 +117,7 @@ async function collectFailedRequests(during: () => Promise<void>): Promise<strin
     { perSecond: 50, timeout: 30_000, via: (...command) => client.wrapCommand(...command) },
   );
   const steady = (): Promise<boolean> =>
-    until("steady traffic", () => Promise.resolve(running.isSteady(50)), Boolean, { seconds: 60 });
+    until("steady traffic", () => Promise.resolve(running.hasConsecutiveSuccesses(50)), Boolean, { seconds: 60 });
   let before = 0;
   try {
     await steady();

@@ -72,7 +72,7 @@ async function withTraffic(during: (running: Traffic) => Promise<void>): Promise
 }
 
 async function waitForSteadyTraffic(running: Traffic): Promise<void> {
-  await until("steady traffic", () => Promise.resolve(running.isSteady(20)), Boolean, { seconds: 60 });
+  await until("steady traffic", () => Promise.resolve(running.hasConsecutiveSuccesses(20)), Boolean, { seconds: 60 });
 }
 
 function failures(attempts: readonly RequestAttempt[]): string[] {

@@ -6,11 +6,15 @@ import { until } from "../../clients/poll";
 import type { DrainRecord } from "../../operations/rotation/rotationState";
 import {
   drainServers,
-  type RotationActions,
-  queryRotationStates,
+  type ServerDrainActions,
+  queryBackendStatesByBalancer,
   returnToRotation,
 } from "../../operations/rotation/drain";
-import { listReachableBalancers, countOpenConnections, formatRotationTable } from "../../operations/rotation/messages";
+import {
+  listReachableBalancers,
+  countOpenConnections,
+  formatBackendStatusTable,
+} from "../../operations/rotation/messages";
 import { SlowAppServer } from "./harness/app";
 import { replaceOrThrow } from "./harness/bundles";
 import {
@@ -35,7 +39,7 @@ let site: Site;
 let lb1: Machine, lb2: Machine;
 let client: ExternalClient;
 let app: SlowAppServer;
-let actions: RotationActions;
+let actions: ServerDrainActions;
 const messages: string[] = [];
 
 before(async () => {
@@ -72,7 +76,7 @@ function createDrainRecord(server: string): DrainRecord {
 
 /** Returns the status of the three application servers on each load balancer. */
 async function statuses(): Promise<string[]> {
-  const seen = await queryRotationStates(actions);
+  const seen = await queryBackendStatesByBalancer(actions);
   return [...seen.values()].flatMap((rotation) =>
     [FIRST_APP, SECOND_APP, THIRD_APP].map((server) =>
       typeof rotation === "string" ? rotation : rotation.backendServers.find((each) => each.server === server)!.status,
@@ -97,7 +101,7 @@ async function holdRequestOnFirstApp(context: TestContext): Promise<{ by: string
     bodies.push(client.get(`${URL}/held`, 300));
     const seen = await until(
       `${bodies.length} requests to be open`,
-      async () => listReachableBalancers(await queryRotationStates(actions)),
+      async () => listReachableBalancers(await queryBackendStatesByBalancer(actions)),
       (all) =>
         all.flatMap(([, { backendServers }]) => backendServers).reduce((sum, { open }) => sum + open, 0) ===
         bodies.length,
@@ -106,13 +110,16 @@ async function holdRequestOnFirstApp(context: TestContext): Promise<{ by: string
     if (by) return { by, bodies };
   }
   assert.fail(
-    `none of six went to ${FIRST_APP}:\n${formatRotationTable(await queryRotationStates(actions), [FIRST_APP, SECOND_APP, THIRD_APP])}`,
+    `none of six went to ${FIRST_APP}:\n${formatBackendStatusTable(await queryBackendStatesByBalancer(actions), [FIRST_APP, SECOND_APP, THIRD_APP])}`,
   );
 }
 
 test("a drain waits for open requests, and reports them if it times out", async (context) => {
   const { by, bodies } = await holdRequestOnFirstApp(context);
-  assert.match(formatRotationTable(await queryRotationStates(actions), [FIRST_APP]), /^dev-app-dc1-1 .*up, 1 open/m);
+  assert.match(
+    formatBackendStatusTable(await queryBackendStatesByBalancer(actions), [FIRST_APP]),
+    /^dev-app-dc1-1 .*up, 1 open/m,
+  );
   assert.equal(await drainServers([createDrainRecord(FIRST_APP)], NO_WAIT, actions), false);
   assert.match(messages.join("\n"), new RegExp(`^dev-app-dc1-1: open connections: 1 through ${by}$`, "m"));
   await (by === "lb1" ? lb1 : lb2).output("systemctl reload haproxy");
@@ -235,7 +242,7 @@ test("draining a database node closes its sessions, so that two nodes never rece
       "timeout 20 perl -MIO::Socket::INET -e '$| = 1; $s = IO::Socket::INET->new(\"198.51.100.200:3306\"); print while sysread($s, $_, 99)'";
     const master = (await listHeldVips(lb1, RENDERED_VIPS)).length > 0 ? lb1 : lb2;
     const places = (server: string) => async () =>
-      [...(await queryRotationStates(actions)).values()].every(
+      [...(await queryBackendStatesByBalancer(actions)).values()].every(
         (seen) =>
           typeof seen !== "string" &&
           seen.backendServers.some((each) => each.server === server && /^UP/.test(each.status)),
@@ -244,8 +251,8 @@ test("draining a database node closes its sessions, so that two nodes never rece
     const session = master.run(connect);
     await until(
       "a session on the first database node",
-      () => queryRotationStates(actions),
-      (seen) => /up, 1 open/.test(formatRotationTable(seen, [FIRST_DATABASE])),
+      () => queryBackendStatesByBalancer(actions),
+      (seen) => /up, 1 open/.test(formatBackendStatusTable(seen, [FIRST_DATABASE])),
     );
     assert.equal(
       await drainServers([createDrainRecord(FIRST_DATABASE)], { ...NO_WAIT, seconds: 10 }, actions),
@@ -256,8 +263,8 @@ test("draining a database node closes its sessions, so that two nodes never rece
     const next = master.run(connect);
     await until(
       "a session on the second database node",
-      () => queryRotationStates(actions),
-      (seen) => /up, 1 open/.test(formatRotationTable(seen, [SECOND_DATABASE])),
+      () => queryBackendStatesByBalancer(actions),
+      (seen) => /up, 1 open/.test(formatBackendStatusTable(seen, [SECOND_DATABASE])),
     );
     assert.equal(await returnToRotation([FIRST_DATABASE], 10, actions), true);
     assert.equal(

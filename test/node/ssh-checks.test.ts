@@ -8,7 +8,7 @@ import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { createPlan } from "../../core/plan/plan";
 import type { ExportedDeployment } from "../../operations/recover/state";
-import { probeSecretVersions } from "../../operations/recover/secretVersions";
+import { readSecretVersionsFromServers } from "../../operations/recover/secretVersions";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import { temporaryFolder } from "../support/folder";
 import { dualStack, specOf } from "../support/specs";
@@ -59,14 +59,14 @@ describe("read-only checks over SSH before a change", () => {
     };
     const stack = { options: { name: "dev" }, config: () => Promise.resolve(raw) } as unknown as Stack;
     const said: string[] = [];
-    const asked = await probeSecretVersions(stack, deployment, (line) => said.push(line));
+    const asked = await readSecretVersionsFromServers(stack, deployment, (line) => said.push(line));
     assert.match(said.join("\n"), /^Secrets were rotated .* The servers have SSH key version 2, /);
     const { servers, rollout } = parseDeployedState(asked.deployment!.resources!);
     assert.equal(servers.find(({ id }) => id === "lb-dc1")!.user, "debian/2");
     assert.deepEqual(rollout.versions?.sshKey, [2]);
 
     await machine.output("mv ~debian/.ssh/authorized_keys ~debian/.ssh/away");
-    const out = await probeSecretVersions(stack, deployment, (line) => said.push(line));
+    const out = await readSecretVersionsFromServers(stack, deployment, (line) => said.push(line));
     assert.deepEqual(out, { lockedOut: true });
     assert.match(
       said.at(-1)!,

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { readScript } from "../../core/scripts/readNodeFiles";
 import { ROOT } from "../../clients/lab/paths";
-import { findLostRules } from "../../program/hosts/takeover/checkTakeover";
+import { findDroppedConfigRules } from "../../program/hosts/takeover/checkTakeover";
 import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig";
-import { renderTakeoverSettings } from "../../core/render/existing";
+import { renderBalancerAdoptionSettings } from "../../core/render/existing";
 import { renderHaproxy } from "../../core/render/haproxy";
 import { renderKeepalived } from "../../core/render/keepalived";
 import { ExistingHosts, planExistingHosts } from "./harness/hosts";
@@ -28,7 +28,7 @@ async function readConfig(): Promise<HostConfig> {
 }
 
 async function listLostRules(): Promise<string[]> {
-  const rules = findLostRules(PLAN, { name: "lb1", config: await readConfig() });
+  const rules = findDroppedConfigRules(PLAN, { name: "lb1", config: await readConfig() });
   return rules.map(({ file, line, text }) => `${file}:${line}: ${text}`);
 }
 
@@ -74,7 +74,7 @@ test("keepalived's includes and the -f options of haproxy.service are followed",
 });
 
 test("after an interrupted run, the operator's files are checked and the generated ones are not", async () => {
-  const adopted = await machine.run("/opt/ha-cluster/adopt.sh", renderTakeoverSettings(PLAN, NODE));
+  const adopted = await machine.run("/opt/ha-cluster/adopt.sh", renderBalancerAdoptionSettings(PLAN, NODE));
   assert.equal(adopted.code, 0, adopted.text);
   const expected = await listLostRules();
   await machine.output(`printf '\\n bind :9003\\n' >>${HAPROXY}`);

@@ -25,7 +25,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
   before(async () => {
     await installPackage(await packTarball(folder.path), project);
-    const { PATH, PULUMI_HOME } = (await Stack.existing({ name: "acme" })).env;
+    const { PATH, PULUMI_HOME } = (await Stack.openExisting({ name: "acme" })).env;
     env = { PATH, PULUMI_HOME, HOME: folder.path, PULUMI_SKIP_UPDATE_CHECK: "true" };
     initOutput = await succeed("init", "--stack", "acme");
     env.PULUMI_CONFIG_PASSPHRASE_FILE = passphraseFile;

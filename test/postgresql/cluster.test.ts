@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import { formatUtc } from "../../operations/backup/list";
 import { requestFromClient } from "../../harness/http";
 import { appShellIn, testWriterDatacenterOutage } from "../lab/application";
-import { localRepositoryScript } from "../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../harness/packages";
 import { Fleet } from "../../clients/ssh/fleet";
 import { checkClusterHealth } from "../../operations/measure/health";
 import { until } from "../../clients/poll";
@@ -92,7 +92,7 @@ describe("a cluster with PostgreSQL", () => {
   });
 
   test("all databases reboot in turn, and no write is lost", async (t) => {
-    for (const name of cluster.databases) await lab.sshOrThrow(name, localRepositoryScript([]));
+    for (const name of cluster.databases) await lab.sshOrThrow(name, buildLocalAptRepositoryScript([]));
     const patch = () => runOnStack("patch", "--reboot", "always", "--yes", "--only", "db-dc1", "db-dc2", "db-dc3");
     assert.equal(await countLostWrites(t, "postgresql", asApplication, patch), 0);
     await clean();

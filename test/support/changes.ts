@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeChange } from "../../core/diff/change";
+import { computeClusterChange } from "../../core/diff/change";
 import type { PendingOperation, StateResource } from "../../core/diff/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import { checkDiff } from "../../core/diff/checkDiff";
@@ -51,7 +51,7 @@ export function findChangeProblems({
   if (!spec) throw new Error(formatProblems(problems, "test"));
   const planned = withSecretVersions(createPlan(spec), SECRETS, deployed);
   const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
-  return checkDiff(planned, intent, SECRETS, deployed, computeChange(planned, deployed, intent));
+  return checkDiff(planned, intent, SECRETS, deployed, computeClusterChange(planned, deployed, intent));
 }
 
 /** Declares a test that expects the change to be refused with exactly one problem, at `path`. */

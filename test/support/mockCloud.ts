@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange, matchServers } from "../../core/diff/change";
+import { computeClusterChange, matchServers } from "../../core/diff/change";
 import { type StateResource, vipPortName } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
 import { createPlan } from "../../core/plan/plan";
@@ -138,7 +138,7 @@ export async function findCloudProblems(
   const { cloud: answers, problems } = await queryImagesAndZones(planned, matchServers(planned, now), intent);
   return [
     ...problems,
-    ...(await checkCloudResources(planned, now, computeChange(planned, now, intent, answers), open)),
+    ...(await checkCloudResources(planned, now, computeClusterChange(planned, now, intent, answers), open)),
   ];
 }
 

@@ -1,4 +1,10 @@
-import { type Change, computeChange, type CloudFacts, managedServers, NO_CLOUD_FACTS } from "../../core/diff/change";
+import {
+  type Change,
+  computeClusterChange,
+  type CloudFacts,
+  managedServers,
+  NO_CLOUD_FACTS,
+} from "../../core/diff/change";
 import type { StateResource } from "../../core/diff/deployed";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { createPlan } from "../../core/plan/plan";
@@ -20,7 +26,7 @@ export function diffAgainstDefault(
   const spec = specOf(now);
   const planned = createPlan(spec);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] };
-  const change = computeChange(planned, standing, intent, cloud);
+  const change = computeClusterChange(planned, standing, intent, cloud);
   return { planned, standing, change, problems: checkDiff(planned, intent, SECRETS, standing, change, cloud) };
 }
 

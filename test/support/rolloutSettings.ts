@@ -1,4 +1,4 @@
-import { renderBundles } from "../../core/diff/files";
+import { renderConfigTextByServer } from "../../core/diff/files";
 import { createPlan, type Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
@@ -86,7 +86,7 @@ export function renderForSettings(setting: RolloutSettings): { plan: Plan; texts
   const key = JSON.stringify(setting);
   if (!renderCache.has(key)) {
     const made = planForSettings(setting);
-    renderCache.set(key, { plan: made, texts: renderBundles(made, SAMPLES) });
+    renderCache.set(key, { plan: made, texts: renderConfigTextByServer(made, SAMPLES) });
   }
   return renderCache.get(key)!;
 }

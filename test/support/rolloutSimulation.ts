@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { type Change, computeChange, DEFAULT_OPERATOR_INTENT } from "../../core/diff/change";
+import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../core/diff/change";
 import type { Deployed, StateResource } from "../../core/diff/deployed";
 import { parseRequestCapacities } from "../../core/diff/capacity";
 import { COMMAND_TYPE } from "../../core/diff/commands";
-import { renderBundles } from "../../core/diff/files";
-import { changesLoadBalancerAddresses, renderTransitionFiles } from "../../core/diff/transitions";
+import { renderConfigTextByServer } from "../../core/diff/files";
+import { changesLoadBalancerAddresses, renderTemporaryConfigFiles } from "../../core/diff/transitions";
 import { createRolloutRecord, type RolloutRecord } from "../../core/diff/rollout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
 import { bundleFiles } from "../../core/render/bundle";
-import { HEALTH_CHECK_SLOTS, CONCURRENT_BALANCERS } from "../../core/tiers/app/capacity";
+import { RESERVED_HEALTH_CHECK_REQUESTS, MAX_ACTIVE_LOAD_BALANCERS } from "../../core/tiers/app/capacity";
 import { SECRETS } from "./changes";
 import { INITIAL_SETTINGS, renderForSettings, scriptInstallerFor, type RolloutSettings } from "./rolloutSettings";
 import { stateOf } from "./state";
@@ -60,7 +60,7 @@ export class SimulatedCluster {
     const all = stateOf(built);
     this.others = all.filter(({ urn }) => !/-(scripts|config)$/.test(urn));
     const scripts = { create: `sh # as ${built.sshUser}`, stdin: scriptInstallerFor(INITIAL_SETTINGS) };
-    for (const [id, stdin] of Object.entries(renderBundles(built, SAMPLES))) {
+    for (const [id, stdin] of Object.entries(renderConfigTextByServer(built, SAMPLES))) {
       this.commands.set(`${id}-scripts`, scripts).set(`${id}-config`, { create: "push", stdin });
       this.scripts.set(id, scripts.stdin);
       this.machines.set(id, stdin);
@@ -72,7 +72,7 @@ export class SimulatedCluster {
   }
 
   change(now: Plan): Change {
-    return computeChange(now, this.deployedState());
+    return computeClusterChange(now, this.deployedState());
   }
 
   private deployedState(): Deployed {
@@ -102,15 +102,15 @@ export class SimulatedCluster {
   ): number | undefined {
     const { plan: now, texts } = renderForSettings(setting);
     const deployedState = this.deployedState();
-    const change = computeChange(now, deployedState);
-    if (checkDiff(now, DEFAULT_OPERATOR_INTENT, SECRETS, deployedState, change).length > 0) return undefined;
+    const change = computeClusterChange(now, deployedState);
+    if (checkDiff(now, NO_OPERATOR_OVERRIDES, SECRETS, deployedState, change).length > 0) return undefined;
     this.rolloutRecord = createRolloutRecord(now, change, deployedState, SAMPLES);
     const steps: Step[] = [];
     for (const { planned: node, current: server } of change.kept) {
       const move = change.transitions[node.id];
       if (node.role === "load-balancer" && changesLoadBalancerAddresses(move)) this.addAddresses(node);
       if (move?.isDue !== true) continue;
-      const stdin = bundleFiles(renderTransitionFiles(now, node, move, SAMPLES));
+      const stdin = bundleFiles(renderTemporaryConfigFiles(now, node, move, SAMPLES));
       const command = { create: `push # ${move.label}`, stdin };
       steps.push({ name: `${node.id}-between`, id: node.id, host: server.sshAddress, command });
     }
@@ -274,9 +274,9 @@ export class SimulatedCluster {
       );
       const [answered] = parseRequestCapacities(app, [own]);
       const most = [...text.matchAll(new RegExp(`^ +server \\S+ ${address!}:.* maxconn (\\d+)`, "gm"))];
-      const sent = CONCURRENT_BALANCERS * most.reduce((sum, [, share]) => sum + Number(share), 0);
+      const sent = MAX_ACTIVE_LOAD_BALANCERS * most.reduce((sum, [, share]) => sum + Number(share), 0);
       assert.ok(
-        sent + HEALTH_CHECK_SLOTS <= answered!,
+        sent + RESERVED_HEALTH_CHECK_REQUESTS <= answered!,
         `${when}: ${id} may send ${sent} concurrent requests to ${app.id}, which handles ${answered!}`,
       );
     }

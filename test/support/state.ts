@@ -1,6 +1,6 @@
 import type { StateResource } from "../../core/diff/deployed";
 import { managedServers } from "../../core/diff/change";
-import { renderBundles } from "../../core/diff/files";
+import { renderConfigTextByServer } from "../../core/diff/files";
 import { internalSubnets } from "../../core/plan/addresses";
 import type { Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
@@ -16,7 +16,7 @@ const COMPONENTS = {
 
 /** The state of a cluster deployed from this plan, in `pulumi stack export` format. Unused fields are omitted. */
 export function stateOf(plan: Plan): StateResource[] {
-  const bundles = renderBundles(plan, SAMPLES);
+  const bundles = renderConfigTextByServer(plan, SAMPLES);
   const resource = (path: string, type: string, name: string, outputs: Record<string, unknown>): StateResource => ({
     urn: `${CLUSTER}${path}$${type}::${name}`,
     type,
@@ -73,7 +73,7 @@ export function stateOf(plan: Plan): StateResource[] {
 
 /** The state of a cluster on existing hosts, which contains the push commands but no cloud servers. */
 export function stateOfHosts(plan: Plan): StateResource[] {
-  return Object.entries(renderBundles(plan, SAMPLES)).flatMap(([id, stdin]) =>
+  return Object.entries(renderConfigTextByServer(plan, SAMPLES)).flatMap(([id, stdin]) =>
     ["scripts", "adoption", "secrets", "config"].map((what) => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${id}-${what}`,
       type: "command:remote:Command",

@@ -14,6 +14,6 @@ EqCSYmoOCVx5BS6A990C
 
 /** The minimal valid stack file section for a store. */
 export function minimalStoreConfig(name: string): Record<string, string> {
-  const { vendor } = STORES[name]!;
+  const { vendorAptRepository: vendor } = STORES[name]!;
   return vendor ? { version: vendor.versions.example, repositoryKey: PUBLIC_KEY } : {};
 }

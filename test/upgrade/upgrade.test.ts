@@ -76,7 +76,7 @@ for (const [release, summary] of Object.entries(RELEASES)) {
 
     if (!isFirstRelease)
       test("`ha-cluster status` works before the upgrade", async () => {
-        const master = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+        const master = await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
         const output = await runCliOrFail("status", stack, "--json");
         const status = JSON.parse(output) as ClusterStatus;
         assert.deepEqual(status.unreachable, []);
@@ -124,7 +124,7 @@ for (const [release, summary] of Object.entries(RELEASES)) {
       await unprotected.up();
       await unprotected.destroy();
       if (!isFirstRelease) await deleteBackupHost();
-      for (const kind of ["server", "port", "keypair"]) assert.deepEqual(await lab.openstack(kind, "list"), []);
+      for (const kind of ["server", "port", "keypair"]) assert.deepEqual(await lab.queryOpenStack(kind, "list"), []);
     });
   });
 }

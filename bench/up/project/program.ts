@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { createRolloutRecord } from "../../../core/diff/rollout";
 import { Cluster } from "../../../components/cluster";
 import { formatProblems } from "../../../core/config/problems";
@@ -11,7 +11,7 @@ import { parseDeployedState } from "../../../core/diff/parseState";
 const { plan, secrets, problems } = validateAndPlan(readPulumiConfig(), pulumi.getStack(), new Date());
 if (!plan) throw new pulumi.RunError(formatProblems(problems, "bench"));
 const emptyState = parseDeployedState([]);
-const change = computeChange(plan, emptyState);
+const change = computeClusterChange(plan, emptyState);
 const nodeFiles = readNodeFiles();
 new Cluster("cluster", {
   plan,

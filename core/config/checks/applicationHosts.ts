@@ -3,7 +3,7 @@ import { formatIp } from "../ip";
 import type { Problem } from "../problems";
 import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
 import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
-import { checkAddressUnique, checkHostname, checkHostAccess, type UsedHostIdentifiers } from "./host";
+import { checkAddressUnique, checkHostname, checkHostSshAndOsRelease, type UsedHostIdentifiers } from "./host";
 
 type PartialAppServerGroup = NonNullable<NonNullable<PartialStackFile["appServers"]>[string]>;
 
@@ -65,7 +65,7 @@ function* checkManagedHosts(
     const path = formatKeyPath(["appServers", group, "hosts", hostname]);
     yield* checkHostname(path, path, hostname, taken);
     if (!host) continue;
-    yield* checkHostAccess(path, host, APP_HOST_OS_RELEASES);
+    yield* checkHostSshAndOsRelease(path, host, APP_HOST_OS_RELEASES);
     const ip = yield* readHostAddress(`${path}.internal`, host.internal, "ipv4");
     if (ip) yield* checkAddressUnique(`${path}.internal`, ip, taken);
     if (ip && formatIp(ip) === vip) {

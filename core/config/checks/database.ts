@@ -18,8 +18,10 @@ export function* checkDatabase({ database, appServers, datacenters }: PartialSta
       cause: `${port} is already the read-write port (\`database.port\`)`,
       hint: `choose a different port, for example ${port === 65535 ? port - 1 : port + 1}`,
     };
-  for (const key of Object.keys(pickEngineSettings(database)).filter((each) => !(each in engine.keys))) {
-    const supportingEngines = Object.keys(DATABASE_ENGINES).filter((each) => key in DATABASE_ENGINES[each]!.keys);
+  for (const key of Object.keys(pickEngineSettings(database)).filter((each) => !(each in engine.settingDefinitions))) {
+    const supportingEngines = Object.keys(DATABASE_ENGINES).filter(
+      (each) => key in DATABASE_ENGINES[each]!.settingDefinitions,
+    );
     yield {
       path: `database.${key}`,
       cause: `applies only to ${formatNameList(supportingEngines)}, but the engine is ${name!}`,
@@ -27,7 +29,7 @@ export function* checkDatabase({ database, appServers, datacenters }: PartialSta
     };
   }
   for (const [key, value] of Object.entries(pickEngineSettings(database))) {
-    const reason = engine.keys[key]?.needsThreeDatacenters;
+    const reason = engine.settingDefinitions[key]?.needsThreeDatacenters;
     if (reason !== undefined && value === true && servingDatacenterNames(datacenters).length === 2)
       yield {
         path: `database.${key}`,

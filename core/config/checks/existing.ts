@@ -5,8 +5,8 @@ import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../sch
 import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
 import { checkApplicationHosts } from "./applicationHosts";
 import type { ExternalNetworks } from "./external";
-import { checkAddressUnique, checkHostname, checkHostAccess, type UsedHostIdentifiers } from "./host";
-import { checkMachinesPrivateKey } from "./login";
+import { checkAddressUnique, checkHostname, checkHostSshAndOsRelease, type UsedHostIdentifiers } from "./host";
+import { checkExistingHostsSshKey } from "./login";
 import { OS_RELEASES } from "../hosts";
 
 type PartialLoadBalancerHost = NonNullable<
@@ -21,7 +21,7 @@ export function* checkExistingHosts(
 ): Generator<Problem> {
   const { machines } = draft;
   if (machines?.source !== "existing") return;
-  yield* checkMachinesPrivateKey(machines, hasKey(machines, "privateKey"));
+  yield* checkExistingHostsSshKey(machines, hasKey(machines, "privateKey"));
   if (!hasKey(machines, "loadBalancers")) {
     yield {
       path: "machines.loadBalancers",
@@ -36,7 +36,7 @@ export function* checkExistingHosts(
     const path = formatKeyPath(["machines", "loadBalancers", name]);
     yield* checkHostname(`${path}.hostname`, path, host.hostname, taken);
     yield* checkLoadBalancerAddresses(path, host, external, internal, taken);
-    yield* checkHostAccess(path, host, OS_RELEASES);
+    yield* checkHostSshAndOsRelease(path, host, OS_RELEASES);
   }
   yield* checkApplicationHosts(draft, taken);
 }

@@ -29,9 +29,9 @@ export interface ExternalNetworks {
    * The external networks used before a renumbering, which may still contain VIPs. An entry is `false` if its value is
    * invalid; VIPs are then not checked against the networks.
    */
-  former: Partial<Record<IpFamily, Network | false>>;
+  previousNetworks: Partial<Record<IpFamily, Network | false>>;
   gateways: Partial<Record<IpFamily, Ip>>;
-  ranges: Network[];
+  vipRanges: Network[];
   /** False if `vipRanges` is missing, empty or has an invalid entry. VIPs are then not checked against the ranges. */
   areVipRangesValid: boolean;
   /** Whether `external.ipv6` is set, even to an invalid value. */
@@ -44,14 +44,14 @@ export function* checkExternalNetwork(draft: PartialStackFile): Generator<Proble
   const ipv6 = yield* checkNetwork("external.ipv6.prefix", external?.ipv6?.prefix, "ipv6", PREFIX_LENGTH_LIMITS.ipv6);
   const networks = { ipv4, ipv6 };
   const former = {
-    ipv4: yield* checkFormerNetwork(
+    ipv4: yield* checkPreviousExternalSubnet(
       "external.ipv4.former",
       external?.ipv4,
       networks.ipv4,
       "ipv4",
       PREFIX_LENGTH_LIMITS.ipv4,
     ),
-    ipv6: yield* checkFormerNetwork(
+    ipv6: yield* checkPreviousExternalSubnet(
       "external.ipv6.former",
       external?.ipv6,
       networks.ipv6,
@@ -63,14 +63,14 @@ export function* checkExternalNetwork(draft: PartialStackFile): Generator<Proble
     ipv4: yield* checkGateway("external.ipv4.gateway", external?.ipv4?.gateway, "ipv4", ipv4),
     ipv6: yield* checkGateway("external.ipv6.gateway", external?.ipv6?.gateway, "ipv6", ipv6),
   };
-  yield* checkAssignedAddresses(external?.ipv4?.loadBalancers, ipv4, gateways.ipv4);
+  yield* checkLoadBalancerIpRanges(external?.ipv4?.loadBalancers, ipv4, gateways.ipv4);
   yield* checkFirstIpv6Subnet(external?.ipv6?.firstSubnet, ipv6);
   const hasIpv6 = external === undefined || hasKey(external, "ipv6");
   const parsed: ExternalNetworks = {
     networks,
-    former,
+    previousNetworks: former,
     gateways,
-    ranges: [],
+    vipRanges: [],
     areVipRangesValid: external?.vipRanges !== undefined,
     hasIpv6,
   };
@@ -89,7 +89,7 @@ export function* checkExternalNetwork(draft: PartialStackFile): Generator<Proble
       parsed.areVipRangesValid = false;
       continue;
     }
-    parsed.ranges.push(range);
+    parsed.vipRanges.push(range);
     yield* checkVipRange(path, range, parsed);
   }
   return parsed;
@@ -126,7 +126,7 @@ function* checkNetwork(
  * Validates `former`, the previous network during a renumbering. Its VIPs stay in service together with those of the
  * new network for as long as clients use them.
  */
-function* checkFormerNetwork(
+function* checkPreviousExternalSubnet(
   path: string,
   configured: { former?: string | undefined } | undefined,
   network: Network | undefined,
@@ -172,7 +172,7 @@ function* checkGateway(
 }
 
 /** Validates the load balancer addresses that the provider assigned in a network shared with other customers. */
-function* checkAssignedAddresses(
+function* checkLoadBalancerIpRanges(
   configured: readonly (string | undefined)[] | undefined,
   network: Network | undefined,
   gateway: Ip | undefined,
@@ -248,7 +248,7 @@ function* checkFirstIpv6Subnet(text: string | undefined, prefix: Network | undef
 function* checkVipRange(
   path: string,
   range: Network,
-  { networks, former, gateways, hasIpv6 }: ExternalNetworks,
+  { networks, previousNetworks: former, gateways, hasIpv6 }: ExternalNetworks,
 ): Generator<Problem> {
   const rangeText = formatNetwork(range);
   const network = networks[range.family];

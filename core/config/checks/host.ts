@@ -23,7 +23,7 @@ interface PartialHostSshSettings {
  *
  * @param releases the OS releases supported for this host's role
  */
-export function* checkHostAccess(
+export function* checkHostSshAndOsRelease(
   path: string,
   host: PartialHostSshSettings,
   releases: readonly string[],

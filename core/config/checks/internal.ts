@@ -97,7 +97,7 @@ function* checkInternalVip(
 }
 
 /** Validates the addresses in `ssh.allowedFrom`, `monitoring.from` and `nameservers`. */
-export function* checkAccessAndNameservers(draft: PartialStackFile): Generator<Problem> {
+export function* checkAllowlistsAndNameservers(draft: PartialStackFile): Generator<Problem> {
   if (draft.ssh?.allowedFrom?.length === 0) {
     yield {
       path: "ssh.allowedFrom",

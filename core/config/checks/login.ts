@@ -79,7 +79,7 @@ export function isPublicKeyOfType(type: string, base64: string | undefined): boo
   return at === blob.length && fields[0] === type && fields.slice(1).join("").length >= 32;
 }
 
-export function* checkMachinesPrivateKey(
+export function* checkExistingHostsSshKey(
   machines: NonNullable<PartialStackFile["machines"]>,
   isSet: boolean,
 ): Generator<Problem> {

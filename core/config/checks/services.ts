@@ -31,7 +31,7 @@ export function* checkServices(draft: PartialStackFile): Generator<Problem> {
     if (!service) continue;
     const path = (key: string) => formatKeyPath(["services", name, key]);
     yield* checkProtocol(formatKeyPath(["services", name]), service);
-    yield* checkReferences(path, service, draft);
+    yield* checkServiceReferences(path, service, draft);
     yield* checkRouting(path, service);
     yield* checkHealthCheckSettings(path("healthCheck"), service.healthCheck);
     yield* checkTrustedProxies(path("trustedProxies"), service);
@@ -113,9 +113,9 @@ export function* checkUnlimitedClientNetworks({ clients }: PartialStackFile): Ge
     yield* readNetworkOrAddress(`clients.unlimited[${index}]`, text);
 }
 
-type NamedEntries = Record<string, unknown> | undefined;
+type StackFileSectionByName = Record<string, unknown> | undefined;
 
-function* checkReferences(
+function* checkServiceReferences(
   path: (key: string) => string,
   service: PartialService,
   draft: PartialStackFile,
@@ -129,15 +129,15 @@ function* checkReferences(
     };
   }
   for (const [index, name] of (vips ?? []).entries()) {
-    yield* checkReference(
+    yield* checkNameIsDefined(
       typeof service.vips === "string" ? path("vips") : `${path("vips")}[${index}]`,
       name,
       "vips",
       draft.vips,
     );
   }
-  yield* checkReference(path("certificate"), service.certificate, "certificates", draft.certificates);
-  yield* checkReference(path("servers"), service.servers, "appServers", draft.appServers);
+  yield* checkNameIsDefined(path("certificate"), service.certificate, "certificates", draft.certificates);
+  yield* checkNameIsDefined(path("servers"), service.servers, "appServers", draft.appServers);
   if (!hasKey(service, "servers") && draft.appServers && sortedKeys(draft.appServers).length > 1) {
     yield {
       path: path("servers"),
@@ -147,7 +147,12 @@ function* checkReferences(
   }
 }
 
-function* checkReference(path: string, name: string | undefined, map: string, known: NamedEntries): Generator<Problem> {
+function* checkNameIsDefined(
+  path: string,
+  name: string | undefined,
+  map: string,
+  known: StackFileSectionByName,
+): Generator<Problem> {
   if (name === undefined || !known || Object.hasOwn(known, name)) return;
   const candidates = sortedKeys(known);
   // An empty `vips` or `appServers` has its own error, so do not also report each reference to it.

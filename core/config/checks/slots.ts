@@ -7,14 +7,14 @@ import { formatKeyPath } from "../schema/messages";
  * servers' IP addresses.
  */
 export function* checkAddressSlotsUnique({ datacenters, appServers }: PartialStackFile): Generator<Problem> {
-  yield* checkDuplicateSlots(
+  yield* checkDuplicateAddressSlots(
     sortedEntries(datacenters).map(([name, datacenter]) => ({
       path: formatKeyPath(["datacenters", name, "slot"]),
       owner: name,
       slot: datacenter?.slot,
     })),
   );
-  yield* checkDuplicateSlots(
+  yield* checkDuplicateAddressSlots(
     sortedEntries(appServers).flatMap(([name, group]) =>
       (group?.slots ?? []).map((slot, index) => ({
         path: formatKeyPath(["appServers", name, "slots", index]),
@@ -25,7 +25,7 @@ export function* checkAddressSlotsUnique({ datacenters, appServers }: PartialSta
   );
 }
 
-function* checkDuplicateSlots(entries: { path: string; owner: string; slot?: number }[]): Generator<Problem> {
+function* checkDuplicateAddressSlots(entries: { path: string; owner: string; slot?: number }[]): Generator<Problem> {
   const owners = new Map<number, string>();
   for (const { path, owner, slot } of entries) {
     if (slot === undefined) continue;

@@ -1,4 +1,4 @@
-import { STORES, getStoreDefinition, storeVariableName } from "../../tiers/store/stores";
+import { STORES, getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores";
 import type { Problem } from "../problems";
 import { type PartialStackFile, sortedKeys, sortedEntries } from "../schema/draft";
 import { formatNameList, formatKeyPath, quote } from "../schema/messages";
@@ -29,7 +29,7 @@ export function* checkStores({ stores, database, appServers }: PartialStackFile)
       }
       const user = getStoreDefinition(name).userPerPassword ? (["USER"] as const) : [];
       const reservedVariables = (["HOST", "PORT", "PASSWORD", ...user] as const).map((suffix) =>
-        storeVariableName(name, suffix),
+        storeEnvironmentVariableName(name, suffix),
       );
       for (const key of ["environment", "secrets"] as const)
         for (const variable of sortedKeys(groupSettings?.[key]).filter((each) => reservedVariables.includes(each)))

@@ -125,7 +125,7 @@ function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Gen
     return;
   }
   const current = external.networks[ip.family];
-  const former = external.former[ip.family];
+  const former = external.previousNetworks[ip.family];
   const network = former && networkContainsIp(former, ip) ? former : current;
   if (former !== false && network && !networkContainsIp(network, ip)) {
     yield {
@@ -146,8 +146,8 @@ function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Gen
 }
 
 function* checkInVipRanges(path: string, ip: Ip, external: ExternalNetworks): Generator<Problem> {
-  if (!external.areVipRangesValid || external.ranges.some((range) => networkContainsIp(range, ip))) return;
-  const ranges = external.ranges.filter((range) => range.family === ip.family);
+  if (!external.areVipRangesValid || external.vipRanges.some((range) => networkContainsIp(range, ip))) return;
+  const ranges = external.vipRanges.filter((range) => range.family === ip.family);
   const familyName: Record<IpFamily, string> = { ipv4: "IPv4", ipv6: "IPv6" };
   const example = ranges[0] && formatIp(nthIp(ranges[0], networkSize(ranges[0]) > 1n ? 1n : 0n));
   yield {

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fields, type FieldDescription, type StackKeyDocs } from "../../base/fields";
+import { docs, fieldDescriptions, type FieldDescription, type StackKeyDocs } from "../../base/fields";
 import type { KeyPathSegment } from "./messages";
 
 /*
@@ -16,18 +16,18 @@ type ZodDefinition =
   | { type: "default" | "prefault"; innerType: z.ZodType; defaultValue: unknown }
   | { type: "string" | "number" | "boolean" | "custom" };
 
-function getDefinition(schema: z.ZodType): ZodDefinition {
+function getZodDefinition(schema: z.ZodType): ZodDefinition {
   return schema.def as unknown as ZodDefinition;
 }
 
 /** Removes the `optional` and `default` wrappers from a schema. */
-function unwrap(schema: z.ZodType): z.ZodType {
-  const inner = getDefinition(schema);
-  return "innerType" in inner ? unwrap(inner.innerType) : schema;
+function unwrapOptionalAndDefault(schema: z.ZodType): z.ZodType {
+  const inner = getZodDefinition(schema);
+  return "innerType" in inner ? unwrapOptionalAndDefault(inner.innerType) : schema;
 }
 
 function getChildSchema(schema: z.ZodType, part: KeyPathSegment): z.ZodType | undefined {
-  const inner = getDefinition(schema);
+  const inner = getZodDefinition(schema);
   switch (inner.type) {
     case "object":
       return Object.hasOwn(inner.shape, part) ? inner.shape[part] : undefined;
@@ -36,7 +36,9 @@ function getChildSchema(schema: z.ZodType, part: KeyPathSegment): z.ZodType | un
     case "array":
       return inner.element;
     case "union":
-      return inner.options.map((option) => getChildSchema(unwrap(option), part)).find((found) => found !== undefined);
+      return inner.options
+        .map((option) => getChildSchema(unwrapOptionalAndDefault(option), part))
+        .find((found) => found !== undefined);
     default:
       return undefined;
   }
@@ -45,36 +47,36 @@ function getChildSchema(schema: z.ZodType, part: KeyPathSegment): z.ZodType | un
 export function schemaAt(schema: z.ZodType, path: readonly KeyPathSegment[]): z.ZodType | undefined {
   return path.reduce<z.ZodType | undefined>((current, part) => {
     const next = current && getChildSchema(current, part);
-    return next && unwrap(next);
-  }, unwrap(schema));
+    return next && unwrapOptionalAndDefault(next);
+  }, unwrapOptionalAndDefault(schema));
 }
 
 /** Returns the description of the field at a path, or `undefined` if there is none. */
-export function fieldAt(schema: z.ZodType, path: readonly KeyPathSegment[]): FieldDescription | undefined {
+export function findFieldDescription(schema: z.ZodType, path: readonly KeyPathSegment[]): FieldDescription | undefined {
   const found = schemaAt(schema, path);
-  return found && fields.get(found);
+  return found && fieldDescriptions.get(found);
 }
 
 /** Whether the value at a path, or one of its parents, is secret or hidden and must not be printed. */
-export function isHidden(schema: z.ZodType, path: readonly KeyPathSegment[]): boolean {
+export function mustRedactValueAtPath(schema: z.ZodType, path: readonly KeyPathSegment[]): boolean {
   return path.some((_, depth) => {
-    const field = fieldAt(schema, path.slice(0, depth + 1));
+    const field = findFieldDescription(schema, path.slice(0, depth + 1));
     return field?.secret === true || field?.hidden === true;
   });
 }
 
 /** Returns the object alternative of a union, or the schema itself if it has none. */
 function findObjectAlternative(schema: z.ZodType): z.ZodType {
-  const inner = getDefinition(schema);
+  const inner = getZodDefinition(schema);
   if (inner.type !== "union") return schema;
-  return inner.options.find((option) => getDefinition(option).type === "object") ?? schema;
+  return inner.options.find((option) => getZodDefinition(option).type === "object") ?? schema;
 }
 
 /** Returns the allowed keys of the map at a path, or `undefined` if the user chooses the keys. */
 export function knownKeys(schema: z.ZodType, path: readonly KeyPathSegment[]): string[] | undefined {
   const found = schemaAt(schema, path);
   if (!found) return undefined;
-  const inner = getDefinition(findObjectAlternative(found));
+  const inner = getZodDefinition(findObjectAlternative(found));
   return inner.type === "object" ? Object.keys(inner.shape).sort() : undefined;
 }
 
@@ -84,13 +86,13 @@ export function knownKeys(schema: z.ZodType, path: readonly KeyPathSegment[]): s
  */
 export function fillDefaults(schema: z.ZodType, value: unknown): void {
   if (typeof value !== "object" || value === null) return;
-  const inner = getDefinition(unwrap(schema));
+  const inner = getZodDefinition(unwrapOptionalAndDefault(schema));
   const values = value as Record<string, unknown>;
   if (inner.type === "record") {
     for (const item of Object.values(values)) fillDefaults(inner.valueType, item);
   } else if (inner.type === "object") {
     for (const [key, field] of Object.entries(inner.shape)) {
-      const outer = getDefinition(field);
+      const outer = getZodDefinition(field);
       if (!Object.hasOwn(values, key) && "defaultValue" in outer) values[key] = structuredClone(outer.defaultValue);
       fillDefaults(field, values[key]);
     }
@@ -98,13 +100,15 @@ export function fillDefaults(schema: z.ZodType, value: unknown): void {
 }
 
 /** Returns the documentation of a key, completed with the default and the numeric range from its schema. */
-export function describeKey(schema: z.ZodType): Required<StackKeyDocs> | undefined {
-  const found = docs.get(schema) ?? docs.get(unwrap(schema));
+export function getStackKeyDocs(schema: z.ZodType): Required<StackKeyDocs> | undefined {
+  const found = docs.get(schema) ?? docs.get(unwrapOptionalAndDefault(schema));
   if (!found) return undefined;
-  const range = fieldAt(schema, [])?.range?.map((limit) => (limit < 100_000 ? limit : limit.toLocaleString("en-US")));
+  const range = findFieldDescription(schema, [])?.range?.map((limit) =>
+    limit < 100_000 ? limit : limit.toLocaleString("en-US"),
+  );
   return {
     description: found.description,
-    default: found.default ?? describeDefault(getDefinition(schema)),
+    default: found.default ?? describeDefault(getZodDefinition(schema)),
     limits: [range?.join(" to "), found.limits].filter(Boolean).join("; "),
   };
 }
@@ -120,10 +124,10 @@ function describeDefault(definition: ZodDefinition): string {
  * with the schema of the enclosing map.
  */
 export function listSchemaKeys(schema: z.ZodType, key = "", value = schema): { key: string; schema: z.ZodType }[] {
-  const unwrapped = unwrap(value);
+  const unwrapped = unwrapOptionalAndDefault(value);
   const map = findObjectAlternative(unwrapped);
   if (map !== unwrapped) return [{ key, schema }, ...listSchemaKeys(map, key)];
-  const inner = getDefinition(unwrapped);
+  const inner = getZodDefinition(unwrapped);
   if (inner.type === "record") return listSchemaKeys(schema, `${key}.<name>`, inner.valueType);
   if (inner.type !== "object") return [{ key, schema }];
   return Object.entries(inner.shape).flatMap(([name, field]) =>

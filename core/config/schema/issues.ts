@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { Problem } from "../problems";
 import { EncryptedSecret } from "../../base/encrypted";
 import type { FieldValidationError } from "../../base/fields";
-import { fieldAt, isHidden, knownKeys } from "./introspect";
+import { findFieldDescription, mustRedactValueAtPath, knownKeys } from "./introspect";
 import { stackFileSchema } from "./stackFile";
 import { describeValue, formatNameList, findClosestMatch, formatKeyPath, type KeyPathSegment } from "./messages";
 
@@ -68,7 +68,7 @@ export function reportUnknownKey(parent: readonly KeyPathSegment[], key: string)
 }
 
 function reportMissingOrWrongType(path: KeyPathSegment[], raw: unknown): SchemaViolation {
-  const field = fieldAt(stackFileSchema, path) ?? { what: "a different value", example: "…" };
+  const field = findFieldDescription(stackFileSchema, path) ?? { what: "a different value", example: "…" };
   const expected = field.what.replace(/,$/, "");
   const key = path.at(-1);
   const namespace = path.length === 1 ? "ha-cluster:" : "";
@@ -90,7 +90,7 @@ function reportMissingOrWrongType(path: KeyPathSegment[], raw: unknown): SchemaV
       },
     };
   }
-  const cause = `is ${describeValue(value, !isHidden(stackFileSchema, path))}; expected ${expected}`;
+  const cause = `is ${describeValue(value, !mustRedactValueAtPath(stackFileSchema, path))}; expected ${expected}`;
   return {
     kind: "wrong",
     path,

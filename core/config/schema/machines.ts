@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fields, patternStringSchema, secret, text, booleanSchema } from "../../base/fields";
+import { docs, fieldDescriptions, patternStringSchema, secret, text, booleanSchema } from "../../base/fields";
 import { buildExistingHostSchemaFields } from "../../base/host";
 
 const existingLoadBalancerSchema = z
@@ -20,7 +20,10 @@ const existingLoadBalancerSchema = z
           limits: "inside `external.ipv6.prefix`",
         }),
       })
-      .register(fields, { what: "a map with the host's own external addresses", example: "{ ipv4: 203.0.113.11 }" }),
+      .register(fieldDescriptions, {
+        what: "a map with the host's own external addresses",
+        example: "{ ipv4: 203.0.113.11 }",
+      }),
     ...buildExistingHostSchemaFields({
       release: {
         description:
@@ -35,7 +38,7 @@ const existingLoadBalancerSchema = z
       },
     }),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map that describes the host",
     example:
       '{ hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }',
@@ -66,7 +69,7 @@ export const machinesSchema = z
       .array(
         patternStringSchema(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"),
       )
-      .register(fields, {
+      .register(fieldDescriptions, {
         what: "a list of digests printed by `ha-cluster preflight`",
         example: "[rules-3fa9c1d2e4b5]",
       })
@@ -78,13 +81,13 @@ export const machinesSchema = z
       }),
     loadBalancers: z
       .record(z.string(), existingLoadBalancerSchema)
-      .register(fields, {
+      .register(fieldDescriptions, {
         what: "a map with one host per datacenter",
         example: "{ dc1: { hostname: lb1, … }, dc2: { … }, dc3: { … } }",
       })
       .optional(),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map that selects OpenStack or existing hosts",
     example: "{ source: openstack }",
     hidden: true,

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { docs, fields, portSchema, text, wholeNumber, booleanSchema } from "../../base/fields";
+import { docs, fieldDescriptions, portSchema, text, wholeNumber, booleanSchema } from "../../base/fields";
 
-const seconds = (example: number) => wholeNumber("a number of seconds", 1, 86_400, example);
+const timeoutSecondsSchema = (example: number) => wholeNumber("a number of seconds", 1, 86_400, example);
 
 const healthCheck = z
   .union([
@@ -41,7 +41,7 @@ const healthCheck = z
       }),
     }),
   ])
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "the path of the health check, or a map with `path`, `host`, `status`, `interval`, `timeout`, `rise` and `fall`",
     example: "/healthz",
   });
@@ -53,7 +53,7 @@ export const servicesSchema = z
       .strictObject({
         vips: z
           .union([text("the name of a VIP", "www"), z.array(text("the name of a VIP", "www"))])
-          .register(fields, { what: "a VIP name or a list of VIP names", example: "[www]" })
+          .register(fieldDescriptions, { what: "a VIP name or a list of VIP names", example: "[www]" })
           .optional()
           .register(docs, {
             description: "The name of a VIP to listen on, or a list of names",
@@ -86,7 +86,7 @@ export const servicesSchema = z
         }),
         hosts: z
           .array(text("the name of a host", "shop.example.com"))
-          .register(fields, { what: "a list of host names", example: "[shop.example.com]" })
+          .register(fieldDescriptions, { what: "a list of host names", example: "[shop.example.com]" })
           .optional()
           .register(docs, {
             description: "A list of the host names to serve. `*.example.com` matches all subdomains",
@@ -94,7 +94,7 @@ export const servicesSchema = z
           }),
         paths: z
           .array(text("a path", "/api"))
-          .register(fields, { what: "a list of paths", example: "[/api]" })
+          .register(fieldDescriptions, { what: "a list of paths", example: "[/api]" })
           .optional()
           .register(docs, {
             description: "A list of the paths to serve, each including everything below it",
@@ -108,26 +108,29 @@ export const servicesSchema = z
         }),
         timeouts: z
           .strictObject({
-            server: seconds(300).optional().register(docs, {
+            server: timeoutSecondsSchema(300).optional().register(docs, {
               description:
                 "Seconds that the application may take to start its response, or pause within it. A client that has received no response by then gets a 504",
               default: "`60`",
             }),
-            tunnel: seconds(7200).optional().register(docs, {
+            tunnel: timeoutSecondsSchema(7200).optional().register(docs, {
               description:
                 "Seconds that a WebSocket or plain TCP connection may be idle in both directions. A [handover](fail-over.md#planned-handover) closes such connections after ten minutes",
               default: "`3600`",
             }),
-            queue: seconds(120).optional().register(docs, {
+            queue: timeoutSecondsSchema(120).optional().register(docs, {
               description: "Seconds that a request may wait for a free connection slot before the client gets a 503",
               default: "`30`",
             }),
           })
-          .register(fields, { what: "a map of timeouts in seconds", example: "{ server: 300 }" })
+          .register(fieldDescriptions, { what: "a map of timeouts in seconds", example: "{ server: 300 }" })
           .optional(),
         maxConnectionsPerServer: z
           .union([wholeNumber("a number of connections", 1, 20_000, 200), z.literal("unlimited")])
-          .register(fields, { what: "a number of connections from 1 to 20000, or `unlimited`", example: "200" })
+          .register(fieldDescriptions, {
+            what: "a number of connections from 1 to 20000, or `unlimited`",
+            example: "200",
+          })
           .optional()
           .register(docs, {
             description:
@@ -148,7 +151,7 @@ export const servicesSchema = z
         }),
         trustedProxies: z
           .array(text("a network", "203.0.113.0/24"))
-          .register(fields, { what: "a list of networks", example: "[203.0.113.0/24]" })
+          .register(fieldDescriptions, { what: "a list of networks", example: "[203.0.113.0/24]" })
           .optional()
           .register(docs, {
             description:
@@ -157,6 +160,6 @@ export const servicesSchema = z
             limits: "must not cover all addresses",
           }),
       })
-      .register(fields, { what: "a map that describes the service", example: "{ http: 80, servers: app }" }),
+      .register(fieldDescriptions, { what: "a map that describes the service", example: "{ http: 80, servers: app }" }),
   )
-  .register(fields, { what: "a map of services by name", example: "{ web: { http: 80, servers: app } }" });
+  .register(fieldDescriptions, { what: "a map of services by name", example: "{ web: { http: 80, servers: app } }" });

@@ -6,7 +6,7 @@ import { databaseSchema } from "../../tiers/database/schema";
 import {
   docs,
   multilineStringSchema,
-  fields,
+  fieldDescriptions,
   flavorSchema,
   imageSchema,
   secret,
@@ -46,14 +46,17 @@ const datacenters = z
           limits: "at most one of three datacenters; not with existing hosts",
         }),
       })
-      .register(fields, {
+      .register(fieldDescriptions, {
         what: "a map that describes the datacenter",
         example: "{ availabilityZone: ams-1 }",
       }),
   )
-  .register(fields, { what: "a map of three datacenters by name", example: "{ dc1: {}, dc2: {}, dc3: {} }" });
+  .register(fieldDescriptions, {
+    what: "a map of three datacenters by name",
+    example: "{ dc1: {}, dc2: {}, dc3: {} }",
+  });
 
-const quorumRisk = z
+const quorumRiskAcceptanceSchema = z
   .strictObject({
     acceptedBy: text("the person who accepted the risk for the customer", '"J. Doe, Acme BV"').register(docs, {
       description: "The person who accepted, for the customer, that losing one of two datacenters stops the database",
@@ -66,12 +69,12 @@ const quorumRisk = z
       limits: "YYYY-MM-DD; not in the future",
     }),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a record of who accepted the two-datacenter quorum risk, and when",
     example: '{ acceptedBy: "J. Doe, Acme BV", on: 2026-11-22 }',
   });
 
-const external = z
+const externalNetworkSchema = z
   .strictObject({
     network: text("the name of the provider's network", "external")
       .default("external")
@@ -88,7 +91,10 @@ const external = z
         }),
         loadBalancers: z
           .array(text("an IPv4 address, or a range of them", "203.0.113.11-203.0.113.13"))
-          .register(fields, { what: "a list of IPv4 addresses or ranges", example: "[203.0.113.11-203.0.113.13]" })
+          .register(fieldDescriptions, {
+            what: "a list of IPv4 addresses or ranges",
+            example: "[203.0.113.11-203.0.113.13]",
+          })
           .optional()
           .register(docs, {
             description:
@@ -102,7 +108,7 @@ const external = z
           limits: "/16 to /26; must not overlap `cidr`",
         }),
       })
-      .register(fields, {
+      .register(fieldDescriptions, {
         what: "the external IPv4 network",
         example: "{ cidr: 203.0.113.0/24, gateway: 203.0.113.1 }",
       }),
@@ -130,7 +136,7 @@ const external = z
           limits: "/16 to /56; must not overlap `prefix`",
         }),
       })
-      .register(fields, {
+      .register(fieldDescriptions, {
         what: "the external IPv6 prefix",
         example: '{ prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" }',
       })
@@ -141,19 +147,19 @@ const external = z
     }),
     vipRanges: z
       .array(text("a range of addresses", "203.0.113.96/28"))
-      .register(fields, { what: "a list of address ranges for VIPs", example: "[203.0.113.96/28]" })
+      .register(fieldDescriptions, { what: "a list of address ranges for VIPs", example: "[203.0.113.96/28]" })
       .register(docs, {
         description:
           "A list of the IPv4 and IPv6 ranges that the hypervisor's ACL allows for VIPs. A single address also counts as a range",
         limits: "inside `cidr`, `prefix` or `former`; an IPv6 range is a /64 or smaller and excludes the gateway",
       }),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "the external network",
     example: "{ ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }, vipRanges: [203.0.113.96/28] }",
   });
 
-const internal = z
+const internalNetworkSchema = z
   .strictObject({
     cidr: text("an IPv4 network", "198.51.100.0/24").register(docs, {
       description: "The internal subnet, used only by this cluster",
@@ -172,7 +178,10 @@ const internal = z
         limits: "inside `cidr`; /25 or larger",
       }),
   })
-  .register(fields, { what: "the internal network", example: "{ cidr: 198.51.100.0/24, vip: 198.51.100.1 }" });
+  .register(fieldDescriptions, {
+    what: "the internal network",
+    example: "{ cidr: 198.51.100.0/24, vip: 198.51.100.1 }",
+  });
 
 const vips = z
   .record(
@@ -200,9 +209,9 @@ const vips = z
           limits: "cannot be `false` for the primary VIP; `true` needs `ipv4`",
         }),
       })
-      .register(fields, { what: "a map with the VIP's addresses", example: "{ ipv4: 203.0.113.100 }" }),
+      .register(fieldDescriptions, { what: "a map with the VIP's addresses", example: "{ ipv4: 203.0.113.100 }" }),
   )
-  .register(fields, { what: "a map of VIPs by name", example: "{ www: { ipv4: 203.0.113.100 } }" });
+  .register(fieldDescriptions, { what: "a map of VIPs by name", example: "{ www: { ipv4: 203.0.113.100 } }" });
 
 const certificates = z
   .record(
@@ -223,20 +232,20 @@ const certificates = z
           limits: "matches the certificate; no passphrase",
         }),
       })
-      .register(fields, {
+      .register(fieldDescriptions, {
         what: "a map with `certificate` and `privateKey`",
         example: "{ certificate: …, privateKey: { secure: … } }",
         hidden: true,
       }),
   )
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map of certificates by name",
     example: "{ www: { certificate: …, privateKey: { secure: … } } }",
     hidden: true,
   })
   .default({});
 
-const clients = z
+const clientLimitsSchema = z
   .strictObject({
     connections: wholeNumber("a number of connections", 10, 20_000, 1000).default(1000).register(docs, {
       description:
@@ -244,7 +253,7 @@ const clients = z
     }),
     unlimited: z
       .array(text("a network", "203.0.113.0/24"))
-      .register(fields, { what: "a list of networks", example: "[203.0.113.0/24]" })
+      .register(fieldDescriptions, { what: "a list of networks", example: "[203.0.113.0/24]" })
       .default([])
       .register(docs, {
         description:
@@ -256,7 +265,7 @@ const clients = z
       limits: "no effect on plain TCP; HAProxy 2.2 on Debian 11 keeps the connection to the server open",
     }),
   })
-  .register(fields, { what: "a map of per-client limits", example: "{ connections: 1000 }" })
+  .register(fieldDescriptions, { what: "a map of per-client limits", example: "{ connections: 1000 }" })
   .prefault({});
 
 const loadBalancers = z
@@ -281,10 +290,10 @@ const loadBalancers = z
           limits: "a version that `apt-cache policy keepalived` lists on the server",
         }),
       })
-      .register(fields, { what: "a map of package versions", example: "{ haproxy: 2.6.12-1+deb12u3 }" })
+      .register(fieldDescriptions, { what: "a map of package versions", example: "{ haproxy: 2.6.12-1+deb12u3 }" })
       .prefault({}),
   })
-  .register(fields, { what: "a map with the load balancers' flavor", example: "{ flavor: m1.small }" })
+  .register(fieldDescriptions, { what: "a map with the load balancers' flavor", example: "{ flavor: m1.small }" })
   .prefault({});
 
 const routerId = (example: number) => wholeNumber("a virtual router ID", 1, 255, example).optional();
@@ -293,7 +302,7 @@ const vrrp = z
   .strictObject({
     advertInterval: z
       .number()
-      .register(fields, { what: "a number of seconds", example: "0.3" })
+      .register(fieldDescriptions, { what: "a number of seconds", example: "0.3" })
       .optional()
       .register(docs, {
         description:
@@ -321,7 +330,10 @@ const vrrp = z
           limits: "differs from the two external router IDs, except on pre-existing hosts",
         }),
       })
-      .register(fields, { what: "a map of virtual router IDs", example: "{ ipv4: 51, ipv6: 52, internal: 53 }" })
+      .register(fieldDescriptions, {
+        what: "a map of virtual router IDs",
+        example: "{ ipv4: 51, ipv6: 52, internal: 53 }",
+      })
       .prefault({}),
     version: wholeNumber("a VRRP version", 2, 3, 2).optional().register(docs, {
       description:
@@ -343,7 +355,7 @@ const vrrp = z
       limits: "`unicast` or `multicast`",
     }),
   })
-  .register(fields, { what: "a map of VRRP settings", example: "{ advertInterval: 0.3 }", hidden: true })
+  .register(fieldDescriptions, { what: "a map of VRRP settings", example: "{ advertInterval: 0.3 }", hidden: true })
   .prefault({});
 
 const ssh = z
@@ -354,7 +366,7 @@ const ssh = z
     }),
     allowedFrom: z
       .array(text("a network", "203.0.113.0/24"))
-      .register(fields, { what: "a list of networks", example: '[0.0.0.0/0, "::/0"]' })
+      .register(fieldDescriptions, { what: "a list of networks", example: '[0.0.0.0/0, "::/0"]' })
       .default(["0.0.0.0/0", "::/0"])
       .register(docs, {
         description:
@@ -363,7 +375,10 @@ const ssh = z
       }),
     authorizedKeys: z
       .record(z.string(), multilineStringSchema("an operator's public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
-      .register(fields, { what: "a map of operators' public keys by name", example: "{ ann: ssh-ed25519 AAAA… }" })
+      .register(fieldDescriptions, {
+        what: "a map of operators' public keys by name",
+        example: "{ ann: ssh-ed25519 AAAA… }",
+      })
       .optional()
       .register(docs, {
         description:
@@ -371,21 +386,21 @@ const ssh = z
         limits: "one line, as in `id_ed25519.pub`, without options; no duplicates",
       }),
   })
-  .register(fields, { what: "a map of SSH settings", example: "{ user: debian }" })
+  .register(fieldDescriptions, { what: "a map of SSH settings", example: "{ user: debian }" })
   .prefault({});
 
 const monitoring = z
   .strictObject({
     from: z
       .array(text("a network", "203.0.113.9"))
-      .register(fields, { what: "a list of networks", example: '[203.0.113.9, "2001:db8:9::/64"]' })
+      .register(fieldDescriptions, { what: "a list of networks", example: '[203.0.113.9, "2001:db8:9::/64"]' })
       .default([])
       .register(docs, {
         description:
           "A list of the IPv4 and IPv6 networks that may read [HAProxy's metrics](monitor.md) on port 8404 of the load balancers' external addresses. On existing hosts, HAProxy enforces the list, and you must open the port in your own firewall",
       }),
   })
-  .register(fields, { what: "a map of monitoring settings", example: "{ from: [203.0.113.9] }" })
+  .register(fieldDescriptions, { what: "a map of monitoring settings", example: "{ from: [203.0.113.9] }" })
   .prefault({});
 
 const networkInterface = (example: string) => text("the name of a network interface", example).default(example);
@@ -404,7 +419,7 @@ const interfaces = z
       description: "The network interface of every server that is not a load balancer",
     }),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map of network interfaces",
     example: "{ external: eth0, internal: eth1, server: eth0 }",
   })
@@ -430,7 +445,7 @@ const secretVersions = z
       limits: "must alternate between odd and even",
     }),
   })
-  .register(fields, { what: "a map of secret version numbers", example: "{ databasePassword: 2 }" })
+  .register(fieldDescriptions, { what: "a map of secret version numbers", example: "{ databasePassword: 2 }" })
   .prefault({});
 
 export const stackFileSchema = z
@@ -448,12 +463,12 @@ export const stackFileSchema = z
     }),
     machines: machinesSchema,
     datacenters,
-    quorumRisk: quorumRisk.optional(),
-    external,
-    internal,
+    quorumRisk: quorumRiskAcceptanceSchema.optional(),
+    external: externalNetworkSchema,
+    internal: internalNetworkSchema,
     vips,
     services: servicesSchema,
-    clients,
+    clients: clientLimitsSchema,
     certificates,
     loadBalancers,
     appServers: appServersSchema,
@@ -470,7 +485,7 @@ export const stackFileSchema = z
     }),
     nameservers: z
       .array(text("an IPv4 address", "203.0.113.53"))
-      .register(fields, { what: "a list of IPv4 addresses", example: "[203.0.113.53]" })
+      .register(fieldDescriptions, { what: "a list of IPv4 addresses", example: "[203.0.113.53]" })
       .default([])
       .register(docs, {
         description:
@@ -479,7 +494,7 @@ export const stackFileSchema = z
       }),
     mayDelete: z
       .array(text("a server ID", "db-dc3"))
-      .register(fields, { what: "a list of servers that may be deleted", example: "[db-dc3]" })
+      .register(fieldDescriptions, { what: "a list of servers that may be deleted", example: "[db-dc3]" })
       .default([])
       .register(docs, {
         description:
@@ -488,7 +503,7 @@ export const stackFileSchema = z
       }),
     mayReplace: z
       .array(text("a server ID", "lb-dc1"))
-      .register(fields, { what: "a list of servers that may be recreated", example: "[lb-dc1]" })
+      .register(fieldDescriptions, { what: "a list of servers that may be recreated", example: "[lb-dc1]" })
       .default([])
       .register(docs, {
         description:
@@ -510,7 +525,7 @@ export const stackFileSchema = z
         "The previous root secret; **secret**. A [change of `rootSecret`](rotate-secrets.md#rotate-the-root-secret) on a running cluster is refused without it",
     }),
   })
-  .register(fields, { what: "a map of settings", example: "datacenters: …" });
+  .register(fieldDescriptions, { what: "a map of settings", example: "datacenters: …" });
 
 /** A stack file that passed schema validation, with constant defaults filled in. */
 export type StackFile = z.output<typeof stackFileSchema>;

@@ -5,7 +5,7 @@ import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { parseBundleVips } from "../addressesInUse";
+import { parseVipsFromConfigFiles } from "../addressesInUse";
 import { listPossiblyDeployedConfigs } from "../pushedBundles";
 
 /**
@@ -73,7 +73,7 @@ export function checkAddressConflicts(
       moved.some((each) => each.address === address) || kept.some(({ planned }) => planned.id === id),
   );
   const vips = balancers.flatMap(({ standing: current }) =>
-    listPossiblyDeployedConfigs(current, deployed).flatMap(parseBundleVips),
+    listPossiblyDeployedConfigs(current, deployed).flatMap(parseVipsFromConfigFiles),
   );
   return [
     ...checkNewVips(plan, owners),

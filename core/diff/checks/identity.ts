@@ -10,7 +10,7 @@ import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import { fileInBundle } from "../files";
 import { formatSshUserAndKeyVersions } from "../logins";
-import type { ServerPair } from "../matched";
+import type { PlannedAndDeployedServer } from "../matched";
 
 /* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 
@@ -74,7 +74,7 @@ export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers
 /**
  * Refuses a change to a server's internal address, which would disconnect the server before it could be reconfigured.
  */
-export function checkInternalAddresses({ kept }: Change): Problem[] {
+export function checkInternalIpsUnchanged({ kept }: Change): Problem[] {
   const readdressed = kept.filter(({ planned, current }) =>
     lacksPlannedAddress([planned.internal], current.addresses.internal),
   );
@@ -82,7 +82,7 @@ export function checkInternalAddresses({ kept }: Change): Problem[] {
 }
 
 /** Reports one problem for each `slot` or `slots` setting that would change a server's internal IP address. */
-function refuseAddressSlotChanges(moved: ServerPair[]): Problem[] {
+function refuseAddressSlotChanges(moved: PlannedAndDeployedServer[]): Problem[] {
   const found = new Map<string, Problem>();
   for (const { planned, current } of moved) {
     const path =

@@ -36,7 +36,7 @@ export function checkDecommissionSupport({ resized, replaced, leaving }: Change)
  * Refuses to stop servers during a datacenter removal or a two-step rollout. A database is only decommissioned while
  * all others are synced, and a two-step rollout needs all servers running.
  */
-export function checkConcurrentStops({ resized, replaced, leaving, transitions }: Change): Problem[] {
+export function checkServerStopConflicts({ resized, replaced, leaving, transitions }: Change): Problem[] {
   const path = findConfigKeyThatStopsServers({ resized, replaced });
   const hint = "use two runs, one for each change";
   if (path === undefined) return [];

@@ -9,7 +9,12 @@ import { rootSecretFingerprintOf, secretVersionNumber } from "../../plan/version
 import { hostKeyKindForVersion, ROOT_SECRET_V2_PREFIX } from "../../secrets/derive";
 import type { Change } from "../change";
 import { isNewCluster } from "./access";
-import { pickAdvertFields, parseVrrpAdvertSettings, getPlannedVrrpSettings, type VrrpAdvertSettings } from "../adverts";
+import {
+  pickOverridableVrrpSettings,
+  parseVrrpAdvertSettings,
+  getPlannedVrrpSettings,
+  type VrrpAdvertSettings,
+} from "../adverts";
 import type { Deployed } from "../deployed";
 import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import { findPasswordRotationTarget } from "../sshRoutes";
@@ -128,7 +133,7 @@ function isSameAdvert(one: VrrpAdvertSettings, other: VrrpAdvertSettings): boole
   return (
     one.protocol === other.protocol &&
     one.requiresHopLimit === other.requiresHopLimit &&
-    JSON.stringify(pickAdvertFields(one)) === JSON.stringify(pickAdvertFields(other))
+    JSON.stringify(pickOverridableVrrpSettings(one)) === JSON.stringify(pickOverridableVrrpSettings(other))
   );
 }
 

@@ -1,7 +1,7 @@
 import type { Problem } from "../../config/problems";
 import { formatNameList } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
-import { getStoreNameOfServer, getStoreDefinition, storeVariableName } from "../../tiers/store/stores";
+import { getStoreNameOfServer, getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { listPossiblyDeployedConfigs } from "../pushedBundles";
@@ -29,7 +29,7 @@ export function checkStoreRemoval(
     .flatMap((name) => {
       const path = `stores.${name}`;
       const users = deployed.servers.filter((each) =>
-        listPossiblyDeployedConfigs(each, deployed).some((text) => bundleUsesStore(name, text)),
+        listPossiblyDeployedConfigs(each, deployed).some((text) => appConfigUsesDataStore(name, text)),
       );
       if (users.length > 0)
         return {
@@ -50,9 +50,9 @@ export function checkStoreRemoval(
  * Whether an application server's configuration files point to this data store. The store's host variable must be the
  * internal VIP, because a user-defined variable of the same name may point elsewhere.
  */
-function bundleUsesStore(name: string, bundle: string): boolean {
+function appConfigUsesDataStore(name: string, bundle: string): boolean {
   const [, vip] = /^DATABASE_HOST=(.+)$/m.exec(bundle) ?? [];
-  return vip !== undefined && bundle.includes(`\n${storeVariableName(name, "HOST")}="${vip}"\n`);
+  return vip !== undefined && bundle.includes(`\n${storeEnvironmentVariableName(name, "HOST")}="${vip}"\n`);
 }
 
 /**
@@ -104,7 +104,7 @@ export function checkStoresCanRotatePasswords(
  */
 export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
-    const { vendor, title } = getStoreDefinition(store);
+    const { vendorAptRepository: vendor, title } = getStoreDefinition(store);
     if (vendor?.forbidsDowngrade !== true) return [];
     const pushed = new RegExp(`^==> ${PINNED_PACKAGES_PATH} .*\\n${vendor.package} (.+)$`, "m");
     const { version } = settings as VendorSettings;

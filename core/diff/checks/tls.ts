@@ -13,7 +13,7 @@ import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileInBundle } from "../files";
 import { listPossiblyDeployedConfigs } from "../pushedBundles";
-import type { ServerPair } from "../matched";
+import type { PlannedAndDeployedServer } from "../matched";
 import { WITNESS_SETTINGS_FILE } from "../../tiers/database/cluster";
 
 /**
@@ -64,7 +64,7 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
   const unavailable = plan.databases
     .map(({ id }) => id)
     .filter((id) => {
-      const isThisServer = ({ planned }: ServerPair): boolean => planned.id === id;
+      const isThisServer = ({ planned }: PlannedAndDeployedServer): boolean => planned.id === id;
       return !change.kept.some(isThisServer) || change.replaced.some(isThisServer) || change.unreachable.includes(id);
     });
   if (unavailable.length === 0) return [];

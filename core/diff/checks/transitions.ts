@@ -69,7 +69,7 @@ export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[
  * installed before certificates are uploaded, and before the Neutron ports allow a new VIP. A new VIP is accepted if
  * the load balancer addresses also change, because the ports are then updated first.
  */
-export function checkTransitionPrerequisites(
+export function checkTwoStepRolloutPrerequisites(
   plan: Plan,
   { bundles, rollout }: Deployed,
   { kept, unfinished, transitions }: Change,
@@ -89,7 +89,7 @@ export function checkTransitionPrerequisites(
   const additions = [
     ...new Set(
       due.flatMap(({ planned: { id } }) =>
-        findMissingPrerequisites(plan, id, bundles[id] ?? "", changesLoadBalancerAddresses(transitions[id])),
+        listUndeployedIpsAndCertificates(plan, id, bundles[id] ?? "", changesLoadBalancerAddresses(transitions[id])),
       ),
     ),
   ].sort();
@@ -124,11 +124,13 @@ export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem
  * Refuses to change an application's environment variables or workers during a two-step rollout. The temporary
  * configuration is installed before the secrets and the release that the new settings may need.
  */
-export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, transitions }: Change): Problem[] {
+export function checkAppEditsInTwoStepRollout({ bundles }: Deployed, { kept, transitions }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "app-server" || transitions[planned.id]?.isDue !== true) return [];
     const now = bundleFiles([...renderEnvironmentFiles(planned), ...renderWorkerUnits(planned)]);
-    const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) => USER_SETTINGS_FILES.test(path));
+    const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) =>
+      APP_ENV_AND_WORKER_FILE_PATTERN.test(path),
+    );
     if (changed.length === 0) return [];
     return [
       {
@@ -141,7 +143,7 @@ export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, tran
 }
 
 /** Matches the files that hold user-defined variables and worker units. */
-const USER_SETTINGS_FILES = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
+const APP_ENV_AND_WORKER_FILE_PATTERN = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
 
 /**
  * Names the planned VIPs, IPv6 address and certificates that a load balancer does not have yet. The internal VIP is
@@ -149,7 +151,7 @@ const USER_SETTINGS_FILES = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$
  *
  * @param allowed whether the ports already allow the new external addresses
  */
-function findMissingPrerequisites(plan: Plan, id: string, bundle: string, allowed: boolean): string[] {
+function listUndeployedIpsAndCertificates(plan: Plan, id: string, bundle: string, allowed: boolean): string[] {
   const node = plan.loadBalancers.find((each) => each.id === id)!;
   const vips = new Set(fileInBundle(bundle, "/etc/ha-cluster/vips").split("\n"));
   const addresses = fileInBundle(bundle, "/etc/ha-cluster/addresses");

@@ -1,5 +1,5 @@
 import { MAX_DATACENTERS, type Spec } from "../../config/spec";
-import { internalAddress } from "../addresses";
+import { computeInternalAddress } from "../addresses";
 import type { Server } from "../servers";
 import { getDatabaseEngine } from "../../tiers/database/engines";
 import type { DatabaseCluster, DatabaseNode } from "../../tiers/database/cluster";
@@ -26,7 +26,7 @@ export function planDatabase(spec: Spec, servers: Server[], witness?: Server): D
     user: APP_DATABASE_NAME,
     ...(spec.database.access && { access: spec.database.access }),
     possiblePeers: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
-      internalAddress(spec, "database", { slot: index + 1, row: 0 }),
+      computeInternalAddress(spec, "database", { slot: index + 1, row: 0 }),
     ),
     nodes: servers.map(node),
     ...(witness && { witness: node(witness) }),

@@ -4,7 +4,7 @@ import {
   type Frontend,
   type HaproxyPeers,
   HAPROXY_PEERS_PORT,
-  type StatusCheck,
+  type DatabaseStatusCheck,
 } from "../haproxy";
 import type { LoadBalancer } from "../servers";
 import {
@@ -12,7 +12,7 @@ import {
   DATABASE_IDLE_SECONDS,
   DATABASE_KEEPALIVE,
   ELECTED_WRITER_CHECK_TIMERS,
-  STORE_TIMERS,
+  STORE_HAPROXY_TIMERS,
 } from "../timers";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { databaseBackendOf, getDatabaseEngine, READERS_BACKEND } from "../../tiers/database/engines";
@@ -37,7 +37,9 @@ export function planDatabaseFrontends(database: DatabaseCluster): Frontend[] {
   return [
     {
       ...frontend(DATABASE_FRONTEND, port, backend),
-      ...(getDatabaseEngine(database).writer === "elected" && { waitsFor: { backend, seconds: STORE_TIMERS.wait } }),
+      ...(getDatabaseEngine(database).writerSelection === "elected" && {
+        waitsFor: { backend, seconds: STORE_HAPROXY_TIMERS.wait },
+      }),
     },
     ...(readPort === undefined ? [] : [frontend(READERS_FRONTEND, readPort, READERS_BACKEND)]),
   ];
@@ -48,8 +50,12 @@ export function planDatabaseFrontends(database: DatabaseCluster): Frontend[] {
  * one of two transactions that change the same row would fail at commit.
  */
 export function planDatabaseBackends(database: DatabaseCluster): Backend[] {
-  const { writer, ports } = getDatabaseEngine(database);
-  const backend = (name: string, check: Omit<StatusCheck, "kind" | "port">, hasSingleWriter: boolean): Backend => ({
+  const { writerSelection: writer, ports } = getDatabaseEngine(database);
+  const backend = (
+    name: string,
+    check: Omit<DatabaseStatusCheck, "kind" | "port">,
+    hasSingleWriter: boolean,
+  ): Backend => ({
     name,
     mode: "tcp",
     check: { kind: "status", port: database.statusPort, ...check },
@@ -87,7 +93,7 @@ export function planHaproxyPeers(
   local: LoadBalancer,
   balancers: readonly LoadBalancer[],
 ): HaproxyPeers | undefined {
-  if (getDatabaseEngine(database).writer !== "sticky") return undefined;
+  if (getDatabaseEngine(database).writerSelection !== "sticky") return undefined;
   const members = balancers.map(({ id, internal }) => ({ name: id, address: internal, port: HAPROXY_PEERS_PORT }));
   return { local: local.id, members: members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
 }

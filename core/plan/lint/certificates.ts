@@ -7,7 +7,7 @@ import {
   parseCertificates,
   formatIsoDate,
   digestPem,
-  earliestExpiry,
+  earliestCertificateExpiry,
   findChainDefects,
   checkMissingIssuer,
 } from "./chain";
@@ -17,7 +17,7 @@ import { internalPlanError } from "./report";
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** A certificate causes a warning this many days before it expires. Let's Encrypt clients renew 30 days before. */
-export const EXPIRY_WARNING_DAYS = 21;
+export const CERTIFICATE_EXPIRY_WARNING_DAYS = 21;
 
 type DeployedCertificates = Pick<DeployedLayout, "certificates">;
 
@@ -67,9 +67,9 @@ export function* listCertificateWarnings(
     for (const { cause, hint } of faults) yield { path, cause, hint };
     const keyProblem = checkKeyType(chain[0]!);
     if (keyProblem) yield { path, cause: keyProblem.cause, hint: UNSUPPORTED_KEY_TYPE_HINT };
-    const expiry = earliestExpiry(chain);
+    const expiry = earliestCertificateExpiry(chain);
     const days = Math.floor((expiry - now.getTime()) / DAY_MS);
-    if (days >= 0 && days < EXPIRY_WARNING_DAYS)
+    if (days >= 0 && days < CERTIFICATE_EXPIRY_WARNING_DAYS)
       yield {
         path,
         cause: `expires on ${formatIsoDate(expiry)}, in ${days} days`,

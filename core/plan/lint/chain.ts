@@ -38,7 +38,7 @@ export function* findChainDefects(chain: readonly X509Certificate[], now: Date):
   );
   if (brokenIndex >= 0) {
     yield {
-      cause: `block ${brokenIndex + 2} (${shortSubject(chain[brokenIndex + 1]!)}) did not issue block ${brokenIndex + 1} (${shortSubject(chain[brokenIndex]!)}), so clients cannot verify the chain`,
+      cause: `block ${brokenIndex + 2} (${shortCertificateSubject(chain[brokenIndex + 1]!)}) did not issue block ${brokenIndex + 1} (${shortCertificateSubject(chain[brokenIndex]!)}), so clients cannot verify the chain`,
       hint: "put the server certificate first, and follow each certificate with its issuer",
       isFatal: true,
     };
@@ -48,7 +48,7 @@ export function* findChainDefects(chain: readonly X509Certificate[], now: Date):
   }
   yield* checkNamesAndKeyUsage(chain[0]!);
   for (const [index, each] of chain.entries()) {
-    const blockLabel = index === 0 ? "" : `block ${index + 1} (${shortSubject(each)}) `;
+    const blockLabel = index === 0 ? "" : `block ${index + 1} (${shortCertificateSubject(each)}) `;
     yield* checkValidityPeriod(each, blockLabel, now);
     const weakness = findCertificateWeakness(each);
     if (weakness === undefined) continue;
@@ -73,13 +73,13 @@ export function checkMissingIssuer(
   if (isIssuerOf(last, last) || roots.some((root) => isIssuerOf(new X509Certificate(root), last))) return undefined;
   const url = /CA Issuers - URI:(\S+)/.exec(last.infoAccess ?? "")?.[1];
   return {
-    cause: `ends with block ${chain.length} (${shortSubject(last)}), whose issuer (${lastLine(last.issuer)}) is missing: browsers often download a missing issuer, but curl, phones and other servers do not`,
+    cause: `ends with block ${chain.length} (${shortCertificateSubject(last)}), whose issuer (${lastLine(last.issuer)}) is missing: browsers often download a missing issuer, but curl, phones and other servers do not`,
     hint: `append the issuer's certificate${url === undefined ? "" : ` from ${url} (\`openssl x509 -inform der\` converts it to PEM)`}; for a private CA, append its root certificate`,
   };
 }
 
 /** The earliest expiry time in the chain, in milliseconds since 1970. */
-export function earliestExpiry(chain: readonly X509Certificate[]): number {
+export function earliestCertificateExpiry(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map((each) => Date.parse(each.validTo)));
 }
 
@@ -140,7 +140,7 @@ function findCertificateWeakness(certificate: X509Certificate): string | undefin
   }
 }
 
-function shortSubject(certificate: X509Certificate): string {
+function shortCertificateSubject(certificate: X509Certificate): string {
   return lastLine(certificate.subject);
 }
 

@@ -15,7 +15,7 @@ import { checkVrrp } from "./vrrp";
 /**
  * Finds the errors that are only visible once the cluster has been planned: conflicts with the servers' addresses, and
  * parts of the plan that disagree. Each part is compared with the stack file; the plan's own decisions are not computed
- * a second time. `checkRendered` then compares the rendered files with the plan.
+ * a second time. `checkRenderedFiles` then compares the rendered files with the plan.
  *
  * @param now the time at which certificates must be valid
  * @param deployed the deployed state; defects of certificates that are already deployed do not block a run

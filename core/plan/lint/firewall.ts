@@ -57,7 +57,9 @@ export function* checkAllowedTraffic(
     cloudFlows[zone]?.filter(among) ?? [],
     inCloud,
     ({ fromZone, from, family }) =>
-      fromZone === undefined ? from : [...members[fromZone]![family], ...allowedPairRanges(planned, fromZone)],
+      fromZone === undefined
+        ? from
+        : [...members[fromZone]![family], ...listAllowedAddressPairRanges(planned, fromZone)],
   );
 }
 
@@ -92,7 +94,7 @@ export function addressesByFirewallZone({
  * The extra sources that Neutron allows when a rule names this zone's security group: its allowed address pairs that
  * are ranges.
  */
-function allowedPairRanges({ loadBalancers }: Plan, zone: FirewallZone): string[] {
+function listAllowedAddressPairRanges({ loadBalancers }: Plan, zone: FirewallZone): string[] {
   if (zone !== "lb-external" && zone !== "lb-internal") return [];
   const pairs = loadBalancers.flatMap((node) => (zone === "lb-internal" ? node.internalPairs : node.externalPairs));
   return [...new Set(pairs.filter((pair) => pair.includes("/")))];
@@ -138,7 +140,7 @@ function* checkFirewallZoneRules(
   const paths = new Map<string, string>();
   for (const opening of required) {
     addAllowedSources(needed, opening, opening.from);
-    if (!paths.has(formatTraffic(opening))) paths.set(formatTraffic(opening), opening.path);
+    if (!paths.has(formatProtocolAndPort(opening))) paths.set(formatProtocolAndPort(opening), opening.path);
   }
   for (const [traffic, from] of needed) {
     const allowed = open.get(traffic);
@@ -180,12 +182,12 @@ function addAllowedSources(
   flow: Omit<RequiredTraffic, "path" | "from">,
   from: readonly string[],
 ): void {
-  const sources = openings.get(formatTraffic(flow)) ?? new Set();
+  const sources = openings.get(formatProtocolAndPort(flow)) ?? new Set();
   const all = [...sources, ...from];
   const allowsAnySource = from.length === 0 || all.some((sender) => sender === ANY_SOURCE || sender.endsWith("/0"));
-  openings.set(formatTraffic(flow), new Set(allowsAnySource ? [ANY_SOURCE] : all));
+  openings.set(formatProtocolAndPort(flow), new Set(allowsAnySource ? [ANY_SOURCE] : all));
 }
 
-function formatTraffic({ family, protocol, port }: Omit<RequiredTraffic, "path" | "from">): string {
+function formatProtocolAndPort({ family, protocol, port }: Omit<RequiredTraffic, "path" | "from">): string {
   return `${family} ${protocol}${port === undefined ? "" : ` ${port}`}`;
 }

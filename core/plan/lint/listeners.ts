@@ -18,7 +18,7 @@ import { getStoreBackendName, getStoreDefinition } from "../../tiers/store/store
 
 /** A port that haproxy must listen on, and where its requests must go. */
 interface ExpectedListener {
-  path: string;
+  stackKeyPath: string;
   port: number;
   /** The IPv4 and IPv6 addresses of all VIPs that haproxy must bind on this port. */
   addresses: string[];
@@ -27,7 +27,7 @@ interface ExpectedListener {
   certificate?: string;
   action: RoutingRule["action"];
   /** The requests on this port that belong to the service. */
-  matches: RequestMatch[];
+  requestMatches: RequestMatch[];
 }
 
 const CHECKED_SOURCE_FILE = "core/plan/planHaproxy.ts";
@@ -46,13 +46,13 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
       ),
     ),
     ...(planned.database
-      ? [internalListener(spec, "database.port", spec.database.port, databaseBackendOf(spec.database))]
+      ? [expectedInternalVipListener(spec, "database.port", spec.database.port, databaseBackendOf(spec.database))]
       : []),
     ...(spec.database.readPort === undefined
       ? []
-      : [internalListener(spec, "database.readPort", spec.database.readPort, READERS_BACKEND)]),
+      : [expectedInternalVipListener(spec, "database.readPort", spec.database.readPort, READERS_BACKEND)]),
     ...spec.stores.map(({ name }) =>
-      internalListener(spec, `stores.${name}`, getStoreDefinition(name).port, getStoreBackendName(name)),
+      expectedInternalVipListener(spec, `stores.${name}`, getStoreDefinition(name).port, getStoreBackendName(name)),
     ),
   ];
   yield* checkEachLoadBalancer(planned, function* (node) {
@@ -61,27 +61,56 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
   });
 }
 
-function internalListener({ internal }: Spec, path: string, port: number, backend: string): ExpectedListener {
-  return { path, port, addresses: [internal.vip], mode: "tcp", action: { backend }, matches: [{}] };
+function expectedInternalVipListener(
+  { internal }: Spec,
+  path: string,
+  port: number,
+  backend: string,
+): ExpectedListener {
+  return {
+    stackKeyPath: path,
+    port,
+    addresses: [internal.vip],
+    mode: "tcp",
+    action: { backend },
+    requestMatches: [{}],
+  };
 }
 
 function expectedListeners(service: Service, addresses: string[]): ExpectedListener[] {
   const path = `services.${service.name}`;
   const toServers = { backend: service.name };
   if (service.kind === "tcp") {
-    return [{ path: `${path}.tcp`, port: service.port, addresses, mode: "tcp", action: toServers, matches: [{}] }];
+    return [
+      {
+        stackKeyPath: `${path}.tcp`,
+        port: service.port,
+        addresses,
+        mode: "tcp",
+        action: toServers,
+        requestMatches: [{}],
+      },
+    ];
   }
   const { http, https, redirect } = service;
   const matches = listRequestMatches(service);
   const listeners: ExpectedListener[] = [];
   if (http !== undefined) {
     const action = redirect && https ? { redirectToHttps: https.port } : toServers;
-    listeners.push({ path: `${path}.http`, port: http, addresses, mode: "http", scheme: "http", action, matches });
+    listeners.push({
+      stackKeyPath: `${path}.http`,
+      port: http,
+      addresses,
+      mode: "http",
+      scheme: "http",
+      action,
+      requestMatches: matches,
+    });
   }
   if (https) {
     const certificate = certificatePath(https.certificate);
-    const tlsSettings = { mode: "http", scheme: "https", certificate, action: toServers, matches } as const;
-    listeners.push({ path: `${path}.https`, port: https.port, addresses, ...tlsSettings });
+    const tlsSettings = { mode: "http", scheme: "https", certificate, action: toServers, requestMatches: matches } as const;
+    listeners.push({ stackKeyPath: `${path}.https`, port: https.port, addresses, ...tlsSettings });
   }
   return listeners;
 }
@@ -98,7 +127,7 @@ function* checkBinds({ frontends }: HaproxyPlan, required: ExpectedListener[]): 
       if (found) yield* checkBind(found.frontend, found.bind, listener);
       else
         yield internalPlanError(
-          listener.path,
+          listener.stackKeyPath,
           `haproxy has no bind for ${key}, so it refuses connections there`,
           CHECKED_SOURCE_FILE,
         );
@@ -118,7 +147,7 @@ function* checkBinds({ frontends }: HaproxyPlan, required: ExpectedListener[]): 
  * on several VIPs is reported once.
  */
 function* checkBind(frontend: Frontend, bind: Bind, listener: ExpectedListener): Iterable<Problem> {
-  const { path, mode, scheme, certificate } = listener;
+  const { stackKeyPath: path, mode, scheme, certificate } = listener;
   if (frontend.mode !== mode || frontend.scheme !== scheme) {
     const [actual, expected] = [frontend, listener].map((each) => each.scheme ?? each.mode);
     yield internalPlanError(
@@ -131,7 +160,7 @@ function* checkBind(frontend: Frontend, bind: Bind, listener: ExpectedListener):
     const cause = `is bound with the certificate ${bind.certificate ?? "(none)"} rather than ${certificate ?? "none"}`;
     yield internalPlanError(path, cause, CHECKED_SOURCE_FILE);
   }
-  for (const { host, path: requestPath } of listener.matches.map(buildMatchingRequest)) {
+  for (const { host, path: requestPath } of listener.requestMatches.map(buildMatchingRequest)) {
     const rule = findRoutingRule(frontend, bind, host, requestPath);
     const [actualTarget, expectedTarget] = [rule?.action, listener.action].map(describeRoutingAction);
     if (actualTarget !== expectedTarget)

@@ -27,14 +27,14 @@ const OTHER_PROVIDER_HINT =
   "if the clusters are on different providers' networks, keep their stack files in separate folders";
 
 /** The IP addresses that a deployed stack already uses on the provider's network. */
-export interface NetworkUsage {
+export interface DeployedAddressUsage {
   /** Whether any of the stack's load balancers has been configured. */
   isDeployed: boolean;
   /** The stack's VIPs and the external IP addresses of its load balancers. */
   addresses: ReadonlySet<string>;
 }
 
-export const NO_NETWORK_USAGE: NetworkUsage = { isDeployed: false, addresses: new Set() };
+export const NO_DEPLOYED_ADDRESSES: DeployedAddressUsage = { isDeployed: false, addresses: new Set() };
 
 interface TenantConflict extends Problem {
   /**
@@ -52,7 +52,7 @@ interface TenantConflict extends Problem {
 export function checkTenantConflicts(
   own: Tenant,
   others: readonly Tenant[],
-  inUse: NetworkUsage,
+  inUse: DeployedAddressUsage,
 ): { problems: Problem[]; warnings: Problem[] } {
   const conflicts = others.flatMap((other) => [
     ...findNameConflicts(own, other, inUse),
@@ -90,7 +90,7 @@ function usesOpenStack({ spec }: Tenant): boolean {
  * Finds resource names that two clusters in one OpenStack project would share. Neutron and Nova allow duplicate names,
  * except for the key pairs of one user.
  */
-function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
+function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: DeployedAddressUsage): TenantConflict[] {
   if (!usesOpenStack(own) || !usesOpenStack(other) || own.cloud !== other.cloud) return [];
   const { customer, clusterName } = own.spec;
   if (clusterName === other.spec.clusterName)
@@ -113,7 +113,7 @@ function findNameConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUs
   ];
 }
 
-function findAddressConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): TenantConflict[] {
+function findAddressConflicts(own: Tenant, other: Tenant, inUse: DeployedAddressUsage): TenantConflict[] {
   const theirs = new Map(listAddressClaims(other).map((each) => [each.address, each]));
   return listAddressClaims(own).flatMap(({ address, path, serverId: of }) => {
     const owner = theirs.get(address);
@@ -121,7 +121,7 @@ function findAddressConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): 
     return [
       {
         path,
-        cause: `${formatOwnerPrefix(of)}${address} is also ${describeAddressOwner(owner, other)}`,
+        cause: `${formatServerPossessive(of)}${address} is also ${describeAddressOwner(owner, other)}`,
         hint: `change the address in one of the two stack files; ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: inUse.addresses.has(address),
       },
@@ -130,7 +130,7 @@ function findAddressConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): 
 }
 
 /** Reports overlapping /64s once per pair of stacks, because stacks with the same prefix overlap in all of them. */
-function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): TenantConflict[] {
+function findSubnetConflicts(own: Tenant, other: Tenant, inUse: DeployedAddressUsage): TenantConflict[] {
   const [ours, theirs] = [listSubnetClaims(own), listSubnetClaims(other)];
   const subnetsInUse = own.plan.loadBalancers.every(
     ({ external: { ipv6 } }) => ipv6 !== undefined && inUse.addresses.has(ipv6),
@@ -144,7 +144,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
     return [
       {
         path: one.path,
-        cause: `${formatOwnerPrefix(one.serverId)}${formatNetwork(one.subnet)} is also ${describeAddressOwner(each, other)}${overlapping.length > 1 ? `, and ${overlapping.length - 1} more /64s overlap` : ""}`,
+        cause: `${formatServerPossessive(one.serverId)}${formatNetwork(one.subnet)} is also ${describeAddressOwner(each, other)}${overlapping.length > 1 ? `, and ${overlapping.length - 1} more /64s overlap` : ""}`,
         hint: `assign different /64s to one of the customers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
         isAlreadyInUse: subnetsInUse,
       },
@@ -158,13 +158,13 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
   return [
     ...findContained(own, theirs).map(({ each: { address, path, serverId: of }, found }) => ({
       path,
-      cause: `${formatOwnerPrefix(of)}${address} is in ${formatNetwork(found.subnet)}, which is ${describeAddressOwner(found, other)}`,
+      cause: `${formatServerPossessive(of)}${address} is in ${formatNetwork(found.subnet)}, which is ${describeAddressOwner(found, other)}`,
       hint: `choose addresses from an unused /64; ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: inUse.addresses.has(address),
     })),
     ...findContained(other, ours).map(({ each, found }) => ({
       path: found.path,
-      cause: `${formatOwnerPrefix(found.serverId)}${formatNetwork(found.subnet)} contains ${each.address}, which is ${describeAddressOwner(each, other)}`,
+      cause: `${formatServerPossessive(found.serverId)}${formatNetwork(found.subnet)} contains ${each.address}, which is ${describeAddressOwner(each, other)}`,
       hint: `assign different /64s to the servers (external.ipv6.firstSubnet); ${OTHER_PROVIDER_HINT}`,
       isAlreadyInUse: subnetsInUse,
     })),
@@ -172,7 +172,7 @@ function findSubnetConflicts(own: Tenant, other: Tenant, inUse: NetworkUsage): T
 }
 
 /** Finds VIP ranges that overlap another customer's. An overlap lets both customers choose the same VIP. */
-function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
+function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: DeployedAddressUsage): TenantConflict[] {
   return own.spec.external.vipRanges.flatMap((range, index) => {
     const theirs = other.spec.external.vipRanges.findIndex((each) =>
       networksOverlap(parseNetworkOrThrow(range), parseNetworkOrThrow(each)),
@@ -193,7 +193,7 @@ function findVipRangeConflicts(own: Tenant, other: Tenant, { isDeployed }: Netwo
  * Finds a VRRP router id that two clusters on one network share. Unicast adverts reach only the peers. Multicast
  * adverts reach every VRRP router on the network that has the same router id.
  */
-function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: NetworkUsage): TenantConflict[] {
+function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: DeployedAddressUsage): TenantConflict[] {
   const external = ({ spec }: Tenant): Network => parseNetworkOrThrow(spec.external.ipv4.cidr);
   const usesMulticast = [own, other].some(({ spec }) => spec.vrrp.transport === "multicast");
   const { ipv4 } = own.spec.vrrp.routerIds;
@@ -209,7 +209,7 @@ function findRouterIdConflicts(own: Tenant, other: Tenant, { isDeployed }: Netwo
   ];
 }
 
-function formatOwnerPrefix(of: string | undefined): string {
+function formatServerPossessive(of: string | undefined): string {
   return of === undefined ? "" : `${of}'s `;
 }
 

@@ -1,6 +1,6 @@
 import type { Problem } from "../../config/problems";
 import { formatKeyPath } from "../../config/schema/messages";
-import type { HaproxyPlan, StatusCheck } from "../haproxy";
+import type { HaproxyPlan, DatabaseStatusCheck } from "../haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import type { HaproxyTimers } from "../timers";
 import type { TrackScript } from "../vrrp";
@@ -19,9 +19,9 @@ export const HAPROXY_RELOAD_SECONDS = 1;
 /** A rule that one keepalived or haproxy duration must not exceed another, with the reason for the rule. */
 interface TimerRule<T> {
   name: string;
-  why: string;
+  reason: string;
   /** Returns a duration and its limit, in seconds, each followed by its label for the message. */
-  measure: (timers: T) => [seconds: number, what: string, limit: number, limitWhat: string];
+  getDurationAndLimit: (timers: T) => [seconds: number, what: string, limit: number, limitWhat: string];
 }
 
 /**
@@ -31,13 +31,13 @@ interface TimerRule<T> {
 const TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript>[] = [
   {
     name: "a script run skips at most one interval",
-    why: "keepalived does not start a script that is still running, so a long run delays the detection of a failure",
-    measure: ({ timeout, interval }) => [timeout, "timeout", 2 * interval, "2 × interval"],
+    reason: "keepalived does not start a script that is still running, so a long run delays the detection of a failure",
+    getDurationAndLimit: ({ timeout, interval }) => [timeout, "timeout", 2 * interval, "2 × interval"],
   },
   {
     name: "a failure moves the VIPs within the detection limit",
-    why: "clients of the load balancer get no response while a keepalived check script hangs",
-    measure: ({ timeout, interval, fall }) => [
+    reason: "clients of the load balancer get no response while a keepalived check script hangs",
+    getDurationAndLimit: ({ timeout, interval, fall }) => [
       interval + fall * Math.max(timeout, interval),
       "interval + fall × timeout",
       MAX_FAILURE_DETECTION_SECONDS,
@@ -50,8 +50,8 @@ const TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript>[] = [
 const HAPROXY_TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[] = [
   {
     name: "a reload does not count as a failure",
-    why: "otherwise every change to haproxy.cfg moves the VIPs",
-    measure: ({ fall, interval }) => [
+    reason: "otherwise every change to haproxy.cfg moves the VIPs",
+    getDurationAndLimit: ({ fall, interval }) => [
       HAPROXY_RELOAD_SECONDS,
       "a reload",
       (fall - 1) * interval,
@@ -60,8 +60,8 @@ const HAPROXY_TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript & { backend: Hapro
   },
   {
     name: "a backend server is marked down before a load balancer fails over",
-    why: "a stall that fails both checks must remove one backend server, not move the VIPs and drop all connections",
-    measure: ({ backend, fall, interval }) => [
+    reason: "a stall that fails both checks must remove one backend server, not move the VIPs and drop all connections",
+    getDurationAndLimit: ({ backend, fall, interval }) => [
       backend.fall * backend.inter,
       "haproxy's fall × inter",
       fall * interval,
@@ -78,13 +78,13 @@ const HAPROXY_TRACK_SCRIPT_TIMER_RULES: TimerRule<TrackScript & { backend: Hapro
 const HAPROXY_TIMER_RULES: TimerRule<HaproxyTimers>[] = [
   {
     name: "a check times out within the time needed to mark a refusing server down",
-    why: "haproxy does not start a second check of a server while one is running",
-    measure: ({ check, inter, fall }) => [check, "timeout check", fall * inter, "fall × inter"],
+    reason: "haproxy does not start a second check of a server while one is running",
+    getDurationAndLimit: ({ check, inter, fall }) => [check, "timeout check", fall * inter, "fall × inter"],
   },
   {
     name: "a hanging server is marked down within the detection limit",
-    why: "a hanging server keeps receiving requests until haproxy marks it down",
-    measure: ({ check, inter, fall }) => [
+    reason: "a hanging server keeps receiving requests until haproxy marks it down",
+    getDurationAndLimit: ({ check, inter, fall }) => [
       fall * (inter + check),
       "fall × (inter + timeout check)",
       MAX_FAILURE_DETECTION_SECONDS,
@@ -93,8 +93,9 @@ const HAPROXY_TIMER_RULES: TimerRule<HaproxyTimers>[] = [
   },
   {
     name: "retries last until the failed server is marked down",
-    why: "the last retry goes to another server (option redispatch), so the failed server must be marked down by then",
-    measure: ({ fall, inter, connect, retries }) => [
+    reason:
+      "the last retry goes to another server (option redispatch), so the failed server must be marked down by then",
+    getDurationAndLimit: ({ fall, inter, connect, retries }) => [
       fall * (inter + Math.min(connect, inter)),
       "fall × (inter + the check's connection)",
       retries * connect,
@@ -103,13 +104,18 @@ const HAPROXY_TIMER_RULES: TimerRule<HaproxyTimers>[] = [
   },
   {
     name: "the request timeout expires before the client timeout",
-    why: "`timeout client` would otherwise close the connection without a 408 response",
-    measure: ({ httpRequest, client }) => [httpRequest, "timeout http-request", client, "timeout client"],
+    reason: "`timeout client` would otherwise close the connection without a 408 response",
+    getDurationAndLimit: ({ httpRequest, client }) => [httpRequest, "timeout http-request", client, "timeout client"],
   },
   {
     name: "an idle connection is kept no longer than a busy one",
-    why: "`timeout client` would close the idle connection first",
-    measure: ({ httpKeepAlive, client }) => [httpKeepAlive, "timeout http-keep-alive", client, "timeout client"],
+    reason: "`timeout client` would close the idle connection first",
+    getDurationAndLimit: ({ httpKeepAlive, client }) => [
+      httpKeepAlive,
+      "timeout http-keep-alive",
+      client,
+      "timeout client",
+    ],
   },
 ];
 
@@ -118,15 +124,15 @@ interface RouteTimeouts {
   client: number;
   server: number;
   /** The longest `timeout server` among the frontend's backends. */
-  slowest: number;
+  longestServerTimeout: number;
   hardStopAfter: number;
 }
 
 const ROUTE_TIMEOUT_RULES: TimerRule<RouteTimeouts>[] = [
   {
     name: "a reload closes no connection before its timeout",
-    why: "the old process exits after hard-stop-after and closes its remaining connections",
-    measure: ({ client, server, hardStopAfter }) => [
+    reason: "the old process exits after hard-stop-after and closes its remaining connections",
+    getDurationAndLimit: ({ client, server, hardStopAfter }) => [
       Math.max(client, server),
       "the longer of timeout client and timeout server",
       hardStopAfter,
@@ -135,26 +141,31 @@ const ROUTE_TIMEOUT_RULES: TimerRule<RouteTimeouts>[] = [
   },
   {
     name: "the client timeout covers the server timeout",
-    why: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
-    measure: ({ client, server }) => [server, "timeout server", client, "timeout client"],
+    reason: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
+    getDurationAndLimit: ({ client, server }) => [server, "timeout server", client, "timeout client"],
   },
   {
     name: "the server timeout covers the client timeout",
-    why: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
-    measure: ({ client, slowest }) => [client, "timeout client", slowest, "the longest timeout server behind it"],
+    reason: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
+    getDurationAndLimit: ({ client, longestServerTimeout: slowest }) => [
+      client,
+      "timeout client",
+      slowest,
+      "the longest timeout server behind it",
+    ],
   },
 ];
 
-const DATABASE_CHECK_TIMER_RULES: TimerRule<StatusCheck & { timers: HaproxyTimers }>[] = [
+const DATABASE_CHECK_TIMER_RULES: TimerRule<DatabaseStatusCheck & { timers: HaproxyTimers }>[] = [
   {
     name: "a failing database is checked more often",
-    why: "fastinter replaces inter after the first unexpected response",
-    measure: ({ inter, fastInter }) => [fastInter, "fastinter", inter, "inter"],
+    reason: "fastinter replaces inter after the first unexpected response",
+    getDurationAndLimit: ({ inter, fastInter }) => [fastInter, "fastinter", inter, "inter"],
   },
   {
     name: "a hanging database is marked down within the detection limit",
-    why: "writes keep going to a hanging database node until haproxy marks it down",
-    measure: ({ inter, fastInter, timers, fall = timers.fall }) => [
+    reason: "writes keep going to a hanging database node until haproxy marks it down",
+    getDurationAndLimit: ({ inter, fastInter, timers, fall = timers.fall }) => [
       inter + timers.check + (fall - 1) * (fastInter + timers.check),
       "inter + timeout check + (fall - 1) × (fastinter + timeout check)",
       MAX_FAILURE_DETECTION_SECONDS,
@@ -188,7 +199,7 @@ export function* checkTimers(planned: Plan): Iterable<Problem> {
 }
 
 function* checkTimerRules<T>(rules: TimerRule<T>[], where: string, timers: T): Iterable<Problem> {
-  for (const { name, why, measure: most } of rules) {
+  for (const { name, reason: why, getDurationAndLimit: most } of rules) {
     const [seconds, label, limit, limitLabel] = most(timers);
     if (seconds <= limit) continue;
     const cause = `${where} violates the rule “${name}”: ${label} (${seconds} s) exceeds ${limitLabel} (${limit} s); ${why}`;
@@ -206,7 +217,12 @@ function listRouteTimeouts({ frontends, backends, timers }: HaproxyPlan): [where
       const where = `haproxy's frontend ${name} to backend ${target}`;
       return server === undefined
         ? []
-        : [[where, { client: clientTimeout, server, slowest, hardStopAfter: timers.hardStopAfter }]];
+        : [
+            [
+              where,
+              { client: clientTimeout, server, longestServerTimeout: slowest, hardStopAfter: timers.hardStopAfter },
+            ],
+          ];
     });
   });
 }

@@ -1,7 +1,7 @@
 import type { IpFamily } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec";
-import { rangeContains } from "../addressPairs";
+import { ipRangeContains } from "../addressPairs";
 import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../plan";
 import type { VrrpInstance } from "../vrrp";
 import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
@@ -10,7 +10,7 @@ interface ExpectedVip {
   /** The stack file key that defines the VIP. */
   path: string;
   address: string;
-  instance: VrrpInstance["name"];
+  vrrpInstanceName: VrrpInstance["name"];
   prefixLength: number;
 }
 
@@ -46,7 +46,7 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
             {
               path: `vips.${vip.name}.${family}`,
               address: vip[family],
-              instance: VRRP_INSTANCE_BY_FAMILY[family],
+              vrrpInstanceName: VRRP_INSTANCE_BY_FAMILY[family],
               prefixLength: HOST_PREFIX_LENGTH[family],
             },
           ],
@@ -55,7 +55,7 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
   const internalVip: ExpectedVip = {
     path: "internal.vip",
     address: spec.internal.vip,
-    instance: "INTERN",
+    vrrpInstanceName: "INTERN",
     prefixLength: HOST_PREFIX_LENGTH.ipv4,
   };
   const forwardedRanges = ALL_UNICAST_RANGES.map((address) => ({ path: "internal.cidr", address }));
@@ -75,7 +75,7 @@ function* checkAddressPairs(
   const file = "core/plan/addressPairs.ts";
   const unclaimed = new Set(pairs);
   for (const { path, address } of required) {
-    const range = pairs.find((pair) => ranges.includes(pair) && rangeContains(pair, address));
+    const range = pairs.find((pair) => ranges.includes(pair) && ipRangeContains(pair, address));
     if (unclaimed.delete(range ?? address) || range !== undefined) continue;
     const cause = `${address} is not an allowed address pair of the ${port} port, so the hypervisor drops packets from it`;
     yield internalPlanError(path, cause, file);
@@ -113,10 +113,10 @@ function* checkVrrpInstanceAddresses(node: PlannedLoadBalancer, required: Expect
         );
       } else if (!vip) {
         yield internalPlanError("(keepalived)", `${name} has the virtual address ${address}, which is not a VIP`, file);
-      } else if (vip.instance !== name) {
+      } else if (vip.vrrpInstanceName !== name) {
         yield internalPlanError(
           vip.path,
-          `${address} is in the VRRP instance ${name}, but belongs in ${vip.instance}`,
+          `${address} is in the VRRP instance ${name}, but belongs in ${vip.vrrpInstanceName}`,
           file,
         );
       } else if (prefixLength !== vip.prefixLength || actualDevice !== device) {
@@ -126,7 +126,7 @@ function* checkVrrpInstanceAddresses(node: PlannedLoadBalancer, required: Expect
       seen.add(address);
     }
   }
-  for (const { path, address, instance } of missing.values()) {
+  for (const { path, address, vrrpInstanceName: instance } of missing.values()) {
     yield internalPlanError(
       path,
       `${address} is not in any VRRP instance (it belongs in ${instance}), so it is unreachable`,

@@ -14,7 +14,7 @@ export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
   );
   yield* checkAdvertsMatch(planned);
   yield* checkPrimaryVip(spec, planned);
-  yield* checkPriorities(planned);
+  yield* checkVrrpPriorities(planned);
 }
 
 /**
@@ -60,7 +60,7 @@ function* checkVrrpVersion(
  * The fields of a VRRP advertisement. If one differs between load balancers, the advert is discarded or a second master
  * appears.
  */
-const ADVERT_FIELDS: [what: string, value: (instance: VrrpInstance) => string | number][] = [
+const VRRP_ADVERT_FIELDS: [what: string, value: (instance: VrrpInstance) => string | number][] = [
   ["virtual_router_id", (each) => each.routerId],
   ["VRRP version", (each) => each.version],
   ["advert interval", (each) => each.advertInterval],
@@ -77,7 +77,7 @@ function* checkAdvertsMatch({ loadBalancers, source }: Plan): Iterable<Problem> 
     ({ instance }) => instance.name,
   );
   for (const [name, instances] of members) {
-    for (const [field, value] of ADVERT_FIELDS) {
+    for (const [field, value] of VRRP_ADVERT_FIELDS) {
       const values = groupBy(instances, ({ instance }) => value(instance));
       if (values.size < 2) continue;
       const descriptions = [...values].map(([text, on]) => `${text} on ${on.map(({ id }) => id).join(", ")}`);
@@ -132,7 +132,7 @@ function* checkPrimaryVip(spec: Spec, { loadBalancers }: Plan): Iterable<Problem
  */
 const [MIN_VRRP_PRIORITY, MAX_VRRP_PRIORITY] = [1, 254];
 
-function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
+function* checkVrrpPriorities({ loadBalancers }: Plan): Iterable<Problem> {
   for (const { id, basePriority, syncGroup } of loadBalancers) {
     const differing = syncGroup.instances.filter((each) => each.priority !== basePriority);
     if (differing.length === 0) continue;

@@ -5,7 +5,7 @@ import { renderWorkerUnits } from "./workers";
 
 const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
 /** The secrets that ha-cluster itself passes to the application, such as the database password. */
-export const SECRET_SETTINGS_FILE = "/etc/ha-cluster/secrets/app.env";
+export const APP_DATABASE_CREDENTIALS_FILE = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/environment";
 /** The database password file for the application. It is outside /etc/ha-cluster, which only root can read. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";

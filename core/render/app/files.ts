@@ -14,7 +14,7 @@ import { HAPROXY_AGENT_UNIT_FILE } from "../../tiers/app/agent";
  * Renders the application's systemd unit. role-app-server.sh reads the runtime's name from the unit's `Description=`.
  */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
-  const { unit = "", type, start } = getAppRuntime(app).service;
+  const { unit = "", type, start } = getAppRuntime(app).systemdService;
   return `[Unit]
 Description=Application (${app.runtime})
 After=network-online.target

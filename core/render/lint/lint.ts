@@ -25,7 +25,7 @@ const CHECKED_FILES = [
  * Parses the rendered haproxy, keepalived and nftables files and compares them with the plan. The daemons' own syntax
  * checks accept a missing or extra bind, peer or rule. The same mistake on several servers is reported once.
  */
-export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => ConfigFile[]): Problem[] {
+export function checkRenderedFiles(plan: Plan, filesOf: (node: PlannedServer) => ConfigFile[]): Problem[] {
   const found = listServers(plan).flatMap((node) => {
     const files = filesOf(node);
     return CHECKED_FILES.flatMap(({ daemon, path, meant, read }) => {

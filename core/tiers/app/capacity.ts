@@ -15,13 +15,13 @@ export interface RequestCapacity {
  * How many load balancers can send requests at the same time: after the VIPs move, the old master finishes its
  * connections while the new master accepts new ones.
  */
-export const CONCURRENT_BALANCERS = 2;
+export const MAX_ACTIVE_LOAD_BALANCERS = 2;
 
 /**
  * The number of an application server's concurrent requests that are reserved for health checks, so that a server that
  * is busy with slow requests is not marked down.
  */
-export const HEALTH_CHECK_SLOTS = 2;
+export const RESERVED_HEALTH_CHECK_REQUESTS = 2;
 
 export function countConcurrentRequests({ processes, threads }: RequestCapacity): number {
   return processes * threads;
@@ -61,8 +61,8 @@ export function isDefaultCapacity(
 }
 
 /** How many concurrent requests one load balancer may send to a server for each of the services that share it. */
-export function requestsPerService(requests: number, services: number): number {
-  return Math.max(1, Math.floor((requests - HEALTH_CHECK_SLOTS) / CONCURRENT_BALANCERS / services));
+export function maxConcurrentRequestsPerService(requests: number, services: number): number {
+  return Math.max(1, Math.floor((requests - RESERVED_HEALTH_CHECK_REQUESTS) / MAX_ACTIVE_LOAD_BALANCERS / services));
 }
 
 /**
@@ -70,5 +70,5 @@ export function requestsPerService(requests: number, services: number): number {
  * request per service from each load balancer that sends traffic.
  */
 export function minimumConcurrencyForServices(services: number): number {
-  return HEALTH_CHECK_SLOTS + CONCURRENT_BALANCERS * services;
+  return RESERVED_HEALTH_CHECK_REQUESTS + MAX_ACTIVE_LOAD_BALANCERS * services;
 }

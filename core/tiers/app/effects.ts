@@ -2,7 +2,7 @@ import {
   defineStackKeyEffect,
   IMAGE_CHANGE_EFFECT,
   type StackKeyEffect,
-  defineSshSettingEffects,
+  describeSshSettingChanges,
 } from "../../base/effect";
 
 /** What changing each key of an application group does to a running cluster. */
@@ -95,5 +95,5 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     "refused",
     "An application host's internal address cannot change while load balancers send requests to it. Remove the host, run `pulumi up`, then add the host with the new address",
   ),
-  ...defineSshSettingEffects("appServers.<name>.hosts.<name>", "restart"),
+  ...describeSshSettingChanges("appServers.<name>.hosts.<name>", "restart"),
 };

@@ -24,7 +24,7 @@ export interface Runtime {
    */
   memoryMibPerProcess?: number;
   /** The runtime-specific part of app.service (systemd.service(5)). A reload activates a new release; without ExecReload, a restart does. */
-  service: {
+  systemdService: {
     /** Additional lines for the `[Unit]` section of app.service. */
     unit?: string;
     type: "notify" | "simple";
@@ -37,14 +37,14 @@ export interface Runtime {
    * Renders the runtime's configuration files and additional systemd units, which are identical on all servers of a
    * group. Changing one restarts the application.
    */
-  files: (capacity: RequestCapacity) => ConfigFile[];
+  renderConfigFiles: (capacity: RequestCapacity) => ConfigFile[];
   /**
    * The runtime's own folder in /var/cache. A pre-existing host that already has this folder is refused. The folder is
    * deleted when ha-cluster stops managing the host.
    */
   cacheDirectory?: string;
   /** Patterns that extract the process and thread counts from the runtime's rendered configuration files. */
-  capacityPatterns: RegExp[];
+  processThreadCountPatterns: RegExp[];
   /**
    * Regular expressions for the packages that only `ha-cluster patch` updates. The application loads some of their
    * files lazily, and would mix old and new ones until it restarts.

@@ -16,5 +16,5 @@ export function getAppRuntime({ runtime }: { runtime: string }): Runtime {
 }
 
 export function renderRuntimeFiles(node: { runtime: string; capacity: RequestCapacity }): ConfigFile[] {
-  return getAppRuntime(node).files(node.capacity);
+  return getAppRuntime(node).renderConfigFiles(node.capacity);
 }

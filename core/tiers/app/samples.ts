@@ -21,7 +21,7 @@ export function needsSampleAppRestart(
   server: { runtime: string; release?: unknown },
   files: readonly string[],
 ): boolean {
-  const reloads = getAppRuntime(server).service.start().includes("ExecReload=");
+  const reloads = getAppRuntime(server).systemdService.start().includes("ExecReload=");
   return server.release === undefined && !reloads && files.some((path) => path.startsWith(SAMPLE_APP_DIRECTORY));
 }
 

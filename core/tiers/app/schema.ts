@@ -1,7 +1,7 @@
 import { z } from "zod";
 import {
   docs,
-  fields,
+  fieldDescriptions,
   flavorSchema,
   imageSchema,
   perDatacenterSchema,
@@ -62,7 +62,7 @@ export const appServersSchema = z
           .register(docs, { description: "The image of the group's servers", default: "`image`" }),
         slots: z
           .array(wholeNumber("a slot", 1, MAX_ADDRESS_SLOTS, 1))
-          .register(fields, { what: "a list of slots", example: "[1]" })
+          .register(fieldDescriptions, { what: "a list of slots", example: "[1]" })
           .optional()
           .register(docs, {
             description:
@@ -87,7 +87,7 @@ export const appServersSchema = z
         }),
         workers: z
           .record(z.string(), text("a command", "php artisan queue:work"))
-          .register(fields, {
+          .register(fieldDescriptions, {
             what: "a map of commands that run in addition to the application",
             example: '{ queue: "php artisan queue:work" }',
           })
@@ -104,7 +104,7 @@ export const appServersSchema = z
         }),
         environment: z
           .record(z.string(), text("a setting of the application", "production"))
-          .register(fields, { what: "a map of environment variables", example: "{ RAILS_ENV: production }" })
+          .register(fieldDescriptions, { what: "a map of environment variables", example: "{ RAILS_ENV: production }" })
           .optional()
           .register(docs, {
             description: "An environment variable of the application",
@@ -113,7 +113,7 @@ export const appServersSchema = z
           }),
         secrets: z
           .record(z.string(), secret("a setting of the application, as a secret,", "{ secure: … }"))
-          .register(fields, {
+          .register(fieldDescriptions, {
             what: "a map of environment variables that are secrets",
             example: "{ SECRET_KEY_BASE: { secure: … } }",
             hidden: true,
@@ -126,7 +126,7 @@ export const appServersSchema = z
           }),
         uses: z
           .array(text("the name of a store", "redis"))
-          .register(fields, { what: "a list of stores", example: "[redis]" })
+          .register(fieldDescriptions, { what: "a list of stores", example: "[redis]" })
           .default([])
           .register(docs, {
             description:
@@ -140,7 +140,7 @@ export const appServersSchema = z
         }),
         addresses: z
           .array(text("an IPv4 address", "198.51.100.31"))
-          .register(fields, { what: "a list of IPv4 addresses", example: "[198.51.100.31, 198.51.100.32]" })
+          .register(fieldDescriptions, { what: "a list of IPv4 addresses", example: "[198.51.100.31, 198.51.100.32]" })
           .optional()
           .register(docs, {
             description: "A list of application servers that receive traffic, but that ha-cluster does not manage",
@@ -171,17 +171,17 @@ export const appServersSchema = z
                   },
                 }),
               })
-              .register(fields, {
+              .register(fieldDescriptions, {
                 what: "a map that describes the host",
                 example: '{ datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
               }),
           )
-          .register(fields, { what: "a map of hosts by name", example: "{ web1: { datacenter: dc1, … } }" })
+          .register(fieldDescriptions, { what: "a map of hosts by name", example: "{ web1: { datacenter: dc1, … } }" })
           .optional(),
       })
-      .register(fields, { what: "a map that describes the group", example: "{ perDatacenter: 1 }" }),
+      .register(fieldDescriptions, { what: "a map that describes the group", example: "{ perDatacenter: 1 }" }),
   )
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map of groups of application servers by name",
     example: "{ app: { perDatacenter: 1 } }",
   });

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { StackKeyEffect } from "../../base/effect";
-import { docs, fields, portSchema, secret, text, wholeNumber, booleanSchema } from "../../base/fields";
+import { docs, fieldDescriptions, portSchema, secret, text, wholeNumber, booleanSchema } from "../../base/fields";
 
 export const DEFAULT_KEEP_DAYS = 30;
 
@@ -56,7 +56,7 @@ export const backupSchema = z
         "The number of days for which [point-in-time recovery](backups.md#point-in-time-recovery) is possible. 0 turns off log archiving",
     }),
   })
-  .register(fields, {
+  .register(fieldDescriptions, {
     what: "a map that describes the backup destination",
     example: "{ host: backup.example.com, user: acme, path: /srv/backups/acme, … }",
     hidden: true,

@@ -1,14 +1,14 @@
 /** How `ha-cluster import` reads the SQL dumps of a database engine. */
 export interface DumpFormat {
   /** The names of the programs that write this dump format, for error messages. */
-  programs: string;
+  dumpProgramNames: string;
   /** Matches the header comment that identifies a dump of this format. */
   header: RegExp;
   /**
    * The database engine's binary dump format: its magic bytes, and the local command that converts standard input to
    * SQL.
    */
-  archive?: { magic: string; command: [string, ...string[]]; install: string };
+  binaryFormat?: { magic: string; command: [string, ...string[]]; install: string };
   createAdapter: (database: string) => DumpAdapter;
 }
 
@@ -31,31 +31,31 @@ export abstract class DumpAdapter {
   /** The line on which the current statement starts. */
   protected line = 1;
   /** The kind of the token that {@link scanToken} found last. */
-  protected kind: SqlToken["kind"] = "space";
-  private pending = "";
+  protected lastTokenKind: SqlToken["kind"] = "space";
+  private unparsedText = "";
   private rescanAtLength = 0;
   private sourceDatabase?: string;
 
   /** Adds the next chunk of the dump. Returns the rewritten SQL of the statements parsed since the last call. */
   push(chunk: string): string {
-    this.pending += chunk;
+    this.unparsedText += chunk;
     // Rescan an incomplete statement only after the buffered text has doubled, so that the total time stays linear.
-    return this.pending.length < this.rescanAtLength ? "" : this.adaptPendingStatements();
+    return this.unparsedText.length < this.rescanAtLength ? "" : this.adaptPendingStatements();
   }
 
   /** Returns the remaining rewritten SQL at the end of the dump. Throws if the dump ends inside a statement */
   finish(): string {
-    this.pending += "\n";
+    this.unparsedText += "\n";
     const output = this.adaptPendingStatements();
-    if (this.pending.trim() !== "" || this.isInsideData())
+    if (this.unparsedText.trim() !== "" || this.isInsideCopyData())
       throw new Error(
         `The dump is truncated: it ends inside a statement at line ${this.line}. Create or copy it again.`,
       );
-    return output + keepOnlyLineBreaks(this.pending).slice(1);
+    return output + keepOnlyLineBreaks(this.unparsedText).slice(1);
   }
 
   /**
-   * Scans the SQL token at `start` and sets {@link kind}. Returns the token's end offset, or -1 if it is incomplete.
+   * Scans the SQL token at `start` and sets {@link lastTokenKind}. Returns the token's end offset, or -1 if it is incomplete.
    */
   protected abstract scanToken(text: string, start: number): number;
 
@@ -63,14 +63,14 @@ export abstract class DumpAdapter {
    * Consumes text between statements that is not SQL, such as a client command. Returns the text's end offset (-1 if
    * incomplete) and its replacement.
    */
-  protected abstract readDirective(text: string, start: number): [end: number, output: string] | undefined;
+  protected abstract readClientDirective(text: string, start: number): [end: number, output: string] | undefined;
 
   protected abstract readComment(comment: string): void;
 
   /** Returns the SQL that replaces a statement of the dump. `words` is the output of {@link normalizeStatementText}. */
-  protected abstract adapt(tokens: SqlToken[], words: string): string;
+  protected abstract rewriteStatement(tokens: SqlToken[], words: string): string;
 
-  protected isInsideData(): boolean {
+  protected isInsideCopyData(): boolean {
     return false;
   }
 
@@ -81,7 +81,7 @@ export abstract class DumpAdapter {
   /** Removes a statement from the dump, returning only its line breaks so that line numbers stay the same. */
   protected removeStatement(tokens: SqlToken[], change?: string): string {
     if (change !== undefined) this.recordDumpChange(change);
-    return keepOnlyLineBreaks(join(tokens));
+    return keepOnlyLineBreaks(joinSqlTokens(tokens));
   }
 
   protected throwImportError(problem: string): never {
@@ -92,7 +92,7 @@ export abstract class DumpAdapter {
     this.throwImportError(`${JSON.stringify(command)} is a client command, not SQL. Remove it from the dump.`);
   }
 
-  protected selectDatabase(name: string): void {
+  protected recordSourceDatabase(name: string): void {
     if (name !== (this.sourceDatabase ??= name))
       this.throwImportError(
         `it contains more than one database (${this.sourceDatabase} and ${name}). Dump and import each database separately.`,
@@ -100,19 +100,19 @@ export abstract class DumpAdapter {
   }
 
   private adaptPendingStatements(): string {
-    const text = this.pending;
+    const text = this.unparsedText;
     const output: string[] = [];
     let start = 0;
     let nextBreak = text.indexOf("\n");
     while (start < text.length) {
-      const [end, adapted] = this.readDirective(text, start) ?? this.readStatement(text, start);
+      const [end, adapted] = this.readClientDirective(text, start) ?? this.readStatement(text, start);
       if (end < 0) break;
       output.push(adapted);
       for (; nextBreak >= 0 && nextBreak < end; nextBreak = text.indexOf("\n", nextBreak + 1)) this.line++;
       start = end;
     }
-    this.pending = text.slice(start);
-    this.rescanAtLength = this.pending.length * 2;
+    this.unparsedText = text.slice(start);
+    this.rescanAtLength = this.unparsedText.length * 2;
     return output.join("");
   }
 
@@ -122,7 +122,7 @@ export abstract class DumpAdapter {
     let isRows = false;
     // A token at the very end of the buffered text may continue in the next chunk, so it counts as incomplete.
     for (let at = start, end; (end = this.scanToken(text, at)) >= 0 && end < text.length; at = end) {
-      const { kind } = this;
+      const { lastTokenKind: kind } = this;
       if (isRows) {
         if (kind === "end") return [end, text.slice(start, end)];
         continue;
@@ -138,13 +138,13 @@ export abstract class DumpAdapter {
       tokens.push(token);
       if (kind !== "end") continue;
       this.hasEndMarker = false;
-      return [end, this.adapt(tokens, normalizeStatementText(tokens))];
+      return [end, this.rewriteStatement(tokens, normalizeStatementText(tokens))];
     }
     return [-1, ""];
   }
 }
 
-export const join = (tokens: SqlToken[]): string => tokens.map(({ text }) => text).join("");
+export const joinSqlTokens = (tokens: SqlToken[]): string => tokens.map(({ text }) => text).join("");
 
 export const keepOnlyLineBreaks = (text: string): string => text.replace(/[^\n]+/g, "");
 

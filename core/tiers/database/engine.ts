@@ -19,12 +19,12 @@ export interface DatabaseEngine {
    * The stack file keys under `database` that only this engine supports, with the effect of changing each. Their values
    * are in {@link DatabaseCluster.settings}.
    */
-  keys: Record<string, EngineSettingDefinition>;
+  settingDefinitions: Record<string, EngineSettingDefinition>;
   /**
    * How the node that receives writes is chosen. `sticky`: the load balancers pick the first healthy node, and keep it
    * until it fails. `elected`: the nodes elect it, and only its status check succeeds.
    */
-  writer: "sticky" | "elected";
+  writerSelection: "sticky" | "elected";
   /** Matches the names of the database engine's system databases and users. */
   reservedNamePattern: RegExp;
   /** Environment variables for applications, in addition to the address and the credentials. */
@@ -43,9 +43,9 @@ export interface DatabaseEngine {
     nodes: (FirewallPort & { protocol: "tcp" | "udp" })[];
   };
   /** The engine-specific files of a node. They must include `/etc/ha-cluster/NAME`, with the lines `NODE=` and `NODES=`. */
-  files: (cluster: DatabaseCluster, node: DatabaseNode) => ConfigFile[];
-  /** The subset of {@link files} that is identical in every cluster. */
-  commonFiles: ConfigFile[];
+  renderConfigFiles: (cluster: DatabaseCluster, node: DatabaseNode) => ConfigFile[];
+  /** The subset of {@link renderConfigFiles} that is identical in every cluster. */
+  staticConfigFiles: ConfigFile[];
   /** Whether changing the configuration file at `path` restarts the database node. */
   needsRestartForFile: (path: string) => boolean;
   /**
@@ -54,13 +54,13 @@ export interface DatabaseEngine {
    */
   services: string[];
   daemons: Daemon[];
-  failover: (settings: DatabaseCluster["settings"]) => FailoverGuarantee;
+  getFailoverGuarantee: (settings: DatabaseCluster["settings"]) => FailoverGuarantee;
   /** The Debian packages that must have the same version on every node. */
   packages: string[];
   /** Regular expressions for the packages that only `ha-cluster patch` updates, and unattended-upgrades skips. */
   heldPackages: string[];
   /** The supported upgrade between Debian releases: a node on `to` can join nodes on `from`. Absent if there is none. */
-  upgrade?: { from: string; to: string; guide: string };
+  supportedDebianUpgrade?: { from: string; to: string; guide: string };
   /**
    * The SQL statement that turns on replication for a table. Absent if {@link DatabaseNodeStatus.unreplicated} reports
    * unreplicated tables instead.
@@ -79,7 +79,7 @@ export interface DatabaseEngine {
     dataLossWarning: string;
   };
   witness: WitnessDefinition;
-  dump: DumpFormat;
+  dumpFormat: DumpFormat;
   /** The server script that permits the first node to bootstrap the cluster. */
   bootstrapScript: string;
   /** Parses the "KEY VALUE" lines of `on-demand/inspect.sh`. Returns undefined if the node does not answer. */

@@ -17,7 +17,7 @@ export const ELECTED_WRITER_BACKEND = "database.writer";
 
 /** Returns the name of the database's HAProxy backend. The suffix `.writer` means that only one server should be up. */
 export function databaseBackendOf(cluster: { engine: string }): string {
-  return getDatabaseEngine(cluster).writer === "elected" ? ELECTED_WRITER_BACKEND : "database";
+  return getDatabaseEngine(cluster).writerSelection === "elected" ? ELECTED_WRITER_BACKEND : "database";
 }
 
 /** The HAProxy backend with all nodes, for read-only clients. */

@@ -1,10 +1,12 @@
 import { z } from "zod";
 import type { StackKeyEffect } from "../../base/effect";
-import { docs, fields, flavorSchema, imageSchema, portSchema, text } from "../../base/fields";
+import { docs, fieldDescriptions, flavorSchema, imageSchema, portSchema, text } from "../../base/fields";
 import { DATABASE_ENGINES } from "./engines";
 import { DATABASE_ACCESS_SCHEMA_FIELDS } from "./users/schema";
 
-const ENGINE_SPECIFIC_SETTINGS = Object.values(DATABASE_ENGINES).flatMap(({ keys }) => Object.entries(keys));
+const ENGINE_SPECIFIC_SETTINGS = Object.values(DATABASE_ENGINES).flatMap(({ settingDefinitions: keys }) =>
+  Object.entries(keys),
+);
 
 export const databaseSchema = z
   .strictObject({
@@ -33,7 +35,7 @@ export const databaseSchema = z
     }),
     ...(Object.fromEntries(ENGINE_SPECIFIC_SETTINGS.map(([key, { schema }]) => [key, schema.optional()])) as object),
   })
-  .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })
+  .register(fieldDescriptions, { what: "a map that describes the database", example: "{ engine: galera }" })
   .prefault({});
 
 /** What changing each engine-specific key does to a running cluster. */

@@ -16,7 +16,7 @@ export type DatabaseTlsLevel = (typeof DATABASE_TLS_LEVELS)[number];
 /**
  * Defines the stack file key `database.tls`. A database engine that supports it records the value in a `TLS=` line of
  * its settings file. The engine also has a script `NAME-certificates.sh`, which receives the certificates that override
- * {@link CERTIFICATES_FILE} during a password rotation.
+ * {@link DATABASE_CERTIFICATES_FILE} during a password rotation.
  */
 export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
   schema: patternStringSchema(
@@ -34,7 +34,7 @@ export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
 };
 
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
-export const CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls";
+export const DATABASE_CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls";
 
 export function getDatabaseTlsLevel({ settings }: Pick<DatabaseCluster, "settings">): DatabaseTlsLevel {
   return (settings.tls as DatabaseTlsLevel | undefined) ?? "none";

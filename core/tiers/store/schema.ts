@@ -1,10 +1,10 @@
 import { z } from "zod";
 import { IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect";
-import { docs, fields, flavorSchema, imageSchema } from "../../base/fields";
+import { docs, fieldDescriptions, flavorSchema, imageSchema } from "../../base/fields";
 import type { Store } from "./store";
 import { STORES } from "./stores";
 
-const buildStoreSchema = ({ title, keys, flavorNote }: Store) =>
+const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote }: Store) =>
   z
     .strictObject({
       flavor: flavorSchema()
@@ -21,12 +21,12 @@ const buildStoreSchema = ({ title, keys, flavorNote }: Store) =>
         }),
       ...keys,
     })
-    .register(fields, { what: `a map that describes ${title}`, example: "{ flavor: m1.small }" })
+    .register(fieldDescriptions, { what: `a map that describes ${title}`, example: "{ flavor: m1.small }" })
     .optional();
 
 export const storesSchema = z
   .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, buildStoreSchema(store)])))
-  .register(fields, { what: "a map of stores by name", example: "{ redis: {} }" })
+  .register(fieldDescriptions, { what: "a map of stores by name", example: "{ redis: {} }" })
   .prefault({});
 
 const FLAVOR_CHANGE_EFFECT: StackKeyEffect = {
@@ -36,7 +36,7 @@ const FLAVOR_CHANGE_EFFECT: StackKeyEffect = {
 
 /** What changing each stack file key under `stores` does to a running cluster. */
 export const STORE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = Object.fromEntries(
-  Object.entries(STORES).flatMap(([name, { effects }]) =>
+  Object.entries(STORES).flatMap(([name, { settingChangeEffects: effects }]) =>
     Object.entries({ flavor: FLAVOR_CHANGE_EFFECT, image: IMAGE_CHANGE_EFFECT, ...effects }).map(([key, each]) => [
       `stores.${name}.${key}`,
       each,

@@ -15,11 +15,11 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** The data store's display name in messages. */
   title: string;
   /** The schemas of the stack file keys under `stores.NAME`, in addition to `flavor` and `image`. */
-  keys: Keys;
+  settingSchemas: Keys;
   /** Sizing advice or hardware requirements, appended to the description of `flavor`. */
   flavorNote?: string;
   /** What changing each of the data store's settings does to a running cluster. */
-  effects: Record<keyof Keys, StackKeyEffect>;
+  settingChangeEffects: Record<keyof Keys, StackKeyEffect>;
   /**
    * The index of the block of internal IP addresses for this data store's servers. The index must be unique among
    * stores and never change. See core/plan/addresses.ts.
@@ -30,7 +30,7 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** The TCP ports on which the data store's servers connect to each other. */
   peerPorts: { port: number; why: string }[];
   /** The health check with which load balancers select the one server that receives all clients. */
-  check: TcpCheckStep[];
+  healthCheckSteps: TcpCheckStep[];
   /** The seconds after which load balancers mark a hung server down (default 4). Until then its clients cannot move to a new writer. */
   checkTimeoutSeconds?(settings: z.output<z.ZodObject<Keys>>): number;
   /**
@@ -51,8 +51,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   restartsOnPasswordChange?: true;
   /** Set if the data store needs a separate user for each password; see {@link deriveUserNameFromPassword}. */
   userPerPassword?: true;
-  /** The vendor's package repository. If set, `keys` must include `buildAptRepositorySchemaFields`. */
-  vendor?: VendorRepository;
+  /** The vendor's package repository. If set, `settingSchemas` must include `buildAptRepositorySchemaFields`. */
+  vendorAptRepository?: VendorRepository;
   /**
    * Renders additional lines for {@link STORE_SETTINGS_FILE}: settings that the store's scripts apply without a
    * restart.
@@ -64,7 +64,11 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
    *
    * @param memberAddresses the addresses of all possible servers, including unused datacenter slots
    */
-  files(settings: z.output<z.ZodObject<Keys>>, address: string, memberAddresses: readonly string[]): ConfigFile[];
+  renderConfigFiles(
+    settings: z.output<z.ZodObject<Keys>>,
+    address: string,
+    memberAddresses: readonly string[],
+  ): ConfigFile[];
   daemons: Daemon[];
   /** Returns the data store's failover guarantees. If absent, `ha-cluster drill` does not test a writer failure. */
   failover?(settings: z.output<z.ZodObject<Keys>>): FailoverGuarantee;

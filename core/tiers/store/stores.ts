@@ -49,6 +49,6 @@ export function describeMajorityLoss(
 }
 
 /** The name of an environment variable through which applications find the store. */
-export function storeVariableName(name: string, what: "HOST" | "PORT" | "USER" | "PASSWORD"): string {
+export function storeEnvironmentVariableName(name: string, what: "HOST" | "PORT" | "USER" | "PASSWORD"): string {
   return `${name.toUpperCase()}_${what}`;
 }

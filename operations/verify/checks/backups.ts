@@ -7,7 +7,7 @@ import { findStoreOfServer } from "../../../core/tiers/store/stores";
 const BACKUP_GRACE_HOURS = 2;
 
 /** Warn if the last transaction log upload is older than this. Uploads run every ten minutes, except during backups. */
-const MAX_LOG_AGE_MINUTES = 60;
+const MAX_TRANSACTION_LOG_AGE_MINUTES = 60;
 
 const BACKUP_NOW_COMMAND = "ha-cluster backup now";
 
@@ -36,7 +36,7 @@ function checkDatabaseOrStoreBackups(withBackups: readonly InspectedServer[]): F
         .filter((key) => key.startsWith("newest"))
         .flatMap((key) => checkBackupAge(inspected, key)),
     ),
-    ...first("log").flatMap(checkLogUploadAge),
+    ...first("log").flatMap(checkTransactionLogUploadAge),
   ];
 }
 
@@ -118,12 +118,13 @@ function checkBackupAge({ machine, facts: { backup, clock } }: InspectedServer, 
   return [{ ...base, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
 }
 
-function checkLogUploadAge({ machine, facts: { backup, clock } }: InspectedServer): Finding[] {
+function checkTransactionLogUploadAge({ machine, facts: { backup, clock } }: InspectedServer): Finding[] {
   const uploadedAt = Number(backup.get("log"));
   const minutes = (clock.now - uploadedAt) / 60;
-  if (minutes <= MAX_LOG_AGE_MINUTES) return [];
+  if (minutes <= MAX_TRANSACTION_LOG_AGE_MINUTES) return [];
   const found = uploadedAt === 0 ? "this cluster has not uploaded a log yet" : `${Math.floor(minutes)} minutes ago`;
-  const severity = uploadedAt > 0 && minutes > MAX_LOG_AGE_MINUTES + BACKUP_GRACE_HOURS * 60 ? "drift" : "warning";
+  const severity =
+    uploadedAt > 0 && minutes > MAX_TRANSACTION_LOG_AGE_MINUTES + BACKUP_GRACE_HOURS * 60 ? "drift" : "warning";
   return [
     {
       check: "backups",

@@ -1,9 +1,9 @@
 import { createPrivateKey, type X509Certificate } from "node:crypto";
-import { EXPIRY_WARNING_DAYS } from "../../../core/plan/lint/certificates";
+import { CERTIFICATE_EXPIRY_WARNING_DAYS } from "../../../core/plan/lint/certificates";
 import {
   parseCertificates,
   formatIsoDate,
-  earliestExpiry,
+  earliestCertificateExpiry,
   findChainDefects,
   checkMissingIssuer,
 } from "../../../core/plan/lint/chain";
@@ -13,7 +13,7 @@ import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
 
 /**
  * A certificate that expires in fewer days than this fails `ha-cluster verify`. The warning starts earlier, at {@link
- * EXPIRY_WARNING_DAYS} days.
+ * CERTIFICATE_EXPIRY_WARNING_DAYS} days.
  */
 const EXPIRY_FAILURE_DAYS = 7;
 
@@ -30,7 +30,7 @@ export function getCertificateExpiries(machines: readonly DeployedMachine[]): Re
   return Object.fromEntries(
     listCertificateFiles(machines).flatMap((file): [string, string][] => {
       const chain = tryParseChain(file);
-      return chain ? [[getCertificateName(file), formatIsoDate(earliestExpiry(chain))]] : [];
+      return chain ? [[getCertificateName(file), formatIsoDate(earliestCertificateExpiry(chain))]] : [];
     }),
   );
 }
@@ -58,11 +58,15 @@ function checkCertificate(file: PushedFile, now: Date): Finding[] {
   const faults = [...findChainDefects(chain, now)];
   for (const { cause, isFatal } of faults)
     findings.push(finding(isFatal ? "drift" : "warning", "a certificate that clients accept", cause));
-  const days = Math.floor((earliestExpiry(chain) - now.getTime()) / DAY_MS);
-  if (days >= 0 && days < EXPIRY_WARNING_DAYS) {
-    const found = `expires on ${formatIsoDate(earliestExpiry(chain))}, in ${days} days`;
+  const days = Math.floor((earliestCertificateExpiry(chain) - now.getTime()) / DAY_MS);
+  if (days >= 0 && days < CERTIFICATE_EXPIRY_WARNING_DAYS) {
+    const found = `expires on ${formatIsoDate(earliestCertificateExpiry(chain))}, in ${days} days`;
     findings.push(
-      finding(days < EXPIRY_FAILURE_DAYS ? "drift" : "warning", `at least ${EXPIRY_WARNING_DAYS} days left`, found),
+      finding(
+        days < EXPIRY_FAILURE_DAYS ? "drift" : "warning",
+        `at least ${CERTIFICATE_EXPIRY_WARNING_DAYS} days left`,
+        found,
+      ),
     );
   }
   const missing = faults.length === 0 && checkMissingIssuer(chain);

@@ -122,7 +122,7 @@ export function createCloudMismatchFinding(reason: string): Finding {
 }
 
 /** Reports an outdated Pulumi state. Repairs based on it would be rejected by the cloud. */
-export function checkOutdatedState(lines: readonly string[]): Finding[] {
+export function checkOutdatedPulumiState(lines: readonly string[]): Finding[] {
   if (lines.length === 0) return [];
   const found = `a run was interrupted or is still in progress, or the state is outdated: ${lines.slice(0, 3).join("; ")}${lines.length > 3 ? ` and ${lines.length - 3} more` : ""}`;
   const base = { check: "stack", where: "stack", what: PULUMI_STATE_FINDING_SUBJECT, severity: "drift" } as const;

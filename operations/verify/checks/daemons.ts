@@ -141,7 +141,7 @@ function getConfigLoadTime(daemon: Daemon, unit: SystemdUnitStatus, facts: Machi
     case "worker":
       return facts.haproxyWorkerPid === undefined ? undefined : facts.processStartTimes.get(facts.haproxyWorkerPid);
     case "unit":
-      return unit.changed;
+      return unit.startedOrReloadedAt;
     default:
       return daemon.configLoadedAtStartOf satisfies never;
   }

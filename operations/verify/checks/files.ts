@@ -32,7 +32,7 @@ export function checkDeployedFiles(machine: DeployedMachine, facts: MachineFacts
       .map((path) => createMissingFileFinding(machine.name, path, "config")),
     ...(facts.interruptedFileBundle === undefined
       ? []
-      : [createInterruptedPushFinding(machine.name, facts.interruptedFileBundle)]),
+      : [createInterruptedDeployFinding(machine.name, facts.interruptedFileBundle)]),
   ];
 }
 
@@ -98,7 +98,7 @@ function createMissingFileFinding(where: string, path: string, part: PushedFile[
   });
 }
 
-function createInterruptedPushFinding(where: string, bundle: string): Finding {
+function createInterruptedDeployFinding(where: string, bundle: string): Finding {
   return createRedeployFinding(bundle === "secrets" ? "secrets" : "config", {
     check: "files",
     where,

@@ -19,13 +19,13 @@ export interface InspectedServer {
 export function checkVrrp(inspectedServers: readonly InspectedServer[], allInspected: boolean): Finding[] {
   const balancers = inspectedServers.filter(({ machine }) => machine.role === "load-balancer");
   const groups = unique(
-    balancers.flatMap(({ facts }) => [...facts.markerFiles.keys()].filter((name) => isVrrpGroupStateFile(name))),
+    balancers.flatMap(({ facts }) => [...facts.runtimeStatusFiles.keys()].filter((name) => isVrrpGroupStateFile(name))),
   );
   return [
     ...groups.flatMap((group) => checkSingleVrrpMaster(balancers, group, allInspected)),
     ...checkVips(balancers, allInspected),
     ...balancers.flatMap(({ machine, facts }) => [
-      ...checkMaintenanceMarker(machine, facts),
+      ...checkMaintenanceMode(machine, facts),
       ...checkUnknownVrrpSenders(machine, facts),
     ]),
   ];
@@ -34,12 +34,12 @@ export function checkVrrp(inspectedServers: readonly InspectedServer[], allInspe
 const isVrrpGroupStateFile = (mark: string): boolean => mark.startsWith("group-") && !mark.endsWith(".new");
 
 export function isMaster({ facts }: InspectedServer): boolean {
-  return [...facts.markerFiles].some(([mark, state]) => isVrrpGroupStateFile(mark) && state === "MASTER");
+  return [...facts.runtimeStatusFiles].some(([mark, state]) => isVrrpGroupStateFile(mark) && state === "MASTER");
 }
 
 function checkSingleVrrpMaster(balancers: readonly InspectedServer[], group: string, allInspected: boolean): Finding[] {
   const masters = balancers
-    .filter(({ facts }) => facts.markerFiles.get(group) === "MASTER")
+    .filter(({ facts }) => facts.runtimeStatusFiles.get(group) === "MASTER")
     .map(({ machine }) => machine.name);
   if (masters.length === 1 || (masters.length === 0 && !allInspected)) return [];
   return [
@@ -97,8 +97,8 @@ function checkVips(balancers: readonly InspectedServer[], allInspected: boolean)
   });
 }
 
-function checkMaintenanceMarker(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  if (!facts.markerFiles.has("maintenance")) return [];
+function checkMaintenanceMode(machine: DeployedMachine, facts: MachineFacts): Finding[] {
+  if (!facts.runtimeStatusFiles.has("maintenance")) return [];
   return [
     {
       check: "vrrp",

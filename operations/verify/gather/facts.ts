@@ -20,7 +20,7 @@ export interface MachineFacts {
   /** The set of files (configuration or secrets) whose installation was killed and has not been rolled back yet. */
   interruptedFileBundle?: string;
   /** The first line of each status file in /run/ha-cluster, such as the VRRP state, by file name. */
-  markerFiles: Map<string, string>;
+  runtimeStatusFiles: Map<string, string>;
   units: Map<string, SystemdUnitStatus>;
   /** Process start times by PID, in Unix seconds. */
   processStartTimes: Map<number, number>;
@@ -74,7 +74,7 @@ export interface SystemdUnitStatus {
   needsDaemonReload: boolean;
   mainPid: number;
   /** When the systemd unit was started or last reloaded, in Unix seconds. */
-  changed: number;
+  startedOrReloadedAt: number;
 }
 
 export interface FilesystemCapacity {
@@ -109,7 +109,7 @@ export function parseMachineFacts(
     scriptsVersion: lines("version")[0] ?? "",
     missingManagedFiles: lines("owned"),
     ...(interruptedFileBundle === undefined ? {} : { interruptedFileBundle }),
-    markerFiles: pairs("marks"),
+    runtimeStatusFiles: pairs("marks"),
     units: parseSystemdUnitStatuses(sections.get("units") ?? [], booted),
     processStartTimes: new Map(fields("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
     failedUnits: lines("failed"),
@@ -182,7 +182,7 @@ function parseSystemdUnitStatuses(lines: readonly string[], booted: number): Map
         enabled: values.get("UnitFileState") ?? "",
         needsDaemonReload: values.get("NeedDaemonReload") === "yes",
         mainPid: Number(values.get("MainPID") ?? 0),
-        changed: booted + Number(values.get("StateChangeTimestampMonotonic")) / 1e6,
+        startedOrReloadedAt: booted + Number(values.get("StateChangeTimestampMonotonic")) / 1e6,
       };
       return [[id, facts] as const];
     }),

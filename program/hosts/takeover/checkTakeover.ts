@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import type { Plan } from "../../../core/plan/plan";
 import { findLostHaproxyRules } from "./compareHaproxy";
 import { findLostKeepalivedRules } from "./compareKeepalived";
-import type { HostConfig, LostRule } from "./hostConfig";
+import type { HostConfig, DroppedConfigRule } from "./hostConfig";
 import { redactDirective } from "./redactDirective";
 
 const HAPROXY_CONFIG_PATH = "/etc/haproxy/haproxy.cfg";
@@ -13,7 +13,7 @@ export interface TakeoverHost {
 }
 
 /** Hand-written rules that the generated configuration would drop, and that `machines.acceptLostRules` omits. */
-export interface UnacceptedRuleLoss {
+export interface DroppedConfigRulesProblem {
   hosts: string[];
   /** The error text that lists the dropped rules. Callers print the host names in front of it. */
   message: string;
@@ -21,7 +21,7 @@ export interface UnacceptedRuleLoss {
 }
 
 /** Lists a host's HAProxy and keepalived rules that the generated configuration lacks, with passwords redacted. */
-export function findLostRules(plan: Plan, { name, config }: TakeoverHost): LostRule[] {
+export function findDroppedConfigRules(plan: Plan, { name, config }: TakeoverHost): DroppedConfigRule[] {
   const node = plan.loadBalancers.find(({ hostname }) => hostname === name)!;
   const vips = plan.vips.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter((address) => address !== undefined);
   return [
@@ -36,10 +36,10 @@ export function findLostRules(plan: Plan, { name, config }: TakeoverHost): LostR
  *
  * Each host has its own digest, so that setting stays valid for the remaining hosts when a run is interrupted.
  */
-export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): UnacceptedRuleLoss | undefined {
+export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): DroppedConfigRulesProblem | undefined {
   const accepted = plan.source === "existing" ? plan.acceptLostRules : [];
   const losses = hosts
-    .map((host) => ({ ...host, rules: findLostRules(plan, host) }))
+    .map((host) => ({ ...host, rules: findDroppedConfigRules(plan, host) }))
     .filter(({ rules }) => rules.length > 0)
     .map((loss) => ({ ...loss, digest: hashLostRules(loss.rules) }))
     .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
@@ -73,16 +73,16 @@ export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): Unacc
  * Computes the `machines.acceptLostRules` value for a list of rules, ignoring file names and line numbers. The `rules-`
  * prefix keeps YAML from reading the digest as a number.
  */
-function hashLostRules(rules: readonly LostRule[]): string {
+function hashLostRules(rules: readonly DroppedConfigRule[]): string {
   return `rules-${createHash("sha256").update(rules.map(describeLostRule).sort().join("\n")).digest("hex").slice(0, 12)}`;
 }
 
-function describeLostRule({ section, text, reason }: LostRule): string {
+function describeLostRule({ section, text, reason }: DroppedConfigRule): string {
   return `${section === "" ? "" : `${section}: `}${text}${reason === undefined ? "" : ` (${reason})`}`;
 }
 
 /** Formats each dropped rule once, with its files and line numbers. Names the hosts unless all are affected. */
-function formatLostRules(losses: readonly { name: string; rules: LostRule[] }[]): string[] {
+function formatLostRules(losses: readonly { name: string; rules: DroppedConfigRule[] }[]): string[] {
   const hostsByRule = new Map<string, Map<string, Set<string>>>();
   for (const { name, rules } of losses)
     for (const rule of rules) {

@@ -8,7 +8,7 @@ import {
   findRoutingRule,
 } from "../../../core/plan/haproxy";
 import { renderHaproxy } from "../../../core/render/haproxy";
-import { type HostConfig, type LostRule, splitConfigLines } from "./hostConfig";
+import { type HostConfig, type DroppedConfigRule, splitConfigLines } from "./hostConfig";
 import {
   effectiveDirectives,
   type HaproxyDirective,
@@ -71,7 +71,11 @@ interface HaproxyConfigComparison {
  *
  * @param vips the external VIPs, on which a wildcard `bind` has to be served
  */
-export function findLostHaproxyRules(config: HostConfig, planned: HaproxyPlan, vips: readonly string[]): LostRule[] {
+export function findLostHaproxyRules(
+  config: HostConfig,
+  planned: HaproxyPlan,
+  vips: readonly string[],
+): DroppedConfigRule[] {
   const existing = parseHaproxy(config.haproxy);
   // A configuration without a frontend, backend or listen section, such as the package's default, has nothing to lose.
   if (!existing.some(({ kind }) => PROXY_SECTION_KINDS.includes(kind))) return [];
@@ -167,9 +171,9 @@ function explainDroppedBind(
   const mode = findDirectiveValue(effectiveDirectives(proxy), "mode") ?? "tcp";
   const endpoints = parseBindEndpoints(directive, comparison);
   if (endpoints.length === 0) return "no service listens there";
-  const missing = endpoints.filter((each) => findListener(each, comparison) === undefined);
+  const missing = endpoints.filter((each) => findPlannedListener(each, comparison) === undefined);
   if (missing.length > 0) return `no service listens on ${missing.map(formatEndpoint).join(", ")}`;
-  for (const { frontend, bind } of endpoints.map((each) => findListener(each, comparison)!)) {
+  for (const { frontend, bind } of endpoints.map((each) => findPlannedListener(each, comparison)!)) {
     if (frontend.mode !== mode) return `the service uses mode ${frontend.mode}`;
     const certificates = bind.certificate === undefined ? 0 : 1 + (bind.otherCertificates?.length ?? 0);
     if (options.includes("ssl") !== certificates > 0) return `the service uses ${certificates > 0 ? "TLS" : "no TLS"}`;
@@ -194,7 +198,10 @@ function parseBindEndpoints({ words }: HaproxyDirective, { vips }: HaproxyConfig
   return parts.some((part) => part.length === 0) ? [] : parts.flat();
 }
 
-function findListener({ address, port }: Bind, { planned }: HaproxyConfigComparison): PlannedListener | undefined {
+function findPlannedListener(
+  { address, port }: Bind,
+  { planned }: HaproxyConfigComparison,
+): PlannedListener | undefined {
   return planned.frontends
     .flatMap((frontend) => frontend.binds.map((bind) => ({ frontend, bind })))
     .find(({ bind }) => bind.address === address && bind.port === port);
@@ -205,7 +212,7 @@ function findReplacementListeners(proxy: HaproxySection, comparison: HaproxyConf
   return proxy.directives
     .filter(({ words }) => words[0] === "bind")
     .flatMap((bind) => parseBindEndpoints(bind, comparison))
-    .flatMap((each) => findListener(each, comparison) ?? []);
+    .flatMap((each) => findPlannedListener(each, comparison) ?? []);
 }
 
 /**
@@ -214,7 +221,7 @@ function findReplacementListeners(proxy: HaproxySection, comparison: HaproxyConf
  */
 function findReplacementBackends(proxy: HaproxySection, comparison: HaproxyConfigComparison): Backend[] {
   const { backends } = comparison.planned;
-  if (proxy.kind === "backend") return backends.filter((backend) => sharesServer(proxy, backend));
+  if (proxy.kind === "backend") return backends.filter((backend) => haveCommonBackendServer(proxy, backend));
   const routed = findReplacementListeners(proxy, comparison).flatMap(listRoutingActions);
   return backends.filter(({ name }) => routed.some((action) => "backend" in action && action.backend === name));
 }
@@ -225,11 +232,11 @@ function listRoutingActions({ frontend, bind }: PlannedListener): RoutingRule["a
     .map(({ action }) => action);
 }
 
-function sharesServer(proxy: HaproxySection, backend: Backend): boolean {
-  return proxy.directives.some(({ words }) => words[0] === "server" && hasServer(backend, words[2]));
+function haveCommonBackendServer(proxy: HaproxySection, backend: Backend): boolean {
+  return proxy.directives.some(({ words }) => words[0] === "server" && backendHasServerAt(backend, words[2]));
 }
 
-function hasServer({ servers }: Backend, target: string | undefined): boolean {
+function backendHasServerAt({ servers }: Backend, target: string | undefined): boolean {
   return servers.some(({ address, port }) => `${address}:${port}` === target);
 }
 
@@ -243,7 +250,7 @@ function isBackendServerPreserved(
     .map(({ text }) => / weight (\d+)/.exec(text)?.[1]);
   let options = ` ${words.slice(3).join(" ")}`.replace(HEALTH_CHECK_OPTIONS_PATTERN, "");
   if (new Set(weights).size === 1) options = options.replace(/ weight \d+/, "");
-  return options.trim() === "" && backends.some((backend) => hasServer(backend, words[2]));
+  return options.trim() === "" && backends.some((backend) => backendHasServerAt(backend, words[2]));
 }
 
 /** Whether the requests that a `use_backend` or `default_backend` selects still reach the servers of its backend. */
@@ -253,12 +260,12 @@ function isRoutePreserved(
   comparison: HaproxyConfigComparison,
 ): boolean {
   const target = comparison.existing.find((each) => each.kind !== "frontend" && each.name === name);
-  const requests = buildRequestsForCondition(condition, proxy);
+  const requests = buildSampleRequestsForAcl(condition, proxy);
   if (!target || !requests) return false;
   const actions = findReplacementListeners(proxy, comparison).flatMap(({ frontend, bind }) =>
     requests.map(({ host, path }) => findRoutingRule(frontend, bind, host, path)?.action),
   );
-  const replacements = comparison.planned.backends.filter((backend) => sharesServer(target, backend));
+  const replacements = comparison.planned.backends.filter((backend) => haveCommonBackendServer(target, backend));
   return isNonEmptyAndEvery(
     actions,
     (action) =>
@@ -270,7 +277,7 @@ function isRoutePreserved(
  * Builds one example request for each host and path prefix in an HAProxy ACL condition. Undefined if the condition
  * tests anything else.
  */
-function buildRequestsForCondition(
+function buildSampleRequestsForAcl(
   condition: string[],
   proxy: HaproxySection,
 ): { host: string; path: string }[] | undefined {

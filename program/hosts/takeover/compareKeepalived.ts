@@ -1,7 +1,7 @@
 import { formatIp, parseIp } from "../../../core/config/ip";
 import type { SyncGroup, VrrpInstance } from "../../../core/plan/vrrp";
 import { renderKeepalived } from "../../../core/render/keepalived";
-import { type ConfigLine, type LostRule, splitConfigLines } from "./hostConfig";
+import { type ConfigLine, type DroppedConfigRule, splitConfigLines } from "./hostConfig";
 import { type KeepalivedStatement, parseKeepalived } from "./parseKeepalived";
 
 /**
@@ -20,7 +20,7 @@ const VIP_LIST_KEYWORDS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
 /**
  * The statements of a host's keepalived configuration that the planned one does not keep. Unknown ones count as lost.
  */
-export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: SyncGroup): LostRule[] {
+export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: SyncGroup): DroppedConfigRule[] {
   const existing = parseKeepalived(lines);
   const generated = parseKeepalived(splitConfigLines("", renderKeepalived("", planned)));
   const generatedLines = (header: string): string[] =>
@@ -70,9 +70,9 @@ export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: S
   }
 
   return existing.flatMap((block) => {
-    const within = (lost: ConfigLine[], section = block.text): LostRule[] =>
+    const within = (lost: ConfigLine[], section = block.text): DroppedConfigRule[] =>
       lost.map(({ file, line, text }) => ({ file, line, text, section }));
-    const compare = (header: string, instance?: VrrpInstance): LostRule[] =>
+    const compare = (header: string, instance?: VrrpInstance): DroppedConfigRule[] =>
       within(block.children.flatMap((child) => findDroppedStatements(child, generatedLines(header), instance)));
     const [keyword] = block.words;
     if (haproxyTrackers.includes(block)) return [];

@@ -31,7 +31,7 @@ export interface HostConfig {
 }
 
 /** A hand-written HAProxy or keepalived directive whose effect the generated configuration does not keep. */
-export interface LostRule extends ConfigLine {
+export interface DroppedConfigRule extends ConfigLine {
   /** The header of the enclosing section, such as `frontend www`. Empty at the top level. */
   section: string;
   /** Why the generated configuration drops the directive, if that is not obvious from the directive. */

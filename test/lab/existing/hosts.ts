@@ -99,7 +99,7 @@ export async function createHosts(publicKeyFile: string): Promise<void> {
   await Promise.all([...HOSTS.map(configureHost), waitForBoot(APP_HOST.name)]);
   await until(
     `the manually configured cluster to respond at ${VIP.ipv4}`,
-    () => lab.client("curl", "--silent", "--fail", "--max-time", "2", `http://${VIP.ipv4}/`),
+    () => lab.runInClientNamespace("curl", "--silent", "--fail", "--max-time", "2", `http://${VIP.ipv4}/`),
     ({ code }) => code === 0,
   );
   await waitForVipHolder(VIP.ipv4, INTERNAL_VIP);

@@ -46,7 +46,7 @@ export async function openExistingHostsStack(folder: string, keyFile: string): P
   const middle = (key: string): string => key.trim().split("\n")[2] ?? key;
   return {
     ipv4,
-    ipv6: await Stack.existing({ ...options, configFile: withIpv6(path).write(join(folder, "ipv6.yaml")) }),
+    ipv6: await Stack.openExisting({ ...options, configFile: withIpv6(path).write(join(folder, "ipv6.yaml")) }),
     secrets: [...Object.values(secrets).map(middle), STATS_PASSWORD],
   };
 }

@@ -3,7 +3,7 @@ import { OS_RELEASE } from "./image";
 import { until } from "../../../clients/poll";
 import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderTakeoverSettings } from "../../../core/render/existing";
+import { renderBalancerAdoptionSettings } from "../../../core/render/existing";
 import { renderLoadBalancerFiles, renderLoadBalancerSecretFiles } from "../../../core/render/files";
 import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { assertDone } from "./load-balancers";
@@ -81,7 +81,11 @@ export class ExistingHosts {
   }
 
   /** Adopts one host and pushes both bundles, like components/push.ts. */
-  async push(planned: Plan, node: PlannedLoadBalancer, facts = renderTakeoverSettings(planned, node)): Promise<string> {
+  async push(
+    planned: Plan,
+    node: PlannedLoadBalancer,
+    facts = renderBalancerAdoptionSettings(planned, node),
+  ): Promise<string> {
     const machine = this.get(node);
     const adopted = await machine.run("/opt/ha-cluster/adopt.sh", facts);
     if (adopted.code !== 0) throw new Error(adopted.text);

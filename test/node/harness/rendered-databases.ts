@@ -151,7 +151,7 @@ export class TestDatabaseCluster {
     const actions = { fleet: { run }, lostServers: [], log: () => undefined, confirm: () => Promise.resolve(true) };
     return recoverDatabase(machines, {
       ...actions,
-      statusOf: (index) => Promise.resolve(gone.includes(Number(index)) ? undefined : "ACTIVE"),
+      readNovaStatus: (index) => Promise.resolve(gone.includes(Number(index)) ? undefined : "ACTIVE"),
     });
   }
 
@@ -171,7 +171,7 @@ export class TestDatabaseCluster {
   async waitForWriter(serving = [0, 1, 2]): Promise<number> {
     const names = this.nodes.map(({ hostname }) => hostname);
     const databases = serving.filter((index) => this.nodes[index]!.role === "database");
-    const count = getDatabaseEngine(this).writer === "elected" ? 1 : databases.length;
+    const count = getDatabaseEngine(this).writerSelection === "elected" ? 1 : databases.length;
     const observe = async (): Promise<string[]> => {
       const healthResults = await Promise.all(
         serving.map((index) => this.servers[index]!.patch(this.nodes[index]!.role, "serves")),

@@ -1,5 +1,5 @@
 import type { Spec } from "../../../core/config/spec";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import type { ConfigFile } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
@@ -8,7 +8,7 @@ import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
 import { parseDeployedState } from "../../../core/diff/parseState";
-import { renderTransitionFiles } from "../../../core/diff/transitions";
+import { renderTemporaryConfigFiles } from "../../../core/diff/transitions";
 
 /** The address of the first application server in the rendered files. Tests do not start the others. */
 export const RENDERED_APP_ADDRESS = "198.51.100.223";
@@ -52,8 +52,13 @@ export function renderBalancerBundles(changes: RawStack = {}): BalancerBundles {
 /** Renders the transitional bundles that load balancers run during the change from `before` to `now`. */
 export function renderTransitionBundles(before: RawStack, now: RawStack): BalancerBundles {
   const planned = createPlan(testNetworkSpec(now));
-  const { transitions } = computeChange(planned, parseDeployedState(stateOf(createPlan(testNetworkSpec(before)))));
-  return bundlePerBalancer(planned, (node) => renderTransitionFiles(planned, node, transitions[node.id]!, SAMPLES));
+  const { transitions } = computeClusterChange(
+    planned,
+    parseDeployedState(stateOf(createPlan(testNetworkSpec(before)))),
+  );
+  return bundlePerBalancer(planned, (node) =>
+    renderTemporaryConfigFiles(planned, node, transitions[node.id]!, SAMPLES),
+  );
 }
 
 type BalancerBundles = [lb1: string, lb2: string, lb3: string];

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
 import { computeWriteMetrics } from "../../../operations/measure/figures";
-import { parseWrites } from "../../../operations/measure/record";
-import { resolveDrilledDataService, buildWriteProbe } from "../../../operations/measure/writes";
+import { parseTestWriteResults } from "../../../operations/measure/record";
+import { findDataServiceUnderTest, buildTestWriteScript } from "../../../operations/measure/writes";
 import { until } from "../../../clients/poll";
 import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { countLostWrites } from "../../monitors/writes";
@@ -106,9 +106,9 @@ export function storeFaults(
   async function checkWriteProbe(t: TestContext): Promise<void> {
     const server = store().servers[await store().waitForWriter()]!;
     const other = others(server)[0]!;
-    const { text, args } = buildWriteProbe(resolveDrilledDataService(store().planned, store().name));
+    const { text, args } = buildTestWriteScript(findDataServiceUnderTest(store().planned, store().name));
     const ended = other.run(`cat >/run/probe && sh /run/probe /run/probed 20 ${args.join(" ")}`, text);
-    const readWrites = async () => parseWrites((await other.run("cat /run/probed")).stdout, 0);
+    const readWrites = async () => parseTestWriteResults((await other.run("cat /run/probed")).stdout, 0);
     await until("a successful write", readWrites, ({ attempts }) => attempts.some(({ ok }) => ok));
     await signal("KILL")(server);
     assertDone(await ended);

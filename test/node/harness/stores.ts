@@ -13,7 +13,7 @@ import {
   type StorePasswords,
   renderStoreSecretFiles,
 } from "../../../core/render/stores";
-import { getStoreDefinition, storeVariableName } from "../../../core/tiers/store/stores";
+import { getStoreDefinition, storeEnvironmentVariableName } from "../../../core/tiers/store/stores";
 import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";
@@ -117,8 +117,8 @@ export class StoreServers {
   /** Runs a shell command with the application's store variables. */
   readonly runAsClient = (script: string, version = this.version): Promise<string> => {
     const variables = Object.entries({
-      [storeVariableName(this.name, "HOST")]: this.planned.internal.vip,
-      [storeVariableName(this.name, "PORT")]: getStoreDefinition(this.name).port,
+      [storeEnvironmentVariableName(this.name, "HOST")]: this.planned.internal.vip,
+      [storeEnvironmentVariableName(this.name, "PORT")]: getStoreDefinition(this.name).port,
       ...storePasswordVariables([this.name], passwords(version)),
     });
     return this.balancer.output(`export ${variables.map((each) => each.join("=")).join(" ")}\n${script}`);

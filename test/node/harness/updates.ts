@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { localRepositoryScript } from "../../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import { countLostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";
@@ -25,7 +25,7 @@ export function testRollingUpdates(
 ): void {
   async function updateEachServer(suffix: string): Promise<void> {
     for (const machine of cluster().servers) {
-      await machine.output(localRepositoryScript(packages.map((name) => ({ package: name, suffix }))));
+      await machine.output(buildLocalAptRepositoryScript(packages.map((name) => ({ package: name, suffix }))));
       const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
       assert.match(assertDone(await machine.patch(role, "run", "never")).stdout, /updated[^]*back in service/);
       assert.equal(

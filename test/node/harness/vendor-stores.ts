@@ -36,7 +36,7 @@ export function setUpVendorStore(name: VendorStoreName, keys: object = {}) {
     await assertNoWriteLoss(t, async () => {
       for (const at of ALL_SERVERS) assertDone(await store.push(at));
     });
-    const installed = `dpkg-query -W -f='\${Version}' ${getStoreDefinition(name).vendor!.package}`;
+    const installed = `dpkg-query -W -f='\${Version}' ${getStoreDefinition(name).vendorAptRepository!.package}`;
     for (const each of store.servers) assert.equal(await each.output(installed), version);
   }
 

@@ -8,10 +8,10 @@ import {
   findImportTarget,
   importDump,
   type ImportOptions,
-  reopenDatabase,
+  unblockApplicationsAfterImport,
 } from "../../../operations/backup/importDump";
 import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import type { ScriptOptions } from "../../../clients/ssh/fleet";
+import type { SshScriptOptions } from "../../../clients/ssh/fleet";
 import { until } from "../../../clients/poll";
 import { listInternalServers } from "../../../core/plan/plan";
 import { renderServerFiles } from "../../../core/render/files";
@@ -56,7 +56,7 @@ export function importCases(engine: string): void {
       owner: "root:root",
       part: "config" as const,
     }));
-    const run = (name: string, script: string, options?: ScriptOptions) =>
+    const run = (name: string, script: string, options?: SshScriptOptions) =>
       backupSite.machine({ name }).run(script, options?.input, options?.echo);
     const machines = servers.map(({ name }) => ({ name, role: "database" as const, files }));
     return findImportTarget({ run }, machines, database);
@@ -147,7 +147,7 @@ export function importCases(engine: string): void {
   test("--reopen lets applications in after an interrupted import", async () => {
     await runBackupCommand(requireNodeWithRole("writer", (await findTarget()).nodes), "shut");
     assert.match(await backupSite.query("SELECT 1"), backupSite.dialect.lockoutError);
-    await reopenDatabase(await findTarget());
+    await unblockApplicationsAfterImport(await findTarget());
     assert.equal(await backupSite.query("SELECT 1"), "1");
   });
 

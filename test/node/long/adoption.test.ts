@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan";
 import { until } from "../../../clients/poll";
 import { Traffic } from "../../../operations/traffic/traffic";
-import { renderTakeoverSettings } from "../../../core/render/existing";
+import { renderBalancerAdoptionSettings } from "../../../core/render/existing";
 import {
   hostSnapshotScript,
   renderHandwrittenHaproxy,
@@ -41,7 +41,7 @@ async function waitUntilServed(url: string): Promise<void> {
 
 /** Treats the last host as having keepalived before 2.2, which does not log completed reloads. */
 function renderAdoptionFacts(planned: Plan, node: PlannedLoadBalancer): string {
-  const facts = renderTakeoverSettings(planned, node);
+  const facts = renderBalancerAdoptionSettings(planned, node);
   return node === planned.loadBalancers.at(-1) ? facts.replace("KEEPALIVED_RELOAD=yes", "KEEPALIVED_RELOAD=no") : facts;
 }
 
@@ -85,7 +85,7 @@ after(() => site.close());
 test("adoption is refused if the host does not match the stack file", async () => {
   const [node] = planExistingHosts(true).loadBalancers;
   const machine = hosts.get(node!);
-  const facts = renderTakeoverSettings(planExistingHosts(true), node!);
+  const facts = renderBalancerAdoptionSettings(planExistingHosts(true), node!);
   const other = await machine.run("/opt/ha-cluster/adopt.sh", facts.replace(/debian-\d+/, "ubuntu-16.04"));
   assert.notEqual(other.code, 0);
   assert.match(other.stderr, /Set `release: debian-1[23]`/);

@@ -6,7 +6,7 @@ import { until } from "../../../clients/poll";
 import { bareImage, OS_RELEASE } from "../harness/image";
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppTakeoverSettings } from "../../../core/render/existing";
+import { renderAppHostAdoptionSettings } from "../../../core/render/existing";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
 import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
 import { allowSampleApp } from "../harness/apps";
@@ -60,7 +60,7 @@ let assertHostsRestored: () => Promise<void>;
 
 const files = (node: PlannedAppServer) => renderAppServerFiles(planned, node, readNodeFiles().samples);
 
-const adopt = (node: PlannedAppServer, facts = renderAppTakeoverSettings(node, files(node))) =>
+const adopt = (node: PlannedAppServer, facts = renderAppHostAdoptionSettings(node, files(node))) =>
   hosts.get(node)!.run("/opt/ha-cluster/adopt.sh", facts);
 
 /** Adopts the host and pushes both bundles, like components/push.ts. */
@@ -106,7 +106,7 @@ test("an unsuitable host is refused, and the error explains the fix", async () =
     assert.notEqual(code, 0);
     assert.match(stderr, why);
   };
-  const facts = renderAppTakeoverSettings(FIRST, files(FIRST));
+  const facts = renderAppHostAdoptionSettings(FIRST, files(FIRST));
   await refused(new RegExp(`Set \`release: ${OS_RELEASE}\``), facts.replace(OS_RELEASE, "debian-11"));
   await refused(/does not have the address 198\.51\.100\.99/, facts.replace(/^ADDRESS=.*/m, "ADDRESS=198.51.100.99"));
   await machine.output("mkdir /srv/app");

@@ -82,7 +82,9 @@ async function assertNoClientImpact(
     via: (...command) => client.wrapCommand(...command),
   });
   const steady = (): Promise<boolean> =>
-    until("one second of steady traffic", () => Promise.resolve(traffic.isSteady(20)), Boolean, { seconds: 30 });
+    until("one second of steady traffic", () => Promise.resolve(traffic.hasConsecutiveSuccesses(20)), Boolean, {
+      seconds: 30,
+    });
   try {
     await steady();
     await change(steady);

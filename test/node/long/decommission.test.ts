@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepositoryScript } from "../../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import { countConcurrentRequests } from "../../../core/tiers/app/capacity";
 import { python } from "../../../core/tiers/app/python/python";
 import { until } from "../../../clients/poll";
@@ -130,7 +130,7 @@ test("MariaDB is updated only while its peers are synced, is not started by its 
   const [db1, db2] = databases as [Machine, Machine];
   const version = (): Promise<string> => db1.output("dpkg-query -W -f='${Version}' mariadb-server");
   const [before, process] = [await version(), "systemctl show -p MainPID --value mariadb"];
-  await db1.output(localRepositoryScript([{ package: "mariadb-server", suffix: "+next" }]));
+  await db1.output(buildLocalAptRepositoryScript([{ package: "mariadb-server", suffix: "+next" }]));
   assert.match((await db1.patch("database", "look")).stdout, new RegExp(`^update mariadb-server .* other$`, "m"));
 
   await db2.output("systemctl stop mariadb");
@@ -165,7 +165,7 @@ test("MariaDB is updated only while its peers are synced, is not started by its 
 });
 
 test("an application server is drained, updated and returned to service", async () => {
-  await app.output(localRepositoryScript([{ package: "gunicorn", suffix: "+next" }]));
+  await app.output(buildLocalAptRepositoryScript([{ package: "gunicorn", suffix: "+next" }]));
   const done = assertDone(await app.patch("app-server", "run", "needed"));
   assert.match(done.stdout, /out of service and safe to stop.*updated.*app: healthy.*back in service/s);
   assert.match(await app.output("dpkg-query -W -f='${Version}' gunicorn"), /\+next$/);

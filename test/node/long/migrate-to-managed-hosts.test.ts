@@ -126,7 +126,7 @@ before(async () => {
   const [file, args] = client.wrapCommand("pulumi");
   writeFileSync(join(bin, "pulumi"), `#!/bin/sh\nPATH=\${PATH#*:}\nexec ${file} ${args.join(" ")} "$@"\n`);
   chmodSync(join(bin, "pulumi"), 0o755);
-  const { env } = await Stack.existing({ name: "hosts" });
+  const { env } = await Stack.openExisting({ name: "hosts" });
   const environment = { PATH: `${bin}:${env["PATH"]!}` };
   const state = join(folder.path, "state");
   mkdirSync(state);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepositoryScript } from "../../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import {
   assertDone,
   assertRefused,
@@ -27,7 +27,7 @@ before(async () => {
   assertDone(await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
   await untilMaster(lb2);
   await lb2.output(
-    localRepositoryScript([
+    buildLocalAptRepositoryScript([
       { package: "haproxy", suffix: "" },
       { package: "haproxy", suffix: "+next" },
       { package: "haproxy", suffix: "+security" },

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepositoryScript } from "../../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import { until } from "../../../clients/poll";
 import { parseServerUpdateStatus, type ServerUpdateStatus } from "../../../operations/patch/facts";
 import { renderAutoUpgradeExclusions } from "../../../core/render/updates";
@@ -42,7 +42,7 @@ before(async () => {
     assertDone(await machine.push(ROLE, "files", machine === lb1 ? BALANCER_BUNDLES.lb1 : BALANCER_BUNDLES.lb2));
   }
   await ensureInitialMaster(lb1, [lb2]);
-  await Promise.all([lb1, lb2].map((machine) => machine.output(localRepositoryScript([]))));
+  await Promise.all([lb1, lb2].map((machine) => machine.output(buildLocalAptRepositoryScript([]))));
   installed = { haproxy: await version("haproxy"), keepalived: await version("keepalived") };
 });
 after(() => site.close());
@@ -112,13 +112,19 @@ test("the automatic update exclusions are installed without a handover, and apt 
 
 test("`patch.sh look` changes nothing, lists no updates on a current server, and detects a required reboot", async () => {
   const before = await pids(lb1);
-  const { updates, held, partlyInstalled, stale, reboot } = await readPatchFacts(lb1);
+  const {
+    updates,
+    heldPackages: held,
+    partlyInstalled,
+    daemonsNeedingRestart: stale,
+    rebootReasons: reboot,
+  } = await readPatchFacts(lb1);
   assert.deepEqual(
     { updates, held, partlyInstalled, stale, reboot },
     { updates: [], held: [], partlyInstalled: [], stale: [], reboot: [] },
   );
   await lb1.output("echo linux-image-9.9 >/run/reboot-required.pkgs; touch /run/reboot-required");
-  assert.deepEqual((await readPatchFacts(lb1)).reboot, ["required by linux-image-9.9"]);
+  assert.deepEqual((await readPatchFacts(lb1)).rebootReasons, ["required by linux-image-9.9"]);
   await lb1.output("rm /run/reboot-required*");
   assert.equal(await pids(lb1), before);
   assert.deepEqual(await listHeldVips(lb1), VIPS);
@@ -135,7 +141,7 @@ test("an unreachable repository is reported as an error instead of as having no 
 test("the active load balancer hands over, updates all but the pinned packages, and returns to service", async () => {
   assertDone(await lb1.push(ROLE, "files", withPin("keepalived", installed.keepalived)));
   await lb1.output(
-    localRepositoryScript([
+    buildLocalAptRepositoryScript([
       { package: "haproxy", suffix: "+next" },
       { package: "keepalived", suffix: "+next" },
     ]),
@@ -144,7 +150,7 @@ test("the active load balancer hands over, updates all but the pinned packages, 
   assert.deepEqual(seen.updates, [
     { name: "haproxy", from: installed.haproxy, to: `${installed.haproxy}+next`, security: false },
   ]);
-  assert.deepEqual(seen.held, [
+  assert.deepEqual(seen.heldPackages, [
     {
       ...{ name: "keepalived", installed: installed.keepalived, candidate: `${installed.keepalived}+next` },
       why: "loadBalancers.packages.keepalived",
@@ -172,19 +178,19 @@ test("a role daemon with a replaced executable is reported as stale, and any oth
   await lb1.output(
     "cp -a /bin/sleep /usr/bin/sleeper && systemd-run -q -p Type=exec --unit=sleeper /usr/bin/sleeper 600 && rm /usr/bin/sleeper",
   );
-  const { stale, reboot } = await readPatchFacts(lb1);
+  const { daemonsNeedingRestart: stale, rebootReasons: reboot } = await readPatchFacts(lb1);
   await lb1.output("systemctl stop sleeper");
   assert.deepEqual(stale, ["haproxy"]);
   assert.deepEqual(reboot, ["processes use outdated executables or libraries: sleeper"]);
   assertDone(await lb1.patch(ROLE, "run", "never"));
-  assert.deepEqual((await readPatchFacts(lb1)).stale, []);
+  assert.deepEqual((await readPatchFacts(lb1)).daemonsNeedingRestart, []);
 });
 
 test("a package that fails to configure reports apt's error, leaves the server in service, and is repaired by the next run", async () => {
   await makeLb1Active();
   assertDone(await lb1.push(ROLE, "files", BALANCER_BUNDLES.lb1));
   await lb1.output(
-    localRepositoryScript([
+    buildLocalAptRepositoryScript([
       { package: "haproxy", suffix: "+worse", unconfigurable: true },
       { package: "haproxy", suffix: "+xbetter" },
     ]),
@@ -207,7 +213,7 @@ test("a package that fails to configure reports apt's error, leaves the server i
 
 test("patching is refused without changes if no other load balancer can take over", async () => {
   await makeLb1Active();
-  await lb1.output(localRepositoryScript([{ package: "haproxy", suffix: "+last" }]));
+  await lb1.output(buildLocalAptRepositoryScript([{ package: "haproxy", suffix: "+last" }]));
   await lb2.output("systemctl stop keepalived");
   const before = await pids(lb1);
   const refused = await lb1.patch(ROLE, "run", "always");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatBackupsJson, formatReleasesJson, formatRotationJson } from "../../../cli/jsonOutput";
+import { formatBackupsJson, formatReleasesJson, formatBackendStatusJson } from "../../../cli/jsonOutput";
 import { parseServerReleases } from "../../../core/tiers/app/runningRelease";
 import type { RotationState } from "../../../operations/rotation/rotationState";
 
@@ -39,7 +39,7 @@ test("server status --json shows only the named servers, including connections f
     oldProcessConnections: new Map([["app1", 1]]),
   };
   const states = new Map(Object.entries({ lb1: state, lb2: "timeout" }));
-  assert.deepEqual(JSON.parse(formatRotationJson(states, ["app1"])), {
+  assert.deepEqual(JSON.parse(formatBackendStatusJson(states, ["app1"])), {
     version: 1,
     servers: [
       {

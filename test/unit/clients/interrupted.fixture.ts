@@ -47,7 +47,7 @@ process.on("exit", (code) => log(`exit ${code}`));
 
 async function main(): Promise<number> {
   const steps = new DemoSteps();
-  const stack = await Stack.existing({ name: "acme" });
+  const stack = await Stack.openExisting({ name: "acme" });
   try {
     await SCENARIOS[scenario](steps, stack);
     await steps.run("the next step", () => {

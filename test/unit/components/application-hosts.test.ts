@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
@@ -64,7 +64,7 @@ describe("resource graph of applications on existing hosts", () => {
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, parseDeployedState(stateOfHosts(stack("web1", "web2")))),
+        change: computeClusterChange(planned, parseDeployedState(stateOfHosts(stack("web1", "web2")))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         releases: { app },
         mayDestroy: false,

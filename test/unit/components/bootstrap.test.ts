@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { ipv4Only, specOf } from "../../support/specs";
@@ -30,7 +30,11 @@ before(async () => {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...computeChange(planned, parseDeployedState([])), isBootstrapped: true, bootstrappedGroups: ["app"] },
+      change: {
+        ...computeClusterChange(planned, parseDeployedState([])),
+        isBootstrapped: true,
+        bootstrappedGroups: ["app"],
+      },
       begun: { number: 1, left: {}, steps: [], made: [] },
       mayDestroy: false,
     });

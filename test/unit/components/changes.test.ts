@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { sshFingerprint } from "../../../core/secrets/openssh";
@@ -46,7 +46,7 @@ describe("changing the SSH user and the application port in one run", () => {
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, standing),
+        change: computeClusterChange(planned, standing),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
-import { renderBundles } from "../../../core/diff/files";
+import { computeClusterChange } from "../../../core/diff/change";
+import { renderConfigTextByServer } from "../../../core/diff/files";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { listRuleSources } from "../../../core/plan/firewall";
 import { createPlan } from "../../../core/plan/plan";
@@ -52,7 +52,7 @@ describe("resource graph of a dual-stack cluster", () => {
         plan: planned,
         secrets: { root: ROOT_SECRET, certificateKeys: { www: CERTIFICATE_KEY } },
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, parseDeployedState([])),
+        change: computeClusterChange(planned, parseDeployedState([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });
@@ -127,7 +127,7 @@ describe("resource graph of a dual-stack cluster", () => {
       { backup: BACKUP },
     ].flatMap((keys) => {
       const planned = createPlan(specOf(dualStack(keys)));
-      return Object.values(renderBundles(planned, samples)).map((text) => compactBundle(text, scripts));
+      return Object.values(renderConfigTextByServer(planned, samples)).map((text) => compactBundle(text, scripts));
     });
     const names = [...pushed.map(({ inputs }) => String(inputs.stdin)), ...elsewhere].flatMap((text) =>
       [...text.matchAll(/^==> \S+ 0644 root:root (\S+)$/gm)].map(([, name]) => name!),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
@@ -31,7 +31,7 @@ describe("resource graph of load balancers on existing hosts", () => {
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, parseDeployedState([])),
+        change: computeClusterChange(planned, parseDeployedState([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
         secrets: ALL_SECRETS,

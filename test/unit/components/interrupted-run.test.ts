@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { COMMAND_TYPE, resourceName } from "../../../core/diff/commands";
 import type { StateResource } from "../../../core/diff/deployed";
 import { createRolloutRecord, type RolloutRecord } from "../../../core/diff/rollout";
@@ -35,7 +35,7 @@ const COPY = "command:remote:CopyToRemote";
 async function run(planned: Plan, state: StateResource[]): Promise<StateResource[]> {
   const standing = parseDeployedState(state);
   const nodeFiles = readNodeFiles();
-  const change = computeChange(planned, standing);
+  const change = computeClusterChange(planned, standing);
   const { Cluster } = await import("../../../components/cluster");
   resources.length = 0;
   await pulumi.runtime.runInPulumiStack(() => {

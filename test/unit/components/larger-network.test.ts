@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";
@@ -34,7 +34,7 @@ describe("an internal network that was enlarged from its upper half", () => {
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, parseDeployedState([])),
+        change: computeClusterChange(planned, parseDeployedState([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

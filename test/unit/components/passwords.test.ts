@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { DerivedSecrets } from "../../../core/secrets/derive";
@@ -50,7 +50,7 @@ describe("rotating the database password, the SSH client key and the host keys",
         plan: planned,
         secrets: ALL_SECRETS,
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, parseDeployedState(stateOf(createPlan(specOf(dualStack(tiers)))))),
+        change: computeClusterChange(planned, parseDeployedState(stateOf(createPlan(specOf(dualStack(tiers)))))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, computeChange } from "../../../core/diff/change";
+import { type Change, computeClusterChange } from "../../../core/diff/change";
 import type { StateResource } from "../../../core/diff/deployed";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
@@ -49,7 +49,7 @@ function change(finished: boolean, adopted: boolean): { change: Change; planned:
   const spec = specOf(dualStack({ image: NEWER_IMAGE, mayReplace: ["app-dc1-1"], database: { flavor } }));
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: ["dev-lb-dc1"] };
   const planned = createPlan(spec);
-  return { change: computeChange(planned, standing, intent, CLOUD), planned };
+  return { change: computeClusterChange(planned, standing, intent, CLOUD), planned };
 }
 
 async function build(finished: boolean, { adopted = false } = {}): Promise<void> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { type PackedArchive, type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
@@ -50,7 +50,10 @@ before(async () => {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...computeChange(planned, parseDeployedState([])), serversWithRelease: ["shop-dc1-1", "api-dc1-1"] },
+      change: {
+        ...computeClusterChange(planned, parseDeployedState([])),
+        serversWithRelease: ["shop-dc1-1", "api-dc1-1"],
+      },
       begun: { number: 1, left: {}, steps: [], made: [] },
       releases,
       mayDestroy: false,

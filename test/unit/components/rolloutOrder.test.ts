@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../core/diff/change";
+import { computeClusterChange } from "../../../core/diff/change";
 import type { StateResource } from "../../../core/diff/deployed";
 import { deployedLayout } from "../../../core/diff/deployedLayout";
 import { declareInRolloutOrder } from "../../../components/rolloutOrder";
@@ -29,9 +29,10 @@ function computeDependencies(
     return { done: id as unknown as pulumi.Resource };
   };
   const { mayDelete, mayReplace } = specOf(now);
-  const change = computeChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unhealthy });
+  const change = computeClusterChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unhealthy });
   declareInRolloutOrder(planned, change, ["gone" as unknown as pulumi.Resource], {
-    pause: (gate) => (change.pause?.isDue === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
+    declareConnectionDrainWait: (gate) =>
+      change.pause?.isDue === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate,
     balancer: (node, gate) => made(node.id, gate),
     database: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
     store: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),

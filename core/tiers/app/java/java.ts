@@ -15,7 +15,7 @@ export const java: Runtime = {
   capacity: { processes: 1, threads: 24 },
   fixedCapacitySetting: "processes",
   hasAsyncWebSockets: true,
-  service: {
+  systemdService: {
     type: "simple",
     start: (engine) => `# Tomcat's own settings are for its group alone.
 SupplementaryGroups=tomcat
@@ -30,9 +30,9 @@ SuccessExitStatus=143
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(TOMCAT_CONFIG, renderTomcat(capacity))],
+  renderConfigFiles: (capacity) => [file(TOMCAT_CONFIG, renderTomcatConfig(capacity))],
   cacheDirectory: CATALINA_BASE,
-  capacityPatterns: [/ maxThreads="(\d+)"/],
+  processThreadCountPatterns: [/ maxThreads="(\d+)"/],
   heldPackages: ["^tomcat", "^openjdk-", "^lib.*-java$"],
   sampleAppFiles: ["index.jsp", "WEB-INF/web.xml"],
 };
@@ -41,7 +41,7 @@ KillMode=mixed
  * Renders Tomcat's configuration. Tomcat trusts forwarded client headers, because the firewall (/etc/nftables.conf)
  * admits only the load balancers.
  */
-function renderTomcat({ threads }: RequestCapacity): string {
+function renderTomcatConfig({ threads }: RequestCapacity): string {
   return `<?xml version="1.0" encoding="UTF-8"?>
 <Server port="-1">
   <Service name="app">

@@ -30,7 +30,7 @@ export const php: Runtime = {
   capacity: { processes: 24, threads: 1, isAutoSized: true },
   fixedCapacitySetting: "threads",
   memoryMibPerProcess: 1,
-  service: {
+  systemdService: {
     unit: `Requires=app-php.service
 After=app-php.service
 `,
@@ -40,17 +40,17 @@ ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE_SYMLINK}) exec ap
 KillMode=mixed
 `,
   },
-  files: (capacity) => [
-    file(APACHE_CONFIG, renderApache()),
-    file(FPM_CONFIG, renderFpm(capacity)),
+  renderConfigFiles: (capacity) => [
+    file(APACHE_CONFIG, renderApacheConfig()),
+    file(FPM_CONFIG, renderPhpFpmConfig(capacity)),
     renderFpmUnit(capacity),
   ],
-  capacityPatterns: [/^pm\.max_children = (\d+)$/m],
+  processThreadCountPatterns: [/^pm\.max_children = (\d+)$/m],
   heldPackages: ["^php", "^apache2"],
   sampleAppFiles: ["index.php"],
 };
 
-function renderApache(): string {
+function renderApacheConfig(): string {
   return `ServerRoot /usr/lib/apache2
 ${APACHE_MODULES.map((name) => `LoadModule ${name}_module modules/mod_${name}.so\n`).join("")}
 Listen \${LISTEN_ADDRESS}:\${LISTEN_PORT}
@@ -97,7 +97,7 @@ RedirectMatch 404 "/\\.(?!well-known/)"
 `;
 }
 
-function renderFpm({ processes }: RequestCapacity): string {
+function renderPhpFpmConfig({ processes }: RequestCapacity): string {
   return `[global]
 error_log = syslog
 

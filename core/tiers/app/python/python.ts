@@ -8,7 +8,7 @@ const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 export const python: Runtime = {
   capacity: { processes: 2, threads: 12, isAutoSized: true },
   memoryMibPerProcess: 23,
-  service: {
+  systemdService: {
     type: "notify",
     start:
       () => `ExecStart=/usr/bin/gunicorn --config ${GUNICORN_CONFIG} --bind \${LISTEN_ADDRESS}:\${LISTEN_PORT} wsgi:application
@@ -16,8 +16,8 @@ ExecReload=/bin/kill -HUP $MAINPID
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(GUNICORN_CONFIG, renderGunicorn(capacity))],
-  capacityPatterns: [/^workers = (\d+)$/m, /^threads = worker_connections = (\d+)$/m],
+  renderConfigFiles: (capacity) => [file(GUNICORN_CONFIG, renderGunicornConfig(capacity))],
+  processThreadCountPatterns: [/^workers = (\d+)$/m, /^threads = worker_connections = (\d+)$/m],
   heldPackages: ["^gunicorn$", "^python3", "^libpython3"],
   sampleAppFiles: ["wsgi.py"],
 };
@@ -26,7 +26,7 @@ KillMode=mixed
  * Renders the gunicorn configuration: the release's own settings, overridden by those that load balancers and
  * deployments rely on. It also keeps a busy worker from accepting connections that an idle one could serve.
  */
-function renderGunicorn(capacity: RequestCapacity): string {
+function renderGunicornConfig(capacity: RequestCapacity): string {
   const { processes, threads, isAutoSized } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.

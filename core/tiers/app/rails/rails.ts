@@ -14,7 +14,7 @@ export const rails: Runtime = {
   memoryMibPerProcess: 37,
   // Action Cable takes the socket over from puma (rack.hijack).
   hasAsyncWebSockets: true,
-  service: {
+  systemdService: {
     type: "simple",
     start: () => `WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 Environment=RAILS_ENV=production RACK_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1
@@ -22,13 +22,13 @@ ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${PUMA_
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(PUMA_CONFIG, renderPuma(capacity))],
-  capacityPatterns: [/^workers (\d+)$/m, /^threads (\d+), /m],
+  renderConfigFiles: (capacity) => [file(PUMA_CONFIG, renderPumaConfig(capacity))],
+  processThreadCountPatterns: [/^workers (\d+)$/m, /^threads (\d+), /m],
   heldPackages: ["^puma$", "^ruby", "^libruby", "^rake$"],
   sampleAppFiles: ["config.ru"],
 };
 
-function renderPuma(capacity: RequestCapacity): string {
+function renderPumaConfig(capacity: RequestCapacity): string {
   const { processes, threads, isAutoSized } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.

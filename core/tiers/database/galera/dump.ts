@@ -4,14 +4,14 @@ import {
   type DumpFormat,
   findPositionAfter,
   findEndOfQuotedText,
-  join,
+  joinSqlTokens,
   keepOnlyLineBreaks,
   findEndOfMatch,
 } from "../dump";
 import type { SqlToken } from "../dump";
 
 export const MARIADB_DUMP: DumpFormat = {
-  programs: "mysqldump or mariadb-dump",
+  dumpProgramNames: "mysqldump or mariadb-dump",
   header: /^-- (MySQL|MariaDB) dump/m,
   createAdapter: (database) => new MariadbDumpAdapter(database),
 };
@@ -45,8 +45,8 @@ const isWord = (token: SqlToken | undefined, pattern: RegExp): boolean =>
 
 class MariadbDumpAdapter extends DumpAdapter {
   private delimiter = ";";
-  private hasEscapes = true;
-  private sourceName?: string;
+  private usesBackslashEscapes = true;
+  private dumpedDatabaseName?: string;
   private readonly tables = new Set<string>();
 
   constructor(private readonly database: string) {
@@ -55,32 +55,32 @@ class MariadbDumpAdapter extends DumpAdapter {
 
   protected scanToken(text: string, start: number): number {
     const first = text[start];
-    this.kind = "end";
+    this.lastTokenKind = "end";
     if (first === this.delimiter[0] && text.startsWith(this.delimiter, start)) return start + this.delimiter.length;
-    this.kind = "quoted";
+    this.lastTokenKind = "quoted";
     if (first === "'" || first === '"' || first === "`")
-      return findEndOfQuotedText(text, start, this.hasEscapes && first !== "`");
-    this.kind = "symbol";
+      return findEndOfQuotedText(text, start, this.usesBackslashEscapes && first !== "`");
+    this.lastTokenKind = "symbol";
     if (first === "," || first === "(" || first === ")") return start + 1;
     let end = findEndOfMatch(SQL_WORD_PATTERN, text, start);
     if (end !== undefined) {
-      this.kind = "word";
+      this.lastTokenKind = "word";
       // A custom delimiter can follow a word without a space, as in END$$.
       const delimiter = this.delimiter === ";" ? -1 : text.slice(start, end).indexOf(this.delimiter);
       return delimiter > 0 ? start + delimiter : end;
     }
-    this.kind = "space";
+    this.lastTokenKind = "space";
     if ((end = findEndOfMatch(WHITESPACE_PATTERN, text, start)) !== undefined) return end;
-    this.kind = "comment";
+    this.lastTokenKind = "comment";
     if (findEndOfMatch(LINE_COMMENT, text, start) !== undefined) return text.indexOf("\n", start);
     if (text.startsWith("/*", start)) return findPositionAfter("*/", text, start + 2);
-    this.kind = "symbol";
+    this.lastTokenKind = "symbol";
     // A backslash starts a client command, except in \N, which means NULL.
     if (first === "\\" && (text[start + 1] ?? "N") !== "N") this.refuseClientCommand(text.slice(start, start + 2));
     return start + 1;
   }
 
-  protected readDirective(text: string, start: number): [number, string] | undefined {
+  protected readClientDirective(text: string, start: number): [number, string] | undefined {
     const keywordEnd = findEndOfMatch(CLIENT_DIRECTIVE_PATTERN, text, start);
     if (keywordEnd === undefined) return undefined;
     // Remove a UTF-8 byte order mark.
@@ -98,40 +98,40 @@ class MariadbDumpAdapter extends DumpAdapter {
 
   protected readComment(comment: string): void {
     if (comment.startsWith("-- Dump completed")) this.hasEndMarker = true;
-    this.sourceName ??= /^-- Host: .* Database: (\S+)/.exec(comment)?.[1];
+    this.dumpedDatabaseName ??= /^-- Host: .* Database: (\S+)/.exec(comment)?.[1];
   }
 
-  protected adapt(tokens: SqlToken[], words: string): string {
+  protected rewriteStatement(tokens: SqlToken[], words: string): string {
     const code = filterCodeTokens(tokens);
     if (CLIENT_COMMAND.test(words)) this.refuseClientCommand(code[0]!.text);
     const removed = REMOVED_STATEMENTS.find(([pattern]) => pattern.test(words));
     if (removed) return this.removeStatement(tokens, removed[1]);
     if (/^(USE|(CREATE|DROP) (DATABASE|SCHEMA)) /.test(words)) {
       const name = code.slice(1).find((token) => !isWord(token, /^(DATABASE|SCHEMA|IF|NOT|EXISTS)$/i));
-      if (name) this.selectDatabase((this.sourceName = unquote(name)));
+      if (name) this.recordSourceDatabase((this.dumpedDatabaseName = unquote(name)));
       return this.removeStatement(
         tokens,
         `Removed CREATE DATABASE, DROP DATABASE and USE; the target is ${this.database}`,
       );
     }
     if (/^(SET|CREATE|ALTER) /.test(words)) this.replaceCollations(code);
-    if (words.startsWith("SET ")) return this.adaptSet(tokens, words);
+    if (words.startsWith("SET ")) return this.rewriteSetStatement(tokens, words);
     if (/^ALTER (DATABASE|SCHEMA) (?!DEFAULT|CHAR|COLLATE)\S+ /.test(words)) code[2]!.text = `\`${this.database}\``;
-    if (/^(CREATE( OR REPLACE)?|ALTER) TABLE /.test(words)) this.convertTable(code);
+    if (/^(CREATE( OR REPLACE)?|ALTER) TABLE /.test(words)) this.convertTableToInnodb(code);
     else if (/\bCREATE( OR REPLACE)? TEMPORARY TABLE /.test(words)) this.convertTemporaryTables(code);
     if (/^CREATE( OR REPLACE)? SEQUENCE /.test(words)) this.convertSequence(code, words);
     if (/^(CREATE|ALTER) /.test(words)) {
       this.removeDefiner(code);
       this.renameDatabase(code);
     }
-    return join(tokens);
+    return joinSqlTokens(tokens);
   }
 
-  private adaptSet(tokens: SqlToken[], words: string): string {
-    const text = join(tokens);
+  private rewriteSetStatement(tokens: SqlToken[], words: string): string {
+    const text = joinSqlTokens(tokens);
     // The last statement of a dump that was made with --skip-comments.
     if (/^SET (SQL_NOTES|NOTE_VERBOSITY) = @ OLD_/.test(words)) this.hasEndMarker = true;
-    if (/\bSQL_MODE =/.test(words)) this.hasEscapes = !/NO_BACKSLASH_ESCAPES/i.test(text);
+    if (/\bSQL_MODE =/.test(words)) this.usesBackslashEscapes = !/NO_BACKSLASH_ESCAPES/i.test(text);
     // Turn autocommit and unique checks back on: Galera limits a transaction to 2 GiB, and a replaced collation must
     // not hide duplicate keys.
     const isUnsafe = /\b(AUTOCOMMIT|UNIQUE_CHECKS) =/.test(words);
@@ -150,7 +150,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     }
   }
 
-  private convertTable(code: SqlToken[]): void {
+  private convertTableToInnodb(code: SqlToken[]): void {
     this.tables.add(unquote(code.find((token) => !isWord(token, /^(CREATE|ALTER|OR|REPLACE|TABLE|IF|NOT|EXISTS)$/i))!));
     let [depth, original] = [0, ""];
     for (const [at, token] of code.entries()) {
@@ -214,7 +214,7 @@ class MariadbDumpAdapter extends DumpAdapter {
    * alias named shop, so only unambiguous references are renamed.
    */
   private renameDatabase(code: SqlToken[]): void {
-    const { sourceName, database } = this;
+    const { dumpedDatabaseName: sourceName, database } = this;
     if (sourceName === undefined || sourceName === database) return;
     for (const [at, token] of code.entries()) {
       if (code[at + 1]?.text !== "." || unquote(token) !== sourceName) continue;

@@ -1,7 +1,7 @@
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
 import { renderSystemdSandbox, renderSandboxDropIn } from "../../../base/confinement";
 import { type DatabaseCluster, type DatabaseNode, renderClusterMemberSettings } from "../cluster";
-import { CERTIFICATES_FILE, isTlsLevelAtLeast, getDatabaseTlsLevel } from "../tls";
+import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast, getDatabaseTlsLevel } from "../tls";
 import type { WitnessDefinition } from "../engine";
 
 /** The path of the configuration file that MariaDB reads only at startup. */
@@ -56,12 +56,12 @@ innodb_snapshot_isolation = OFF
 
 export const GALERA_STATIC_UNIT_FILES = [
   file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SERVER_SCRIPTS_DIR}/galera-status.sh`)),
-  file("/etc/systemd/system/galera-boot.service", renderBootService(`${SERVER_SCRIPTS_DIR}/galera-boot.sh`)),
+  file("/etc/systemd/system/galera-boot.service", renderGaleraRejoinUnit(`${SERVER_SCRIPTS_DIR}/galera-boot.sh`)),
 ];
 
 export function renderGaleraFiles(cluster: DatabaseCluster, node: DatabaseNode): ConfigFile[] {
   return [
-    file(MARIADB_STARTUP_CONFIG, renderGalera(cluster, node)),
+    file(MARIADB_STARTUP_CONFIG, renderGaleraStartupConfig(cluster, node)),
     file("/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf", renderDynamicMariadbSettings(cluster, node)),
     file("/etc/mysql/mariadb.conf.d/62-ha-cluster-as-before.cnf", DEBIAN_12_DEFAULTS),
     file("/etc/ha-cluster/galera", renderScriptSettings(cluster, node)),
@@ -87,7 +87,7 @@ function renderStateTransferFiles(cluster: DatabaseCluster): ConfigFile[] {
  * Renders wsrep_provider_options. The evs timings, mainly suspect_timeout, cut the write outage after losing the writer
  * from 6 s to under 3 s. The segment reduces traffic between datacenters.
  */
-function renderProviderOptions(cluster: DatabaseCluster, segment: number, { ca, node }: typeof TLS_PATHS): string {
+function renderWsrepProviderOptions(cluster: DatabaseCluster, segment: number, { ca, node }: typeof TLS_PATHS): string {
   return [
     `gmcast.segment=${segment}`,
     "evs.keepalive_period=PT0.3S",
@@ -118,7 +118,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStart=${SERVER_SCRIPTS_DIR}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.possiblePeers.join(",")} \\
     --donor ${cluster.nodes.at(-1)!.name}, \\
-    --options "${renderProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
+    --options "${renderWsrepProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
 RuntimeDirectory=garb
 TimeoutStopSec=15
 Restart=always
@@ -129,7 +129,7 @@ WantedBy=multi-user.target
 `,
 };
 
-function renderGalera(cluster: DatabaseCluster, { name, segment, address }: DatabaseNode): string {
+function renderGaleraStartupConfig(cluster: DatabaseCluster, { name, segment, address }: DatabaseNode): string {
   return `[mysqld]
 bind-address = ${address}
 default_storage_engine = InnoDB
@@ -145,7 +145,7 @@ wsrep_cluster_address = gcomm://${cluster.possiblePeers.join(",")}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
 wsrep_sst_method = ${isTlsLevelAtLeast(cluster, "used") ? "mariabackup" : "rsync"}
-wsrep_provider_options = "${renderProviderOptions(cluster, segment, TLS_PATHS)}"
+wsrep_provider_options = "${renderWsrepProviderOptions(cluster, segment, TLS_PATHS)}"
 ${isTlsLevelAtLeast(cluster, "offered") ? MARIADB_TLS_CONFIG : ""}`;
 }
 
@@ -183,7 +183,7 @@ ${renderTlsSettings(cluster)}`;
 
 function renderTlsSettings(cluster: DatabaseCluster): string {
   return isTlsLevelAtLeast(cluster, "offered")
-    ? `TLS=${getDatabaseTlsLevel(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n`
+    ? `TLS=${getDatabaseTlsLevel(cluster)}\nCERTIFICATES=${DATABASE_CERTIFICATES_FILE}\n`
     : "";
 }
 
@@ -250,7 +250,7 @@ TimeoutStartSec=infinity
  * Renders the systemd unit that rejoins the Galera cluster at boot, after MariaDB has started or failed. The unit's
  * type is `simple`, so that the boot does not wait for the other nodes.
  */
-function renderBootService(script: string): string {
+function renderGaleraRejoinUnit(script: string): string {
   return `[Unit]
 Description=Return of this node to its Galera cluster
 After=mariadb.service galera-status.socket

@@ -23,7 +23,7 @@ const FLOW_CONTROL_LIMIT = 16;
 export const galera: DatabaseEngine = {
   title: "MariaDB",
   defaultMaxConnections: 151,
-  keys: {
+  settingDefinitions: {
     tls: DATABASE_TLS_SETTING,
     enforceInnodb: {
       schema: booleanSchema().register(docs, {
@@ -47,7 +47,7 @@ export const galera: DatabaseEngine = {
         "MariaDB does not restart. The new size threshold applies to the next Galera node that joins. Setting `mariabackupAbove` installs mariadb-backup, so run `ha-cluster patch` first",
     },
   },
-  writer: "sticky",
+  writerSelection: "sticky",
   reservedNamePattern: /^(mysql|root|sys|(information|performance)_schema)$/,
   appEnvironment: {},
   ports: {
@@ -60,8 +60,8 @@ export const galera: DatabaseEngine = {
       { port: 4444, protocol: "tcp", why: "Galera full state transfer" },
     ],
   },
-  files: renderGaleraFiles,
-  commonFiles: GALERA_STATIC_UNIT_FILES,
+  renderConfigFiles: renderGaleraFiles,
+  staticConfigFiles: GALERA_STATIC_UNIT_FILES,
   needsRestartForFile: (path) => path === MARIADB_STARTUP_CONFIG,
   services: ["mariadb"],
   daemons: [
@@ -86,10 +86,10 @@ export const galera: DatabaseEngine = {
   ],
   // 4 s is Galera's evs.inactive_timeout: by then the other nodes have evicted a failed writer, even if they disagreed
   // at first.
-  failover: () => ({ seconds: 4, keepsAcknowledgedWrites: true }),
+  getFailoverGuarantee: () => ({ seconds: 4, keepsAcknowledgedWrites: true }),
   packages: ["mariadb-server", "galera-4"],
   heldPackages: ["^mariadb-", "^galera-"],
-  upgrade: { from: "12", to: "13", guide: "docs/change-a-cluster.md" },
+  supportedDebianUpgrade: { from: "12", to: "13", guide: "docs/change-a-cluster.md" },
   quorumRecovery: {
     script: "galera-without.sh",
     lost: "off",
@@ -97,7 +97,7 @@ export const galera: DatabaseEngine = {
       "Writes that the lost nodes acknowledged after this node lost contact with them are missing. If all nodes lost power together, the writer's last transactions may be missing.",
   },
   witness: GALERA_WITNESS,
-  dump: MARIADB_DUMP,
+  dumpFormat: MARIADB_DUMP,
   bootstrapScript: "galera-founding.sh",
   parseStatus: (facts) => {
     if (facts.size === 0) return undefined;

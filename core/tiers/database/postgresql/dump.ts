@@ -4,15 +4,15 @@ import {
   type DumpFormat,
   findPositionAfter,
   findEndOfQuotedText,
-  join,
+  joinSqlTokens,
   findEndOfMatch,
   type SqlToken,
 } from "../dump";
 
 export const POSTGRESQL_DUMP: DumpFormat = {
-  programs: "pg_dump",
+  dumpProgramNames: "pg_dump",
   header: /^-- PostgreSQL database (cluster )?dump/m,
-  archive: { magic: "PGDMP", command: ["pg_restore", "--file=-"], install: "postgresql-client" },
+  binaryFormat: { magic: "PGDMP", command: ["pg_restore", "--file=-"], install: "postgresql-client" },
   createAdapter: () => new PostgresqlDumpAdapter(),
 };
 
@@ -37,30 +37,31 @@ const REMOVED_STATEMENTS: [RegExp, string?][] = [
 
 class PostgresqlDumpAdapter extends DumpAdapter {
   private isInCopy = false;
-  private hasEscapes = false;
+  private usesBackslashEscapes = false;
   private hasSeenCreateStatement = false;
 
   protected scanToken(text: string, start: number): number {
     const first = text[start];
-    this.kind = "quoted";
-    if (first === "'" || first === '"') return findEndOfQuotedText(text, start, this.hasEscapes && first === "'");
+    this.lastTokenKind = "quoted";
+    if (first === "'" || first === '"')
+      return findEndOfQuotedText(text, start, this.usesBackslashEscapes && first === "'");
     if ((first === "E" || first === "e") && text[start + 1] === "'") return findEndOfQuotedText(text, start + 1, true);
     let end = first === "$" ? findEndOfMatch(DOLLAR_QUOTE, text, start) : undefined;
     if (end !== undefined) return findPositionAfter(text.slice(start, end), text, end);
-    this.kind = "word";
+    this.lastTokenKind = "word";
     if ((end = findEndOfMatch(SQL_WORD_PATTERN, text, start)) !== undefined) return end;
-    this.kind = "space";
+    this.lastTokenKind = "space";
     if ((end = findEndOfMatch(WHITESPACE_PATTERN, text, start)) !== undefined) return end;
-    this.kind = "comment";
+    this.lastTokenKind = "comment";
     if (text.startsWith("--", start)) return text.indexOf("\n", start);
     if (text.startsWith("/*", start)) return endOfNestedComment(text, start);
     if (first === "\\") this.refuseClientCommand(/^\S*/.exec(text.slice(start, start + 20))![0]);
     // Semicolons also split the body of a rule or of a BEGIN ATOMIC function. The parts pass through unchanged.
-    this.kind = first === ";" ? "end" : "symbol";
+    this.lastTokenKind = first === ";" ? "end" : "symbol";
     return start + 1;
   }
 
-  protected readDirective(text: string, start: number): [number, string] | undefined {
+  protected readClientDirective(text: string, start: number): [number, string] | undefined {
     if (!this.isInCopy && text[start] !== "\\") return undefined;
     const end = findPositionAfter("\n", text, start);
     if (end < 0) return [end, ""];
@@ -71,7 +72,7 @@ class PostgresqlDumpAdapter extends DumpAdapter {
     }
     const [command = "", ...parameters] = line.trim().split(/\s+/);
     if (command === "\\connect" || command === "\\c") {
-      this.selectDatabase(parameters.join(" "));
+      this.recordSourceDatabase(parameters.join(" "));
       this.recordDumpChange("Removed \\connect");
     } else if (!["\\restrict", "\\unrestrict", "\\encoding"].includes(command)) this.refuseClientCommand(command);
     return [end, "\n"];
@@ -81,20 +82,20 @@ class PostgresqlDumpAdapter extends DumpAdapter {
     if (/^-- PostgreSQL database (cluster )?dump complete/.test(comment)) this.hasEndMarker = true;
   }
 
-  protected override isInsideData(): boolean {
+  protected override isInsideCopyData(): boolean {
     return this.isInCopy;
   }
 
-  protected adapt(tokens: SqlToken[], words: string): string {
+  protected rewriteStatement(tokens: SqlToken[], words: string): string {
     const removed = REMOVED_STATEMENTS.find(([pattern]) => pattern.test(words));
     if (removed) return this.removeStatement(tokens, removed[1]);
     if (!this.hasSeenCreateStatement && /^(DROP|ALTER .* DROP) /.test(words))
       return this.removeStatement(tokens, "Removed the DROP statements of --clean");
     this.hasSeenCreateStatement ||= words.startsWith("CREATE ");
     if (words.startsWith("SET STANDARD_CONFORMING_STRINGS "))
-      this.hasEscapes = /off/i.test(filterCodeTokens(tokens).at(-1)!.text);
+      this.usesBackslashEscapes = /off/i.test(filterCodeTokens(tokens).at(-1)!.text);
     this.isInCopy = /^COPY .* FROM STDIN\b/.test(words);
-    return join(tokens);
+    return joinSqlTokens(tokens);
   }
 }
 

@@ -76,16 +76,16 @@ export function renderPostgresqlFiles(
 ): ConfigFile[] {
   return [
     file("/etc/ha-cluster/postgresql", renderScriptSettings(cluster, node, settings)),
-    file(PATRONI_CONFIG, renderPatroni(cluster, node, settings)),
+    file(PATRONI_CONFIG, renderPatroniConfig(cluster, node, settings)),
     PATRONI_UNIT,
     ...(settings.watchdog ? [WATCHDOG_DROP_IN] : []),
-    file(ETCD_UNIT_PATH, renderEtcd(cluster, node)),
+    file(ETCD_UNIT_PATH, renderEtcdUnit(cluster, node)),
   ];
 }
 
 export const ETCD_WITNESS: WitnessDefinition = {
   service: "etcd",
-  renderSystemdUnit: (cluster, node) => renderEtcd(cluster, node, WITNESS_SETTINGS_FILE),
+  renderSystemdUnit: (cluster, node) => renderEtcdUnit(cluster, node, WITNESS_SETTINGS_FILE),
   renderScriptSettings: (cluster, { name }) => `NAME=${name}\nCLUSTER=${cluster.name}\n`,
   trustedUsers: ["root", "etcd"],
 };
@@ -116,7 +116,7 @@ SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${
  * Nodes trust each other by address; the firewall lets only these daemons and root connect from those addresses.
  * `bootstrap` applies only once. After that its `dcs` section is stored in etcd, where the operator may tune it.
  */
-function renderPatroni(
+function renderPatroniConfig(
   { name: scope, possiblePeers }: DatabaseCluster,
   { name, address }: DatabaseNode,
   { watchdog }: PostgresqlSettings,
@@ -171,7 +171,7 @@ ${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all
 }
 
 /** Renders etcd's systemd unit. `Type=notify` is avoided, because it would block the boot until etcd has a majority. */
-function renderEtcd({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
+function renderEtcdUnit({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
   const script = (what: string): string => [`+${SERVER_SCRIPTS_DIR}/postgresql-etcd.sh`, what, ...facts].join(" ");
   const [clients, peers] = [POSTGRESQL_PORTS.etcd, POSTGRESQL_PORTS.raft].map((port) => `http://${address}:${port}`);
   return `[Unit]

@@ -24,7 +24,7 @@ export const postgresql: DatabaseEngine = {
   title: "PostgreSQL",
   // max_connections is 200, of which three are reserved for the superuser.
   defaultMaxConnections: 197,
-  keys: {
+  settingDefinitions: {
     strict: {
       schema: booleanSchema().register(docs, {
         description:
@@ -57,7 +57,7 @@ export const postgresql: DatabaseEngine = {
       details: "PostgreSQL nodes restart one at a time. The primary switches over to a standby before it restarts",
     },
   },
-  writer: "elected",
+  writerSelection: "elected",
   reservedNamePattern: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
   appEnvironment: { DATABASE_ENGINE: "postgresql" },
   deriveLoginName: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
@@ -78,9 +78,9 @@ export const postgresql: DatabaseEngine = {
     ],
   },
   trustedUsers: ["root", "postgres", "etcd"],
-  files: (cluster, node) =>
+  renderConfigFiles: (cluster, node) =>
     renderPostgresqlFiles(cluster, node, { ...DEFAULT_POSTGRESQL_SETTINGS, ...cluster.settings }),
-  commonFiles: [PATRONI_UNIT],
+  staticConfigFiles: [PATRONI_UNIT],
   needsRestartForFile: (path) =>
     [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT_PATH].includes(path),
   services: ["patroni", "etcd"],
@@ -93,7 +93,7 @@ export const postgresql: DatabaseEngine = {
     },
     { unit: "etcd.service", runMode: "always", configPaths: /\/etcd\.service$/, configLoadedAtStartOf: "main" },
   ],
-  failover: (settings) => {
+  getFailoverGuarantee: (settings) => {
     const { leaderTtl, watchdog } = { ...DEFAULT_POSTGRESQL_SETTINGS, ...settings };
     return {
       seconds: leaderTtl + 4,
@@ -114,7 +114,7 @@ export const postgresql: DatabaseEngine = {
       "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
   witness: ETCD_WITNESS,
-  dump: POSTGRESQL_DUMP,
+  dumpFormat: POSTGRESQL_DUMP,
   bootstrapScript: "postgresql-founding.sh",
   parseStatus: (facts) => {
     if (facts.size === 0) return undefined;

@@ -1,11 +1,11 @@
 import { z } from "zod";
 import type { StackKeyEffect } from "../../../base/effect";
-import { docs, fields, secret, text } from "../../../base/fields";
+import { docs, fieldDescriptions, secret, text } from "../../../base/fields";
 
 const databaseListSchema = () =>
   z
     .array(text("the name of a database", "blog"))
-    .register(fields, { what: "a list of databases", example: "[blog]" })
+    .register(fieldDescriptions, { what: "a list of databases", example: "[blog]" })
     .default([]);
 
 const USER_EXAMPLE = "{ password: { secure: … }, reads: [app] }";
@@ -34,9 +34,13 @@ export const DATABASE_ACCESS_SCHEMA_FIELDS = {
             limits: "the same as for `reads`; the two lists cannot both be empty",
           }),
         })
-        .register(fields, { what: "a map that describes a user", example: USER_EXAMPLE, hidden: true }),
+        .register(fieldDescriptions, { what: "a map that describes a user", example: USER_EXAMPLE, hidden: true }),
     )
-    .register(fields, { what: "a map of users by name", example: `{ reports: ${USER_EXAMPLE} }`, hidden: true })
+    .register(fieldDescriptions, {
+      what: "a map of users by name",
+      example: `{ reports: ${USER_EXAMPLE} }`,
+      hidden: true,
+    })
     .optional(),
 };
 

@@ -9,7 +9,7 @@ const PORT = 9200;
 const TRANSPORT_PORT = 9300;
 const CONFIG_DIRECTORY = "/etc/elasticsearch-ha-cluster";
 
-const vendor: VendorRepository = {
+const ELASTICSEARCH_APT_REPOSITORY: VendorRepository = {
   package: "elasticsearch",
   url: "https://artifacts.elastic.co/packages/8.x/apt",
   suite: "stable",
@@ -18,9 +18,9 @@ const vendor: VendorRepository = {
   forbidsDowngrade: true,
 };
 
-const keys = {
+const ELASTICSEARCH_SETTING_SCHEMAS = {
   ...STORE_BACKUP_SCHEMA_FIELDS,
-  ...buildAptRepositorySchemaFields(vendor),
+  ...buildAptRepositorySchemaFields(ELASTICSEARCH_APT_REPOSITORY),
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000).register(docs, {
     description:
       "Milliseconds after which an unresponsive node is removed from the cluster. A server that does not answer pings is removed after a third of this time, but at least 1 s. Set it higher than the longest garbage collection pause, and than the time to write the cluster state",
@@ -28,13 +28,13 @@ const keys = {
 };
 
 /** The Elasticsearch cluster definition: three nodes that each have all node roles and accept any request. */
-export const elasticsearch: Store<typeof keys> = {
+export const elasticsearch: Store<typeof ELASTICSEARCH_SETTING_SCHEMAS> = {
   title: "Elasticsearch",
-  keys,
+  settingSchemas: ELASTICSEARCH_SETTING_SCHEMAS,
   flavorNote: "The heap uses at most half of the server's memory",
-  effects: {
+  settingChangeEffects: {
     ...STORE_BACKUP_CHANGE_EFFECTS,
-    ...defineAptRepositoryChangeEffects(vendor),
+    ...defineAptRepositoryChangeEffects(ELASTICSEARCH_APT_REPOSITORY),
     downAfter: {
       effect: "restart",
       details: "Servers restart one at a time, each once the others have a copy of every shard",
@@ -48,7 +48,7 @@ export const elasticsearch: Store<typeof keys> = {
   ],
   // The health of an empty index pattern is red only on a node without a master, so a lost index takes no node out of
   // rotation.
-  check: [
+  healthCheckSteps: [
     {
       send: "GET /_cluster/health/no-such-index-*?local=true&wait_for_status=green&timeout=0s HTTP/1.0\\r\\n",
       expect: ["^HTTP/1...200"],
@@ -59,8 +59,8 @@ export const elasticsearch: Store<typeof keys> = {
   usesPasswords: true,
   userPerPassword: true,
   passwordRotationNeedsAllServers: true,
-  vendor,
-  files: ({ downAfter }, address) => [
+  vendorAptRepository: ELASTICSEARCH_APT_REPOSITORY,
+  renderConfigFiles: ({ downAfter }, address) => [
     file(`${CONFIG_DIRECTORY}/elasticsearch.yml`, renderElasticsearchConfig(address, downAfter)),
     file(`${CONFIG_DIRECTORY}/roles.yml`, SECURITY_ROLES_YAML),
     file(`${CONFIG_DIRECTORY}/log4j2.properties`, LOG4J_CONFIG),
@@ -79,7 +79,7 @@ export const elasticsearch: Store<typeof keys> = {
     keepsAcknowledgedWrites: true,
     closesDeadConnections: { port: TRANSPORT_PORT, seconds: Math.max(Math.ceil(downAfter / 300) / 10, 1) },
   }),
-  packages: [vendor.package, "curl", "python3-cryptography"],
+  packages: [ELASTICSEARCH_APT_REPOSITORY.package, "curl", "python3-cryptography"],
 };
 
 function renderElasticsearchConfig(address: string, downAfter: number): string {

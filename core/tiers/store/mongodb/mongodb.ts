@@ -8,7 +8,7 @@ import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../back
 const PORT = 27017;
 const CONFIG_DIRECTORY = "/etc/mongodb-ha-cluster";
 
-const vendor: VendorRepository = {
+const MONGODB_APT_REPOSITORY: VendorRepository = {
   package: "mongodb-org-server",
   url: "https://repo.mongodb.org/apt/debian",
   suite: "bookworm/mongodb-org/8.0",
@@ -17,9 +17,9 @@ const vendor: VendorRepository = {
   forbidsDowngrade: false,
 };
 
-const keys = {
+const MONGODB_SETTING_SCHEMAS = {
   ...STORE_BACKUP_SCHEMA_FIELDS,
-  ...buildAptRepositorySchemaFields(vendor),
+  ...buildAptRepositorySchemaFields(MONGODB_APT_REPOSITORY),
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000).default(2000).register(docs, {
     description:
       "Milliseconds after which an unresponsive primary is [replaced](mongodb.md#failover), or half this time if only the load balancer cannot reach it",
@@ -37,13 +37,13 @@ const HELLO_COMMAND_HEX = [
   .replaceAll(" ", "");
 
 /** A replica set with one primary and two secondaries. By default, a write is acknowledged once two members have it on disk. */
-export const mongodb: Store<typeof keys> = {
+export const mongodb: Store<typeof MONGODB_SETTING_SCHEMAS> = {
   title: "MongoDB",
-  keys,
+  settingSchemas: MONGODB_SETTING_SCHEMAS,
   flavorNote: "x86-64 processors must support AVX",
-  effects: {
+  settingChangeEffects: {
     ...STORE_BACKUP_CHANGE_EFFECTS,
-    ...defineAptRepositoryChangeEffects(vendor),
+    ...defineAptRepositoryChangeEffects(MONGODB_APT_REPOSITORY),
     downAfter: {
       effect: "reload",
       details: "Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set",
@@ -52,16 +52,16 @@ export const mongodb: Store<typeof keys> = {
   addressBlockIndex: 1,
   port: PORT,
   peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],
-  check: [{ binary: true, send: HELLO_COMMAND_HEX, expect: [`08${encodeHex("isWritablePrimary\0")}01`] }],
+  healthCheckSteps: [{ binary: true, send: HELLO_COMMAND_HEX, expect: [`08${encodeHex("isWritablePrimary\0")}01`] }],
   serversPassingCheck: "writer",
   needsMajority: true,
   usesPasswords: true,
   restartsOnPasswordChange: true,
   userPerPassword: true,
   passwordRotationNeedsAllServers: true,
-  vendor,
+  vendorAptRepository: MONGODB_APT_REPOSITORY,
   renderScriptSettings: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
-  files: (_, address, memberAddresses) => [
+  renderConfigFiles: (_, address, memberAddresses) => [
     file(`${CONFIG_DIRECTORY}/mongod.conf`, renderMongodConfig(address, memberAddresses)),
     file("/etc/systemd/system/mongod.service", SYSTEMD_UNIT_TEXT),
   ],
@@ -82,7 +82,7 @@ export const mongodb: Store<typeof keys> = {
     writeIntervalMs: 1000,
     stepDownSeconds: downAfter / 2000,
   }),
-  packages: [vendor.package, "python3-pymongo"],
+  packages: [MONGODB_APT_REPOSITORY.package, "python3-pymongo"],
 };
 
 function encodeHex(text: string): string {

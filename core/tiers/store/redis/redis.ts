@@ -8,7 +8,7 @@ const PORT = 6379;
 const SENTINEL_PORT = 26379;
 const DATA_DIRECTORY = "/var/lib/redis";
 
-const keys = {
+const REDIS_SETTING_SCHEMAS = {
   ...STORE_BACKUP_SCHEMA_FIELDS,
   cache: booleanSchema().default(false).register(docs, {
     description:
@@ -24,11 +24,11 @@ const keys = {
  * The Redis data store: one primary and two replicas, each with a Sentinel. Replication is asynchronous: see
  * docs/redis.md for what can be lost.
  */
-export const redis: Store<typeof keys> = {
+export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
   title: "Redis",
-  keys,
+  settingSchemas: REDIS_SETTING_SCHEMAS,
   flavorNote: "Data can use half of the server's memory",
-  effects: {
+  settingChangeEffects: {
     ...STORE_BACKUP_CHANGE_EFFECTS,
     cache: {
       effect: "restart",
@@ -49,7 +49,7 @@ export const redis: Store<typeof keys> = {
   ],
   // The health check also requires a connected replica. A former primary that was frozen or partitioned reports
   // "master" until the Sentinels reconfigure it, but it has no replica.
-  check: [
+  healthCheckSteps: [
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
   ],
@@ -57,17 +57,17 @@ export const redis: Store<typeof keys> = {
   serversPassingCheck: "writer",
   needsMajority: true,
   usesPasswords: true,
-  files: ({ cache, downAfter }, address) => [
+  renderConfigFiles: ({ cache, downAfter }, address) => [
     file("/etc/redis-ha-cluster/redis.conf", renderRedisConfig(address, cache)),
-    file("/etc/redis-ha-cluster/sentinel.conf", renderSentinel(address, downAfter)),
+    file("/etc/redis-ha-cluster/sentinel.conf", renderSentinelConfig(address, downAfter)),
     // The restart is delayed, because a writer that returns during its failover would accept writes that are then lost.
     file(
       "/etc/systemd/system/redis-server.service",
-      renderUnit("server", `${DATA_DIRECTORY}/redis.conf`, downAfter + 4000),
+      renderRedisSystemdUnit("server", `${DATA_DIRECTORY}/redis.conf`, downAfter + 4000),
     ),
     file(
       "/etc/systemd/system/redis-sentinel.service",
-      renderUnit("sentinel", `${DATA_DIRECTORY}/sentinel.conf --sentinel`, 1000),
+      renderRedisSystemdUnit("sentinel", `${DATA_DIRECTORY}/sentinel.conf --sentinel`, 1000),
     ),
   ],
   daemons: [
@@ -109,7 +109,7 @@ masteruser peer
 `;
 }
 
-function renderSentinel(address: string, downAfter: number): string {
+function renderSentinelConfig(address: string, downAfter: number): string {
   return `bind ${address}
 port ${SENTINEL_PORT}
 supervised systemd
@@ -128,7 +128,7 @@ sentinel client-reconfig-script writer ${SERVER_SCRIPTS_DIR}/redis-follow.sh
  * Renders the systemd unit of Redis or Sentinel. Both daemons rewrite their configuration at runtime, so
  * redis-configure.sh merges the deployed configuration with their saved changes.
  */
-function renderUnit(daemon: string, start: string, restartMilliseconds: number): string {
+function renderRedisSystemdUnit(daemon: string, start: string, restartMilliseconds: number): string {
   return `[Unit]
 Description=Redis (${daemon})
 After=network-online.target

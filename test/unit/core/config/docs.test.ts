@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { readStackFile } from "../../../../core/config/readStackFile";
-import { describeKey, listSchemaKeys } from "../../../../core/config/schema/introspect";
+import { getStackKeyDocs, listSchemaKeys } from "../../../../core/config/schema/introspect";
 import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import { validate } from "../../../../core/config/validate";
 import { STACK_KEY_EFFECTS } from "../../../../core/diff/effects";
@@ -63,7 +63,7 @@ test("the key tables of the stack file reference match the schema", () => {
     .flatMap((prefixes) => prefixes.split(" "))
     .sort((a, b) => b.length - a.length);
   const rows = listSchemaKeys(stackFileSchema).map(({ key, schema }) => {
-    const docs = describeKey(schema);
+    const docs = getStackKeyDocs(schema);
     assert.ok(docs, `${key} has no description. Add .register(docs, { description }) to its schema.`);
     const prefix = longestFirst.find((each) => `${key}.`.startsWith(`${each}.`));
     assert.ok(prefix, `${key} is in no table. Add it to a <!-- keys: … --> marker in ${pages.join(" or ")}.`);

@@ -6,8 +6,8 @@ import {
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
 } from "../../../../core/diff/adverts";
-import { computeChange } from "../../../../core/diff/change";
-import { renderBundles } from "../../../../core/diff/files";
+import { computeClusterChange } from "../../../../core/diff/change";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { bundleFiles } from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
@@ -15,14 +15,14 @@ import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/spe
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
-import { renderTransitionFiles } from "../../../../core/diff/transitions";
+import { renderTemporaryConfigFiles } from "../../../../core/diff/transitions";
 
 const planFor = (raw: RawStack): Plan => createPlan(specOf(raw));
 const advertsFromPlan = (raw: RawStack): VrrpSettingsByInstance =>
   getPlannedVrrpSettings(planFor(raw).loadBalancers[0]!.syncGroup);
 const advertsFromBundle = (raw: RawStack): VrrpSettingsByInstance => {
   const { loadBalancers } = planFor(raw);
-  return parseVrrpAdvertSettings(renderBundles(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!);
+  return parseVrrpAdvertSettings(renderConfigTextByServer(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!);
 };
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
@@ -94,10 +94,13 @@ describe("VRRP advert compatibility between load balancers", () => {
       ["multicast", "unicast"],
     ] as const) {
       const raw = (transport: string): RawStack => ipv4Only({ vrrp: { transport } });
-      const { transitions } = computeChange(planFor(raw(now)), parseDeployedState(stateOf(planFor(raw(before)))));
+      const { transitions } = computeClusterChange(
+        planFor(raw(now)),
+        parseDeployedState(stateOf(planFor(raw(before)))),
+      );
       for (const node of planFor(raw(now)).loadBalancers) {
         const between = parseVrrpAdvertSettings(
-          bundleFiles(renderTransitionFiles(planFor(raw(now)), node, transitions[node.id]!, SAMPLES)),
+          bundleFiles(renderTemporaryConfigFiles(planFor(raw(now)), node, transitions[node.id]!, SAMPLES)),
         );
         const { transport, members } = between["INTERN"]!;
         assert.deepEqual([between["EXTERN"]!.transport, transport], [now, before]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { Deployed, StateResource } from "../../../../core/diff/deployed";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
@@ -25,7 +25,7 @@ const SECOND = withCertificate(OTHER_CERTIFICATE);
 /** The deployed state after a finished or interrupted run with this stack file. */
 function stateAfterRun(raw: RawStack, before: Deployed, ended: boolean): Deployed {
   const planned = createPlan(specOf(raw));
-  const rollout = createRolloutRecord(planned, computeChange(planned, before), before, SAMPLES);
+  const rollout = createRolloutRecord(planned, computeClusterChange(planned, before), before, SAMPLES);
   const component = (name: string, noted: unknown): StateResource => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,

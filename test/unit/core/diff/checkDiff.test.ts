@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../core/plan/plan";
@@ -189,7 +189,7 @@ describe("refused changes to a running cluster", () => {
   test("switching an OpenStack cluster to existing hosts", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
     const planned = createPlan(specOf(stackOnExistingHosts()));
-    const problems = checkDiff(planned, { mayDelete: [] }, SECRETS, standing, computeChange(planned, standing));
+    const problems = checkDiff(planned, { mayDelete: [] }, SECRETS, standing, computeClusterChange(planned, standing));
     assert.deepEqual(
       problems.map(({ path }) => path),
       ["machines.source"],

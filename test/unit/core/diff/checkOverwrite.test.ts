@@ -93,7 +93,7 @@ describe("an outdated Pulumi state that lacks the last run", () => {
 });
 
 test("the recorded author of a server's configuration changes only when its files change", () => {
-  const before = { bundles: { a: "1", b: "1", c: "1" }, bundleAuthors: { a: "bob@admin2" } };
+  const before = { bundles: { a: "1", b: "1", c: "1" }, configAuthors: { a: "bob@admin2" } };
   assert.deepEqual(assignConfigAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
     a: "bob@admin2",
     c: "ann_o_k@admin1:1a2b3c4d5e+",

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/diff/adverts";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, withoutPort } from "../../../support/changes";
@@ -47,7 +47,7 @@ describe("changing the external network", () => {
   test("the summary shows each load balancer's transitional configuration", () => {
     const now = planFor(stackWithNewPrefix());
     const standing = parseDeployedState(stateOf(planFor(dualStack())));
-    const said = summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES));
+    const said = summarizeDiff(computeClusterChange(now, standing), standing, renderConfigTextByServer(now, SAMPLES));
     assert.match(
       said.join("\n"),
       /lb-dc1: .*; updated in two steps \(transitional configuration: 2001:db8:45:b::1 as well\)$/m,
@@ -85,8 +85,8 @@ describe("changing the external network", () => {
 
   test("enabling or disabling IPv6 needs no transitional configuration", () => {
     const [with6, without] = [dualStack(), ipv4Only()].map(planFor) as [Plan, Plan];
-    assert.deepEqual(computeChange(without, parseDeployedState(stateOf(with6))).transitions, {});
-    assert.deepEqual(computeChange(with6, parseDeployedState(stateOf(without))).transitions, {});
+    assert.deepEqual(computeClusterChange(without, parseDeployedState(stateOf(with6))).transitions, {});
+    assert.deepEqual(computeClusterChange(with6, parseDeployedState(stateOf(without))).transitions, {});
   });
 
   test("a VRRP instance whose source addresses change is not relied on during the transition", () => {

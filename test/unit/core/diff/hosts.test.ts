@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../core/plan/plan";
@@ -20,7 +20,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 function describeProblems(before: RawStack, now: RawStack): string[] {
   const standing = parseDeployedState(stateOfHosts(createPlan(specOf(before))));
   const planned = createPlan(specOf(now));
-  const change = computeChange(planned, standing);
+  const change = computeClusterChange(planned, standing);
   return checkDiff(planned, { mayDelete: [] }, ALL_SECRETS, standing, change).map(
     ({ path, cause, hint }) => `${path} ${cause} → ${hint}`,
   );
@@ -95,6 +95,6 @@ describe("applications on existing hosts", () => {
       brought("app-web2", "ssh-ed25519 of another machine"),
     ]);
     assert.deepEqual(standing.bootstrappedGroups, ["app"]);
-    assert.deepEqual(computeChange(planned, standing).serversWithRelease, ["app-web1"]);
+    assert.deepEqual(computeClusterChange(planned, standing).serversWithRelease, ["app-web1"]);
   });
 });

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
 import { managedServers } from "../../../../core/diff/change";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { validate } from "../../../../core/config/validate";
 import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots";
 import { formatProblems } from "../../../../core/config/problems";
@@ -256,7 +256,7 @@ test("the files of remaining servers change only in lines that mention added or 
         if (!spec) continue;
         const after = createPlan(spec);
         const names = changedServerIdentifiers(before, after);
-        const [old, now] = [renderBundles(before, SAMPLES), renderBundles(after, SAMPLES)];
+        const [old, now] = [renderConfigTextByServer(before, SAMPLES), renderConfigTextByServer(after, SAMPLES)];
         const stay = Object.keys(old).filter((id) => id in now);
         for (const id of names.length === 0 ? [] : stay) {
           assert.deepEqual(findUnexpectedLines(now[id]!, old[id]!, names), [], id);
@@ -284,7 +284,7 @@ test("renaming a group with serversNamed changes no server", () => {
   // `web` sorts after `other`, but must not take that group's slot.
   const spec = specOfRaw(dualStack(groups("web", { serversNamed: "app" })), standing);
   const renamed = createPlan(spec);
-  assert.deepEqual(renderBundles(renamed, SAMPLES), renderBundles(built, SAMPLES));
+  assert.deepEqual(renderConfigTextByServer(renamed, SAMPLES), renderConfigTextByServer(built, SAMPLES));
   const byUrn = (planned: Plan): Map<string, unknown> => new Map(stateOf(planned).map((each) => [each.urn, each]));
   assert.deepEqual(byUrn(renamed), byUrn(built));
   assert.deepEqual(pinSlots(new Document({ config: {} }), spec).toJS(), {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import {
   type SshAccessStep,
   formatSshUserAndKeyVersions,
@@ -101,7 +101,7 @@ class KeyRotationSimulator {
     const standing = this.standing();
     const secrets = { ...SECRETS, root: ROOTS[root]!, ...(former !== undefined && { formerRoot: ROOTS[former]! }) };
     const now = withSecretVersions(withKeys(versions, user), secrets, standing);
-    const change = computeChange(now, standing);
+    const change = computeClusterChange(now, standing);
     if (checkDiff(now, { mayDelete: [] }, secrets, standing, change).length > 0) return false;
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const derived = DerivedSecrets.of(secrets, now);
@@ -212,7 +212,7 @@ test("a server that missed a key rotation while it was due for removal also has 
     })),
   ]);
   const now = withKeys({ sshKey: 2 });
-  const change = computeChange(now, standing);
+  const change = computeClusterChange(now, standing);
   assert.deepEqual(change.clientKeyRemovals["db-dc3"], { versions: [1], label: "without key 1", isDue: true });
   assert.deepEqual(
     createRolloutRecord(now, change, standing, SAMPLES).versions?.sshKey,
@@ -224,9 +224,9 @@ test("a server that missed a key rotation while it was due for removal also has 
 test("the summary describes an SSH key rotation", () => {
   const standing = new KeyRotationSimulator().standing();
   const lines = summarizeDiff(
-    computeChange(withKeys({ sshKey: 2 }), standing),
+    computeClusterChange(withKeys({ sshKey: 2 }), standing),
     standing,
-    renderBundles(DEPLOYED_PLAN, SAMPLES),
+    renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
   );
   assert.equal(lines[0], "dc1  app-dc1-1: the new SSH user or key is authorized; nothing stops");
   assert.deepEqual(lines.slice(-2), [
@@ -238,7 +238,11 @@ test("the summary describes an SSH key rotation", () => {
 test("the summary describes a host key rotation, and rotating to the same key type is refused", () => {
   const standing = new KeyRotationSimulator().standing();
   const now = withKeys({ hostKeys: 2 });
-  const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
+  const lines = summarizeDiff(
+    computeClusterChange(now, standing),
+    standing,
+    renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
+  );
   assert.equal(lines[0], "dc1  app-dc1-1: the new SSH host key is added; nothing stops");
   assert.deepEqual(lines.slice(-2), [
     "ssh: host key version 1 is removed once all servers have the new host key",
@@ -246,7 +250,7 @@ test("the summary describes a host key rotation, and rotating to the same key ty
   ]);
   const refused = (hostKeys: number) => {
     const wanted = withKeys({ hostKeys });
-    return checkDiff(wanted, { mayDelete: [] }, SECRETS, standing, computeChange(wanted, standing));
+    return checkDiff(wanted, { mayDelete: [] }, SECRETS, standing, computeClusterChange(wanted, standing));
   };
   assert.deepEqual([1, 2, 4].flatMap(refused), []);
   const [problem, ...others] = refused(3);
@@ -261,7 +265,7 @@ test("a server kept after an interrupted deletion loses the SSH and host keys th
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
-  const { clientKeyRemovals, hostKeyRemovals } = computeChange(
+  const { clientKeyRemovals, hostKeyRemovals } = computeClusterChange(
     withKeys({ sshKey: 2, hostKeys: 2 }),
     parseDeployedState([...stateOf(DEPLOYED_PLAN), ...notes]),
   );
@@ -278,8 +282,8 @@ test("the host key from user data is trusted only before the first login or afte
       const outputs = { ...each.outputs, allMetadata: { [HOST_KEY_METADATA_KEY]: `of ${id}` } };
       return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
     });
-    const { firstHostKeys } = computeChange(DEPLOYED_PLAN, parseDeployedState(state), {
-      ...DEFAULT_OPERATOR_INTENT,
+    const { firstHostKeys } = computeClusterChange(DEPLOYED_PLAN, parseDeployedState(state), {
+      ...NO_OPERATOR_OVERRIDES,
       rebuilt: rebuilt.map((id) => `dev-${id}`),
     });
     const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
-import { computeChange, managedServers } from "../../../../core/diff/change";
+import { computeClusterChange, managedServers } from "../../../../core/diff/change";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
 import { pinSlots } from "../../../../core/diff/pinSlots";
 import {
   networkContainsIp,
@@ -156,7 +156,7 @@ describe("a larger internal network", () => {
   });
 
   test("updates only the network files of every server, and restarts nothing", () => {
-    const [before, after] = [renderBundles(built, SAMPLES), renderBundles(grown, SAMPLES)];
+    const [before, after] = [renderConfigTextByServer(built, SAMPLES), renderConfigTextByServer(grown, SAMPLES)];
     assert.deepEqual(Object.keys(after), Object.keys(before));
     for (const id of Object.keys(after)) {
       assert.deepEqual(changedFiles(before[id]!, after[id]!).sort(), [
@@ -166,17 +166,17 @@ describe("a larger internal network", () => {
       ]);
     }
     assert.deepEqual(
-      computeChange(grown, standing).outdatedPrefixLength,
+      computeClusterChange(grown, standing).outdatedPrefixLength,
       managedServers(grown).map(({ id }) => id),
     );
-    assert.deepEqual(computeChange(built, standing).outdatedPrefixLength, []);
+    assert.deepEqual(computeClusterChange(built, standing).outdatedPrefixLength, []);
   });
 
   test("counts as not yet applied on a server whose push was interrupted", () => {
-    const brings = { "lb-dc1": [renderBundles(built, SAMPLES)["lb-dc1"]!] };
-    const bundles = renderBundles(grown, SAMPLES);
+    const brings = { "lb-dc1": [renderConfigTextByServer(built, SAMPLES)["lb-dc1"]!] };
+    const bundles = renderConfigTextByServer(grown, SAMPLES);
     const half = { ...standing, bundles, rollout: { number: 2, isComplete: false, possibleBundles: brings } };
-    assert.deepEqual(computeChange(grown, half).outdatedPrefixLength, ["lb-dc1"]);
+    assert.deepEqual(computeClusterChange(grown, half).outdatedPrefixLength, ["lb-dc1"]);
   });
 
   test("refuses a VIP at a subnet's broadcast address, with or without internal.builtAs", () => {

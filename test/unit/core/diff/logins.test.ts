@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import type { SshAccessStep } from "../../../../core/diff/logins";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
@@ -21,7 +21,7 @@ const stackWithUser = (user: string): RawStack => dualStack({ ssh: { user, allow
 /** The login step for each server when this stack file is applied to a cluster deployed with the user debian. */
 function logins(now: RawStack, ...states: StateEdit[]): Record<string, SshAccessStep> {
   const resources = states.reduce((all, state) => state(all), stateOf(createPlan(specOf(stackWithUser("debian")))));
-  return computeChange(createPlan(specOf(now)), parseDeployedState(resources)).logins;
+  return computeClusterChange(createPlan(specOf(now)), parseDeployedState(resources)).logins;
 }
 
 /** Edits the state to show that the previous run pushed to this server as `user`. */
@@ -79,8 +79,8 @@ describe("changing the SSH user", () => {
 
   test("skips a server that `ha-cluster replace` recreates, because it may be unreachable", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(stackWithUser("debian")))));
-    const intent = { ...DEFAULT_OPERATOR_INTENT, mayRepair: ["dev-db-dc1"] };
-    const told = Object.keys(computeChange(createPlan(specOf(stackWithUser("ops"))), standing, intent).logins);
+    const intent = { ...NO_OPERATOR_OVERRIDES, mayRepair: ["dev-db-dc1"] };
+    const told = Object.keys(computeClusterChange(createPlan(specOf(stackWithUser("ops"))), standing, intent).logins);
     assert.deepEqual([told.length, told.includes("db-dc1")], [8, false]);
   });
 
@@ -169,7 +169,11 @@ describe("changing the SSH user", () => {
   test("the summary lists the login step for each server", () => {
     const standing = parseDeployedState(stateOf(createPlan(specOf(stackWithUser("debian")))));
     const planned = createPlan(validate(stackWithUser("ops"), "dev", deployedLayout(standing)).spec!);
-    const lines = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
+    const lines = summarizeDiff(
+      computeClusterChange(planned, standing),
+      standing,
+      renderConfigTextByServer(planned, SAMPLES),
+    );
     assert.equal(lines[0], "dc1  app-dc1-1: the new SSH user or key is authorized; nothing stops");
     assert.equal(lines.length, 10);
     assert.equal(lines.at(-1), "customers: no impact");

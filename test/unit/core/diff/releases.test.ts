@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
-import { renderBundles } from "../../../../core/diff/files";
-import { withMigrationServers } from "../../../../core/diff/releases";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
+import { assignDbMigrationServers } from "../../../../core/diff/releases";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
@@ -27,27 +27,28 @@ function planWithRelease(release: string | undefined, changes: RawStack = {}): P
 
 test("a release counts as uploaded only for the same release and the same server instance", () => {
   const standing = parseDeployedState(stateOf(planWithRelease("one")));
-  assert.deepEqual(computeChange(planWithRelease("one"), standing).serversWithRelease, APPS);
-  assert.deepEqual(computeChange(planWithRelease("two"), standing).serversWithRelease, []);
-  assert.deepEqual(computeChange(planWithRelease(undefined), standing).serversWithRelease, []);
+  assert.deepEqual(computeClusterChange(planWithRelease("one"), standing).serversWithRelease, APPS);
+  assert.deepEqual(computeClusterChange(planWithRelease("two"), standing).serversWithRelease, []);
+  assert.deepEqual(computeClusterChange(planWithRelease(undefined), standing).serversWithRelease, []);
   const grown = planWithRelease("one", { appServers: { app: { perDatacenter: 2 } } });
-  assert.deepEqual(computeChange(grown, standing).serversWithRelease, APPS);
+  assert.deepEqual(computeClusterChange(grown, standing).serversWithRelease, APPS);
 
-  const repaired = { ...DEFAULT_OPERATOR_INTENT, mayRepair: ["dev-app-dc2-1"] };
-  assert.deepEqual(computeChange(planWithRelease("one"), standing, repaired).serversWithRelease, [
+  const repaired = { ...NO_OPERATOR_OVERRIDES, mayRepair: ["dev-app-dc2-1"] };
+  assert.deepEqual(computeClusterChange(planWithRelease("one"), standing, repaired).serversWithRelease, [
     "app-dc3-1",
     "app-dc1-1",
   ]);
-  const replaced = { ...DEFAULT_OPERATOR_INTENT, mayReplace: ["app-dc3-1"] };
+  const replaced = { ...NO_OPERATOR_OVERRIDES, mayReplace: ["app-dc3-1"] };
   const newer = planWithRelease("one", { image: "debian-13" });
-  assert.deepEqual(computeChange(newer, standing, replaced).serversWithRelease, ["app-dc2-1", "app-dc1-1"]);
+  assert.deepEqual(computeClusterChange(newer, standing, replaced).serversWithRelease, ["app-dc2-1", "app-dc1-1"]);
 });
 
 test("a failed release upload is retried", () => {
   const cut = (all: StateResource[]): StateResource[] =>
     all.map((each) => (each.urn.endsWith("::app-dc1-1-release") ? { ...each, initErrors: ["no room"] } : each));
   assert.deepEqual(
-    computeChange(planWithRelease("one"), parseDeployedState(cut(stateOf(planWithRelease("one"))))).serversWithRelease,
+    computeClusterChange(planWithRelease("one"), parseDeployedState(cut(stateOf(planWithRelease("one")))))
+      .serversWithRelease,
     ["app-dc3-1", "app-dc2-1"],
   );
 });
@@ -56,9 +57,9 @@ test("the summary describes a release change", () => {
   const lines = (before: string | undefined, now: string | undefined): string[] => {
     const standing = parseDeployedState(stateOf(planWithRelease(before)));
     return summarizeDiff(
-      computeChange(planWithRelease(now), standing),
+      computeClusterChange(planWithRelease(now), standing),
       standing,
-      renderBundles(planWithRelease(now), SAMPLES),
+      renderConfigTextByServer(planWithRelease(now), SAMPLES),
     );
   };
   const runs = "app-dc1-1: release changed; it drains before switching to the new release";
@@ -88,7 +89,7 @@ test("exactly one server runs the migration, before any other server of its grou
           ({ urn, type }) => !lost || !type.includes("Instance") || !urn.endsWith(`::${former}`),
         );
         const standing = parseDeployedState(found);
-        const now = withMigrationServers(of(step), standing);
+        const now = assignDbMigrationServers(of(step), standing);
         const ids = now.appServers.filter(({ group }) => group === "app");
         const chosen = ids.filter(({ migrates }) => migrates).map(({ id }) => id);
         const order: string[] = [];
@@ -96,9 +97,9 @@ test("exactly one server runs the migration, before any other server of its grou
           order.push(id);
           return { done: id as unknown as pulumi.Resource };
         };
-        const change = computeChange(now, standing);
+        const change = computeClusterChange(now, standing);
         declareInRolloutOrder(now, change, [], {
-          pause: (gate) => gate,
+          declareConnectionDrainWait: (gate) => gate,
           balancer: made,
           database: made,
           store: made,
@@ -122,9 +123,9 @@ test("exactly one server runs the migration, before any other server of its grou
 test("changing keepReleases updates every server of the group, and stops none", () => {
   const standing = parseDeployedState(stateOf(planWithRelease("one")));
   const now = planWithRelease("one", { appServers: { app: { keepReleases: 9 } } });
-  const bundles = renderBundles(now, SAMPLES);
+  const bundles = renderConfigTextByServer(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
-  const [first] = summarizeDiff(computeChange(now, standing, DEFAULT_OPERATOR_INTENT), standing, bundles);
+  const [first] = summarizeDiff(computeClusterChange(now, standing, NO_OPERATOR_OVERRIDES), standing, bundles);
   assert.equal(
     first,
     "dc1  app-dc1-1: keep-releases changed; nothing stops; old releases beyond the number to keep are deleted",

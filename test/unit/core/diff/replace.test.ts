@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type CloudFacts, NO_CLOUD_FACTS } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { fc } from "../../../support/randomCases";
 import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements";
@@ -93,14 +93,14 @@ describe("changing the image", () => {
     const { change, standing, planned } = diffAgainstDefault(
       dualStack({ image: NEWER_IMAGE, mayReplace: ["db-dc2", "app-dc1-1"] }),
     );
-    assert.deepEqual(summarizeDiff(change, standing, renderBundles(planned, SAMPLES)), [
+    assert.deepEqual(summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES)), [
       `dc1  app-dc1-1: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER_IMAGE}; it drains first, and afterwards runs its group's current release; one server at a time`,
       `dc2  db-dc2: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER_IMAGE}; it waits until the other nodes are synced, and afterwards copies all data from one of them; one server at a time`,
       "image: lb-dc3, lb-dc2, lb-dc1, db-dc3, db-dc1, app-dc3-1, app-dc2-1 do not run the configured image; to recreate them with that image, add them to `mayReplace`",
       "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);
     const kept = diffAgainstDefault(dualStack({ database: { image: NEWER_IMAGE } }));
-    assert.deepEqual(summarizeDiff(kept.change, kept.standing, renderBundles(kept.planned, SAMPLES)), [
+    assert.deepEqual(summarizeDiff(kept.change, kept.standing, renderConfigTextByServer(kept.planned, SAMPLES)), [
       "image: db-dc3, db-dc2, db-dc1 do not run the configured image; to recreate them with that image, add them to `mayReplace`",
     ]);
   });
@@ -148,7 +148,7 @@ describe("while a server is missing or its setup is unfinished", () => {
   test("the summary shows the postponed changes and what happens to the unfinished server", () => {
     const told = (raw: RawStack, state: (all: StateResource[]) => StateResource[]): string[] => {
       const { change, standing, planned } = diffAgainstDefault(raw, NO_CLOUD_FACTS, state);
-      return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
+      return summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES));
     };
     const lines = told(dualStack({ image: NEWER_IMAGE, mayReplace: ["lb-dc1"] }), unfinished("lb-dc3"));
     assert.ok(
@@ -184,7 +184,7 @@ describe("while a server is missing or its setup is unfinished", () => {
 test("the summary advises removing mayReplace entries that are no longer needed", () => {
   const told = (now: RawStack): string[] => {
     const { change, standing, planned } = diffAgainstDefault(now);
-    return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
+    return summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES));
   };
   assert.deepEqual(told(dualStack({ mayReplace: ["lb-dc1", "lb-dc2"] })), [
     "mayReplace: lb-dc2, lb-dc1 already match the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild",

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computePushTrigger } from "../../../../core/diff/pushTriggers";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { PendingOperation, StateResource } from "../../../../core/diff/deployed";
-import { renderBundles, diffBundles, applyBundleDiff } from "../../../../core/diff/files";
+import { renderConfigTextByServer, diffBundles, applyBundleDiff } from "../../../../core/diff/files";
 import { createRolloutRecord, type RolloutRecord, compactRolloutRecord } from "../../../../core/diff/rollout";
 import type * as pulumi from "@pulumi/pulumi";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
@@ -34,14 +34,14 @@ describe("an interrupted run", () => {
     ["existing hosts", HOSTS, stateOfHosts(HOSTS)],
   ] as const) {
     test(`causes exactly one extra push to all ${who}`, () => {
-      const ids = Object.keys(renderBundles(planned, SAMPLES));
+      const ids = Object.keys(renderConfigTextByServer(planned, SAMPLES));
       const cut = parseDeployedState([...state, ...rolloutResources(EMPTY_ROLLOUT, 6)]);
-      const change = computeChange(planned, cut);
+      const change = computeClusterChange(planned, cut);
       const { adoption, ...others } = change.preliminaryPushTriggers;
       for (const after of [change.pushTriggers, ...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
         assert.deepEqual(after, Object.fromEntries(ids.map((id) => [id, "rollout 7 was cut"])));
       assert.match(
-        summarizeDiff(change, cut, renderBundles(planned, SAMPLES)).join("\n"),
+        summarizeDiff(change, cut, renderConfigTextByServer(planned, SAMPLES)).join("\n"),
         /^rollout 7 was interrupted: scripts and files are pushed to every server/,
       );
 
@@ -52,13 +52,15 @@ describe("an interrupted run", () => {
         return each.type.startsWith("command:") ? { ...each, inputs: { ...each.inputs, create } } : each;
       });
       const through = parseDeployedState([...repaired, ...rolloutResources({ ...EMPTY_ROLLOUT, number: 8 }, 8)]);
-      const next = computeChange(planned, through);
+      const next = computeClusterChange(planned, through);
       assert.deepEqual(
         [next.pushTriggers, next.preliminaryPushTriggers],
         [change.pushTriggers, change.preliminaryPushTriggers],
       );
       assert.deepEqual(
-        summarizeDiff(next, through, renderBundles(planned, SAMPLES)).filter((line) => line.includes("rollout")),
+        summarizeDiff(next, through, renderConfigTextByServer(planned, SAMPLES)).filter((line) =>
+          line.includes("rollout"),
+        ),
         [],
       );
     });
@@ -66,7 +68,10 @@ describe("an interrupted run", () => {
 
   test("causes the scripts to be pushed again to a server whose setup is unfinished", () => {
     const state = stateOf(DEPLOYED_PLAN).filter(({ urn }) => !urn.endsWith("::app-dc1-1-config"));
-    const change = computeChange(DEPLOYED_PLAN, parseDeployedState([...state, ...rolloutResources(EMPTY_ROLLOUT, 6)]));
+    const change = computeClusterChange(
+      DEPLOYED_PLAN,
+      parseDeployedState([...state, ...rolloutResources(EMPTY_ROLLOUT, 6)]),
+    );
     assert.deepEqual(
       change.unfinished.map(({ planned: { id } }) => id),
       ["app-dc1-1"],
@@ -79,7 +84,9 @@ describe("an interrupted run", () => {
     const now = createPlan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
     const told = (ended: number): string => {
       const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, ended)]);
-      return summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES)).at(-1)!;
+      return summarizeDiff(computeClusterChange(now, standing), standing, renderConfigTextByServer(now, SAMPLES)).at(
+        -1,
+      )!;
     };
     assert.equal(told(7), "customers: no impact");
     assert.equal(told(6), "customers: no impact, unless a server's files differ from the state");
@@ -97,17 +104,17 @@ describe("an interrupted run", () => {
   test("may have applied the step in progress, but no step that depends on it", () => {
     const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, 7)]);
     assert.deepEqual(standing.rollout, { number: 7, isComplete: true, possibleBundles: {} });
-    const begun = createRolloutRecord(CHANGED_PLAN, computeChange(CHANGED_PLAN, standing), standing, SAMPLES);
+    const begun = createRolloutRecord(CHANGED_PLAN, computeClusterChange(CHANGED_PLAN, standing), standing, SAMPLES);
     assert.equal(begun.number, 8);
     const first = begun.steps[0]!;
     const { rollout } = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(begun, 7)]);
     assert.deepEqual(rollout, { number: 8, isComplete: false, possibleBundles: { [first.id]: [first.text] } });
-    assert.deepEqual(first.between, computeChange(CHANGED_PLAN, standing).transitions[first.id]!.label);
+    assert.deepEqual(first.between, computeClusterChange(CHANGED_PLAN, standing).transitions[first.id]!.label);
   });
 
   test("a compact rollout record stores only differences, and parses to the same result", () => {
     const [before, after] = [DEPLOYED_PLAN, CHANGED_PLAN].map((planned) =>
-      Object.values(renderBundles(planned, SAMPLES)),
+      Object.values(renderConfigTextByServer(planned, SAMPLES)),
     );
     for (const old of before!) {
       for (const text of after!) {
@@ -121,7 +128,7 @@ describe("an interrupted run", () => {
       }
     }
     const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, 7)]);
-    const begun = createRolloutRecord(CHANGED_PLAN, computeChange(CHANGED_PLAN, standing), standing, SAMPLES);
+    const begun = createRolloutRecord(CHANGED_PLAN, computeClusterChange(CHANGED_PLAN, standing), standing, SAMPLES);
     const short = compactRolloutRecord(begun, standing);
     assert.ok(JSON.stringify(short).length < JSON.stringify(begun).length / 3);
     for (const state of [stateOf(DEPLOYED_PLAN), stateOf(CHANGED_PLAN)]) {
@@ -133,7 +140,7 @@ describe("an interrupted run", () => {
 
   test("the last pushes of an interrupted revert count as uncertain, even if their files match the state", () => {
     const built = stateOf(DEPLOYED_PLAN);
-    const move = computeChange(CHANGED_PLAN, parseDeployedState(built)).transitions["app-dc1-1"]!;
+    const move = computeClusterChange(CHANGED_PLAN, parseDeployedState(built)).transitions["app-dc1-1"]!;
     const between = built
       .filter(({ urn }) => urn.endsWith("::app-dc1-1-config"))
       .map((each) => ({
@@ -142,10 +149,10 @@ describe("an interrupted run", () => {
         inputs: { create: `push # ${move.label}`, stdin: "between" },
       }));
     const half = parseDeployedState([...built, ...between, ...rolloutResources(EMPTY_ROLLOUT, 6)]);
-    const change = computeChange(DEPLOYED_PLAN, half);
+    const change = computeClusterChange(DEPLOYED_PLAN, half);
     const { steps, ...begun } = createRolloutRecord(DEPLOYED_PLAN, change, half, SAMPLES);
     const last = steps.filter(({ id, between: words }) => id === "app-dc1-1" && words === undefined);
-    const [text] = [renderBundles(DEPLOYED_PLAN, SAMPLES)["app-dc1-1"]!];
+    const [text] = [renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES)["app-dc1-1"]!];
     assert.deepEqual(
       last.map((step) => [step.text, step.after]),
       [[text, change.pushTriggers["app-dc1-1"]]],
@@ -167,14 +174,14 @@ describe("an interrupted run", () => {
       ];
       const standing = parseDeployedState(state);
       const now = createPlan(specOf(dualStack({ nameservers: ["203.0.113.9"] })));
-      const change = computeChange(now, standing);
+      const change = computeClusterChange(now, standing);
       const order: string[] = [];
       const made = (node: { id: string }): { done: pulumi.Resource } => {
         order.push(node.id);
         return { done: node.id as unknown as pulumi.Resource };
       };
       declareInRolloutOrder(now, change, [], {
-        pause: (gate) => gate,
+        declareConnectionDrainWait: (gate) => gate,
         balancer: made,
         database: made,
         store: made,
@@ -194,7 +201,7 @@ describe("an interrupted run", () => {
       ...rolloutResources({ ...EMPTY_ROLLOUT, left: { "lb-dc1": ["one"] } }, 7),
     ]);
     assert.deepEqual(
-      createRolloutRecord(DEPLOYED_PLAN, computeChange(DEPLOYED_PLAN, standing), standing, SAMPLES).left,
+      createRolloutRecord(DEPLOYED_PLAN, computeClusterChange(DEPLOYED_PLAN, standing), standing, SAMPLES).left,
       {},
     );
   });
@@ -203,7 +210,7 @@ describe("an interrupted run", () => {
     let state = [...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, 7)];
     const sizes = [1, 2, 3].map(() => {
       const standing = parseDeployedState(state);
-      const begun = createRolloutRecord(CHANGED_PLAN, computeChange(CHANGED_PLAN, standing), standing, SAMPLES);
+      const begun = createRolloutRecord(CHANGED_PLAN, computeClusterChange(CHANGED_PLAN, standing), standing, SAMPLES);
       state = [...stateOf(DEPLOYED_PLAN), ...rolloutResources(begun, 7)];
       return Object.values(parseDeployedState(state).rollout.possibleBundles).flat().length;
     });
@@ -212,7 +219,7 @@ describe("an interrupted run", () => {
 
   test("uncertain pushes from earlier runs are kept, except for servers updated since", () => {
     const left = { "lb-dc1": ["one"], "lb-dc2": ["two"], "db-dc1": ["three"] };
-    const bundles = renderBundles(DEPLOYED_PLAN, SAMPLES);
+    const bundles = renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES);
     const steps: RolloutRecord["steps"] = [
       { id: "lb-dc2", chain: [1, "load-balancer"], text: bundles["lb-dc2"]! },
       { id: "lb-dc1", chain: [1, "load-balancer"], text: "four" },
@@ -241,7 +248,7 @@ describe("an interrupted run", () => {
     assert.deepEqual(rollout, {
       number: 0,
       isComplete: false,
-      possibleBundles: { "lb-dc1": [renderBundles(DEPLOYED_PLAN, SAMPLES)["lb-dc1"]] },
+      possibleBundles: { "lb-dc1": [renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES)["lb-dc1"]] },
     });
   });
 });

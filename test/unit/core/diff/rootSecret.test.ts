@@ -3,7 +3,7 @@ import { createDecipheriv, pbkdf2Sync, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { DEFAULT_OPERATOR_INTENT, computeChange } from "../../../../core/diff/change";
+import { NO_OPERATOR_OVERRIDES, computeClusterChange } from "../../../../core/diff/change";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootSecret";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
@@ -31,10 +31,10 @@ describe("the root secret of a new cluster", () => {
   const refused = (root: string, planned = made, standing = parseDeployedState([])): string[] =>
     checkDiff(
       planned,
-      DEFAULT_OPERATOR_INTENT,
+      NO_OPERATOR_OVERRIDES,
       { root, certificateKeys: {} },
       standing,
-      computeChange(planned, standing),
+      computeClusterChange(planned, standing),
     ).map(({ path, cause }) => `${path} ${cause}`);
   const PHRASES = [
     "correct horse battery staple acme",
@@ -99,7 +99,7 @@ test("rotating to a weak root secret is refused, but an interrupted rotation may
   const { publicKey } = new DerivedSecrets(secrets.formerRoot).clientKey();
   const standing = { ...parseDeployedState(stateOf(made)), publicKey };
   const next = withSecretVersions(made, secrets, standing);
-  const change = computeChange(next, standing);
+  const change = computeClusterChange(next, standing);
   assert.match(checkRootSecret(next, secrets, standing, change)[0]!.cause, /consists of words/);
   const cut = { ...standing, rollout: { ...standing.rollout, versions: change.versions } };
   assert.deepEqual(checkRootSecret(next, secrets, cut, change), []);

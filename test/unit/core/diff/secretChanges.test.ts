@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { Deployed } from "../../../../core/diff/deployed";
 import {
   fingerprintSecrets,
@@ -41,7 +41,12 @@ function deriveSecrets({ root, formerRoot }: Secrets): DerivedSecrets {
 function stateAfterRun(secrets?: Secrets): Deployed {
   const nothing = parseDeployedState([]);
   const begun: RolloutRecord = {
-    ...createRolloutRecord(planWithCertificate(), computeChange(planWithCertificate(), nothing), nothing, SAMPLES),
+    ...createRolloutRecord(
+      planWithCertificate(),
+      computeClusterChange(planWithCertificate(), nothing),
+      nothing,
+      SAMPLES,
+    ),
     ...(secrets && { secrets: fingerprintSecrets(planWithCertificate(), secrets, deriveSecrets(secrets)) }),
   };
   assert.ok(!JSON.stringify(begun).includes("hidden"));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, DEFAULT_OPERATOR_INTENT, NO_CLOUD_FACTS } from "../../../../core/diff/change";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES, NO_CLOUD_FACTS } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { checkPasswordRotation } from "../../../../core/diff/checks/secrets";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
 import { findPasswordRotationTarget } from "../../../../core/diff/sshRoutes";
@@ -59,7 +59,7 @@ class PasswordRotationSimulator {
   up(version: number, steps: number, isLastStepSaved: boolean): void {
     const now = withPassword(version);
     const standing = this.standing();
-    const change = computeChange(now, standing);
+    const change = computeClusterChange(now, standing);
     if (checkDiff(now, { mayDelete: [] }, SECRETS, standing, change).length > 0) return;
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const { password } = change;
@@ -126,7 +126,9 @@ describe("rotating the database password", () => {
     const refused = (wanted: number): string[] => {
       const now = withPassword(wanted);
       const standing = cutAt([1, 2]);
-      return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
+      return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeClusterChange(now, standing)).map(
+        ({ path }) => path,
+      );
     };
     assert.deepEqual([1, 2, 3].map(refused), [[], [], ["secretVersions.databasePassword"]]);
   });
@@ -135,7 +137,12 @@ describe("rotating the database password", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const told = (mayRepair: string[], stoppedServers: string[]): (string | undefined)[] => {
       const found = findPasswordRotationTarget(
-        computeChange(now, standing, { ...DEFAULT_OPERATOR_INTENT, mayRepair }, { ...NO_CLOUD_FACTS, stoppedServers }),
+        computeClusterChange(
+          now,
+          standing,
+          { ...NO_OPERATOR_OVERRIDES, mayRepair },
+          { ...NO_CLOUD_FACTS, stoppedServers },
+        ),
       );
       return [found?.database.id, found?.jumpHost.id];
     };
@@ -148,7 +155,7 @@ describe("rotating the database password", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
     const refused = (version: number, resources: StateResource[], stoppedServers: string[] = []): string[] =>
       checkPasswordRotation(
-        computeChange(withPassword(version), parseDeployedState(resources), DEFAULT_OPERATOR_INTENT, {
+        computeClusterChange(withPassword(version), parseDeployedState(resources), NO_OPERATOR_OVERRIDES, {
           ...NO_CLOUD_FACTS,
           stoppedServers,
         }),
@@ -171,14 +178,22 @@ describe("rotating the database password", () => {
       ...built,
       appServers: built.appServers.map((node) => ({ ...node, readsPasswordFile: true as const })),
     };
-    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
+    const lines = summarizeDiff(
+      computeClusterChange(now, standing),
+      standing,
+      renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
+    );
     assert.match(lines[0]!, /the application reads it from its file$/);
     assert.equal(lines.at(-1), "customers: no impact");
   });
 
   test("the summary describes the database password rotation", () => {
     const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
-    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
+    const lines = summarizeDiff(
+      computeClusterChange(now, standing),
+      standing,
+      renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
+    );
     assert.deepEqual(lines, [
       "dc1  app-dc1-1: gets the new database password; the application restarts",
       "dc2  app-dc2-1: gets the new database password; the application restarts",
@@ -187,7 +202,7 @@ describe("rotating the database password", () => {
       "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);
     const first = parseDeployedState([]);
-    assert.equal(computeChange(now, first).password, undefined);
+    assert.equal(computeClusterChange(now, first).password, undefined);
   });
 });
 
@@ -195,13 +210,15 @@ describe("rotating the VRRP password", () => {
   const refused = (raw: RawStack, beside: RawStack = {}): string[] => {
     const before = createPlan(specOf(raw));
     const now = createPlan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
-    const made = Object.entries(renderBundles(before, SAMPLES)).map(([id, stdin]) => ({
+    const made = Object.entries(renderConfigTextByServer(before, SAMPLES)).map(([id, stdin]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
       type: "command:remote:Command",
       inputs: { stdin },
     }));
     const standing = parseDeployedState(before.source === "existing" ? made : stateOf(before));
-    return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
+    return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeClusterChange(now, standing)).map(
+      ({ path }) => path,
+    );
   };
 
   test("is refused if every VRRP instance uses the password", () => {
@@ -225,7 +242,11 @@ describe("rotating the VRRP password", () => {
   test("the summary describes the VRRP password rotation", () => {
     const now = createPlan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
     const standing = parseDeployedState(MACHINES);
-    const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(DEPLOYED_PLAN, SAMPLES));
+    const [first] = summarizeDiff(
+      computeClusterChange(now, standing),
+      standing,
+      renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
+    );
     assert.equal(first, "dc1  lb-dc1: gets a new VRRP password; if active, it hands over the VIPs and drains first");
   });
 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
@@ -21,7 +21,7 @@ function summarizeStackChange(
 ): string[] {
   const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
   const planned = createPlan(validate(now, "dev", deployedLayout(standing)).spec!);
-  return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
+  return summarizeDiff(computeClusterChange(planned, standing), standing, renderConfigTextByServer(planned, SAMPLES));
 }
 
 describe("the change summary", () => {
@@ -111,12 +111,12 @@ describe("the change summary", () => {
     const pushed = (all: StateResource[]): StateResource[] => {
       const before = createPlan(specOf(dualStack()));
       const planned = createPlan(specOf(dualStack({ database: { port: 3307 } })));
-      const moves = computeChange(planned, parseDeployedState(all)).transitions;
+      const moves = computeClusterChange(planned, parseDeployedState(all)).transitions;
       assert.deepEqual(Object.keys(moves).length, before.loadBalancers.length + before.appServers.length);
       const urn = all
         .find((each) => each.urn.endsWith("::lb-dc3-config"))!
         .urn.replace("lb-dc3-config", "lb-dc3-between");
-      const stdin = renderBundles(before, SAMPLES)["lb-dc3"]!;
+      const stdin = renderConfigTextByServer(before, SAMPLES)["lb-dc3"]!;
       return [
         ...all,
         { urn, type: "command:remote:Command", inputs: { create: `push # ${moves["lb-dc3"]!.label}`, stdin } },
@@ -203,7 +203,7 @@ describe("the decommission step", () => {
     state: (all: StateResource[]) => StateResource[] = (all) => all,
   ): Record<string, string> => {
     const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
-    return computeChange(createPlan(specOf(now)), standing).decommissionReasons;
+    return computeClusterChange(createPlan(specOf(now)), standing).decommissionReasons;
   };
 
   test("runs only on servers that will be stopped", () => {
@@ -228,9 +228,9 @@ describe("the decommission step", () => {
     const two = createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
     const pushed = (id: string, inputs: object) => (each: StateResource) =>
       each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
-    const forgets = (id: string) => pushed(id, { stdin: renderBundles(two, SAMPLES)[id] });
+    const forgets = (id: string) => pushed(id, { stdin: renderConfigTextByServer(two, SAMPLES)[id] });
     const next = (state: StateResource[]): unknown[] => {
-      const { removedByPeers, decommissionReasons } = computeChange(two, parseDeployedState(state));
+      const { removedByPeers, decommissionReasons } = computeClusterChange(two, parseDeployedState(state));
       return [removedByPeers, decommissionReasons["db-dc2"]];
     };
     const built = stateOf(createPlan(specOf(dualStack())));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
-import { renderBundles } from "../../../../core/diff/files";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { EncryptedSecret } from "../../../../core/base/encrypted";
 import { createPlan } from "../../../../core/plan/plan";
@@ -130,7 +130,7 @@ describe("restrictions on two-step changes", () => {
   ] as const) {
     test(`on existing hosts, changing ${title} is ${refused ? "refused" : "allowed"}`, () => {
       const built = createPlan(specOf(stackOnExistingHosts()));
-      const state = Object.entries(renderBundles(built, SAMPLES)).map(([id, stdin]) => ({
+      const state = Object.entries(renderConfigTextByServer(built, SAMPLES)).map(([id, stdin]) => ({
         urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
         type: "command:remote:Command",
         inputs: { stdin: release(stdin) },
@@ -139,7 +139,13 @@ describe("restrictions on two-step changes", () => {
         specOf(stackOnExistingHosts("debian-12", { vrrp: { routerIds, transport: "multicast" } })),
       );
       const standing = parseDeployedState(state);
-      const problems = checkDiff(planned, DEFAULT_OPERATOR_INTENT, SECRETS, standing, computeChange(planned, standing));
+      const problems = checkDiff(
+        planned,
+        NO_OPERATOR_OVERRIDES,
+        SECRETS,
+        standing,
+        computeClusterChange(planned, standing),
+      );
       assert.deepEqual(
         problems.map(({ path, hint }) => [path, hint]),
         refused

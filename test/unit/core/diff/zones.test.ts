@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Change } from "../../../../core/diff/change";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { fc } from "../../../support/randomCases";
@@ -77,7 +77,7 @@ describe("changing a datacenter's availability zone", () => {
     ]);
     assert.deepEqual(change.zoneMoves.unprobed, []);
     assert.ok(
-      summarizeDiff(change, standing, renderBundles(planned, SAMPLES)).includes(
+      summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES)).includes(
         "zones: lb-dc3 to dc4, then lb-dc2 to dc3, then lb-dc1 to dc2, then db-dc3 to dc4, then db-dc2 to dc3, then db-dc1 to dc2",
       ),
     );
@@ -109,7 +109,7 @@ describe("changing a datacenter's availability zone", () => {
     const { change, problems, planned, standing } = exchange({});
     assert.deepEqual(problems, []);
     assert.equal(change.zoneMoves.unprobed.length, 2);
-    const lines = summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
+    const lines = summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES));
     assert.ok(lines.some((line) => /^zones: `pulumi up` first checks the capacity of dc1 by creating/.test(line)));
     const next = exchange({ "load-balancer dc1": false, "database dc1": true }).change.zoneMoves.unprobed;
     assert.deepEqual(

@@ -5,7 +5,7 @@ import { checkDecisions } from "./expected/decisions";
 import { checkPlan } from "../../../../core/plan/lint/check";
 import { createPlan } from "../../../../core/plan/plan";
 import { renderServerFiles } from "../../../../core/render/files";
-import { checkRendered } from "../../../../core/render/lint/lint";
+import { checkRenderedFiles } from "../../../../core/render/lint/lint";
 import { SAMPLES } from "../../../support/samples";
 import { fc } from "../../../support/randomCases";
 import { dualStack, ipv4Only, specOf, type RawStack } from "../../../support/specs";
@@ -129,7 +129,7 @@ test("the plan of a valid stack has no errors", () => {
       const problems = [
         ...checkPlan(spec, planned, NOW),
         ...checkDecisions(spec, planned),
-        ...checkRendered(planned, (node) => renderServerFiles(planned, node, SAMPLES)),
+        ...checkRenderedFiles(planned, (node) => renderServerFiles(planned, node, SAMPLES)),
       ];
       assert.deepEqual(problems, [], formatProblems(problems, "plan"));
     }),

@@ -6,7 +6,11 @@ import { readOtherStackFiles } from "../../../../core/config/stackFiles";
 import { addressesInUse } from "../../../../core/diff/addressesInUse";
 import type { Problem } from "../../../../core/config/problems";
 import { createPlan } from "../../../../core/plan/plan";
-import { checkTenantConflicts, type NetworkUsage, NO_NETWORK_USAGE } from "../../../../core/plan/lint/tenants";
+import {
+  checkTenantConflicts,
+  type DeployedAddressUsage,
+  NO_DEPLOYED_ADDRESSES,
+} from "../../../../core/plan/lint/tenants";
 import { type Tenant, planTenants } from "../../../../core/plan/tenants";
 import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
@@ -58,7 +62,7 @@ function tenant(raw: RawStack, name: string, cloud = "provider"): Tenant {
 }
 
 /** Returns the conflicts between two stacks. By default, `own` is treated as not yet deployed. */
-const findConflicts = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USAGE): Problem[] => {
+const findConflicts = (own: Tenant, other: Tenant, held: DeployedAddressUsage = NO_DEPLOYED_ADDRESSES): Problem[] => {
   const found = checkTenantConflicts(own, [other], held);
   if (!held.isDeployed) assert.deepEqual(found.warnings, []);
   return found.problems;
@@ -189,7 +193,7 @@ describe("stack files of customers on one network", () => {
     assert.match(problem!.cause, /^is also acme in Pulumi\.two\.yaml, which uses the same project/);
     const renamed = (number: number, clusterName: string): Tenant =>
       tenant({ ...stackConfigFor(allocate(number)), customer: "acme", clusterName }, clusterName);
-    const alike = checkTenantConflicts(renamed(1, "web"), [renamed(2, "shop")], NO_NETWORK_USAGE);
+    const alike = checkTenantConflicts(renamed(1, "web"), [renamed(2, "shop")], NO_DEPLOYED_ADDRESSES);
     assert.deepEqual([alike.problems, alike.warnings.map(({ path }) => path)], [[], ["customer"]]);
     assert.deepEqual(findConflicts(named(1, "one"), named(2, "two", "another")), []);
     const first = tenant({ ...stackConfigFor(allocate(2)), customer: "b", clusterName: "acme" }, "two");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { compactBundle, extractSharedTexts, bundleFiles, expandBundle } from "../../../../core/render/bundle";
+import { compactBundle, extractSharedFileContents, bundleFiles, expandBundle } from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
 
 describe("bundle", () => {
@@ -32,7 +32,9 @@ describe("bundle", () => {
     fc.assert(
       fc.property(texts, fc.subarray(["a\n", "b\n", "a\nb\n"]), (all, common) => {
         const scripts = common.map((text, index) => ({ path: `/opt/${index}.conf`, mode: "0755" as const, text }));
-        const known = extractSharedTexts(bundleFiles([...scripts, { path: "/opt/push.sh", mode: "0755", text: "a" }]));
+        const known = extractSharedFileContents(
+          bundleFiles([...scripts, { path: "/opt/push.sh", mode: "0755", text: "a" }]),
+        );
         assert.deepEqual(Object.values(known), common);
         const whole = bundleFiles(all.map((text, index) => ({ path: `/etc/${index}`, mode: "0644", text })));
         const short = compactBundle(whole, known);

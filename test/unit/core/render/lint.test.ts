@@ -4,7 +4,7 @@ import { OS_RELEASES } from "../../../../core/config/hosts";
 import type { Problem } from "../../../../core/config/problems";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { renderServerFiles } from "../../../../core/render/files";
-import { checkRendered } from "../../../../core/render/lint/lint";
+import { checkRenderedFiles } from "../../../../core/render/lint/lint";
 import { fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
 import {
@@ -36,7 +36,7 @@ const PLANS = [
 ].map((raw) => createPlan(specOf(raw)));
 
 function problemsWith(planned: Plan, edit: (text: string) => string): Problem[] {
-  return checkRendered(planned, (node) =>
+  return checkRenderedFiles(planned, (node) =>
     renderServerFiles(planned, node, SAMPLES).map((file) => ({ ...file, text: edit(file.text) })),
   );
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { minimalStoreConfig } from "../../../support/vendors";
 import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
@@ -34,7 +34,9 @@ function bundleOf(role: Role, tier = ""): string {
     "app-server": { appServers: { app: { runtime: tier } } },
   }[role];
   const planned = createPlan(specOf(dualStack(keys)));
-  return renderBundles(planned, NODE_FILES.samples)[listServers(planned).find((each) => each.role === role)!.id]!;
+  return renderConfigTextByServer(planned, NODE_FILES.samples)[
+    listServers(planned).find((each) => each.role === role)!.id
+  ]!;
 }
 
 test("every tier has scripts of its own", () => {

@@ -2,11 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseRequestCapacities } from "../../../../core/diff/capacity";
 import { SAMPLES } from "../../../support/samples";
-import { collectSharedTexts } from "../../../../core/render/common";
+import { collectSharedFileContents } from "../../../../core/render/common";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan } from "../../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../../core/render/bundle";
-import { HEALTH_CHECK_SLOTS, countConcurrentRequests, CONCURRENT_BALANCERS } from "../../../../core/tiers/app/capacity";
+import {
+  RESERVED_HEALTH_CHECK_REQUESTS,
+  countConcurrentRequests,
+  MAX_ACTIVE_LOAD_BALANCERS,
+} from "../../../../core/tiers/app/capacity";
 import { RUNTIMES, renderRuntimeFiles } from "../../../../core/tiers/app/runtimes";
 import { fc } from "../../../support/randomCases";
 import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
@@ -26,7 +30,7 @@ test("connection limits leave a thread free for health checks, however many serv
           const most = servers.filter(({ name }) => name === "dev-app-dc1-1").map((server) => server.maxConnections!);
           assert.equal(most.length, count);
           assert.ok(
-            CONCURRENT_BALANCERS * most.reduce((sum, each) => sum + each) + HEALTH_CHECK_SLOTS <=
+            MAX_ACTIVE_LOAD_BALANCERS * most.reduce((sum, each) => sum + each) + RESERVED_HEALTH_CHECK_REQUESTS <=
               countConcurrentRequests(capacity),
             String(most),
           );
@@ -54,7 +58,7 @@ test("each runtime's configured capacity can be parsed back from its rendered fi
 test("a runtime file that the state stores only by name is read as having the default capacity", () => {
   for (const [runtime, { capacity }] of Object.entries(RUNTIMES)) {
     const [node] = createPlan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
-    const named = compactBundle(bundleFiles(renderRuntimeFiles(node!)), collectSharedTexts(SAMPLES).scripts);
+    const named = compactBundle(bundleFiles(renderRuntimeFiles(node!)), collectSharedFileContents(SAMPLES).scripts);
     assert.doesNotMatch(named, /workers|max_children|maxThreads/);
     assert.deepEqual(parseRequestCapacities(node!, [named, ""]), [countConcurrentRequests(capacity), NaN], runtime);
   }

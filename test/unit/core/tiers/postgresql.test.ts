@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
-import { renderBundles, changedFiles, fileInBundle } from "../../../../core/diff/files";
+import { computeClusterChange } from "../../../../core/diff/change";
+import { renderConfigTextByServer, changedFiles, fileInBundle } from "../../../../core/diff/files";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { ROOT } from "../../../../clients/lab/paths";
@@ -20,7 +20,8 @@ import { stateOf } from "../../../support/state";
 const stack = (keys: object = {}, rest: RawStack = {}): RawStack =>
   dualStack({ database: { engine: "postgresql", ...keys }, ...rest });
 const TWO_DATACENTERS = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK, mayDelete: ["db-dc3"] };
-const renderBundleFor = (raw: RawStack, id: string): string => renderBundles(createPlan(specOf(raw)), SAMPLES)[id]!;
+const renderBundleFor = (raw: RawStack, id: string): string =>
+  renderConfigTextByServer(createPlan(specOf(raw)), SAMPLES)[id]!;
 const keys = fc.record({ strict: fc.boolean(), leaderTtl: fc.integer({ min: 7, max: 120 }) }, { requiredKeys: [] });
 
 describe("PostgreSQL", () => {
@@ -82,7 +83,11 @@ describe("PostgreSQL", () => {
       parseDeployedState(stateOf(createPlan(specOf(stack())))),
       createPlan(specOf(stack({ strict: true }))),
     ];
-    const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
+    const told = summarizeDiff(
+      computeClusterChange(planned, standing),
+      standing,
+      renderConfigTextByServer(planned, SAMPLES),
+    ).join("\n");
     assert.match(told, /db-dc1: postgresql changed; nothing stops/);
   });
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
-import { renderBundles } from "../../../../core/diff/files";
+import { computeClusterChange } from "../../../../core/diff/change";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { ROOT } from "../../../../clients/lab/paths";
-import { internalAddress } from "../../../../core/plan/addresses";
+import { computeInternalAddress } from "../../../../core/plan/addresses";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan, listServers } from "../../../../core/plan/plan";
 import { bundleFiles } from "../../../../core/render/bundle";
@@ -19,7 +19,7 @@ import { stateOf } from "../../../support/state";
 import { minimalStoreConfig } from "../../../support/vendors";
 import * as fixture from "../../operations/verify/fixtures/cluster";
 import { parseDeployedState } from "../../../../core/diff/parseState";
-import { renderTransitionFiles } from "../../../../core/diff/transitions";
+import { renderTemporaryConfigFiles } from "../../../../core/diff/transitions";
 
 const stores = { redis: {} };
 const WITH_UNUSED_REDIS = dualStack({ stores });
@@ -27,8 +27,12 @@ const WITH_USED_REDIS = dualStack({ stores, appServers: { app: { uses: ["redis"]
 
 function diffStacks(before: RawStack, now: RawStack) {
   const [standing, planned] = [parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(now))];
-  const change = computeChange(planned, standing);
-  return { planned, change, told: summarizeDiff(change, standing, renderBundles(planned, SAMPLES)).join("\n") };
+  const change = computeClusterChange(planned, standing);
+  return {
+    planned,
+    change,
+    told: summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES)).join("\n"),
+  };
 }
 
 describe("stores", () => {
@@ -41,7 +45,9 @@ describe("stores", () => {
     );
     for (const name of Object.keys(STORES)) assert.match(name, /^[a-z]+$/);
     const spec = specOf(dualStack());
-    const rows = [0, 1, 2, 3].flatMap((row) => [1, 2, 3].map((slot) => internalAddress(spec, "store", { slot, row })));
+    const rows = [0, 1, 2, 3].flatMap((row) =>
+      [1, 2, 3].map((slot) => computeInternalAddress(spec, "store", { slot, row })),
+    );
     assert.equal(new Set([...rows, ...listServers(createPlan(spec)).map(({ internal }) => internal)]).size, 12 + 9);
   });
 
@@ -56,9 +62,10 @@ describe("stores", () => {
   test("load balancers mark an unresponsive Redis as down after the same time as the Sentinels", () => {
     fc.assert(
       fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
-        const text = renderBundles(createPlan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)[
-          "lb-dc1"
-        ]!;
+        const text = renderConfigTextByServer(
+          createPlan(specOf(dualStack({ stores: { redis: { downAfter } } }))),
+          SAMPLES,
+        )["lb-dc1"]!;
         const [, time, unit] = /^backend redis.writer\n(?: .*\n)+? {4}timeout check (\d+)(m?s)\n/m.exec(text)!;
         const fall = Number(/default-server .* fall (\d+)/.exec(text)![1]);
         assert.ok(Math.abs(fall * Number(time) * (unit === "s" ? 1000 : 1) - downAfter) <= 1);
@@ -100,7 +107,7 @@ describe("stores", () => {
       /^Redis: STOPS while either of its two servers is down/m,
     );
     assert.doesNotMatch(diffStacks(WITH_UNUSED_REDIS, cache).told, /STOPS/);
-    const vip = internalAddress(specOf(WITH_UNUSED_REDIS), "store", { slot: 3, row: 0 });
+    const vip = computeInternalAddress(specOf(WITH_UNUSED_REDIS), "store", { slot: 3, row: 0 });
     const paths = (raw: RawStack): string[] =>
       validateAndPlan(two({ ...raw, internal: { cidr: "198.51.100.0/24", vip } }), "dev", new Date()).problems.map(
         ({ path }) => path,
@@ -153,7 +160,7 @@ describe("stores", () => {
     const at = (vip: string): RawStack => ({ ...WITH_USED_REDIS, internal: { cidr: "198.51.100.0/24", vip } });
     const { planned, change } = diffStacks(at("198.51.100.1"), at("198.51.100.2"));
     const node = planned.loadBalancers[0]!;
-    const text = bundleFiles(renderTransitionFiles(planned, node, change.transitions[node.id]!, SAMPLES));
+    const text = bundleFiles(renderTemporaryConfigFiles(planned, node, change.transitions[node.id]!, SAMPLES));
     assert.deepEqual(text.match(/bind \S+:6379/g), ["bind 198.51.100.2:6379", "bind 198.51.100.1:6379"]);
     assert.equal(change.transitions["redis-dc1"]?.isDue, true);
   });

@@ -4,10 +4,10 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import { describeTlsChange, checkTlsChange } from "../../../../core/diff/checks/tls";
 import type { StateResource } from "../../../../core/diff/deployed";
-import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan } from "../../../../core/plan/plan";
@@ -98,7 +98,11 @@ describe("database.tls", () => {
         parseDeployedState(stateOf(PLANS[index]!)),
         createPlan(specOf(stackWithTls(step, password))),
       ];
-      const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
+      const told = summarizeDiff(
+        computeClusterChange(planned, standing),
+        standing,
+        renderConfigTextByServer(planned, SAMPLES),
+      );
       assert.equal(told.filter((line) => /new TLS certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
   });
@@ -108,7 +112,7 @@ describe("database.tls", () => {
       parseDeployedState(stateOf(PLANS[2]!)),
       createPlan(specOf(stackWithTls("used", password))),
     ];
-    const change = computeChange(planned, standing);
+    const change = computeClusterChange(planned, standing);
     for (const how of [
       { unreachable: ["db-dc2"] },
       { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") },
@@ -125,14 +129,14 @@ describe("database.tls", () => {
       createPlan(specOf(stackWithTls("used", recreation))),
     ];
     standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
-    const change = computeChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
+    const change = computeClusterChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
     assert.deepEqual([change.replaced.length, checkTlsChange(planned, standing, change)], [1, []]);
   });
 
   test("an operator can override an outdated state by declaring that the servers already have the configured step", () => {
     const [standing, planned] = [parseDeployedState(stateOf(PLANS[0]!)), PLANS[3]!];
     const refused = (stands: string) =>
-      checkTlsChange(planned, standing, computeChange(planned, standing), stands).length;
+      checkTlsChange(planned, standing, computeClusterChange(planned, standing), stands).length;
     assert.deepEqual(DATABASE_TLS_LEVELS.map(refused), [1, 1, 1, 0]);
   });
 
@@ -145,10 +149,10 @@ describe("database.tls", () => {
   });
 
   test("each step renders the documented settings", () => {
-    const all = PLANS.map((each) => renderBundles(each, SAMPLES));
+    const all = PLANS.map((each) => renderConfigTextByServer(each, SAMPLES));
     const having = (id: string, line: RegExp): string =>
       DATABASE_TLS_LEVELS.filter((_, step) => line.test(all[step]![id]!)).join();
-    assert.deepEqual(all[0], renderBundles(createPlan(specOf(dualStack())), SAMPLES));
+    assert.deepEqual(all[0], renderConfigTextByServer(createPlan(specOf(dualStack())), SAMPLES));
     assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
     assert.equal(having("db-dc1", /socket.dynamic/), "offered");
     assert.equal(having("db-dc1", /= mariabackup/), "used,required");

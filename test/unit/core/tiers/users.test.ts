@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../support/randomCases";
 import { describeUserChanges } from "../../../../core/diff/databaseUsers";
-import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
 import { checkUnencryptedSecrets } from "../../../../program/readPulumiConfig";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
@@ -17,7 +17,7 @@ const BLOG = { databases: ["blog"], users: { wp: { password, writes: ["blog"], r
 
 const validateDatabase = (database: unknown) => validate(dualStack({ database }), "dev");
 const planWithDatabase = (database: object) => createPlan(specOf(dualStack({ database })));
-const bundles = (database: object) => renderBundles(planWithDatabase(database), SAMPLES);
+const bundles = (database: object) => renderConfigTextByServer(planWithDatabase(database), SAMPLES);
 
 test("only database servers receive the users file, and passwords go in a root-only file tied to that user list", () => {
   const [without, now] = [bundles({}), bundles(BLOG)];

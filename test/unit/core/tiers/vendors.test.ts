@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
-import { renderBundles } from "../../../../core/diff/files";
+import { computeClusterChange } from "../../../../core/diff/change";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { formatProblems } from "../../../../core/config/problems";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan } from "../../../../core/plan/plan";
-import { planFailoverWatchdogs } from "../../../../core/plan/writerWatches";
+import { planConnectivityMonitors } from "../../../../core/plan/writerWatches";
 import { storePasswordVariables } from "../../../../core/render/stores";
 import { mongodb } from "../../../../core/tiers/store/mongodb/mongodb";
 import { type ChangeCase, findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK } from "../../../support/changes";
@@ -22,7 +22,11 @@ const stackWithStore = (name: string, keys: RawStack = {}, beside: RawStack = {}
 
 function summarizeChange(before: RawStack, now: RawStack): string {
   const [standing, planned] = [parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(now))];
-  return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
+  return summarizeDiff(
+    computeClusterChange(planned, standing),
+    standing,
+    renderConfigTextByServer(planned, SAMPLES),
+  ).join("\n");
 }
 
 for (const name of ["elasticsearch", "mongodb"])
@@ -60,7 +64,9 @@ for (const name of ["elasticsearch", "mongodb"])
 
     test("renders the repository key as one Signed-By field, even with an armor header and Windows line endings", () => {
       const repositoryKey = PUBLIC_KEY.replace("\n", "\nVersion: GnuPG v2\n").replaceAll("\n", "\r\n");
-      const files = renderBundles(createPlan(specOf(stackWithStore(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
+      const files = renderConfigTextByServer(createPlan(specOf(stackWithStore(name, { repositoryKey }))), SAMPLES)[
+        `${name}-dc1`
+      ]!;
       assert.match(files, /\nSigned-By:\n -----BEGIN.*\n Version: GnuPG v2\n \.\n( \S+\n)+ -----END.*\n==> /);
     });
 
@@ -136,7 +142,7 @@ test("a password rotation restarts MongoDB but not Elasticsearch, and changing d
 });
 
 test("the length fields of the MongoDB health check message match its size", () => {
-  const message = Buffer.from(mongodb.check[0]!.send, "hex");
+  const message = Buffer.from(mongodb.healthCheckSteps[0]!.send, "hex");
   assert.deepEqual([message.readInt32LE(0), message.readInt32LE(21)], [message.length, message.length - 21]);
 });
 
@@ -173,8 +179,8 @@ test("Elasticsearch servers disconnect from unreachable peers after a third of d
     const planned = createPlan(specOf(stackWithStore("elasticsearch", { downAfter })));
     const [first, ...others] = planned.stores;
     const peers = others.map(({ internal }) => internal);
-    assert.deepEqual(planFailoverWatchdogs(planned, first!), [{ action: "hang up", port: 9300, peers, seconds }]);
+    assert.deepEqual(planConnectivityMonitors(planned, first!), [{ action: "hang up", port: 9300, peers, seconds }]);
   }
   const two = createPlan(specOf(stackWithStore("elasticsearch", {}, WITH_QUORUM_RISK)));
-  assert.deepEqual(planFailoverWatchdogs(two, two.stores[0]!), []);
+  assert.deepEqual(planConnectivityMonitors(two, two.stores[0]!), []);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Document } from "yaml";
-import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
 import { pinSlots } from "../../../../core/diff/pinSlots";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
@@ -36,7 +36,10 @@ test("adding or removing a witness changes only the database servers' member lis
       );
 
       const planned = createPlan(specOf(now));
-      const [old, bundles] = [renderBundles(createPlan(specOf(before)), SAMPLES), renderBundles(planned, SAMPLES)];
+      const [old, bundles] = [
+        renderConfigTextByServer(createPlan(specOf(before)), SAMPLES),
+        renderConfigTextByServer(planned, SAMPLES),
+      ];
       assert.deepEqual(
         Object.keys(bundles).filter((id) => !(id in old)),
         [`witness-${name!}`, `redis-${name!}`],

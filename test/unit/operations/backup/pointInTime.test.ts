@@ -7,7 +7,7 @@ import {
   findLogChainForTime,
   parseLogChains,
   parseRecoveryTime,
-  formatReplayArguments,
+  formatLogReplayArguments,
   describeRecoveryWindows,
 } from "../../../../operations/backup/pointInTime";
 import { scopeNodesToDatabase, type BackupNodes } from "../../../../operations/backup/nodes";
@@ -36,7 +36,7 @@ test("a point in time is recoverable only if the base backup and all log segment
         const can = second >= 10 && second <= 16 && needed.every((each) => there.includes(each));
         const found = findLogChainForTime(second, parseChains(there));
         assert.equal(
-          found && formatReplayArguments(found, second),
+          found && formatLogReplayArguments(found, second),
           can ? [second, ...needed.map(({ id }) => id)].join(" ") : undefined,
         );
       }
@@ -48,7 +48,7 @@ test("uses the later of two uploads of a log segment, and the later of two base 
   const again = createSnapshot("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
   const all = parseChains(createLogChain("b", 15, [20]), [again], createLogChain("a", 10, [10, 12, 16]));
   assert.deepEqual(
-    [14, 15].map((second) => formatReplayArguments(findLogChainForTime(second, all)!, second)),
+    [14, 15].map((second) => formatLogReplayArguments(findLogChainForTime(second, all)!, second)),
     ["14 a a1 again a3", "15 b b1"],
   );
 });

@@ -15,7 +15,7 @@ after(() => folder.remove());
 /** Also checks that line numbers are kept, and that the result does not depend on where a chunk ends. */
 function adapt(engine: string, dump: string): string {
   const inChunks = (...chunks: string[]): string => {
-    const adapter = DATABASE_ENGINES[engine]!.dump.createAdapter("app");
+    const adapter = DATABASE_ENGINES[engine]!.dumpFormat.createAdapter("app");
     return chunks.map((chunk) => adapter.push(chunk)).join("") + adapter.finish();
   };
   const output = inChunks(dump);
@@ -30,7 +30,7 @@ const squeeze = (text: string): string => text.replace(/\s+/g, " ").trim();
 async function read(engine: string, contents: string | Buffer, skipEndCheck = false): Promise<string> {
   const file = join(folder.path, "dump");
   writeFileSync(file, contents);
-  const adapter = DATABASE_ENGINES[engine]!.dump.createAdapter("app");
+  const adapter = DATABASE_ENGINES[engine]!.dumpFormat.createAdapter("app");
   const chunks = readDump(file, DATABASE_ENGINES[engine]!, adapter, { skipEndCheck, onProgress: () => undefined });
   return squeeze((await buffer(Readable.from(chunks))).toString());
 }

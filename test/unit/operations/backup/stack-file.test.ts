@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
 import { validate } from "../../../../core/config/validate";
 import { createPlan, listServers } from "../../../../core/plan/plan";
 import { renderRoleSecretFiles } from "../../../../core/render/files";
@@ -24,8 +24,8 @@ function renderBackupSecrets(keys: object = {}): Record<string, string> {
 
 test("`backup` changes files only on database servers, and only root can read its secrets", () => {
   const [without, now] = [
-    renderBundles(createPlan(specOf(dualStack())), SAMPLES),
-    renderBundles(planWithBackup(), SAMPLES),
+    renderConfigTextByServer(createPlan(specOf(dualStack())), SAMPLES),
+    renderConfigTextByServer(planWithBackup(), SAMPLES),
   ];
   assert.deepEqual(
     Object.keys(now)
@@ -41,7 +41,7 @@ test("`backup` changes files only on database servers, and only root can read it
 
 test("a mounted repository needs no SSH settings, and a remote one needs all of them", () => {
   const none = { host: undefined, user: undefined, hostKey: undefined, privateKey: undefined, path: "/mnt/acme" };
-  const files = renderBundles(planWithBackup(none), SAMPLES)["db-dc1"]!;
+  const files = renderConfigTextByServer(planWithBackup(none), SAMPLES)["db-dc1"]!;
   assert.match(files, /^FOLDER=\/mnt\/acme$/m);
   assert.doesNotMatch(files + Object.keys(renderBackupSecrets(none)).join(), /^HOST=|backup-(host-)?key/m);
   assert.throws(() => planWithBackup({ ...none, path: "/usr/local/backups" }), /not allowed to write/);
@@ -58,7 +58,7 @@ test("every backup setting reaches the servers, and only destination settings ch
   const time = { hour: 4, everyHours: 6, keepDays: 7, logDays: 5 };
   const placeIn = (text: string): string => /^PLACE=\w+$/m.exec(text)![0];
   for (const [key, value] of Object.entries({ ...place, hostKey, ...time })) {
-    const files = renderBundles(planWithBackup({ [key]: value }), SAMPLES)["db-dc1"]!;
+    const files = renderConfigTextByServer(planWithBackup({ [key]: value }), SAMPLES)["db-dc1"]!;
     assert.match(files, new RegExp(`^(\\w+=|backup )${String(value)}$`, "m"), key);
     const [before, now] = [renderBackupSecrets(), renderBackupSecrets({ [key]: value })].map((each) =>
       placeIn(Object.values(each).join("")),
@@ -90,7 +90,7 @@ test("`backup` is refused if ha-cluster does not manage the databases", () => {
 
 test("Galera syncs the binary log on each commit, and restarts only when logDays turns the log on or off", () => {
   const [none, one, two] = [0, 1, 2].map(
-    (logDays) => renderBundles(planWithBackup({ logDays }), SAMPLES)["db-dc1"]!,
+    (logDays) => renderConfigTextByServer(planWithBackup({ logDays }), SAMPLES)["db-dc1"]!,
   ) as [string, string, string];
   assert.doesNotMatch(none, /^(log_bin |LOG_DAYS)/m);
   assert.match(one, /^log_bin = .*\nlog_slave_updates = ON\nsync_binlog = 1$/m);
@@ -105,7 +105,8 @@ test("a store gets repository access only with `backup: true`, and neither uploa
     const all = createPlan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
     const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
     return (
-      renderBundles(all, SAMPLES)["redis-dc1"]! + JSON.stringify(renderRoleSecretFiles(all, all.stores[0]!, passwords))
+      renderConfigTextByServer(all, SAMPLES)["redis-dc1"]! +
+      JSON.stringify(renderRoleSecretFiles(all, all.stores[0]!, passwords))
     );
   };
   assert.doesNotMatch(of(false), /backup|hidden/);

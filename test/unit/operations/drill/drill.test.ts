@@ -72,8 +72,8 @@ describe("the drill report and its diagrams", () => {
   for (const [name, svg] of Object.entries({
     timeline: renderTimeline(RECORD),
     topology: renderTopology(SERVERS, VIPS, {
-      before: `lb-${MARKUP_INJECTION}`,
-      after: "lb-dc2",
+      activeBeforeFault: `lb-${MARKUP_INJECTION}`,
+      activeAfterDrill: "lb-dc2",
       affectedServers: [`lb-${MARKUP_INJECTION}`],
     }),
   })) {

@@ -39,8 +39,8 @@ describe("faults", () => {
       for (const text of [
         script,
         renderFaultStartScript(1_800_000_000.5),
-        scripts.begin,
-        scripts.end,
+        scripts.injectScript,
+        scripts.revertScript,
         renderFaultStopScript(),
       ]) {
         const { status, stderr } = spawnSync("sh", ["-n"], { input: text, encoding: "utf8" });
@@ -58,7 +58,7 @@ describe("injecting a fault on slow servers", () => {
     description: "",
     kind: "crash",
     listAffectedServers: () => ["a", "b"],
-    scripts: () => assignScriptsToServers(["a", "b"], { begin: ":", end: ":" }),
+    scripts: () => assignScriptsToServers(["a", "b"], { injectScript: ":", revertScript: ":" }),
   });
 
   /**
@@ -82,7 +82,7 @@ describe("injecting a fault on slow servers", () => {
         return Promise.resolve({ code, stderr: "no route to host" });
       },
     } as unknown as Fleet;
-    return { leads, stopped, injected: fault.inject({ fleet, active: "a" }, 8) };
+    return { leads, stopped, injected: fault.inject({ fleet, activeBalancer: "a" }, 8) };
   }
 
   test("schedules the fault only after all servers are prepared", async (t) => {

@@ -1,5 +1,5 @@
 import type { RequestAttempt } from "../../../../operations/traffic/gap";
-import type { DrillRecord, BalancerSample } from "../../../../operations/measure/record";
+import type { DrillRecord, BalancerStateSample } from "../../../../operations/measure/record";
 
 export const VIPS: DrillRecord["vips"] = [
   { address: "203.0.113.100", kind: "ipv4" },
@@ -26,12 +26,12 @@ export function createDrillRecord(overrides: Partial<DrillRecord>): DrillRecord 
   };
 }
 
-export function createSample(at: number, state: string, heldVips: string[] = [], haproxy = true): BalancerSample {
+export function createSample(at: number, state: string, heldVips: string[] = [], haproxy = true): BalancerStateSample {
   return { at, state, haproxy, heldVips };
 }
 
 /** Repeats one sample every second, as the probe holders.pl does. */
-export function repeatSample(from: number, to: number, state: string, holds: string[] = []): BalancerSample[] {
+export function repeatSample(from: number, to: number, state: string, holds: string[] = []): BalancerStateSample[] {
   const count = Math.ceil((to - from) / 1000);
   return Array.from({ length: count }, (_, index) => createSample(from + 1000 * index, state, holds));
 }

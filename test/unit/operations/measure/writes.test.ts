@@ -7,12 +7,12 @@ import { describe, test } from "node:test";
 import { faultDurationSeconds } from "../../../../operations/measure/runTrial";
 import { computeDrillMetrics, computeWriteMetrics } from "../../../../operations/measure/figures";
 import { checkFailoverGuarantees } from "../../../../operations/measure/guarantees";
-import { parseWrites } from "../../../../operations/measure/record";
+import { parseTestWriteResults } from "../../../../operations/measure/record";
 import {
-  resolveDrilledDataService,
+  findDataServiceUnderTest,
   mayLoseWrites,
   findWriterServer,
-  buildWriteProbe,
+  buildTestWriteScript,
 } from "../../../../operations/measure/writes";
 import { until } from "../../../../clients/poll";
 import { createPlan } from "../../../../core/plan/plan";
@@ -23,7 +23,7 @@ import { minimalStoreConfig } from "../../../support/vendors";
 import { createDrillRecord } from "./record";
 
 const tierOf = (name: string, keys: RawStack = {}) =>
-  resolveDrilledDataService(createPlan(specOf(dualStack(keys))), name);
+  findDataServiceUnderTest(createPlan(specOf(dualStack(keys))), name);
 
 describe("choosing the tier and writer for a drill", () => {
   test("derives the failover guarantee from the tier's settings, and makes the fault last longer", () => {
@@ -50,9 +50,9 @@ describe("choosing the tier and writer for a drill", () => {
       ],
     );
     for (const tier of tiers)
-      assert.match(buildWriteProbe(tier).text, /^write_drill_record\(\)[^]*^measure_write\(\)/m);
+      assert.match(buildTestWriteScript(tier).text, /^write_drill_record\(\)[^]*^measure_write\(\)/m);
     assert.deepEqual(
-      tiers.map((tier) => buildWriteProbe(tier).args[0]),
+      tiers.map((tier) => buildTestWriteScript(tier).args[0]),
       [0.2, 0.2, 0.2, 1, 0.2],
     );
   });
@@ -97,7 +97,7 @@ describe("a drill's test writes", () => {
       fc.property(fc.array(fc.record({ ok: fc.boolean(), there: fc.boolean() })), (all) => {
         const lines = all.map(({ ok }, at) => `${at * 200} ${at} ${ok ? 5 : "-"}\n`).join("");
         const kept = all.flatMap(({ there }, at) => (there ? at : [])).join(" ");
-        const { lost, acknowledged } = computeWriteMetrics(parseWrites(`${lines}kept ${kept}\n`, 0), 0);
+        const { lost, acknowledged } = computeWriteMetrics(parseTestWriteResults(`${lines}kept ${kept}\n`, 0), 0);
         assert.equal(lost, all.filter(({ ok, there }) => ok && !there).length);
         assert.equal(acknowledged, all.filter(({ ok }) => ok).length);
       }),
@@ -106,7 +106,11 @@ describe("a drill's test writes", () => {
 
   function listFailedGuarantees(text: string, keepsAcknowledgedWrites = true): string[] {
     const seen = createDrillRecord({
-      writes: { tier: "database", guarantee: { seconds: 4, keepsAcknowledgedWrites }, ...parseWrites(text, 0) },
+      writes: {
+        tier: "database",
+        guarantee: { seconds: 4, keepsAcknowledgedWrites },
+        ...parseTestWriteResults(text, 0),
+      },
     });
     return checkFailoverGuarantees({ record: seen, finalHealth: { problems: [] } }, computeDrillMetrics(seen), 0.3, 20)
       .filter(({ isMet }) => !isMet)
@@ -138,10 +142,10 @@ list_drill_records() { if [ -e asked ]; then cat data; else : >asked && false; f
 drop_drill_table() { rm data; }\n`,
     );
     writeFileSync(seen, "");
-    const { text, args } = buildWriteProbe({ ...tierOf("database"), script });
+    const { text, args } = buildTestWriteScript({ ...tierOf("database"), script });
     const probe = spawn("sh", ["-c", text, "probe", seen, "90", ...args.map(String)], { cwd: folder.path });
     const ended = once(probe, "close");
-    const read = () => Promise.resolve(parseWrites(readFileSync(seen, "utf8"), 0));
+    const read = () => Promise.resolve(parseTestWriteResults(readFileSync(seen, "utf8"), 0));
     await until("four writes", read, ({ attempts }) => attempts.length >= 4, { seconds: 60 }).finally(() =>
       probe.kill(),
     );

@@ -32,11 +32,11 @@ async function patchOneServer(patch: () => ExecResult, reached = true): Promise<
   };
   const { stdout } = await exec("cat", ["/proc/sys/kernel/random/boot_id"]);
   const updates = [{ name: "libssl3", from: "1", to: "2", security: true }];
-  const facts = { boot: stdout.trim(), updates, held: [], partlyInstalled: [], stale: [], reboot: [] };
+  const facts = { boot: stdout.trim(), updates, heldPackages: [], partlyInstalled: [], daemonsNeedingRestart: [], rebootReasons: [] };
   const server = { name: "acme-app-dc1-1", id: "app-dc1-1", role: "app-server" as const, facts };
   return runPatchRollout([server], "never", { problems: [] }, actions, new AbortController().signal, {
     ...DEFAULT_PATCH_TIMEOUTS,
-    lost: 5,
+    afterConnectionLoss: 5,
   });
 }
 

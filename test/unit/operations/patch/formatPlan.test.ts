@@ -24,8 +24,8 @@ const STATUS_UP_TO_DATE = "boot 5d3f\nend\n";
 test("parses a server's patch status, and rejects truncated output", () => {
   const facts = parseServerUpdateStatus(STATUS_WITH_UPDATES);
   assert.deepEqual(facts.updates[1], { name: "linux-image-6.1.0-22-amd64", to: "6.1.94-1", security: true });
-  assert.deepEqual([facts.boot, facts.partlyInstalled, facts.stale], ["5d3f", ["man-db"], ["haproxy"]]);
-  assert.equal(facts.held[1]!.why, "apt keeps it back: apt-get install php says why");
+  assert.deepEqual([facts.boot, facts.partlyInstalled, facts.daemonsNeedingRestart], ["5d3f", ["man-db"], ["haproxy"]]);
+  assert.equal(facts.heldPackages[1]!.why, "apt keeps it back: apt-get install php says why");
   assert.throws(() => parseServerUpdateStatus(STATUS_WITH_UPDATES.replace(/end\n$/, "")), /truncated/);
 });
 

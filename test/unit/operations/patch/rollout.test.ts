@@ -19,15 +19,15 @@ import { fc } from "../../../support/randomCases";
 const UP_TO_DATE: ServerUpdateStatus = {
   boot: "first",
   updates: [],
-  held: [],
+  heldPackages: [],
   partlyInstalled: [],
-  stale: [],
-  reboot: [],
+  daemonsNeedingRestart: [],
+  rebootReasons: [],
 };
 const UPDATE = { name: "libssl3", from: "1", to: "2", security: true };
 const TIMEOUTS: PatchTimeouts = {
-  ...{ lost: 0, reboot: 0, clusterHealthy: 0 },
-  serve: { "load-balancer": 0, database: 0, witness: 1, store: 1, "app-server": 0 },
+  ...{ afterConnectionLoss: 0, reboot: 0, clusterHealthy: 0 },
+  serverHealthyByRole: { "load-balancer": 0, database: 0, witness: 1, store: 1, "app-server": 0 },
 };
 
 function createPatchTargets(datacenters: number): PatchTarget[] {
@@ -52,13 +52,13 @@ class FakeCluster {
   servingErrors = new Map<string, string>();
 
   readonly actions: PatchActions = {
-    health: () =>
+    queryClusterHealth: () =>
       Promise.resolve({ problems: this.problems, ...(this.active === undefined ? {} : { active: this.active }) }),
     run: (server, when) => {
       this.log.push(`${server.id} ${when}`);
       return Promise.resolve({ code: 0, stdout: "", stderr: "", ...this.on(server) });
     },
-    state: ({ name }) => {
+    readBootIdAndExitCode: ({ name }) => {
       const ended = this.ended.get(name);
       return Promise.resolve({ boot: this.boots.get(name) ?? "first", ...(ended === undefined ? {} : { ended }) });
     },
@@ -71,7 +71,7 @@ class FakeCluster {
     when: RebootPolicy = "needed",
     signal = new AbortController().signal,
   ): Promise<PatchOutcome> {
-    return runPatchRollout(planned, when, await this.actions.health(), this.actions, signal, TIMEOUTS);
+    return runPatchRollout(planned, when, await this.actions.queryClusterHealth(), this.actions, signal, TIMEOUTS);
   }
 
   listPatchedIds(): string[] {
@@ -133,11 +133,15 @@ describe("deciding which servers need patching", () => {
       facts: { partlyInstalled: ["haproxy"] },
       works: ["needed", "always", "never"],
     },
-    { what: "a daemon that uses replaced files", facts: { stale: ["haproxy"] }, works: ["needed", "always", "never"] },
-    { what: "a reboot that is due", facts: { reboot: reason }, works: ["needed", "always"] },
+    {
+      what: "a daemon that uses replaced files",
+      facts: { daemonsNeedingRestart: ["haproxy"] },
+      works: ["needed", "always", "never"],
+    },
+    { what: "a reboot that is due", facts: { rebootReasons: reason }, works: ["needed", "always"] },
     {
       what: "only held packages",
-      facts: { held: [{ name: "haproxy", installed: "1", candidate: "2", why: "" }] },
+      facts: { heldPackages: [{ name: "haproxy", installed: "1", candidate: "2", why: "" }] },
       works: ["always"],
     },
   ] as { what: string; facts: Partial<ServerUpdateStatus>; works: RebootPolicy[] }[]) {

@@ -47,7 +47,7 @@ async function runRecovery({
         return Promise.resolve({ code, stdout: told.length > 0 ? "goes on\n" : `${answer}\n`, stderr: "" });
       },
     },
-    statusOf: (at) =>
+    readNovaStatus: (at) =>
       cloud instanceof Error
         ? Promise.reject(cloud)
         : Promise.resolve(Number(at) in cloud || says[Number(at)] === SSH_UNREACHABLE ? cloud[Number(at)] : "ACTIVE"),

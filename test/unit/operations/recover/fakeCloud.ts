@@ -1,7 +1,7 @@
 import "../../../../harness/isolateEnvironment";
 import { createServer, type Server as Http } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { CloudInventory, InventoryServer } from "../../../../operations/recover/inventory";
+import type { CloudInventory, ListedNovaServer } from "../../../../operations/recover/inventory";
 import { emptyInventory } from "./interruptedRun";
 
 const LIST_RESPONSES: Record<string, (cloud: CloudInventory) => object> = {
@@ -20,7 +20,7 @@ export class FakeCloud {
   /** "METHOD PATH SERVER_STATUS" for each write request. */
   readonly writeRequests: string[] = [];
   /** Called for each server after it was listed, so that a test can change its status. */
-  onServerListed: (server: InventoryServer) => void = () => undefined;
+  onServerListed: (server: ListedNovaServer) => void = () => undefined;
   private readonly http: Http;
 
   private constructor() {

@@ -1,4 +1,4 @@
-import type { CloudInventory, InventoryServer } from "../../../../operations/recover/inventory";
+import type { CloudInventory, ListedNovaServer } from "../../../../operations/recover/inventory";
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
 import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
 
@@ -182,7 +182,7 @@ export function simulateInterruptedRun(
 }
 
 export function emptyInventory(): CloudInventory {
-  const noServers: InventoryServer[] = [];
+  const noServers: ListedNovaServer[] = [];
   return {
     ...{
       networks: [],

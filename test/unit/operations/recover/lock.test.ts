@@ -25,7 +25,12 @@ test("parses Pulumi's lock error, and determines whether the lock holder is stil
   const lock = { user: "ann", host: "admin1", pid: 19871, since: "2026-11-27T22:16:07Z" };
   assert.deepEqual(parseStackLocks(LOCK_ERROR), [lock]);
   assert.deepEqual(parseStackLocks("error: no stack named 'acme' found"), []);
-  const here: LocalProcesses = { host: "admin1", user: "ann", all: true, engines: [engine(7, 3), engine(19872)] };
+  const here: LocalProcesses = {
+    host: "admin1",
+    user: "ann",
+    areAllProcessesVisible: true,
+    engines: [engine(7, 3), engine(19872)],
+  };
   assert.equal(checkLockHolder(lock, here), "gone");
   assert.equal(
     checkLockHolder(lock, { ...here, engines: [engine(31, 19871)] }),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { formatSshUserAndKeyVersions } from "../../../../core/diff/logins";
 import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
@@ -71,7 +71,7 @@ describe("a state that predates a secret rotation", () => {
             ? (recordDetectedSecretVersions({ resources: state.map((each) => ({ ...each })) }, learnt).resources ?? [])
             : state,
         );
-        const { logins, password, versions: about } = computeChange(now, standing);
+        const { logins, password, versions: about } = computeClusterChange(now, standing);
         for (const { id } of standing.servers) {
           const login = logins[id];
           const by = login?.isDue === true ? login.previousLogin : formatSshUserAndKeyVersions(now);

@@ -3,13 +3,13 @@ import { describe, test } from "node:test";
 import { fc } from "../../../support/randomCases";
 import {
   drainServers,
-  type RotationActions,
-  queryRotationStates,
-  syncRotationAfterReplace,
+  type ServerDrainActions,
+  queryBackendStatesByBalancer,
+  syncDrainedServersAfterReplace,
   returnToRotation,
 } from "../../../../operations/rotation/drain";
 import type { DrainRecord } from "../../../../operations/rotation/rotationState";
-import { formatRotationTable } from "../../../../operations/rotation/messages";
+import { formatBackendStatusTable } from "../../../../operations/rotation/messages";
 
 const HEADER =
   "# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,lastchg,check_status,check_code,last_chk,";
@@ -33,7 +33,7 @@ class FakeBalancers {
 
   constructor(private readonly servers: readonly string[] = ["app-1", "app-2"]) {}
 
-  readonly actions: RotationActions = {
+  readonly actions: ServerDrainActions = {
     balancers: BALANCERS,
     log: (text) => this.messages.push(text),
     signal: this.controller.signal,
@@ -207,7 +207,7 @@ test("ha-cluster server status prints one row per server, followed by drained an
   fake.down.add("app-2");
   fake.open = 4;
   assert.equal(
-    formatRotationTable(await queryRotationStates(fake.actions), ["app-1", "app-2"]),
+    formatBackendStatusTable(await queryBackendStatesByBalancer(fake.actions), ["app-1", "app-2"]),
     `       lb-1           lb-2          lb-3
 app-1  drain, 4 open  up, 4 open    unknown
 app-2  DOWN, 4 open   DOWN, 4 open  unknown
@@ -226,16 +226,16 @@ describe("drain records after a server is replaced", () => {
     const fake = new FakeBalancers();
     await drainServers([DRAIN_RECORD], NO_WAIT, fake.actions);
     fake.drainRecords.get("lb-2")!.clear();
-    await syncRotationAfterReplace({ name: "lb-2", role: "load-balancer" }, fake.actions);
+    await syncDrainedServersAfterReplace({ name: "lb-2", role: "load-balancer" }, fake.actions);
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
   test("the replacement of a drained server is back in rotation", async () => {
     const fake = new FakeBalancers();
     await drainServers([DRAIN_RECORD], NO_WAIT, fake.actions);
-    await syncRotationAfterReplace({ name: "app-2", role: "app-server" }, fake.actions);
+    await syncDrainedServersAfterReplace({ name: "app-2", role: "app-server" }, fake.actions);
     assert.deepEqual(fake.drained(), BALANCERS);
-    await syncRotationAfterReplace({ name: "app-1", role: "app-server" }, fake.actions);
+    await syncDrainedServersAfterReplace({ name: "app-1", role: "app-server" }, fake.actions);
     assert.deepEqual(fake.drained(), []);
   });
 });

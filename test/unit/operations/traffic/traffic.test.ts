@@ -56,13 +56,13 @@ describe("traffic", () => {
   test("opens a new connection for every request, at the configured rate", async () => {
     const before = connections;
     const traffic = Traffic.start([{ url: url("/"), contains: "served" }], { perSecond: 100 });
-    await until("100 answers", () => Promise.resolve(traffic.isSteady(100)), Boolean);
+    await until("100 answers", () => Promise.resolve(traffic.hasConsecutiveSuccesses(100)), Boolean);
     const attempts = await traffic.stop();
     assert.equal(connections - before, attempts.length);
     assert.equal(measureOutage(attempts).failed, 0);
     const seconds = (attempts.at(-1)!.at - attempts[0]!.at) / 1000;
     assert.ok(Math.abs((attempts.length - 1) / seconds - 100) < 1, `${attempts.length} in ${seconds} s`);
-    assert.ok(traffic.cpu > 0);
+    assert.ok(traffic.cpuSeconds > 0);
   });
 
   test("records why a request failed", async () => {
@@ -74,7 +74,7 @@ describe("traffic", () => {
     ];
     const traffic = Traffic.start(targets, { perSecond: 50 });
     await until("40 completed requests", () => Promise.resolve(traffic.attempts.length >= 40), Boolean);
-    assert.equal(traffic.isSteady(1), false);
+    assert.equal(traffic.hasConsecutiveSuccesses(1), false);
     const attempts = await traffic.stop();
     assert.deepEqual(
       new Set(attempts.map(({ error }) => error)),

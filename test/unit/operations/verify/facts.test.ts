@@ -56,7 +56,7 @@ test("parses each section of the inspection output", () => {
   });
   assert.deepEqual(facts.files.get("/etc/gone"), { state: "absent" });
   assert.deepEqual(facts.files.get("/etc/link"), { state: "other" });
-  assert.equal(facts.units.get("haproxy.service")!.changed, 4099);
+  assert.equal(facts.units.get("haproxy.service")!.startedOrReloadedAt, 4099);
   assert.equal(facts.units.get("nftables.service")!.enabled, "disabled");
   assert.equal(facts.processStartTimes.get(700), 4098.25);
   assert.equal(facts.haproxyWorkerPid, 700);
@@ -69,7 +69,7 @@ test("parses each section of the inspection output", () => {
   assert.deepEqual(facts.drained, [
     { server: "app-1", since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "5f0c" },
   ]);
-  assert.equal(facts.markerFiles.get("maintenance"), "");
+  assert.equal(facts.runtimeStatusFiles.get("maintenance"), "");
   assert.deepEqual([...facts.packages], [["haproxy", "2.6.12-1"]]);
   assert.deepEqual([...facts.updates], [["haproxy", "2.6.13-1"]]);
   assert.deepEqual(facts.packagesRequiringReboot, ["libc6", "linux-image-6.1.0-21-amd64"]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { WrongCloudError } from "../../../../operations/recover/decide";
-import { checkPendingChanges, checkOutdatedState } from "../../../../operations/verify/checks/cloud";
+import { checkPendingChanges, checkOutdatedPulumiState } from "../../../../operations/verify/checks/cloud";
 import {
   type Finding,
   LAST_RUN_FINDING_SUBJECT,
@@ -266,13 +266,13 @@ describe("repairs", () => {
     assert.equal(describeRepairRefusal([finding(undefined)]), undefined);
     assert.match(describeRepairRefusal([{ ...stack, severity: "warning" }])!, /has changed since the last deployment/);
     assert.match(describeRepairRefusal([{ ...stack, severity: "unknown" }])!, /cannot compare the stack file/);
-    const [older] = checkOutdatedState(["server app-dc1-1: the state has a, which is gone, and gets b"]);
+    const [older] = checkOutdatedPulumiState(["server app-dc1-1: the state has a, which is gone, and gets b"]);
     assert.match(
       describeRepairRefusal([older!])!,
       /^Repair refused: run ha-cluster recover run first: .*the state is outdated/,
     );
     assert.match(describeRepairRefusal([{ ...stack, severity: "warning" }, older!])!, /recover/);
-    assert.deepEqual(checkOutdatedState([]), []);
+    assert.deepEqual(checkOutdatedPulumiState([]), []);
   });
 
   test("a cloud that does not match the state is reported first and blocks all repairs", () => {

@@ -182,7 +182,7 @@ describe("one finding per cause", () => {
     facts.routes.clear();
     facts.database.clear();
     facts.packages.clear();
-    facts.markerFiles.clear();
+    facts.runtimeStatusFiles.clear();
     facts.sysctls.clear();
     facts.listeners = [];
   }

@@ -276,7 +276,7 @@ describe("repair rounds", () => {
     all: DeployedCluster = CLUSTER,
     observations = createHealthyObservations(CLUSTER),
   ): TimedVerification => ({
-    verdict: { deployed: all, observations, findings },
+    verifyResult: { deployed: all, observations, findings },
     seconds: 0,
   });
 
@@ -287,7 +287,7 @@ describe("repair rounds", () => {
       repair: () => Promise.reject(new Error("pulumi up ended with 255")),
       log: (text) => said.push(text),
     });
-    assert.deepEqual([last.verdict.findings, failed, said], [[], true, ["pulumi up ended with 255"]]);
+    assert.deepEqual([last.verifyResult.findings, failed, said], [[], true, ["pulumi up ended with 255"]]);
   });
 
   test("a refused repair is a failure", async () => {
@@ -331,7 +331,7 @@ describe("repair rounds", () => {
       },
       0,
     );
-    assert.deepEqual([last.verdict.findings, failed, repairs], [[], false, 2]);
+    assert.deepEqual([last.verifyResult.findings, failed, repairs], [[], false, 2]);
   });
 });
 

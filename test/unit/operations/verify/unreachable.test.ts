@@ -9,7 +9,7 @@ import { CloudSession } from "../../../../clients/openstack/session";
 import { inspectServers } from "../../../../operations/verify/gather/machine";
 import { Neutron } from "../../../../clients/openstack/neutron";
 import { Nova } from "../../../../clients/openstack/nova";
-import { openDeployedFleet } from "../../../../clients/pulumi/deployed";
+import { openSshToDeployedServers } from "../../../../clients/pulumi/deployed";
 import { temporaryFolder } from "../../../support/folder";
 import { INSPECT_OUTPUT } from "./fixtures/inspectOutput";
 import { createDeployedCluster } from "./fixtures/cluster";
@@ -38,7 +38,7 @@ exit 255
   before(() => {
     writeFileSync(join(folder.path, "answer"), INSPECT_OUTPUT);
     process.env.PATH = `${folder.path}:${PATH}`;
-    fleet = openDeployedFleet(all);
+    fleet = openSshToDeployedServers(all);
   });
   after(async () => {
     await fleet.close();

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
+import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { decommissionDepartingServers } from "../../../../components/decommission";
-import { probePort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
+import { probeTcpPort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
 import type { SshConnection } from "../../../../components/machines/machine";
 import { createPlan } from "../../../../core/plan/plan";
 import { ACCEPTED_QUORUM_RISK } from "../../../support/changes";
@@ -19,7 +19,7 @@ function changeWith(declaredLost: string[]): Change {
   const planned = createPlan(
     specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: ACCEPTED_QUORUM_RISK })),
   );
-  return computeChange(planned, standing, { ...DEFAULT_OPERATOR_INTENT, lostServers: declaredLost });
+  return computeClusterChange(planned, standing, { ...NO_OPERATOR_OVERRIDES, lostServers: declaredLost });
 }
 
 /** The servers that are decommissioned, each with its SSH route. */
@@ -85,12 +85,12 @@ describe("removing a datacenter", () => {
       assert.match((await problems(lost, answers))[0]!, /dev-lb-dc3 is running .*`openstack server stop dev-lb-dc3`$/);
   });
 
-  test("probePort distinguishes an open port from a refused connection", async () => {
+  test("probeTcpPort distinguishes an open port from a refused connection", async () => {
     const server = createServer().listen(0, "127.0.0.1");
     await new Promise((resolve) => server.once("listening", resolve));
     const { port } = server.address() as AddressInfo;
-    assert.equal(await probePort("127.0.0.1", port), "open");
+    assert.equal(await probeTcpPort("127.0.0.1", port), "open");
     await new Promise((resolve) => server.close(resolve));
-    assert.equal(await probePort("127.0.0.1", port), "refused");
+    assert.equal(await probeTcpPort("127.0.0.1", port), "refused");
   });
 });

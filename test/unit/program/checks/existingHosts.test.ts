@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { renderBundles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { checkExistingHosts, type ExistingHostFacts } from "../../../../program/checks/existingHosts";
 import { splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
 import { createPlan } from "../../../../core/plan/plan";
@@ -12,7 +12,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 /** The problems found on hosts that have these facts and were deployed with this stack file. */
 function findProblems(raw: RawStack, ...said: Partial<ExistingHostFacts>[]): string[] {
   const planned = createPlan(specOf(raw));
-  const pushed = Object.entries(renderBundles(planned, SAMPLES)).map(([id, stdin]) => ({
+  const pushed = Object.entries(renderConfigTextByServer(planned, SAMPLES)).map(([id, stdin]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
     type: "command:remote:Command",
     inputs: { stdin },

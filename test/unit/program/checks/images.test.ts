@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { computeChange, DEFAULT_OPERATOR_INTENT } from "../../../../core/diff/change";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { warnIrreversibleUpgrade } from "../../../../program/checks/images";
@@ -62,8 +62,8 @@ test("Galera can upgrade to Debian 13 but not downgrade once two nodes have; Pos
 
 test("an OS upgrade warns that it is irreversible, and a newer image of the same release does not", async () => {
   const planned = createPlan(specOf(dualStack({ image: "next" })));
-  const change = computeChange(planned, parseDeployedState(defaultClusterState()), {
-    ...DEFAULT_OPERATOR_INTENT,
+  const change = computeClusterChange(planned, parseDeployedState(defaultClusterState()), {
+    ...NO_OPERATOR_OVERRIDES,
     mayReplace: ALL,
   });
   setMockImages(BOOKWORM, TRIXIE);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { addPortAddresses } from "../../../../program/cloud/portAddresses";
 import type { Problem } from "../../../../core/config/problems";
@@ -112,7 +112,7 @@ async function runAddPortAddresses(
   };
   const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
   const planned = createPlan(specOf(now));
-  return { problems: await addPortAddresses(planned, computeChange(planned, standing), open), opened };
+  return { problems: await addPortAddresses(planned, computeClusterChange(planned, standing), open), opened };
 }
 
 describe("the ports of load balancers that move to another external network", () => {

@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange, type Change } from "../../../../core/diff/change";
+import { computeClusterChange, type Change } from "../../../../core/diff/change";
 import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
 import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity";
 import { createPlan } from "../../../../core/plan/plan";
@@ -127,7 +127,7 @@ function swapZones(zoneCapacity: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]
   const spec = specOf(dualStack({ datacenters, mayReplace }));
   const zones = Object.fromEntries(standing.servers.map(({ id, zone }) => [id, zone]));
   const cloud = { images: { "debian-12": "id-of-debian-12" }, zones, zoneCapacity };
-  return computeChange(
+  return computeClusterChange(
     createPlan(spec),
     standing,
     { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] },

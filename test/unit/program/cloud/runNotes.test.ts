@@ -23,7 +23,7 @@ describe("the note that records a run in the cloud", () => {
   test("is written to each server's description, unless someone else has set that description", async () => {
     const { descriptions, session } = nova({ a: "acme-a", b: null, c: "do not touch", d: "ha-cluster: up 1" });
     const notes = await RunNotes.read(session, ["a", "b", "c", "d", "gone"]);
-    assert.deepEqual(notes.texts, ["up 1"]);
+    assert.deepEqual(notes.deploymentRecords, ["up 1"]);
     assert.equal(await notes.write("up 2"), true);
     const all = "ha-cluster: up 2";
     assert.deepEqual(descriptions, { a: all, b: all, c: "do not touch", d: all });
@@ -32,7 +32,7 @@ describe("the note that records a run in the cloud", () => {
   test("counts as written if at least one server accepts it", async () => {
     const some = nova({ a: "ha-cluster: up 1", b: "ha-cluster: up 1" }, ["a"]);
     assert.equal(await (await RunNotes.read(some.session, ["a", "b"])).write("up 2"), true);
-    assert.deepEqual((await RunNotes.read(some.session, ["a", "b"])).texts, ["up 1", "up 2"]);
+    assert.deepEqual((await RunNotes.read(some.session, ["a", "b"])).deploymentRecords, ["up 1", "up 2"]);
     const none = nova({ a: "ha-cluster: up 1" }, ["a"]);
     assert.equal(await (await RunNotes.read(none.session, ["a"])).write("up 2"), false);
   });

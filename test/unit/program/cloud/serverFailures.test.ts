@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeChange } from "../../../../core/diff/change";
+import { computeClusterChange } from "../../../../core/diff/change";
 import { parseDeployedState } from "../../../../core/diff/parseState";
 import { watchServerFailures } from "../../../../program/cloud/serverFailures";
 import type { Problem } from "../../../../core/config/problems";
@@ -23,7 +23,7 @@ test("the failure watcher keeps polling Nova after an error, reports each server
     return status === 200 ? Promise.resolve({ servers }) : Promise.reject(new CloudHttpError(status!, "failed"));
   };
   const told: Problem[] = [];
-  const change = computeChange(createPlan(specOf(dualStack())), parseDeployedState([]));
+  const change = computeClusterChange(createPlan(specOf(dualStack())), parseDeployedState([]));
   await watchServerFailures(
     change,
     () => Promise.resolve({ read } as unknown as CloudSession),

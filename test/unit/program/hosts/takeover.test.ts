@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Plan, createPlan } from "../../../../core/plan/plan";
-import { checkTakeover, findLostRules, type TakeoverHost } from "../../../../program/hosts/takeover/checkTakeover";
+import {
+  checkTakeover,
+  findDroppedConfigRules,
+  type TakeoverHost,
+} from "../../../../program/hosts/takeover/checkTakeover";
 import { parseHostConfig, splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
 import {
   parseLostRuleDigests,
@@ -53,7 +57,8 @@ function instance(lines: string): string {
   return `vrrp_instance A\n{\n virtual_router_id 12 ! a comment\n virtual_ipaddress { 203.0.113.100/24 dev eth0 }\n${lines}\n}`;
 }
 
-const lost = (from: TakeoverHost, planned = PLAN): string[] => findLostRules(planned, from).map(({ text }) => text);
+const lost = (from: TakeoverHost, planned = PLAN): string[] =>
+  findDroppedConfigRules(planned, from).map(({ text }) => text);
 
 describe("HAProxy", () => {
   const kept = {
@@ -109,7 +114,10 @@ describe("HAProxy", () => {
 
   test("a wildcard listener is lost if one VIP does not serve its port", () => {
     const vips = { www: { ipv4: "203.0.113.100", primary: true }, mail: { ipv4: "203.0.113.101" } };
-    const [rule] = findLostRules(planWith({ vips, services: { web: { ...WEB, vips: ["www"] } } }), host(site()));
+    const [rule] = findDroppedConfigRules(
+      planWith({ vips, services: { web: { ...WEB, vips: ["www"] } } }),
+      host(site()),
+    );
     assert.equal(rule?.reason, "no service listens on 203.0.113.101:80");
   });
 

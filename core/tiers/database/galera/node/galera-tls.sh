@@ -11,7 +11,7 @@ tls_deployed_certs_path() { [ ! -e "$GALERA_NODE_FILE" ] || setting "$GALERA_NOD
 
 tls_effective_certs_path() { if [ -e "$TLS_OVERRIDE_FILE" ]; then echo "$TLS_OVERRIDE_FILE"; else tls_deployed_certs_path; fi; }
 
-# tls_extract_pem ca.pem|node.pem: prints that part of CERTIFICATES_FILE (tiers/database/tls.ts). The key and its chain
+# tls_extract_pem ca.pem|node.pem: prints that part of the certificates file (tiers/database/tls.ts). The key and its chain
 # share one file so that they change atomically, because a state transfer may read them at any time.
 tls_extract_pem() {
     case $1 in
