@@ -114,7 +114,10 @@ function describeFirstDifference(file: PushedFile, text: string | undefined): { 
     return { expected: "the deployed content (secret)", found: "different content" };
   }
   const [expected, found] = [file.text.split("\n"), text.split("\n")];
-  const at = expected.findIndex((line, index) => line !== found[index]);
+  let at = expected.findIndex((line, index) => line !== found[index]);
+  // Text was appended to the file. Show its first line that is not blank.
+  if (at < 0) at = found.findIndex((line, index) => index >= expected.length && line !== "");
+  if (at < 0) return { expected: "the deployed content", found: "additional blank lines at the end" };
   return {
     expected: `line ${at + 1}: ${formatFileLine(expected[at])}`,
     found: `line ${at + 1}: ${formatFileLine(found[at])}`,
