@@ -15,7 +15,10 @@ export interface RequestAttempt {
 export interface OutageStatistics {
   sent: number;
   failed: number;
-  /** The longest time between the starts of two consecutive successful requests, in milliseconds. */
+  /**
+   * The longest time between the starts of two consecutive successful requests, in milliseconds. An outage that never
+   * ends is measured up to the last request.
+   */
   longest: number;
 }
 
@@ -26,15 +29,14 @@ export interface OutageStatistics {
 export const RETRANSMISSION_THRESHOLD_MS = 900;
 
 export function measureOutage(attempts: readonly RequestAttempt[]): OutageStatistics {
-  const successful = attempts
-    .filter(({ ok }) => ok)
-    .map(({ at }) => at)
-    .sort((a, b) => a - b);
+  const sorted = attempts.toSorted((a, b) => a.at - b.at);
+  let gapStart = (sorted.find(({ ok }) => ok) ?? sorted[0])?.at ?? 0;
   let longest = 0;
-  for (let index = 1; index < successful.length; index++) {
-    longest = Math.max(longest, successful[index]! - successful[index - 1]!);
+  for (const { at, ok } of sorted) {
+    longest = Math.max(longest, at - gapStart);
+    if (ok) gapStart = at;
   }
-  return { sent: attempts.length, failed: attempts.length - successful.length, longest: Math.round(longest) };
+  return { sent: attempts.length, failed: attempts.filter(({ ok }) => !ok).length, longest: Math.round(longest) };
 }
 
 /** Measures the failed requests and the longest outage for each URL, in the order of their first requests. */

@@ -18,6 +18,11 @@ describe("a gap", () => {
     assert.deepEqual(measureOutage([]), { sent: 0, failed: 0, longest: 0 });
   });
 
+  test("lasts until the last request if the address never recovers", () => {
+    assert.equal(measureOutage([attempt(0), attempt(9000, false), attempt(100), attempt(200, false)]).longest, 8900);
+    assert.equal(measureOutage([attempt(100, false), attempt(9000, false)]).longest, 8900);
+  });
+
   test("is measured separately for each URL", () => {
     const other = { ...attempt(50), url: "http://192.0.2.2/" };
     assert.deepEqual(
