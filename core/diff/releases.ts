@@ -66,7 +66,10 @@ export function findServersWithRelease(
   kept: readonly PlannedAndDeployedServer[],
   recreated: readonly PlannedAndDeployedServer[],
   { appServers }: Pick<Plan, "appServers">,
-  { uploadedReleases, releaseUploadMachineIds: uploadTargets }: Pick<Deployed, "uploadedReleases" | "releaseUploadMachineIds">,
+  {
+    uploadedReleases,
+    releaseUploadMachineIds: uploadTargets,
+  }: Pick<Deployed, "uploadedReleases" | "releaseUploadMachineIds">,
 ): string[] {
   const hosts = appServers.filter(
     ({ id, host, release }) =>

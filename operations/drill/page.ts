@@ -26,7 +26,11 @@ export function renderDrillReport(report: DrillReport): string {
   const { stack, date, servers, result, figures, guarantees, advertInterval } = report;
   const { record, finalHealth } = result;
   const areGuaranteesMet = guarantees.every((guarantee) => guarantee.isMet);
-  const roles = { activeBeforeFault: record.active, activeAfterDrill: finalHealth.active, affectedServers: record.affectedServers };
+  const roles = {
+    activeBeforeFault: record.active,
+    activeAfterDrill: finalHealth.active,
+    affectedServers: record.affectedServers,
+  };
   return `<!doctype html>
 <html lang="en">
 <head>

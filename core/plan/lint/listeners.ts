@@ -109,7 +109,13 @@ function expectedListeners(service: Service, addresses: string[]): ExpectedListe
   }
   if (https) {
     const certificate = certificatePath(https.certificate);
-    const tlsSettings = { mode: "http", scheme: "https", certificate, action: toServers, requestMatches: matches } as const;
+    const tlsSettings = {
+      mode: "http",
+      scheme: "https",
+      certificate,
+      action: toServers,
+      requestMatches: matches,
+    } as const;
     listeners.push({ stackKeyPath: `${path}.https`, port: https.port, addresses, ...tlsSettings });
   }
   return listeners;

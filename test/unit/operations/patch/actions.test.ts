@@ -32,7 +32,14 @@ async function patchOneServer(patch: () => ExecResult, reached = true): Promise<
   };
   const { stdout } = await exec("cat", ["/proc/sys/kernel/random/boot_id"]);
   const updates = [{ name: "libssl3", from: "1", to: "2", security: true }];
-  const facts = { boot: stdout.trim(), updates, heldPackages: [], partlyInstalled: [], daemonsNeedingRestart: [], rebootReasons: [] };
+  const facts = {
+    boot: stdout.trim(),
+    updates,
+    heldPackages: [],
+    partlyInstalled: [],
+    daemonsNeedingRestart: [],
+    rebootReasons: [],
+  };
   const server = { name: "acme-app-dc1-1", id: "app-dc1-1", role: "app-server" as const, facts };
   return runPatchRollout([server], "never", { problems: [] }, actions, new AbortController().signal, {
     ...DEFAULT_PATCH_TIMEOUTS,
