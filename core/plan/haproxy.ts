@@ -148,7 +148,7 @@ export interface DatabaseStatusCheck {
 }
 
 /**
- * A haproxy `tcp-check` that speaks a data store's protocol, such as Redis commands. One successful check marks the
+ * A haproxy `tcp-check` that speaks a data store's own protocol. One successful check marks the
  * server up.
  */
 export interface StoreProtocolCheck {

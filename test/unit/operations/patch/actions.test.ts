@@ -28,7 +28,7 @@ async function patchOneServer(patch: () => ExecResult, reached = true): Promise<
   };
   const actions = {
     ...createPatchActions({ run } as unknown as Fleet, {} as DeployedCluster, () => undefined),
-    health: () => Promise.resolve({ problems: [] }),
+    queryClusterHealth: () => Promise.resolve({ problems: [] }),
   };
   const { stdout } = await exec("cat", ["/proc/sys/kernel/random/boot_id"]);
   const updates = [{ name: "libssl3", from: "1", to: "2", security: true }];

@@ -45,7 +45,7 @@ test("parses Pulumi's lock error, and determines whether the lock holder is stil
     "works",
     "a process with an unknown start time may hold the lock",
   );
-  for (const blind of [{ host: "admin2" }, { user: "bob" }, { all: false }])
+  for (const blind of [{ host: "admin2" }, { user: "bob" }, { areAllProcessesVisible: false }])
     assert.equal(checkLockHolder(lock, { ...here, ...blind }), "unseen", JSON.stringify(blind));
   assert.match(
     describeStackLock(lock, "works", true),
