@@ -80,9 +80,7 @@ interface BasePlan {
    * store bootstraps it.
    */
   stores: PlannedStoreServer[];
-  /**
-   * The application servers in rollout order. The first server of a new group may start with the sample application.
-   */
+  /** The application servers in rollout order. */
   appServers: PlannedAppServer[];
   /** The allowed incoming traffic. Both the security groups and each server's nftables rules are generated from it. */
   firewall: Firewall;
@@ -202,7 +200,7 @@ export function createPlan(spec: Spec): Plan {
     }),
     databases: databases.toReversed().map((node, index) => ({ ...node, isBootstrapNode: index === 0 })),
     ...(witness && { witness }),
-    // The server that bootstraps a store is its first writer, so it should not be in the witness datacenter.
+    // The server that bootstraps a data store becomes its primary, so it should not be in the witness datacenter.
     stores: planStoreServers(
       spec,
       stores.toReversed().sort((a, b) => Number("jump" in a) - Number("jump" in b)),

@@ -21,7 +21,7 @@ const PATCH_TIMEOUT_SECONDS = 3600;
 const INSPECT_TIMEOUT_SECONDS = 400;
 
 /** The file to which patch.sh writes its exit code. */
-const EXIT_CODE_FILE = "/run/ha-cluster/patch-ended";
+const PATCH_EXIT_CODE_FILE = "/run/ha-cluster/patch-ended";
 
 /** Creates the actions that patch the stack's servers over SSH. */
 export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log: (text: string) => void): PatchActions {
@@ -32,14 +32,14 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
     run: async (server, rebootPolicy) => {
       // Overwrite the exit code of any earlier run, which would be mistaken for this run's result if the connection
       // dropped before patch.sh started. patch.sh removes the file when it starts.
-      const markNotStarted = `mkdir -p ${dirname(EXIT_CODE_FILE)} && echo ${EXIT_NOT_STARTED} >${EXIT_CODE_FILE}`;
+      const markNotStarted = `mkdir -p ${dirname(PATCH_EXIT_CODE_FILE)} && echo ${EXIT_NOT_STARTED} >${PATCH_EXIT_CODE_FILE}`;
       const { code, stderr } = await fleet.run(server.name, markNotStarted, { seconds: 20 });
       if (code !== 0) throw new Error(`patching was not started: ${stderr.trim() || `ssh exited with code ${code}`}`);
       const echo = createLineBuffer((line) => log(`${server.name}: ${line}`));
       return fleet.run(server.name, script(server, `run ${rebootPolicy}`), { seconds: PATCH_TIMEOUT_SECONDS, echo });
     },
     readBootIdAndExitCode: async ({ name }) => {
-      const command = `cat /proc/sys/kernel/random/boot_id; cat ${EXIT_CODE_FILE} 2>/dev/null || :`;
+      const command = `cat /proc/sys/kernel/random/boot_id; cat ${PATCH_EXIT_CODE_FILE} 2>/dev/null || :`;
       const { code, stdout } = await fleet.run(name, command, { seconds: 20 });
       const [boot, exitCode] = stdout.trim().split("\n");
       if (code !== 0 || boot === undefined || boot === "") return undefined;

@@ -34,7 +34,7 @@ export function checkPasswordRotation(change: Pick<Change, "password" | "kept" |
     {
       path: "secretVersions.databasePassword",
       cause: `is ${change.password.versions.at(-1)!}, but no database is reachable: all load balancers or all databases are stopped, deleted or missing their ports. Applications would get a password that no database accepts`,
-      hint: "first restore at least one load balancer and one database. Run `ha-cluster verify` for a diagnosis, and see docs/recover.md",
+      hint: "first get at least one load balancer and one database server running. Run `ha-cluster verify` for a diagnosis, and see docs/recover.md",
     },
   ];
 }

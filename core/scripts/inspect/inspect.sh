@@ -61,7 +61,7 @@ print_sections() {
     echo @started
     # shellcheck disable=SC2086
     for pid in $(systemctl show -p MainPID -- $UNITS | sed -n 's/^MainPID=//p') $(list_role_pids); do
-        [ "$pid" = 0 ] || print_start_time "$pid"
+        [ "$pid" = 0 ] || print_process_start "$pid"
     done
     echo @failed
     systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1
@@ -117,9 +117,9 @@ print_file_status() {
     done
 }
 
-# print_start_time PID: prints "PID SECONDS_SINCE_BOOT" from field 22 of /proc/PID/stat (see proc(5)). The command name
+# print_process_start PID: prints "PID SECONDS_SINCE_BOOT" from field 22 of /proc/PID/stat (see proc(5)). The command name
 # is stripped first, because it may contain any character.
-print_start_time() { sed -n 's/^.*) //p' "/proc/$1/stat" 2>/dev/null | awk -v pid="$1" '{ printf "%s %.2f\n", pid, $20 / 100 }'; }
+print_process_start() { sed -n 's/^.*) //p' "/proc/$1/stat" 2>/dev/null | awk -v pid="$1" '{ printf "%s %.2f\n", pid, $20 / 100 }'; }
 
 # Prints "NAME VERSION" for each update that unattended-upgrades leaves to `ha-cluster patch`, using apt's cached lists.
 # Skips packages that are pinned in the stack file or held by an operator.

@@ -2,8 +2,9 @@
 # Runs in the background as the redis user after each start of Redis. It determines whether this server is the writer or
 # a replica, and only then makes it eligible for promotion.
 #
-# Sentinels choose by replication offset, which the AOF does not store. After a power failure, a server that had been
-# down for a day could win, and the others would copy its stale data. Every write is on two of the three servers, so of
+# Sentinel elects the primary by replication offset, which the AOF does not store. After a power failure, a server that
+# had been down for a day could be elected, and the other servers would copy its stale data.
+# Every write is on two of the three servers, so of
 # any two servers, the one with the later last write has all the data.
 # shellcheck disable=SC2153 # the systemd unit sets the variables
 set -eu

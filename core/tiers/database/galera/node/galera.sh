@@ -148,7 +148,7 @@ mariadb_apply_config() {
             log "mariadb: waiting for a state transfer that started before this push"
             wait_for_sync 0
         else
-            # MariaDB is stopped, or this push is rolling back a start that hangs.
+            # MariaDB is stopped, or hangs at startup with the configuration that is now being rolled back.
             stop_mariadb
             galera_bootstrap_or_join
         fi

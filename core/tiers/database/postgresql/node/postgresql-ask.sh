@@ -121,7 +121,7 @@ etcd_part() {
 }
 
 # etcd_require_stopped_witness: fails if the witness still runs etcd. A newly bootstrapped etcd cluster may get the
-# same ID as the previous one, and the old witness would then win its first election.
+# same ID as the previous one, and the old witness would then be elected the new cluster's leader.
 etcd_require_stopped_witness() {
     local witness
     witness=$(pg_fact WITNESS)
