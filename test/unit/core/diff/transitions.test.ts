@@ -112,7 +112,7 @@ describe("restrictions on two-step changes", () => {
     },
     "vrrp.routerIds",
     /an interrupted run has left the load balancers with different settings/,
-    /first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it/,
+    /first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before that run/,
   );
   const same = (text: string): string => text;
   // An older release sent IPv6 adverts with hop limit 64, which peers that require 255 discard.
