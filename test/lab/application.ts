@@ -6,6 +6,7 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { databaseBackendOf } from "../../core/tiers/database/engines";
 import { getStoreBackendName, STORES } from "../../core/tiers/store/stores";
 import { countLostWrites } from "../monitors/writes";
+import { FAULT_ROUNDS } from "../support/faultRounds";
 import { snapshotServers } from "./deployedResources";
 import { cluster, lab, runCli } from "./support";
 
@@ -36,7 +37,7 @@ export async function withDatacenterOutage(
 }
 
 /**
- * Moves the VIPs to the writer's datacenter and powers that datacenter off, three times.
+ * Moves the VIPs to the writer's datacenter and powers that datacenter off, {@link FAULT_ROUNDS} times.
  *
  * @param kind the name of a database engine or store
  * @param maxLostWrites how many acknowledged writes may be lost each time
@@ -48,7 +49,7 @@ export async function testWriterDatacenterOutage(
   maxLostWrites = 0,
 ): Promise<void> {
   const writerBackend = kind in STORES ? getStoreBackendName(kind) : databaseBackendOf({ engine: kind });
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < FAULT_ROUNDS; round++) {
     const statuses = parseServerStatuses(await lab.sshOrThrow("test-lb-dc1", SHOW_BACKENDS_COMMAND));
     const up = statuses.filter(({ backend, status }) => backend === writerBackend && status.startsWith("UP"));
     const recorded = (await lab.sshOrThrow("test-lb-dc1", buildShowDatabaseWriterCommand(writerBackend))).trim();

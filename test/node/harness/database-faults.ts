@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { countLostWrites } from "../../monitors/writes";
+import { FAULT_ROUNDS } from "../../support/faultRounds";
 import { assertDone } from "./databases";
 import type { TestDatabaseCluster } from "./rendered-databases";
 
@@ -78,8 +79,8 @@ export function databaseFaults(cluster: () => TestDatabaseCluster, units: string
 
   function testNoWriteLoss(faults: Record<string, DatabaseFault>): void {
     for (const [name, fault] of Object.entries(faults))
-      test(`no acknowledged write is lost when ${name} (3 rounds)`, async (t) => {
-        for (let round = 0; round < 3; round++) assert.equal(await countWritesLostTo(t, fault), 0);
+      test(`no acknowledged write is lost when ${name} (rounds: ${FAULT_ROUNDS})`, async (t) => {
+        for (let round = 0; round < FAULT_ROUNDS; round++) assert.equal(await countWritesLostTo(t, fault), 0);
       });
   }
 

@@ -7,6 +7,7 @@ import { findDataServiceUnderTest, buildTestWriteScript } from "../../../operati
 import { until } from "../../../clients/poll";
 import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { countLostWrites } from "../../monitors/writes";
+import { FAULT_ROUNDS } from "../../support/faultRounds";
 import { assertDone } from "./databases";
 import { moveToSmallDiskScript } from "./disks";
 import type { Machine } from "./machine";
@@ -88,9 +89,9 @@ export function storeFaults(
     assert.ok(lost <= maxLostWrites, `${lost} acknowledged writes were lost`);
   }
 
-  function testThreeRounds(name: string, fault: StoreFault, selectServer = selectTarget): void {
-    test(`writes resume within the data loss limit when ${name} (3 rounds)`, async (t) => {
-      for (let round = 0; round < 3; round++) await runFault(t, fault, selectServer);
+  function testRepeatedFault(name: string, fault: StoreFault, selectServer = selectTarget): void {
+    test(`writes resume within the data loss limit when ${name} (rounds: ${FAULT_ROUNDS})`, async (t) => {
+      for (let round = 0; round < FAULT_ROUNDS; round++) await runFault(t, fault, selectServer);
     });
   }
 
@@ -132,13 +133,13 @@ export function storeFaults(
     /** @param own additional faults, which override common faults of the same name */
     testAllFaults: (own: Record<string, StoreFault> = {}): void => {
       for (const [name, fault] of Object.entries({ ...commonFaults, ...own }))
-        testThreeRounds(`${title} ${name}`, fault);
+        testRepeatedFault(`${title} ${name}`, fault);
       const fault = {
         maxLostWrites: 0,
         inject: (server: Machine) => partition(server, clients()),
         heal: healPartition,
       };
-      testThreeRounds("the active server is partitioned from clients only", fault, () => store().waitForWriter());
+      testRepeatedFault("the active server is partitioned from clients only", fault, () => store().waitForWriter());
       test(
         "a drill's write probe resumes after the active server is killed, and reads back its writes",
         checkWriteProbe,
@@ -182,7 +183,7 @@ export function storeFaults(
           assertDone(await store().push(at));
         }
       });
-      testThreeRounds(`${title}'s disk fills`, {
+      testRepeatedFault(`${title}'s disk fills`, {
         inject: async (server) => {
           const fill = `cat /dev/zero >>${data()}/filler || :`;
           const since = await server.output(`date +%s; ${fill}`);

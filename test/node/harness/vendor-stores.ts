@@ -4,6 +4,7 @@ import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { PUBLIC_KEY } from "../../support/vendors";
 import { type Repository, serveRepository, type VendorStoreName, VERSIONS } from "../../vendors/repository";
 import { countLostWrites } from "../../monitors/writes";
+import { FAULT_ROUNDS } from "../../support/faultRounds";
 import { assertDone } from "./databases";
 import { runSyncOrThrow } from "./shell";
 import { Site } from "./site";
@@ -44,8 +45,9 @@ export function setUpVendorStore(name: VendorStoreName, keys: object = {}) {
     store: () => store,
 
     testUpgrades: (): void => {
-      test("three consecutive rolling upgrades lose no write", async (t) => {
-        for (const version of VERSIONS[name].slice(1)) await upgrade(t, version);
+      const versions = VERSIONS[name].slice(1, 1 + FAULT_ROUNDS);
+      test(`rolling upgrades lose no write (${versions.join(", ")})`, async (t) => {
+        for (const version of versions) await upgrade(t, version);
       });
     },
 
