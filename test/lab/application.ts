@@ -37,7 +37,8 @@ export async function withDatacenterOutage(
 }
 
 /**
- * Moves the VIPs to the writer's datacenter and powers that datacenter off, {@link FAULT_ROUNDS} times.
+ * Moves the VIPs to the datacenter whose database or store server receives the writes, and powers that datacenter off.
+ * Runs this outage {@link FAULT_ROUNDS} times.
  *
  * @param kind the name of a database engine or store
  * @param maxLostWrites how many acknowledged writes may be lost each time

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-/** How often the database and store tests repeat each fault. More rounds are more likely to expose a race. */
+/** How many times a failover test injects its fault, such as a power failure. Repetition exposes race conditions. */
 export const FAULT_ROUNDS = Number(process.env.HA_CLUSTER_FAULT_ROUNDS ?? 3);
 
 // With no rounds, the fault tests would pass without injecting a fault.
