@@ -1,4 +1,4 @@
-"""writer.py KIND STOP: writes unique ids by four connections until STOP is there, and reads them back.
+"""writer.py KIND STOP PAUSE: writes unique ids by four connections until STOP is there, and reads them back.
 
 Prints JSON: how many were acknowledged, how many of those are lost, and the longest time without one, in milliseconds;
 the same time of a fifth connection that only searches, where there is that.
@@ -19,6 +19,7 @@ from itertools import pairwise
 from pathlib import Path
 
 STOP = Path(sys.argv[2])
+PAUSE_SECONDS = float(sys.argv[3])  # between two writes on one connection
 KEY = f"ids_{uuid.uuid4().hex}"
 
 
@@ -181,7 +182,7 @@ def repeat(does):
             with closing(Store()) as store:
                 while not STOP.exists():
                     does(store)
-                    time.sleep(0.04)
+                    time.sleep(PAUSE_SECONDS)
         except Exception:  # whatever it was, nothing was acknowledged
             time.sleep(0.04)
 

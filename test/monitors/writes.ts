@@ -7,6 +7,8 @@ import { until } from "../../clients/poll";
 /** The most writes that can be in flight at once: one for each connection of writer.py. */
 export const MAX_WRITES_IN_FLIGHT = 4;
 
+const MAX_WRITES_PER_SECOND = Number(process.env.HA_CLUSTER_WRITE_RATE ?? 100);
+
 /**
  * Writes continuously to a store or database before, during and after a disruption.
  *
@@ -23,7 +25,8 @@ export async function countLostWrites(
 ): Promise<number> {
   const stop = `/run/${randomUUID()}`;
   const script = readFileSync(join(__dirname, "writer.py")).toString("base64");
-  await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${kind} ${stop} </dev/null >${stop}.said 2>&1 &`);
+  const args = `${kind} ${stop} ${MAX_WRITES_IN_FLIGHT / MAX_WRITES_PER_SECOND}`;
+  await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${args} </dev/null >${stop}.said 2>&1 &`);
   const count = async (): Promise<number> => Number(await on(`cat ${stop}.count 2>/dev/null || :`));
   const waitForWrites = async (): Promise<void> => {
     const before = await count();
