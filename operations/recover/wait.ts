@@ -40,8 +40,9 @@ export async function waitForPendingDeletes(
   log: LineLogger,
 ): Promise<CloudInventory> {
   const known = new Set(resources.map(({ id }) => id));
-  const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: ListedNovaServer): boolean =>
-    task === "deleting" && known.has(id);
+  // In the last step of a deletion, Nova still lists the server, with the status DELETED and no task state.
+  const isBeingDeleted = ({ id, status, "OS-EXT-STS:task_state": task }: ListedNovaServer): boolean =>
+    (task === "deleting" || status === "DELETED") && known.has(id);
   const { cloud, busy } = await waitForNova(session, "delete", isBeingDeleted, log);
   if (busy.length > 0)
     log(

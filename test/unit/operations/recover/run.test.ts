@@ -91,6 +91,18 @@ test("waits for a server's deletion and removes it from the state, but keeps a s
   ]);
 });
 
+test("removes a server from the state that Nova briefly lists with the status DELETED", async () => {
+  const state = createInterruptedStack(() => "done");
+  const [deleted, running] = cloud.inventory.servers;
+  deleted!.status = "DELETED";
+  let listedServers = 0;
+  cloud.onServerListed = () => {
+    if (++listedServers === 3) cloud.inventory.servers = [running!];
+  };
+  await state.run();
+  assert.deepEqual(listServerIds(state), [running!.id]);
+});
+
 test("a server that is stuck deleting does not block the recovery", async (t) => {
   const state = createInterruptedStack(() => "done");
   cloud.inventory.servers[0]!["OS-EXT-STS:task_state"] = "deleting";
