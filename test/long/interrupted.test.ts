@@ -11,6 +11,7 @@ import {
 import { RandomInterruptions, type InterruptionPoint } from "../lab/randomInterruptions";
 import { Tenant, tenantStackFile } from "../lab/tenant";
 import { readStateResources } from "../lab/deployedResources";
+import { FAULT_ROUNDS } from "../support/faultRounds";
 import { temporaryFolder } from "../support/folder";
 
 const NAME = "interrupted";
@@ -71,7 +72,7 @@ const PHASES: { what: string; file: StackFile; command: InterruptibleCommand; po
 ];
 
 /** How often to interrupt at each point. A run may not print a point's line; extra rounds retry only those points. */
-const INTERRUPTIONS_PER_POINT = 2;
+const INTERRUPTIONS_PER_POINT = Math.min(2, FAULT_ROUNDS);
 const MAX_ROUNDS = 4;
 
 describe("randomly interrupted runs", () => {
