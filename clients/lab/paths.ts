@@ -4,6 +4,9 @@ export const ROOT = join(__dirname, "..", "..");
 
 const LAB_STATE_FOLDER = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
 
+/** The cloud-init vendor data that Nova gives to each new lab server. */
+export const LAB_VENDOR_DATA = join(LAB_STATE_FOLDER, "vendor-data.json");
+
 /** Returns the Pulumi state folder of a stack in the lab cloud, next to the lab cloud's own state folder. */
 export function getLabStackStateFolder(name: string): string {
   return join(LAB_STATE_FOLDER, "..", `${name}-stack`);

@@ -60,6 +60,7 @@ def write_all() -> None:
         write_private(CONFIG / service / "policy.yaml", policy)
     shutil.copyfile(venv.path() / "etc/nova/api-paste.ini", CONFIG / "nova" / "api-paste.ini")
     _write_clouds(known)
+    write_private(STATE / "vendor-data.json", "{}")
     for folder in ("glance/store", "glance/staging", "glance/tasks", "nova", "neutron"):
         (STATE / folder).mkdir(parents=True, exist_ok=True)
 

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, type YAMLMap } from "yaml";
+import { ROOT } from "../../clients/lab/paths";
+import type { Stack } from "../../clients/pulumi/stack";
+import { LabCluster } from "../../harness/cluster";
+import type { StackFile } from "../../harness/stackFile";
+import { cluster, openTestStack, stackFile, VIPS } from "../lab/support";
+import { WITH_WITNESS } from "../support/specs";
+
+export const EXAMPLES = join(ROOT, "docs", "examples");
+
+/** The keys that describe the site instead of the application. The lab's values replace them. */
+const SITE_KEY = /:(cloud|datacenters|external|internal|nameservers|vips|certificates|ssh|rootSecret)$/;
+
+/** The cluster that {@link exampleStackFile} describes. */
+export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www], datacenters: ["dc1", "dc2"] });
+
+/**
+ * Returns docs/examples/Pulumi.NAME.yaml for the lab: two datacenters and a witness, the VIP `www`, and the certificate
+ * `www`. Several examples are merged into one cluster, and must differ only in their services and application groups.
+ */
+export function exampleStackFile(...names: string[]): StackFile {
+  const file = stackFile()
+    .set("datacenters", WITH_WITNESS.datacenters)
+    .set("vips", { www: { ...VIPS.www, primary: true } })
+    .delete("database");
+  const merged: Record<string, unknown> = {};
+  for (const name of names) {
+    const { config } = parse(readFileSync(join(EXAMPLES, `Pulumi.${name}.yaml`), "utf8")) as { config: typeof merged };
+    for (const [key, value] of Object.entries(config)) {
+      if (SITE_KEY.test(key)) continue;
+      if (!(key in merged)) merged[key] = value;
+      else if (/:(services|appServers)$/.test(key)) Object.assign(merged[key] as object, value);
+      else assert.deepEqual(value, merged[key], `the examples differ in ${key}`);
+    }
+  }
+  for (const [key, value] of Object.entries(merged)) file.set(key, value);
+  return file;
+}
+
+/**
+ * Opens the test stack, and sets each application secret to a random value. Call it once, and put the releases in
+ * `folder`, where the stack file is written.
+ */
+export async function openExampleStack(file: StackFile, folder: string): Promise<Stack> {
+  const groups = (file.get("appServers") as YAMLMap).toJSON() as Record<string, { secrets?: object }>;
+  const secrets = Object.entries(groups).flatMap(([group, { secrets = {} }]) =>
+    Object.keys(secrets).map((name) => `appServers.${group}.secrets.${name}`),
+  );
+  for (const path of secrets) file.delete(path);
+  const stack = await openTestStack(file, folder);
+  for (const path of secrets) {
+    const input = randomBytes(32).toString("hex");
+    const { code, stderr } = await stack.pulumi(["config", "set", "--secret", "--path", `ha-cluster:${path}`], {
+      input,
+    });
+    assert.equal(code, 0, stderr);
+  }
+  return stack;
+}
