@@ -7,7 +7,7 @@ import { ROOT } from "../../clients/lab/paths";
 import type { Stack } from "../../clients/pulumi/stack";
 import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
-import { cluster, openTestStack, stackFile, VIPS } from "../lab/support";
+import { cluster, openTestStack, STACK_NAME, stackFile, VIPS } from "../lab/support";
 import { WITH_WITNESS } from "../support/specs";
 
 export const EXAMPLES = join(ROOT, "docs", "examples");
@@ -52,12 +52,8 @@ export async function openExampleStack(file: StackFile, folder: string): Promise
   );
   for (const path of secrets) file.delete(path);
   const stack = await openTestStack(file, folder);
-  for (const path of secrets) {
-    const input = randomBytes(32).toString("hex");
-    const { code, stderr } = await stack.pulumi(["config", "set", "--secret", "--path", `ha-cluster:${path}`], {
-      input,
-    });
-    assert.equal(code, 0, stderr);
-  }
+  const setSecret = ["config", "set", "--stack", STACK_NAME, "--config-file", stack.options.configFile!, "--secret"];
+  for (const path of secrets)
+    await stack.runOrThrow([...setSecret, "--path", `ha-cluster:${path}`], { input: randomBytes(32).toString("hex") });
   return stack;
 }
