@@ -6,10 +6,19 @@ import { create, list } from "tar";
 import { openPromise as openZip } from "yauzl";
 import { formatKeyPath, quote } from "../core/config/schema/messages";
 import type { Problem } from "../core/config/problems";
-import type { Spec } from "../core/config/spec";
+import type { AppServers, Spec } from "../core/config/spec";
 import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
-import type { ReleaseArchive, RecordedReleases, PackedArchive, Release } from "../core/tiers/app/release";
+import { DEPENDENCY_INSTALLERS } from "../core/tiers/app/dependencyInstallers";
+import { hasBuildStep, normalizeReleasePath } from "../core/tiers/app/options";
+import {
+  isJarRelease,
+  RELEASE_JAR_NAME,
+  type ReleaseArchive,
+  type RecordedReleases,
+  type PackedArchive,
+  type Release,
+} from "../core/tiers/app/release";
 
 /** The application releases recorded in the Pulumi state. */
 export interface DeployedReleases {
@@ -38,7 +47,7 @@ interface ReleaseContents {
   archive: ReleaseArchive;
 }
 
-const RELEASE_FORMATS_DESCRIPTION = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
+const RELEASE_FORMATS_DESCRIPTION = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war, .jar)";
 
 /** The most lines in the file listing of an application release. A larger release is summarized by folder. */
 const MAX_RELEASE_LISTING_LINES = 400;
@@ -56,7 +65,8 @@ export async function readReleases(
   deployed: DeployedReleases,
 ): Promise<ReleaseReadResult> {
   const result: ReleaseReadResult = { releases: {}, problems: [], warnings: [] };
-  for (const { name, release: from } of appServers) {
+  for (const settings of appServers) {
+    const { name, release: from } = settings;
     if (from === undefined) continue;
     const path = formatKeyPath(["appServers", name, "release"]);
     const file = resolve(folder, from);
@@ -86,7 +96,7 @@ export async function readReleases(
       }
       continue;
     }
-    const found = await readReleaseContents(file, stats).catch(describeReadError);
+    const found = await readReleaseContents(file, stats, settings).catch(describeReadError);
     if (typeof found === "string") {
       result.problems.push({
         path,
@@ -94,9 +104,10 @@ export async function readReleases(
         hint: `give the path of ${RELEASE_FORMATS_DESCRIPTION}`,
       });
     } else {
+      result.problems.push(...checkDependencyFile(settings, found.entries));
       result.releases[name] = {
         from,
-        path: await chooseReleasePath(file, found, deployed.releases[name]?.path),
+        path: await chooseReleasePath(file, found, hasBuildStep(settings) ? undefined : deployed.releases[name]?.path),
         files: formatReleaseListing(found.entries),
         archive: found.archive,
       };
@@ -110,22 +121,51 @@ function describeReadError(error: unknown): string {
   return code === undefined ? message : `cannot be read: ${message}`;
 }
 
-async function readReleaseContents(file: string, stats: Stats): Promise<ReleaseContents> {
-  const contents = stats.isDirectory()
-    ? await readFolderRelease(file)
-    : /\.(tar|tar\.gz|tgz)$/i.test(file)
-      ? await readTarRelease(file)
-      : /\.(zip|war)$/i.test(file)
-        ? await readZipRelease(file)
-        : undefined;
-  if (!contents) throw new Error(`is not ${RELEASE_FORMATS_DESCRIPTION}`);
-  if (contents.entries.length === 0) throw new Error("is empty");
-  return contents;
+function checkDependencyFile({ name, dependencies }: AppServers, entries: readonly ReleaseEntry[]): Problem[] {
+  if (dependencies === undefined || entries.some(({ path }) => path === normalizeReleasePath(dependencies))) return [];
+  return [
+    {
+      path: formatKeyPath(["appServers", name, "dependencies"]),
+      cause: `the release does not contain ${quote(dependencies)}`,
+      hint: "give the path relative to the top folder of the release",
+    },
+  ];
 }
 
-async function readFolderRelease(folder: string): Promise<ReleaseContents> {
+async function readReleaseContents(file: string, stats: Stats, group: AppServers): Promise<ReleaseContents> {
+  const { dependencies, build, runtime } = group;
+  const skipped = dependencies === undefined ? undefined : DEPENDENCY_INSTALLERS[runtime]?.recreatedFolder;
+  const { entries, archive } = await (stats.isDirectory()
+    ? readFolderRelease(file, skipped)
+    : readArchiveRelease(file));
+  if (entries.length === 0) throw new Error("is empty");
+  if (!hasBuildStep(group)) return { entries, archive };
+  // The build settings count as content, so that changing them builds a new release and leaves the running one intact.
+  const fingerprint = createHash("sha256")
+    .update(JSON.stringify([dependencies, build]))
+    .digest("hex");
+  return { entries: [...entries, { path: "(build settings)", fingerprint, bytes: 0 }], archive };
+}
+
+function readArchiveRelease(file: string): Promise<ReleaseContents> {
+  if (/\.(tar|tar\.gz|tgz)$/i.test(file)) return readTarRelease(file);
+  if (/\.(zip|war)$/i.test(file)) return readZipRelease(file);
+  if (isJarRelease(file)) return readJarRelease(file);
+  throw new Error(`is not ${RELEASE_FORMATS_DESCRIPTION}`);
+}
+
+/** A jar is deployed without unpacking. It is still named by its entries, because each build has new timestamps. */
+async function readJarRelease(file: string): Promise<ReleaseContents> {
+  const { entries, archive } = await readZipRelease(file);
+  return {
+    entries: entries.map((entry) => ({ ...entry, path: `${RELEASE_JAR_NAME}/${entry.path}` })),
+    archive: { ...archive, kind: "jar" },
+  };
+}
+
+async function readFolderRelease(folder: string, skipped: string | undefined): Promise<ReleaseContents> {
   const parts: ReleaseEntry[] = [];
-  for (const path of listReleasePaths(folder, "")) parts.push(await readReleaseEntry(folder, path));
+  for (const path of listReleasePaths(folder, "", skipped)) parts.push(await readReleaseEntry(folder, path));
   const pack = async (): Promise<PackedArchive> => {
     const file = join(createPrivateFolder("release"), "release.tar.gz");
     // Prefix each name with ./, because tar treats a name that starts with @ as an archive to include.
@@ -136,9 +176,11 @@ async function readFolderRelease(folder: string): Promise<ReleaseContents> {
   return { entries: parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(pack) } };
 }
 
-/** Lists files, links and empty folders recursively, skipping .git. */
-function listReleasePaths(folder: string, subfolder: string): string[] {
-  const entries = readdirSync(join(folder, subfolder), { withFileTypes: true }).filter(({ name }) => name !== ".git");
+/** Lists files, links and empty folders recursively, except .git and the top-level entry `skipped`. */
+function listReleasePaths(folder: string, subfolder: string, skipped?: string): string[] {
+  const entries = readdirSync(join(folder, subfolder), { withFileTypes: true }).filter(
+    ({ name }) => name !== ".git" && name !== skipped,
+  );
   if (entries.length === 0 && subfolder !== "") return [subfolder];
   return entries.flatMap((entry) => {
     const path = subfolder === "" ? entry.name : `${subfolder}/${entry.name}`;
@@ -231,7 +273,7 @@ function computeReleaseName(file: string, parts: readonly ReleaseEntry[]): strin
   const sorted = parts.map(({ path, fingerprint }) => `${fingerprint} ${path}\n`).sort();
   const id = createHash("sha256").update(sorted.join("")).digest("hex").slice(0, 12);
   const name = basename(file)
-    .replace(/\.(tar|tar\.gz|tgz|zip|war)$/i, "")
+    .replace(/\.(tar|tar\.gz|tgz|zip|war|jar)$/i, "")
     .replaceAll(/[^A-Za-z0-9._@+-]/g, "_")
     .replace(/^[^A-Za-z0-9]+/, "")
     .slice(0, 60);

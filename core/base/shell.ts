@@ -24,3 +24,13 @@ export function readShellConstant(path: string, name: string): string {
 export function readShellConstantWords(path: string, name: string): string[] {
   return readShellConstant(path, name).split(" ");
 }
+
+/** Quotes one argument of a command line for systemd.service(5). `%` and `$` are special even inside quotes. */
+export function quoteSystemdArgument(argument: string): string {
+  return `"${argument.replaceAll(/["\\]/g, "\\$&").replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
+}
+
+/** Quotes text as a single word for a POSIX shell. */
+export function quoteForShell(text: string): string {
+  return `'${text.replaceAll("'", `'\\''`)}'`;
+}

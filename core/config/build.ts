@@ -26,7 +26,8 @@ import { sortedKeys, sortedEntries } from "./schema/draft";
 import type { StackFile } from "./schema/stackFile";
 import type { DatabaseAccess } from "../tiers/database/users/users";
 import type { ExistingHost, SshLogin, OsRelease } from "./hosts";
-import { normalizeSharedFolder } from "./checks/storage";
+import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options";
+import { isJarRelease, RELEASE_JAR_NAME } from "../tiers/app/release";
 import { isDnsName } from "./addresses";
 import { type BackendOptions, backendOptionsSchema } from "./schema/haproxy";
 
@@ -93,7 +94,9 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(group.migrate !== undefined && { migrate: group.migrate }),
       ...(group.readsPasswordFile && { readsPasswordFile: true }),
       uses: [...new Set(group.uses)].sort(),
-      ...(group.shared && { shared: [...new Set(group.shared.map(normalizeSharedFolder))].sort() }),
+      ...(group.shared && { shared: [...new Set(group.shared.map(normalizeReleasePath))].sort() }),
+      ...pickAppOptions(group),
+      ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),
       workers: sortedEntries(group.workers),
       environment: sortedEntries(group.environment),
       secrets: sortedKeys(group.secrets).sort(),

@@ -6,6 +6,7 @@ import type { ServerSettings } from "../tiers/database/serverSettings";
 import type { DatabaseAccess } from "../tiers/database/users/users";
 import type { StorageSpec } from "../tiers/storage/storage";
 import type { BackendOptions, HaproxySettings } from "./schema/haproxy";
+import type { AppOptions } from "../tiers/app/options";
 
 /** A validated stack configuration, with all defaults filled in and all addresses in canonical form. */
 export interface Spec {
@@ -299,7 +300,7 @@ export interface Certificate {
   certificate: string;
 }
 
-export interface AppServers {
+export interface AppServers extends AppOptions {
   name: string;
   /** The group's original name, which is part of its server names and cannot be changed after creation. */
   serversNamed: string;

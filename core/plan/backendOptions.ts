@@ -3,6 +3,7 @@ import type { Service } from "../config/spec";
 import type { Backend } from "./haproxy";
 import type { HaproxyFeatures } from "./releases";
 import type { BackendServer } from "./servers";
+import { hasKnownKeepAlive } from "../tiers/app/entryPoint";
 
 /** The names that select a server in `weights` and `backupServers`, most specific first. */
 export function listServerSelectors({ internal, hostname, id, datacenter }: BackendServer): string[] {
@@ -35,7 +36,7 @@ export function planConnectionReuse(
   apps: BackendServer[],
   { supportsBackendOptions }: HaproxyFeatures,
 ): Pick<Backend, "reuse"> {
-  const canAlwaysReuse = supportsBackendOptions && apps.every(({ runtime }) => runtime !== undefined);
+  const canAlwaysReuse = supportsBackendOptions && apps.every(hasKnownKeepAlive);
   const reuse = options.httpReuse ?? (options.grpc ? "safe" : canAlwaysReuse ? "always" : "never");
   return reuse === "never" ? {} : { reuse };
 }

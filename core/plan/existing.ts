@@ -5,6 +5,7 @@ import type { HaproxyPlan } from "./haproxy";
 import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
 import { getStoreDefinition, storeEnvironmentVariableName } from "../tiers/store/stores";
+import { pickAppOptions } from "../tiers/app/options";
 
 /** Plans the load balancers on pre-existing hosts, which keep their own IP addresses. Sorted by datacenter number. */
 export function planExistingLoadBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
@@ -90,6 +91,7 @@ export function planAppGroupSettings(
     ...(group.keepReleases !== undefined && { keepReleases: group.keepReleases }),
     ...(group.migrate !== undefined && { migrate: group.migrate }),
     ...(group.readsPasswordFile && { readsPasswordFile: true }),
+    ...pickAppOptions(group),
     workers: group.workers,
     uses: group.uses,
     ...(group.shared && { shared: group.shared }),

@@ -1,7 +1,7 @@
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec, TcpService } from "../config/spec";
 import { countConcurrentRequests, maxConcurrentRequestsPerService } from "../tiers/app/capacity";
-import { RUNTIMES } from "../tiers/app/runtimes";
+import { hasAsyncWebSockets } from "../tiers/app/entryPoint";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { planDatabaseBackends, planDatabaseFrontends, planHaproxyPeers } from "./database/haproxy";
 import {
@@ -366,8 +366,7 @@ function planServiceBackends(
     ...(hasComputedLimit && { hasComputedLimit }),
     servers,
   };
-  const hasAsyncWebSockets = apps.every(({ runtime = "" }) => RUNTIMES[runtime]?.hasAsyncWebSockets);
-  return service.kind === "http" && hasComputedLimit && hasAsyncWebSockets
+  return service.kind === "http" && hasComputedLimit && apps.every(hasAsyncWebSockets)
     ? [backend, { ...unlimited, name: service.name + WEBSOCKET_BACKEND_SUFFIX }]
     : [backend];
 }

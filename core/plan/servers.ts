@@ -1,6 +1,7 @@
 import type { BootVolume } from "../base/bootVolume";
 import type { ExistingBalancer, ExistingHost, OsRelease } from "../config/hosts";
 import type { RequestCapacity } from "../tiers/app/capacity";
+import type { AppOptions } from "../tiers/app/options";
 
 /** The server roles, in rollout order. */
 export const ROLES = ["load-balancer", "database", "witness", "store", "storage", "app-server"] as const;
@@ -98,7 +99,7 @@ export interface StorageServer extends Server {
 }
 
 /** A server that receives a service's requests, whether or not ha-cluster manages it. */
-export interface BackendServer {
+export interface BackendServer extends AppOptions {
   /** Only a server that ha-cluster manages has an ID and a datacenter. */
   id?: string;
   datacenter?: string;

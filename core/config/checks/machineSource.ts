@@ -1,6 +1,7 @@
 import type { Problem } from "../problems";
 import { sortedKeys, type PartialStackFile } from "../schema/draft";
 import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
+import { APP_OPTION_KEYS } from "../../tiers/app/options";
 
 const MACHINE_SOURCES = ["existing", "openstack"];
 
@@ -32,6 +33,7 @@ const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
 ];
 const OPENSTACK_ONLY_APP_SETTINGS = [
   "bootVolume",
+  "connectionUrls",
   "flavor",
   "image",
   "perDatacenter",
@@ -52,6 +54,7 @@ const MANAGED_APPLICATION_KEYS = [
   "secrets",
   "threads",
   "workers",
+  ...APP_OPTION_KEYS.filter((key) => !OPENSTACK_ONLY_APP_SETTINGS.includes(key)),
 ];
 
 /** Stack file keys that apply only to pre-existing hosts (`machines.source: existing`). */

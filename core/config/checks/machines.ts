@@ -4,10 +4,11 @@ import { RELEASE_TRANSFER_PORT } from "../spec";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { checkProcessAndThreadCounts } from "./capacity";
-import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
+import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
 import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
 import { servingDatacenterNames } from "./quorum";
 import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent";
+import { checkAppOptions } from "./appOptions";
 
 /** Ports that are already in use on every application server, each with its error message. */
 const RESERVED_APP_SERVER_PORTS = new Map([
@@ -51,14 +52,7 @@ export function* checkServerSettings(draft: PartialStackFile): Generator<Problem
         hint: "use at most 32 lowercase letters, digits and hyphens, for example queue",
       };
     }
-    for (const key of ["migrate", "workers"] as const) {
-      if (group?.[key] === undefined || group.release !== undefined) continue;
-      yield {
-        path: formatKeyPath(["appServers", name, key]),
-        cause: "requires `release`, because it runs in the release folder",
-        hint: "set `release` to the path of the application, or remove this key",
-      };
-    }
+    if (group) yield* checkAppOptions(name, group);
     const port = group?.port;
     const conflict = port === undefined ? undefined : RESERVED_APP_SERVER_PORTS.get(port);
     if (conflict !== undefined) {
@@ -71,10 +65,8 @@ export function* checkServerSettings(draft: PartialStackFile): Generator<Problem
   }
 }
 
-/** Environment variables that ha-cluster sets for every application. */
-const RESERVED_VARIABLES = /^(LISTEN_(ADDRESS|PORT)|SERVER_NAME|DATACENTER|RELEASE)$/;
-/** Variables that ha-cluster sets only if it also manages the database. */
-const RESERVED_DATABASE_VARIABLES = /^DATABASE_/;
+/** The environment variables that the runtimes' own configuration depends on. */
+const RESERVED_VARIABLES = /^(LISTEN_(ADDRESS|PORT)|RELEASE)$/;
 
 function* checkEnvironmentVariables(
   name: string,
@@ -89,10 +81,7 @@ function* checkEnvironmentVariables(
           cause: "is not a valid environment variable name",
           hint: "use letters, digits and `_`, and do not start with a digit",
         };
-      } else if (
-        RESERVED_VARIABLES.test(variable) ||
-        (RESERVED_DATABASE_VARIABLES.test(variable) && !hasKey(group ?? {}, "hosts"))
-      ) {
+      } else if (RESERVED_VARIABLES.test(variable)) {
         yield {
           path,
           cause: "is reserved: ha-cluster sets this variable for the application",

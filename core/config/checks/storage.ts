@@ -3,6 +3,8 @@ import { hasKey, type PartialStackFile, sortedEntries, sortedKeys } from "../sch
 import { formatKeyPath, formatNameList, quote } from "../schema/messages";
 import { checkPerDatacenterMap } from "./machines";
 import { servingDatacenterNames } from "./quorum";
+import { normalizeReleasePath } from "../../tiers/app/options";
+import { findReleasePathProblem } from "./appOptions";
 
 /** Validates `storage`, and the `shared` folders of the application groups. */
 export function* checkStorage(draft: PartialStackFile): Generator<Problem> {
@@ -42,23 +44,14 @@ export function* checkStorage(draft: PartialStackFile): Generator<Problem> {
     };
 }
 
-/** Removes a leading `./` and trailing slashes from the path of a shared folder. */
-export function normalizeSharedFolder(path: string): string {
-  return path.replace(/^\.\/|\/+$/g, "");
-}
-
 function* checkSharedFolders(group: string, written: readonly (string | undefined)[]): Generator<Problem> {
-  const folders = written.map((each) => each && normalizeSharedFolder(each));
+  const folders = written.map((each) => each && normalizeReleasePath(each));
   for (const [index, folder] of folders.entries()) {
     if (folder === undefined) continue;
     const path = formatKeyPath(["appServers", group, "shared", index]);
     const parent = folders.find((other) => other && folder.startsWith(`${other}/`));
-    if (!folder.split("/").every((part) => /^(?!-|\.\.?$)[\w.@+-]+$/.test(part)))
-      yield {
-        path,
-        cause: `${quote(written[index]!)} is not a valid path of a folder inside the release`,
-        hint: "use a relative path such as wp-content/uploads, with only letters, digits and `_ . @ + -`. No part may be `..` or start with a hyphen",
-      };
+    const problem = findReleasePathProblem(written[index]!);
+    if (problem) yield { path, ...problem };
     else if (parent)
       yield { path, cause: `is inside ${quote(parent)}, which is already shared`, hint: "remove this entry" };
   }

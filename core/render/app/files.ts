@@ -6,7 +6,15 @@ import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
 import { renderSystemdSandbox } from "../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
 import { RELEASE_RETENTION_PATH, MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../../tiers/app/release";
-import { getAppRuntime } from "../../tiers/app/runtimes";
+import { planAppService } from "../../tiers/app/entryPoint";
+import { renderAppOptionFiles } from "../../tiers/app/optionFiles";
+import {
+  PROXIED_APP_ENDPOINT,
+  PROXIED_APP_ENVIRONMENT_FILE,
+  renderStaticServerFiles,
+  servesStaticFiles,
+  STATIC_SERVER_UNIT,
+} from "../../tiers/app/staticFiles";
 import { isTlsLevelAtLeast } from "../../tiers/database/tls";
 import { HAPROXY_AGENT_UNIT_FILE } from "../../tiers/app/agent";
 
@@ -14,21 +22,22 @@ import { HAPROXY_AGENT_UNIT_FILE } from "../../tiers/app/agent";
  * Renders the application's systemd unit. role-app-server.sh reads the runtime's name from the unit's `Description=`.
  */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
-  const { unit = "", type, start } = getAppRuntime(app).systemdService;
+  const isProxied = servesStaticFiles(app);
+  const { unit = "", type, start } = planAppService({ ...app, ...(isProxied && PROXIED_APP_ENDPOINT) });
   return `[Unit]
 Description=Application (${app.runtime})
 After=network-online.target
 Wants=network-online.target
 # After a power cut databases come later than applications, and some of those don't start without.
 StartLimitIntervalSec=0
-${unit}
+${unit}${isProxied ? `Wants=${STATIC_SERVER_UNIT}\n` : ""}
 [Service]
 Type=${type}
 User=www-data
 Group=www-data
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
-${start(database?.engine)}Restart=on-failure
+${isProxied ? `EnvironmentFile=${PROXIED_APP_ENVIRONMENT_FILE}\n` : ""}${start(database?.engine)}Restart=on-failure
 RestartSec=2
 ${renderSystemdSandbox()}
 [Install]
@@ -83,22 +92,20 @@ export function renderAppPeerAddresses(app: PlannedAppServer): string {
 }
 
 /**
- * The files that set which release to run, how many to keep, and, on one server per group, the migration command. See
- * follow-release.sh.
+ * The files that set which release to run, how to prepare it, how many to keep, and, on one server per group, the
+ * migration command. See follow-release.sh.
  */
-export function renderReleaseSettingsFiles({
-  release,
-  migrates,
-  migrate,
-  keepReleases,
-}: PlannedAppServer): ConfigFile[] {
-  const keepFiles = keepReleases === undefined ? [] : [file(RELEASE_RETENTION_PATH, `${keepReleases}\n`)];
-  if (release === undefined) return keepFiles;
-  const migrationFiles = migrates ? [file(MIGRATION_COMMAND_PATH, `${migrate}\n`)] : [];
-  return [file(TARGET_RELEASE_FILE, `${release}\n`), ...migrationFiles, ...keepFiles];
+export function renderReleaseSettingsFiles(app: PlannedAppServer): ConfigFile[] {
+  const { release, migrates, migrate, keepReleases } = app;
+  return [
+    ...(release === undefined ? [] : [file(TARGET_RELEASE_FILE, `${release}\n`)]),
+    ...(release !== undefined && migrates ? [file(MIGRATION_COMMAND_PATH, `${migrate}\n`)] : []),
+    ...(keepReleases === undefined ? [] : [file(RELEASE_RETENTION_PATH, `${keepReleases}\n`)]),
+    ...renderAppOptionFiles(app),
+  ];
 }
 
-/** Renders the systemd units that send the application release to peer servers and answer haproxy's agent check. */
+/** Renders the services that send the release to peer servers, answer haproxy's agent check and serve static files. */
 export function renderAppHelperUnits(app: PlannedAppServer): ConfigFile[] {
   return [
     file("/etc/systemd/system/app-release.socket", renderReleaseTransferSocket(app)),
@@ -107,6 +114,7 @@ export function renderAppHelperUnits(app: PlannedAppServer): ConfigFile[] {
       renderReleaseTransferService(`${SERVER_SCRIPTS_DIR}/give-release.sh`),
     ),
     HAPROXY_AGENT_UNIT_FILE,
+    ...renderStaticServerFiles(app),
   ];
 }
 

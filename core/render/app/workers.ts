@@ -1,14 +1,19 @@
 import type { AppServer } from "../../plan/servers";
 import { type ConfigFile, file } from "../../base/file";
 import { renderSystemdSandbox } from "../../base/confinement";
-import { CURRENT_RELEASE_SYMLINK } from "../../tiers/app/runtime";
+import { APP_EXEC_SCRIPT, CURRENT_RELEASE_SYMLINK } from "../../tiers/app/runtime";
+import { quoteSystemdArgument } from "../../base/shell";
+import { hasBuildStep } from "../../tiers/app/options";
+import { getAppRuntime } from "../../tiers/app/runtimes";
 
 /**
  * Renders the systemd units of the application's background workers, such as queue consumers. They run in the release's
  * folder, and workers.sh starts them.
  */
-export function renderWorkerUnits({ workers }: AppServer): ConfigFile[] {
-  return workers.map(([name, command]) =>
+export function renderWorkerUnits(node: AppServer): ConfigFile[] {
+  const { environmentDirective = "" } = getAppRuntime(node);
+  const wrapper = hasBuildStep(node) ? `${APP_EXEC_SCRIPT} ` : "";
+  return node.workers.map(([name, command]) =>
     file(
       `/etc/systemd/system/app-worker-${name}.service`,
       `[Unit]
@@ -23,7 +28,7 @@ Group=www-data
 WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
-ExecStart=/bin/sh -c ${quoteSystemdArgument(command)}
+${environmentDirective}ExecStart=${wrapper}/bin/sh -c ${quoteSystemdArgument(command)}
 Restart=always
 RestartSec=2
 ${renderSystemdSandbox()}
@@ -32,9 +37,4 @@ WantedBy=multi-user.target
 `,
     ),
   );
-}
-
-/** Quotes one argument of a command line for systemd.service(5). `%` and `$` are special even inside quotes. */
-function quoteSystemdArgument(argument: string): string {
-  return `"${argument.replaceAll(/["\\]/g, "\\$&").replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
 }

@@ -6,6 +6,16 @@ import {
   describeSshSettingChanges,
 } from "../../base/effect";
 
+const BUILD_CHANGE_EFFECT = defineStackKeyEffect(
+  "restart",
+  "The release gets a new name, and is built, migrated and rolled out like a new release",
+);
+const STARTUP_CHANGE_EFFECT = defineStackKeyEffect("restart", "Applications drain and restart one at a time");
+const JOB_CHANGE_EFFECT = defineStackKeyEffect(
+  "reload",
+  "The change applies from the job's next run. The application does not restart",
+);
+
 /** What changing each key of an application group does to a running cluster. */
 export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.runtime": {
@@ -23,6 +33,26 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     details:
       "Nothing restarts. If `keepReleases` is lowered, each server immediately deletes its oldest application releases, except the current and the previous one",
   },
+  "appServers.<name>.packages": defineStackKeyEffect(
+    "restart",
+    "One server at a time installs the new packages, then drains and restarts the application. A package that is removed from the list stays installed",
+  ),
+  "appServers.<name>.dependencies": BUILD_CHANGE_EFFECT,
+  "appServers.<name>.packageIndex": defineStackKeyEffect("nothing", "The next build uses the new index"),
+  "appServers.<name>.build": BUILD_CHANGE_EFFECT,
+  "appServers.<name>.wsgi": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.asgi": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.jar": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.command": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.writable": defineStackKeyEffect(
+    "reload",
+    "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release",
+  ),
+  "appServers.<name>.static.<name>": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.connectionUrls": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.phpSettings.<name>": STARTUP_CHANGE_EFFECT,
+  "appServers.<name>.jobs.<name>.schedule": JOB_CHANGE_EFFECT,
+  "appServers.<name>.jobs.<name>.command": JOB_CHANGE_EFFECT,
   "appServers.<name>.workers.<name>": {
     effect: "reload",
     details:

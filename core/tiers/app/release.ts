@@ -15,9 +15,16 @@ export interface Release {
 /** The application release of each server group, keyed by the group's name. */
 export type Releases = Readonly<Record<string, Release>>;
 
+/** The file name that a release consisting of one jar has on the servers; see bring-release.sh. */
+export const RELEASE_JAR_NAME = "app.jar";
+
+export function isJarRelease(release: string | undefined): boolean {
+  return /\.jar$/i.test(release ?? "");
+}
+
 /** The archive in which a release is uploaded; see bring-release.sh. */
 export interface ReleaseArchive {
-  kind: "tar" | "zip";
+  kind: "tar" | "zip" | "jar";
   /** The size of the unpacked release in KiB. */
   kib: number;
   /** Creates the archive on first use, which takes seconds for a large folder. */

@@ -1,5 +1,6 @@
-import type { ConfigFile } from "../../base/file";
+import { type ConfigFile, SERVER_SCRIPTS_DIR } from "../../base/file";
 import type { RequestCapacity } from "./capacity";
+import type { AppOptions } from "./options";
 
 /** The symlink to the running application release; a deployment switches the link and reloads app.service. */
 export const CURRENT_RELEASE_SYMLINK = "/srv/app/current";
@@ -9,6 +10,34 @@ export const CURRENT_RELEASE_SYMLINK = "/srv/app/current";
  * Otherwise a request could be sent on a connection that the runtime is closing.
  */
 export const KEEP_ALIVE_SECONDS = 20;
+
+/** The wrapper that adds the release's installed programs to PATH. */
+export const APP_EXEC_SCRIPT = `${SERVER_SCRIPTS_DIR}/app-exec.sh`;
+
+/** Renders the systemd directives that run a command in the current release. */
+export function renderExecStartInRelease(command: string): string {
+  return `WorkingDirectory=${CURRENT_RELEASE_SYMLINK}\nExecStart=${APP_EXEC_SCRIPT} ${command}\nTimeoutStopSec=35\n`;
+}
+
+/** The runtime-specific part of app.service (systemd.service(5)). A reload activates a new release; without ExecReload, a restart does. */
+export interface AppService {
+  /** Additional lines for the `[Unit]` section of app.service. */
+  unit?: string;
+  type: "notify" | "simple";
+  /**
+   * Renders lines for the `[Service]` section of app.service. `engine` is the stack's database engine, if it has one.
+   */
+  start: (engine?: string) => string;
+}
+
+/** The settings that determine how the application starts. It must listen on `internal` and `port`. */
+export interface AppServiceSettings extends AppOptions {
+  runtime: string;
+  capacity: RequestCapacity;
+  internal: string;
+  port: number;
+  maxHeaderSize?: number;
+}
 
 /**
  * An application runtime. Each has a subfolder with this definition, its server script (`runtime-NAME.sh`), and the
@@ -29,21 +58,23 @@ export interface Runtime {
    * runtime.
    */
   memoryMibPerProcess?: number;
-  /** The runtime-specific part of app.service (systemd.service(5)). A reload activates a new release; without ExecReload, a restart does. */
-  systemdService: {
-    /** Additional lines for the `[Unit]` section of app.service. */
-    unit?: string;
-    type: "notify" | "simple";
-    /**
-     * Renders lines for the `[Service]` section of app.service. `engine` is the stack's database engine, if it has one.
-     */
-    start: (engine?: string) => string;
-  };
+  /** The runtime-specific stack file keys that this runtime accepts. A key that no runtime lists applies to all. */
+  supportedOptions: (keyof AppOptions)[];
+  /** An `Environment=` line with default variables for the application and its background workers. */
+  environmentDirective?: string;
+  systemdService: AppService;
+  /** Returns a replacement for `systemdService` if the group's entry point or build step needs one. */
+  planCustomService?: (settings: AppServiceSettings) => AppService | undefined;
   /**
    * Renders the runtime's configuration files and additional systemd units, which are identical on all servers of a
    * group. Changing one restarts the application.
    */
-  renderConfigFiles: (capacity: RequestCapacity, hasSharedFolders?: boolean, maxHeaderSize?: number) => ConfigFile[];
+  renderConfigFiles: (
+    capacity: RequestCapacity,
+    hasSharedFolders?: boolean,
+    maxHeaderSize?: number,
+    phpSettings?: AppOptions["phpSettings"],
+  ) => ConfigFile[];
   /**
    * The runtime's own folder in /var/cache. A pre-existing host that already has this folder is refused. The folder is
    * deleted when ha-cluster stops managing the host.

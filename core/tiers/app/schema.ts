@@ -13,6 +13,7 @@ import {
   booleanSchema,
 } from "../../base/fields";
 import { buildExistingHostSchemaFields } from "../../base/host";
+import { appOptionsSchema } from "./options";
 
 /** The highest number of an IP address block (slot). Even the largest internal network has fewer blocks. */
 const MAX_ADDRESS_SLOTS = 2200;
@@ -81,12 +82,13 @@ export const appServersSchema = z
         release: text("the path of a folder or an archive with the application", "./shop").optional().register(docs, {
           description: "The folder or archive that `pulumi up` deploys, relative to the stack file",
           default: "none: the servers run a sample application until you deploy manually",
-          limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip` or `.war`",
+          limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip`, `.war` or `.jar`",
         }),
         keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional().register(docs, {
           description: "The number of deployed releases that each server keeps for [rollbacks](deploy.md#roll-back)",
           default: "`5`",
         }),
+        ...appOptionsSchema.shape,
         workers: z
           .record(z.string(), text("a command", "php artisan queue:work"))
           .register(fieldDescriptions, {
@@ -109,9 +111,9 @@ export const appServersSchema = z
           .register(fieldDescriptions, { what: "a map of environment variables", example: "{ RAILS_ENV: production }" })
           .optional()
           .register(docs, {
-            description: "An environment variable of the application",
-            limits:
-              "one line; not a variable that [ha-cluster sets](deploy.md); `DATABASE_*` variables are allowed with `hosts`",
+            description:
+              "An environment variable of the application. It overrides a [provided variable](deploy.md#environment-variables) of the same name",
+            limits: "one line; not `LISTEN_ADDRESS`, `LISTEN_PORT` or `RELEASE`",
           }),
         secrets: z
           .record(z.string(), secret("a setting of the application, as a secret,", "{ secure: … }"))

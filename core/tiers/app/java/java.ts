@@ -1,6 +1,12 @@
 import { file } from "../../../base/file";
 import type { RequestCapacity } from "../capacity";
-import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
+import {
+  CURRENT_RELEASE_SYMLINK,
+  type AppService,
+  type AppServiceSettings,
+  renderExecStartInRelease,
+  type Runtime,
+} from "../runtime";
 
 const TOMCAT_CONFIG = "/etc/app/tomcat.xml";
 const TOMCAT_BIN = "/usr/share/tomcat10/bin";
@@ -15,6 +21,7 @@ export const java: Runtime = {
   capacity: { processes: 1, threads: 24 },
   fixedCapacitySetting: "processes",
   hasAsyncWebSockets: true,
+  supportedOptions: ["command", "jar", "static"],
   systemdService: {
     type: "simple",
     start: (engine) => `# Tomcat's own settings are for its group alone.
@@ -30,6 +37,7 @@ SuccessExitStatus=143
 KillMode=mixed
 `,
   },
+  planCustomService: planJarService,
   renderConfigFiles: (capacity, hasSharedFolders, maxHeaderSize) => [
     file(TOMCAT_CONFIG, renderTomcatConfig(capacity, hasSharedFolders, maxHeaderSize)),
   ],
@@ -38,6 +46,19 @@ KillMode=mixed
   heldPackages: ["^tomcat", "^openjdk-", "^lib.*-java$"],
   sampleAppFiles: ["index.jsp", "WEB-INF/web.xml"],
 };
+
+/** Runs an executable jar. The SERVER_* variables configure Spring Boot's embedded server. */
+function planJarService({ jar, internal, port, maxHeaderSize }: AppServiceSettings): AppService | undefined {
+  if (jar === undefined) return undefined;
+  const headerLimit = maxHeaderSize === undefined ? "" : ` SERVER_MAXHTTPREQUESTHEADERSIZE=${maxHeaderSize}`;
+  return {
+    type: "simple",
+    start: () => `Environment=PORT=${port} SERVER_PORT=${port} SERVER_ADDRESS=${internal}${headerLimit}
+Environment=SERVER_FORWARDHEADERSSTRATEGY=native SERVER_TOMCAT_REMOTEIP_INTERNALPROXIES=.+ SERVER_TOMCAT_REMOTEIP_REMOTEIPHEADER=X-Real-IP
+${renderExecStartInRelease(`java -XX:MaxRAMPercentage=50 -jar ${jar}`)}SuccessExitStatus=143
+`,
+  };
+}
 
 /**
  * Renders Tomcat's configuration. Tomcat trusts forwarded client headers, because the firewall (/etc/nftables.conf)

@@ -11,8 +11,21 @@ java_validate_config() { validate_with_command python3 python3 -c 'import sys, x
 
 java_prepare_startup() { app_disable_default_service tomcat10; }
 
-# A release cannot be checked without starting Tomcat.
-java_check_release() { :; }
+# Checks only the layout, because loading a release means starting it. Tomcat would offer a packed jar or WAR file as a
+# download, and pass the default health check.
+java_check_release() {
+    local jar
+    jar=$(app_entry_point jar)
+    if [ -n "$jar" ]; then
+        [ ! -f "$CURRENT_LINK/$jar" ] || return 0
+        echo "The release has no $jar. Correct appServers.<name>.jar."
+        return 1
+    fi
+    [ -z "$(find "$CURRENT_LINK/" -maxdepth 1 -name WEB-INF -o -name 'index.*')" ] || return 0
+    [ -n "$(find "$CURRENT_LINK/" -maxdepth 1 -name '*.[jw]ar')" ] || return 0
+    echo "The release has a jar or WAR file, but no WEB-INF folder. Set appServers.<name>.release to that file."
+    return 1
+}
 
 # Tomcat keeps running and returns 404 if the application fails to start. Long stack traces push the cause out of the
 # last log lines, so this prints the first five distinct exceptions.

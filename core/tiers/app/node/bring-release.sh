@@ -2,7 +2,7 @@
 # bring-release.sh NAME KIND SHA256 KIB FILE: unpacks the uploaded archive FILE to /srv/app/releases/NAME, and deletes
 # FILE. The running release is not affected; the next push activates the new one.
 #
-#   KIND    tar (optionally compressed) or zip
+#   KIND    tar (optionally compressed), zip, or jar, which is installed as app.jar without unpacking
 #   SHA256  the checksum of FILE on the operator's machine
 #   KIB     the unpacked size
 set -eu
@@ -17,11 +17,12 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 UPLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-brought
 
-# unpack_archive KIND FILE: extracts a tar or zip archive into the staging directory.
+# unpack_archive KIND FILE: puts the release's files into the staging directory.
 unpack_archive() {
     case $1 in
     tar) tar -xf "$2" --no-same-owner -C "$UPLOAD_STAGING_DIR" ;;
     zip) python3 "$HERE/unzip-release.py" "$2" "$UPLOAD_STAGING_DIR" ;;
+    jar) cp "$2" "$UPLOAD_STAGING_DIR/app.jar" ;;
     esac
 }
 
@@ -29,7 +30,7 @@ unpack_archive() {
 REUPLOAD_HINT="To upload it again, run pulumi up --replace '**::ID-release-copy', where ID is this server's id, such as app-dc1-1."
 
 [ $# -eq 5 ] || {
-    echo 'usage: bring-release.sh NAME tar|zip SHA256 KIB FILE' >&2
+    echo 'usage: bring-release.sh NAME tar|zip|jar SHA256 KIB FILE' >&2
     exit 2
 }
 release=$APP_ROOT/releases/$1 kind=$2 checksum=$3 size=$4 file=$5

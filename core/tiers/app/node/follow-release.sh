@@ -29,18 +29,23 @@ require_incoming_release() {
     fail "the stack file specifies $wanted, but $APP_ROOT/$wanted is missing from this server"
 }
 
+# prepare_configured_release PATH: runs the steps that precede the activation of the stack file's release.
+prepare_configured_release() {
+    build_release "$1"
+    prepare_release_folders "$APP_ROOT/$1"
+    run_release_migration "$1"
+}
+
 # run_release_migration PATH: runs the migration command before any server starts that release. Only one server of each group
 # has the command.
 run_release_migration() {
-    local output_file
+    local errors
     [ -s $MIGRATION_FILE ] || return 0
     # In the first deployment, the database may still be bootstrapping. Existing hosts use an unmanaged database, and
     # have no DATABASE_HOST.
     [ -z "$(setting "$APP_ENV" DATABASE_HOST)" ] || wait_for 180 is_database_responding || fail "the database did not respond within 180 s (check it with ha-cluster verify), so this migration cannot run: $(cat $MIGRATION_FILE)"
-    output_file=$INCOMING/migration
-    # Escape each $ as $$, because systemd would expand ${name} itself.
-    run_as_app "$APP_ROOT/$1" 600 /bin/sh -c "$(sed 's/\$/$$/g' $MIGRATION_FILE)" >"$output_file" 2>&1 || fail "the migration failed, so $1 was not activated: $(cat $MIGRATION_FILE)
-$(tail -n 30 "$output_file" | sed 's/^/    /')"
+    errors=$(run_release_script $MIGRATION_FILE "$APP_ROOT/$1") || fail "the migration failed, so $1 was not activated: $(cat $MIGRATION_FILE)
+$errors"
     log "release: ran the migration: $(cat $MIGRATION_FILE)"
 }
 
@@ -62,8 +67,7 @@ release_switch_to_configured() {
     [ -z "$ROLLING_BACK" ] || return 0
     wanted=$(cat $RELEASE_FILE 2>/dev/null) || return 0
     if [ "$wanted" = "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT_LINK")" ]; then return 0; fi
-    shared_link_release "$APP_ROOT/$wanted"
-    run_release_migration "$wanted"
+    prepare_configured_release "$wanted"
     readlink "$CURRENT_LINK" >"$ROLLBACK_RELEASE_FILE"
     sync "$ROLLBACK_RELEASE_FILE"
     link_release "$wanted"

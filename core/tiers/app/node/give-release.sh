@@ -59,5 +59,6 @@ cd -P "$release" 2>/dev/null || send_error '409 Conflict' "its release $release 
 
 send_headers '200 OK' application/gzip "Release: $path" "Told: $(cat $APPLIED_RELEASE_FILE 2>/dev/null || :)"
 # tar fails if gzip fails, or if a file is unreadable or changes while it is read. The end marker is then not sent.
-[ "$path" = releases/sample ] || tar -I 'gzip -1' -cf - .
+# Changing files (exit status 1) are expected if the release has writable folders.
+[ "$path" = releases/sample ] || tar -I 'gzip -1' -cf - . || { [ $? -eq 1 ] && [ -e /etc/ha-cluster/writable-folders ]; } || exit 1
 echo '==> end'

@@ -10,8 +10,11 @@
 #   NAME_startup_errors  (optional) prints the cause of a failed start, if the last log lines do not show it
 set -eu
 
+. "$HERE/run-as-app.sh"
 . "$HERE/take-release.sh"
 . "$HERE/follow-release.sh"
+. "$HERE/prepare-release.sh"
+. "$HERE/static-server.sh"
 . "$HERE/workers.sh"
 . "$HERE/shared-folders.sh"
 . "$HERE/app-health.sh"
@@ -24,12 +27,11 @@ done
 APP_UNIT=/etc/systemd/system/app.service
 RELEASE_SOCKET=/etc/systemd/system/app-release.socket
 APP_AGENT_UNIT=/etc/systemd/system/app-agent.service
-APP_ENV=/etc/ha-cluster/app.env # LISTEN_ADDRESS, LISTEN_PORT and the other generated variables
-APP_SECRET_ENV=/etc/ha-cluster/secrets/app.env
-# The optional `environment` and `secrets` from the stack file, and the systemd drop-in that loads them.
-APP_CUSTOM_ENV=/etc/ha-cluster/environment
-APP_CUSTOM_SECRET_ENV=/etc/ha-cluster/secrets/environment
-APP_ENV_DROP_IN=/etc/systemd/system/app.service.d/environment.conf
+APP_ENV_DROP_IN=/etc/systemd/system/app.service.d/environment.conf # loads `environment` and `secrets`
+APP_PACKAGES_FILE=/etc/ha-cluster/app-packages # the Debian packages that the group's keys require, one per line
+
+# app_entry_point KEY: prints the stack file's `wsgi`, `asgi`, `jar` or `command`, or nothing if that key is not set.
+app_entry_point() { setting /etc/ha-cluster/entry-point "$1" 2>/dev/null; }
 
 # Prints the runtime's name from the incoming app.service, or else from the installed one. Empty on a new server.
 app_runtime() {
@@ -51,16 +53,20 @@ app_database_driver() {
 app_server_packages() {
     echo nftables
     shared_packages
+    cat "$INCOMING/files$APP_PACKAGES_FILE" 2>/dev/null || :
     [ -z "$(app_runtime)" ] || "$(app_runtime)_packages"
 }
 
 app_server_daemons() {
     local path
     echo app
-    for path in $APP_AGENT_UNIT "$WORKER_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
+    for path in $APP_AGENT_UNIT $STATIC_UNIT "$WORKER_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
-app_server_validate_config() { ! validate_has_staged_file $APP_UNIT || "$(app_runtime)_validate_config"; }
+app_server_validate_config() {
+    static_validate_config
+    ! validate_has_staged_file $APP_UNIT || "$(app_runtime)_validate_config"
+}
 
 # While ROLLBACK_RELEASE_FILE exists, an interrupted deployment may have left its release running. The health check
 # results from before that deployment then remain the baseline.
@@ -70,6 +76,7 @@ app_server_pre_install() {
 }
 
 app_server_post_push() {
+    discard_build_copy
     release_discard_download
     [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE"
 }
@@ -85,6 +92,7 @@ app_server_apply_config() {
 $(recent_logs app-agent)"
     if ! is_managed_file $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
+        static_stop_server
         workers_stop_removed
         release_discard_pending
         shared_unmount_unused_storage
@@ -95,11 +103,12 @@ $(recent_logs app-agent)"
     shared_unmount_unused_storage
     link_initial_release
     release_switch_to_configured
+    create_writable_folders "$CURRENT_LINK"
     "$(app_runtime)_prepare_startup"
     keep_running_at_boot app
     app_check_release
     # shellcheck disable=SC2046 # one word per path
-    if [ -n "$RELEASE_SWITCHED" ] || file_changed $APP_UNIT $APP_ENV $APP_ENV_DROP_IN "$SHARED_FOLDERS_FILE" $(app_startup_env_files) $("$(app_runtime)_config_files") || ! systemctl -q is-active app; then
+    if [ -n "$RELEASE_SWITCHED" ] || file_changed $APP_UNIT $APP_ENV $APP_ENV_DROP_IN $APP_PACKAGES_FILE $STATIC_CONFIG $STATIC_UNIT "$SHARED_FOLDERS_FILE" $(app_startup_env_files) $("$(app_runtime)_config_files") || ! systemctl -q is-active app; then
         app_restart
     elif file_changed "$(readlink -f "$CURRENT_LINK")/*"; then
         app_reload
@@ -192,35 +201,38 @@ is_release_service_up() {
     [ "$RELEASE_SERVICE_RESPONSE" = 403 ]
 }
 
+# Fails if the linked release does not load. A `command` can only be checked by starting it.
 app_check_release() {
+    [ -z "$(app_entry_point command)" ] || return 0
     "$(app_runtime)_check_release" >"$INCOMING/loading" 2>&1 || fail "the release does not load:
-$(grep -v '^ ' "$INCOMING/loading" | sed 's/^/    /')"
+$(summarize_error_output <"$INCOMING/loading")"
 }
 
-# Prints the application's last log lines, and the output of the runtime's optional startup_errors hook.
+# Prints the application's last log lines, the output of its last crash, and the output of the runtime's optional
+# startup_errors hook.
 app_failure_logs() {
+    local invocation
     recent_logs app
+    if [ "$(unit_property app NRestarts)" != 0 ]; then
+        invocation=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID UNIT=app.service UNIT_RESULT=exit-code)
+        echo "The application keeps exiting. The output of its last failed run:"
+        journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | summarize_error_output
+    elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ]; then
+        echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
+    fi
     ! command -v "$(app_runtime)_startup_errors" >/dev/null || "$(app_runtime)_startup_errors"
 }
 
 # app_run_in_release_dir COMMAND…: runs COMMAND in the current release's folder, without affecting the service.
-app_run_in_release_dir() { run_as_app "$CURRENT_LINK" 30 "$@"; }
-
-# run_as_app FOLDER TIMEOUT_SECONDS COMMAND…: runs COMMAND with the application's user and environment.
-run_as_app() {
-    local folder="$1" seconds="$2"
-    shift 2
-    systemd-run -q --pipe --wait --collect -p User="$(unit_property app User)" -p PrivateTmp=yes \
-        -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
-        -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV \
-        -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV -p WorkingDirectory="$folder" -p RuntimeMaxSec="$seconds" \
-        "$@" </dev/null
+app_run_in_release_dir() {
+    app_systemd_run "$CURRENT_LINK" --pipe -p RuntimeMaxSec="$APP_START_TIMEOUT_SECONDS" "$APP_EXEC" "$@" </dev/null
 }
 
 # Drains a running application first, because a restart drops connections that were accepted but not yet read. New
 # connections stay blocked until the health check passes. A reload would expose clients to an unchecked release.
 app_restart() {
     app_drain
+    static_stop_server
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
         leaving_accept_connections

@@ -71,22 +71,8 @@ shared_link_release() {
     [ ! -e $SHARED_FOLDERS_FILE ] || install -d -m 0700 $SHARED_ORIGINALS
     list_shared_link_changes "$1" | while read -r action folder; do
         release=$(readlink -e "$1")
-        enter_parent_folder "$release" "$folder"
+        enter_release_folder "$release" "$(dirname "$folder")" "share $folder" shared
         "${action}_folder" "$release" "$folder" "$SHARED_ORIGINALS/${release##*/}/$(echo "$folder" | tr / %)" </dev/null
-    done
-}
-
-# enter_parent_folder RELEASE_DIR FOLDER: changes to FOLDER's parent, and creates it if necessary. Checks each path
-# component, because this runs as root and a symlink could point outside the release.
-enter_parent_folder() {
-    local expected="$1" part
-    cd -P "$1"
-    for part in $(dirname "./$2" | tr / ' ' | cut -c 2-); do
-        expected=$expected/$part
-        file_exists "./$part" || mkdir -m 0755 "./$part"
-        if ! cd -P "./$part" 2>/dev/null || [ "$PWD" != "$expected" ]; then
-            fail "cannot share $2: $expected is a symlink or a file. Make it a folder, or change appServers.<name>.shared."
-        fi
     done
 }
 

@@ -85,7 +85,7 @@ mkdir -p "$INCOMING/files"
 : >"$INCOMING/old-trees"
 : >"$INCOMING/paths"
 
-shared_link_release "$APP_ROOT/$release"
+prepare_release_folders "$APP_ROOT/$release"
 previous_release=$(readlink "$CURRENT_LINK")
 # A rollback may return to a release that had no health endpoint yet.
 if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$HEALTH_BASELINE_FILE"; else app_record_health_baseline; fi

@@ -139,8 +139,11 @@ link_initial_release() {
         (umask 022 && mkdir -p "$APP_ROOT/${path%/*}")
         mv -T $DOWNLOAD_STAGING_DIR "$APP_ROOT/$path"
     fi
-    shared_link_release "$APP_ROOT/$path"
-    if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then run_release_migration "$path"; fi
+    if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then
+        prepare_configured_release "$path"
+    else
+        prepare_release_folders "$APP_ROOT/$path"
+    fi
     ln -s "$path" $CURRENT_LINK
     release_record_applied
     log "release: linked $CURRENT_LINK to $path"

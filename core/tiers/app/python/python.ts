@@ -1,13 +1,22 @@
-import { file } from "../../../base/file";
+import { file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { type RequestCapacity, processCountCommand, ONE_PROCESS_PER_CORE, countConcurrentRequests } from "../capacity";
-import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS, type Runtime } from "../runtime";
+import {
+  CURRENT_RELEASE_SYMLINK,
+  KEEP_ALIVE_SECONDS,
+  type AppService,
+  type AppServiceSettings,
+  renderExecStartInRelease,
+  type Runtime,
+} from "../runtime";
+import { hasBuildStep } from "../options";
 
 const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 
-/** WSGI applications under gunicorn. */
+/** WSGI applications under gunicorn, and ASGI applications under Uvicorn. */
 export const python: Runtime = {
   capacity: { processes: 2, threads: 12, isAutoSized: true },
   memoryMibPerProcess: 23,
+  supportedOptions: ["asgi", "command", "dependencies", "static", "wsgi"],
   systemdService: {
     type: "notify",
     start:
@@ -16,6 +25,7 @@ ExecReload=/bin/kill -HUP $MAINPID
 KillMode=mixed
 `,
   },
+  planCustomService,
   renderConfigFiles: (capacity, _, maxHeaderSize) => [
     file(GUNICORN_CONFIG, renderGunicornConfig(capacity, maxHeaderSize)),
   ],
@@ -23,6 +33,27 @@ KillMode=mixed
   heldPackages: ["^gunicorn$", "^python3", "^libpython3"],
   sampleAppFiles: ["wsgi.py"],
 };
+
+/** These services have no reload, because a reloaded server would keep the previous release's virtual environment. */
+function planCustomService(settings: AppServiceSettings): AppService | undefined {
+  const { asgi, wsgi, internal, port, capacity } = settings;
+  const service = (type: AppService["type"], command: string): AppService => ({
+    type,
+    start: () => `Environment=PYTHONUNBUFFERED=1\n${renderExecStartInRelease(command)}KillMode=mixed\n`,
+  });
+  if (asgi !== undefined) {
+    const target = asgi.includes(":") ? asgi.replace("()", " --factory") : `${asgi}:application`;
+    return service(
+      "simple",
+      `python3 -m uvicorn ${target} --host ${internal} --port ${port} --workers ${capacity.processes} --timeout-keep-alive ${KEEP_ALIVE_SECONDS} --forwarded-allow-ips * --no-access-log`,
+    );
+  }
+  if (wsgi === undefined && !hasBuildStep(settings)) return undefined;
+  return service(
+    "notify",
+    `${SERVER_SCRIPTS_DIR}/start-gunicorn.sh --config ${GUNICORN_CONFIG} --bind ${internal}:${port} ${wsgi ?? "wsgi"}`,
+  );
+}
 
 /**
  * Renders the gunicorn configuration: the release's own settings, overridden by those that load balancers and

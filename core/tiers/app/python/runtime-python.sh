@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runtime hooks for Python applications on gunicorn. Sourced by role-app-server.sh, which describes the hooks.
+# Runtime hooks for Python applications on gunicorn or Uvicorn. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
 GUNICORN_CONFIG=/etc/gunicorn.conf.py
@@ -23,6 +23,19 @@ python_prepare_startup() { :; }
 # gunicorn 20.1 exits if its workers fail to start, sometimes only after 30 s. This check keeps a release that cannot be
 # imported away from the running gunicorn.
 python_check_release() {
-    [ -e "$CURRENT_LINK/wsgi.py" ] || return 0
-    app_run_in_release_dir /usr/bin/python3 -B /usr/bin/gunicorn --check-config --config $GUNICORN_CONFIG wsgi:application
+    local asgi wsgi
+    asgi=$(app_entry_point asgi) wsgi=$(app_entry_point wsgi)
+    if [ -n "$asgi" ]; then
+        case $asgi in *:*) ;; *) asgi=$asgi:application ;; esac
+        set -- python3 -c 'import sys, uvicorn.importer; uvicorn.importer.import_from_string(sys.argv[1])' "${asgi%'()'}"
+    else
+        set -- "$HERE/start-gunicorn.sh" --check-config --config $GUNICORN_CONFIG "${wsgi:-wsgi}"
+    fi
+    ! app_run_in_release_dir env PYTHONDONTWRITEBYTECODE=1 "$@" || return 0
+    if [ -z "$asgi$wsgi" ] && [ ! -e "$CURRENT_LINK/wsgi.py" ]; then
+        echo "The release has no wsgi.py. Set appServers.<name>.wsgi (such as mysite.wsgi), asgi or command."
+    elif [ -e "$CURRENT_LINK/requirements.txt" ] && [ ! -e "$BUILD_SCRIPT" ]; then
+        echo "To install the release's requirements, set appServers.<name>.dependencies to requirements.txt."
+    fi
+    return 1
 }

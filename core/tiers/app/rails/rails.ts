@@ -1,8 +1,11 @@
-import { file } from "../../../base/file";
+import { file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { type RequestCapacity, processCountCommand, ONE_PROCESS_PER_CORE, countConcurrentRequests } from "../capacity";
-import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
+import { CURRENT_RELEASE_SYMLINK, renderExecStartInRelease, type Runtime } from "../runtime";
+import { hasBuildStep } from "../options";
 
 const PUMA_CONFIG = "/etc/app/puma.rb";
+const ENVIRONMENT_DIRECTIVE =
+  "Environment=RAILS_ENV=production RACK_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1\n";
 
 /**
  * Rails and other Rack applications on Puma. A release with a Gemfile uses the gems listed there; others use Debian's.
@@ -14,13 +17,19 @@ export const rails: Runtime = {
   memoryMibPerProcess: 37,
   // Action Cable takes the socket over from puma (rack.hijack).
   hasAsyncWebSockets: true,
+  supportedOptions: ["command", "dependencies", "static"],
+  environmentDirective: ENVIRONMENT_DIRECTIVE,
   systemdService: {
     type: "simple",
     start: () => `WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
-Environment=RAILS_ENV=production RACK_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1
-ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${PUMA_CONFIG}; exec puma --config ${PUMA_CONFIG}'
+${ENVIRONMENT_DIRECTIVE}ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${PUMA_CONFIG}; exec puma --config ${PUMA_CONFIG}'
 KillMode=mixed
 `,
+  },
+  planCustomService: (settings) => {
+    if (!hasBuildStep(settings)) return undefined;
+    const execStart = renderExecStartInRelease(`${SERVER_SCRIPTS_DIR}/start-puma.sh --config ${PUMA_CONFIG}`);
+    return { type: "simple", start: () => `${ENVIRONMENT_DIRECTIVE}${execStart}KillMode=mixed\n` };
   },
   renderConfigFiles: (capacity) => [file(PUMA_CONFIG, renderPumaConfig(capacity))],
   processThreadCountPatterns: [/^workers (\d+)$/m, /^threads (\d+), /m],

@@ -14,5 +14,5 @@ rails_check_release() {
     # shellcheck disable=SC2016 # the inner shell expands "$@"
     app_run_in_release_dir /bin/sh -c 'set -- ruby -rrack -e "Rack::Builder.parse_file(%q(config.ru))"
         [ ! -e Gemfile ] || set -- bundle exec "$@"
-        RAILS_ENV=production RACK_ENV=production exec "$@"'
+        exec "$@"'
 }

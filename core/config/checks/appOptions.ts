@@ -1,0 +1,138 @@
+import { DEPENDENCY_INSTALLERS } from "../../tiers/app/dependencyInstallers";
+import { ENTRY_POINT_KEYS } from "../../tiers/app/entryPoint";
+import { APP_OPTION_KEYS, type AppOptions, normalizeReleasePath } from "../../tiers/app/options";
+import { isJarRelease } from "../../tiers/app/release";
+import { RUNTIMES } from "../../tiers/app/runtimes";
+import { normalizeUrlPrefix, PROXIED_APP_ENDPOINT, servesStaticFiles } from "../../tiers/app/staticFiles";
+import type { Problem } from "../problems";
+import { hasKey, type PartialStackFile, sortedEntries } from "../schema/draft";
+import { formatKeyPath, type KeyPathSegment, quote } from "../schema/messages";
+
+type Group = NonNullable<NonNullable<PartialStackFile["appServers"]>[string]>;
+
+/** A problem whose key path is relative to the application group. */
+type GroupProblem = Omit<Problem, "path"> & { key: KeyPathSegment[] };
+
+const KEYS_THAT_NEED_A_RELEASE = ["migrate", "workers", "jobs", "dependencies", "build", ...ENTRY_POINT_KEYS] as const;
+
+/** Validates how an application group builds and starts its release. */
+export function* checkAppOptions(name: string, group: Group): Generator<Problem> {
+  for (const check of [checkKeyCombinations, checkRuntimeSupport, checkPaths, checkStaticFolders])
+    for (const { key, ...problem } of check(group))
+      yield { path: formatKeyPath(["appServers", name, ...key]), ...problem };
+}
+
+/** Returns the cause and the fix if a path is not a plain relative path inside the release. */
+export function findReleasePathProblem(path: string, kind = "folder"): Omit<Problem, "path"> | undefined {
+  const parts = normalizeReleasePath(path).split("/");
+  if (parts.every((part) => /^(?!-|\.\.?$)[\w.@+-]+$/.test(part))) return undefined;
+  return {
+    cause: `${quote(path)} is not a valid path of a ${kind} inside the release`,
+    hint: "use a relative path with only letters, digits and `_ . @ + -`. No part may be `.` or `..`, or start with a hyphen",
+  };
+}
+
+function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
+  for (const key of KEYS_THAT_NEED_A_RELEASE)
+    if (group[key] !== undefined && group.release === undefined)
+      yield {
+        key: [key],
+        cause: "requires `release`, because it runs in the release folder",
+        hint: "set `release` to the path of the application, or remove this key",
+      };
+  const [first, second] = ENTRY_POINT_KEYS.filter((key) => group[key] !== undefined);
+  if (second)
+    yield {
+      key: [second],
+      cause: `conflicts with \`${first!}\`; a group has one entry point`,
+      hint: "remove one of them",
+    };
+  if (group.jar !== undefined && isJarRelease(group.release))
+    yield { key: ["jar"], cause: "has no effect, because the release itself is a jar", hint: "remove it" };
+  if (group.packageIndex !== undefined && !hasKey(group, "dependencies"))
+    yield {
+      key: ["packageIndex"],
+      cause: "applies only to `dependencies`, which is not set",
+      hint: "set `dependencies`. For a `build` command, set its package manager's variable in `environment` instead",
+    };
+  else if (group.packageIndex !== undefined && !URL.canParse(group.packageIndex))
+    yield { key: ["packageIndex"], cause: "is not a valid URL", hint: "correct its host name or port" };
+  if (group.connectionUrls === true && group.readsPasswordFile === true)
+    yield {
+      key: ["connectionUrls"],
+      cause: "conflicts with `readsPasswordFile`, because `DATABASE_URL` contains the password",
+      hint: "remove one of them",
+    };
+}
+
+function* checkRuntimeSupport(group: Group): Generator<GroupProblem> {
+  const { runtime = "", dependencies } = group;
+  if (!Object.hasOwn(RUNTIMES, runtime)) return;
+  const listRuntimesWith = (key: keyof AppOptions): string[] =>
+    Object.keys(RUNTIMES).filter((name) => RUNTIMES[name]!.supportedOptions.includes(key));
+  for (const key of APP_OPTION_KEYS) {
+    const supported = listRuntimesWith(key);
+    if (group[key] !== undefined && supported.length > 0 && !supported.includes(runtime))
+      yield {
+        key: [key],
+        cause: `is not supported with runtime ${runtime}`,
+        hint: `remove it, or set \`runtime\` to ${supported.join(" or ")}`,
+      };
+  }
+  const jarRuntimes = listRuntimesWith("jar");
+  if (isJarRelease(group.release) && !jarRuntimes.includes(runtime))
+    yield {
+      key: ["release"],
+      cause: `is a jar, which runtime ${runtime} cannot run`,
+      hint: `set \`runtime\` to ${jarRuntimes.join(" or ")}`,
+    };
+  const installer = DEPENDENCY_INSTALLERS[runtime];
+  if (installer && dependencies !== undefined && !installer.filePattern.test(normalizeReleasePath(dependencies)))
+    yield {
+      key: ["dependencies"],
+      cause: `${quote(dependencies)} is not a dependency file of runtime ${runtime}`,
+      hint: `write \`${installer.exampleFile}\`, or install the dependencies with a \`build\` command`,
+    };
+}
+
+function* checkPaths(group: Group): Generator<GroupProblem> {
+  for (const key of ["dependencies", "jar"] as const) {
+    const problem = group[key] === undefined ? undefined : findReleasePathProblem(group[key], "file");
+    if (problem) yield { key: [key], ...problem };
+  }
+  for (const [index, folder] of (group.writable ?? []).entries()) {
+    if (folder === undefined) continue;
+    const key = ["writable", index];
+    const problem = findReleasePathProblem(folder);
+    const shared = group.shared?.find(
+      (each) => each && `${normalizeReleasePath(folder)}/`.startsWith(`${normalizeReleasePath(each)}/`),
+    );
+    if (problem) yield { key, ...problem };
+    else if (shared)
+      yield { key, cause: `is already writable, because ${quote(shared)} is shared`, hint: "remove this entry" };
+  }
+}
+
+function* checkStaticFolders(group: Group): Generator<GroupProblem> {
+  const prefixes = new Set<string>();
+  for (const [path, folder] of sortedEntries(group.static)) {
+    const [key, prefix] = [["static", path], normalizeUrlPrefix(path)];
+    const problem = folder === undefined ? undefined : findReleasePathProblem(folder);
+    if (!/^\/((?!\.\.?\/)[\w.~@+-]+\/)*$/.test(prefix))
+      yield {
+        key,
+        cause: "is not a valid URL path",
+        hint: "start with a slash, as in /static, and use only letters, digits and `_ . ~ @ + -`",
+      };
+    else if (prefixes.has(prefix))
+      yield { key, cause: "is also listed without the trailing slash", hint: "remove one of the entries" };
+    else if (problem) yield { key, ...problem };
+    prefixes.add(prefix);
+  }
+  if (servesStaticFiles(group) && group.port === PROXIED_APP_ENDPOINT.port)
+    yield {
+      key: ["port"],
+      cause: `${group.port} is reserved for the application behind the \`static\` file server`,
+      hint: "choose a different port, for example 8080",
+    };
+}

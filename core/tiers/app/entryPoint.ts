@@ -1,0 +1,31 @@
+import { quoteSystemdArgument } from "../../base/shell";
+import type { AppOptions } from "./options";
+import { type AppService, type AppServiceSettings, renderExecStartInRelease } from "./runtime";
+import { getAppRuntime } from "./runtimes";
+
+/** The stack file keys that select how the application starts. A group may set at most one. */
+export const ENTRY_POINT_KEYS = ["wsgi", "asgi", "jar", "command"] as const;
+
+/** Returns the part of app.service that starts the application. */
+export function planAppService(settings: AppServiceSettings): AppService {
+  const { command, port, capacity } = settings;
+  const runtime = getAppRuntime(settings);
+  if (command === undefined) return runtime.planCustomService?.(settings) ?? runtime.systemdService;
+  return {
+    type: "simple",
+    start: () => `${runtime.environmentDirective ?? ""}Environment=PORT=${port} WEB_CONCURRENCY=${capacity.processes}
+${renderExecStartInRelease(`/bin/sh -c ${quoteSystemdArgument(command)}`)}RestartForceExitStatus=0
+`,
+  };
+}
+
+/** Whether the application holds a WebSocket without a worker thread. This is assumed for any `command`. */
+export function hasAsyncWebSockets({ runtime, asgi, command }: AppOptions & { runtime?: string }): boolean {
+  if (runtime === undefined) return false;
+  return asgi !== undefined || command !== undefined || getAppRuntime({ runtime }).hasAsyncWebSockets === true;
+}
+
+/** Whether ha-cluster configures how long the application's server keeps an idle connection open. */
+export function hasKnownKeepAlive({ runtime, jar, command }: AppOptions & { runtime?: string }): boolean {
+  return runtime !== undefined && jar === undefined && command === undefined;
+}

@@ -1,0 +1,80 @@
+#!/bin/sh
+# Prepares a release before it is activated: runs its build, and creates its writable and shared folders. Sourced by
+# role-app-server.sh.
+set -eu
+
+BUILD_SCRIPT=/etc/ha-cluster/build # installs `dependencies` and runs `build`; absent if the group has neither key
+BUILD_DIR=$APP_ROOT/.ha-cluster-build # accessible only to root, so the running application cannot alter a build
+BUILD_HOME=/run/app-build # where a build sees $BUILD_DIR/home, which keeps download caches between builds
+WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, relative to the release
+
+# build_release PATH: builds a release that is not running, unless it was already built for this Debian version.
+# The build changes a copy, so a failed build leaves the uploaded files intact for the next attempt. The copy is mounted
+# at the release's path, because virtual environments and caches record absolute paths.
+build_release() {
+    local release="$APP_ROOT/$1" copy="$BUILD_DIR/release" version started errors
+    [ -e $BUILD_SCRIPT ] || return 0
+    version=$(setting /etc/os-release VERSION_ID)
+    [ "$(cat "$release/.ha-cluster-built" 2>/dev/null)" != "$version" ] || return 0
+    log "release: building $1"
+    started=$(uptime_centiseconds)
+    discard_build_copy
+    install -d -m 0700 "$BUILD_DIR"
+    install -d -o www-data -g www-data "$BUILD_DIR/home"
+    cp -a "$release" "$copy"
+    chown -hR www-data:www-data "$copy"
+    # The running application takes precedence if CPU or memory is short.
+    errors=$(run_release_script $BUILD_SCRIPT "$release" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
+        -p BindPaths="$copy:$release $BUILD_DIR/home:$BUILD_HOME" --setenv HOME=$BUILD_HOME) ||
+        fail "the build failed, so $1 was not activated:
+$errors"
+    chown -hR root:root "$copy"
+    rm -rf "$copy/.ha-cluster-built"
+    echo "$version" >"$copy/.ha-cluster-built"
+    chmod -R u=rwX,go=rX "$copy"
+    sync -f "$copy"
+    mv -T "$release" "$BUILD_DIR/unbuilt"
+    mv -T "$copy" "$release"
+    log "release: built $1 ($(seconds_since "$started") s)"
+}
+
+# Stops an interrupted build, and deletes the temporary copies of the release.
+discard_build_copy() {
+    [ -d "$BUILD_DIR" ] || return 0
+    systemctl stop app-build 2>/dev/null || :
+    rm -rf "$BUILD_DIR/release" "$BUILD_DIR/unbuilt"
+}
+
+# prepare_release_folders RELEASE_DIR: creates the release's shared and writable folders.
+prepare_release_folders() {
+    shared_link_release "$1"
+    create_writable_folders "$1"
+}
+
+# create_writable_folders RELEASE_DIR: creates each `writable` folder if necessary, and makes www-data its owner.
+create_writable_folders() {
+    local folder
+    [ -e $WRITABLE_FOLDERS_FILE ] || return 0
+    while read -r folder; do
+        (
+            enter_release_folder "$(readlink -e "$1")" "$folder" "make $folder writable" writable
+            [ "$(stat -c %U .)" = www-data ] || chown -hR www-data:www-data .
+        )
+    done <$WRITABLE_FOLDERS_FILE
+}
+
+# enter_release_folder RELEASE_DIR FOLDER ACTION KEY: changes to FOLDER, and creates it if necessary. Checks each path
+# component, because this runs as root and a symlink could point outside the release. ACTION and the stack file's KEY
+# appear in the error message.
+enter_release_folder() {
+    local expected="$1" part
+    cd -P "$1"
+    [ "$2" != . ] || return 0
+    for part in $(echo "$2" | tr / ' '); do
+        expected=$expected/$part
+        file_exists "./$part" || mkdir -m 0755 "./$part"
+        if ! cd -P "./$part" 2>/dev/null || [ "$PWD" != "$expected" ]; then
+            fail "cannot $3: $expected is a symlink or a file. Make it a folder, or change appServers.<name>.$4."
+        fi
+    done
+}

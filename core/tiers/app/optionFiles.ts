@@ -1,0 +1,38 @@
+import { type ConfigFile, file } from "../../base/file";
+import { quoteForShell } from "../../base/shell";
+import { DEPENDENCY_INSTALLERS } from "./dependencyInstallers";
+import { ENTRY_POINT_KEYS } from "./entryPoint";
+import { type AppOptions, normalizeReleasePath } from "./options";
+import { servesStaticFiles } from "./staticFiles";
+
+/** The Debian packages that the group needs in addition to the runtime's. Changing the list restarts the application. */
+export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";
+
+/** Renders the files from which the server scripts read the group's packages, build, entry point and writable folders. */
+export function renderAppOptionFiles(group: AppOptions & { runtime: string }): ConfigFile[] {
+  const { dependencies, packageIndex, build, packages = [], writable = [] } = group;
+  const installer = dependencies === undefined ? undefined : DEPENDENCY_INSTALLERS[group.runtime];
+  const index = packageIndex === undefined ? undefined : new URL(packageIndex);
+  const entryPoint = ENTRY_POINT_KEYS.find((key) => group[key] !== undefined);
+  const linesByPath = {
+    [APP_PACKAGES_FILE]: sortUnique([
+      ...packages,
+      ...(installer?.packages ?? []),
+      ...(group.asgi === undefined ? [] : ["python3-uvicorn"]),
+      ...(servesStaticFiles(group) ? ["nginx"] : []),
+    ]),
+    "/etc/ha-cluster/build": [
+      ...(installer ? ["set -e", ...installer.renderCommands(dependencies!, index)] : []),
+      ...(build === undefined ? [] : [`sh -c ${quoteForShell(build)}`]),
+    ],
+    "/etc/ha-cluster/entry-point": entryPoint ? [`${entryPoint}=${group[entryPoint]!}`] : [],
+    "/etc/ha-cluster/writable-folders": sortUnique(writable.map(normalizeReleasePath)),
+  };
+  return Object.entries(linesByPath)
+    .filter(([, lines]) => lines.length > 0)
+    .map(([path, lines]) => file(path, `${lines.join("\n")}\n`));
+}
+
+function sortUnique(values: readonly string[]): string[] {
+  return [...new Set(values)].sort();
+}

@@ -1,0 +1,131 @@
+import { z } from "zod";
+import { booleanSchema, docs, fieldDescriptions, patternStringSchema, text } from "../../base/fields";
+
+const pythonCallableSchema = (example: string) =>
+  patternStringSchema(
+    /^(?!.*\.py(:|$))[A-Za-z_]\w*(\.\w+)*(:[A-Za-z_]\w*(\(\))?)?$/,
+    "a Python module name without `.py`, optionally followed by `:NAME` or `:FACTORY()`",
+    example,
+  );
+
+/** The optional keys of an application group that pass from the stack file into the plan under the same name. */
+export const appOptionsSchema = z.object({
+  packages: z
+    // apt-get would read a trailing hyphen as a request to remove the package.
+    .array(patternStringSchema(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package", "php-gd"))
+    .register(fieldDescriptions, { what: "a list of Debian packages", example: "[php-gd, php-intl]" })
+    .optional()
+    .register(docs, { description: "A list of additional Debian packages to install, such as PHP extensions" }),
+  dependencies: text("the path of a dependency file", "requirements.txt").optional().register(docs, {
+    description:
+      "The file in the release from which each server [installs dependencies](runtimes.md#dependencies-and-builds)",
+    default: "none: nothing is installed",
+    limits: "a pip requirements file (`*.txt`), `Gemfile` or `composer.json`, matching `runtime`; needs `release`",
+  }),
+  packageIndex: patternStringSchema(
+    /^https?:\/\/[\w.:[\]-]+(\/[\w./%~+@-]*)?$/,
+    "an HTTP or HTTPS URL without credentials (those belong in `secrets`)",
+    "https://pypi.example.com/simple",
+  )
+    .optional()
+    .register(docs, {
+      description: "The URL of the package index for `dependencies`",
+      default: "PyPI, RubyGems.org or Packagist",
+      limits: "no credentials; needs `dependencies`",
+    }),
+  build: text("a command", "python manage.py collectstatic --noinput").optional().register(docs, {
+    description:
+      "A [build command](runtimes.md#dependencies-and-builds) that each server runs in a new release, after `dependencies` and before `migrate`",
+    limits: "one line; needs `release`",
+  }),
+  wsgi: pythonCallableSchema("mysite.wsgi").optional().register(docs, {
+    description:
+      "The WSGI application, as `MODULE`, `MODULE:NAME` or `MODULE:FACTORY()`. `NAME` defaults to `application`",
+    default: "`wsgi:application`",
+    limits: "Python only; needs `release`",
+  }),
+  asgi: pythonCallableSchema("main:app").optional().register(docs, {
+    description: "An ASGI application to run under Uvicorn, written like `wsgi`",
+    limits: "Python only; needs `release`",
+  }),
+  jar: text("the path of a jar file in the release", "shop.jar").optional().register(docs, {
+    description: "An executable jar in the release, to run instead of Tomcat",
+    default: "the release itself, if it is a `.jar` file",
+    limits: "Java only; needs `release`",
+  }),
+  command: text("a command", "node server.js").optional().register(docs, {
+    description: "A shell command that starts a server on `0.0.0.0:$PORT`, to run instead of the runtime's server",
+    limits: "one line; not for PHP; needs `release`",
+  }),
+  writable: z
+    .array(text("the path of a folder in the release", "tmp"))
+    .register(fieldDescriptions, { what: "a list of folders", example: "[tmp, log]" })
+    .optional()
+    .register(docs, {
+      description:
+        "A list of folders in the release that the application may write to. Each server and each release has its own copy",
+      limits: "not inside a `shared` folder",
+    }),
+  static: z
+    .record(z.string(), text("the path of a folder in the release", "static"))
+    .register(fieldDescriptions, { what: "a map of folders by URL path", example: "{ /static: static }" })
+    .optional()
+    .register(docs, {
+      description:
+        "A folder in the release whose [files nginx serves](runtimes.md#static-files). The last `<name>` is the URL path",
+      limits: "not for PHP, where Apache serves static files",
+    }),
+  connectionUrls: booleanSchema().optional().register(docs, {
+    description: "Set `true` to give the application `DATABASE_URL`, and `REDIS_URL` if it `uses` Redis",
+    default: "`false`",
+    limits: "not with `hosts` or `readsPasswordFile`",
+  }),
+  phpSettings: z
+    .record(
+      z.string(),
+      z
+        .union([z.string(), z.number(), z.boolean()])
+        .register(fieldDescriptions, { what: "the value of a php.ini directive", example: "256M" }),
+    )
+    .register(fieldDescriptions, { what: "a map of php.ini directives", example: "{ memory_limit: 256M }" })
+    .optional()
+    .register(docs, { description: "A [php.ini directive](php.md)", limits: "PHP only" }),
+  jobs: z
+    .record(
+      z.string(),
+      z
+        .strictObject({
+          schedule: text("a cron schedule", '"*/5 * * * *"').register(docs, {
+            description: "When the [scheduled job](jobs.md) runs, in cron syntax and UTC",
+          }),
+          command: text("a command", "php artisan schedule:run").register(docs, {
+            description: "The job's shell command, which runs on one server of the group",
+            limits: "one line; needs `release`",
+          }),
+        })
+        .register(fieldDescriptions, { what: "a job", example: '{ schedule: "@daily", command: bin/cleanup }' }),
+    )
+    .register(fieldDescriptions, {
+      what: "a map of scheduled jobs by name",
+      example: '{ cleanup: { schedule: "@daily", command: bin/cleanup } }',
+    })
+    .optional(),
+});
+
+export type AppOptions = z.infer<typeof appOptionsSchema>;
+
+export const APP_OPTION_KEYS = appOptionsSchema.keyof().options;
+
+export function pickAppOptions(group: AppOptions): AppOptions {
+  return Object.fromEntries(APP_OPTION_KEYS.filter((key) => group[key] !== undefined).map((key) => [key, group[key]]));
+}
+
+/** Whether each server builds a release before it activates the release. */
+export function hasBuildStep({ dependencies, build }: AppOptions): boolean {
+  return dependencies !== undefined || build !== undefined;
+}
+
+/** Removes a leading `./` and trailing slashes from a path inside the release. */
+export function normalizeReleasePath(path: string): string {
+  return path.replace(/^\.\/|\/+$/g, "");
+}
