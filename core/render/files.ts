@@ -49,7 +49,11 @@ import {
   renderEnvironmentVariables,
   SECRET_ENVIRONMENT_FILE,
   APP_DATABASE_CREDENTIALS_FILE,
+  DATABASE_CA_FILE,
+  URL_TEMPLATES_FILE,
 } from "./app/environment";
+import { databaseUrlTemplates, storeUrlTemplates } from "../tiers/app/connectionUrls";
+import { isTlsLevelAtLeast } from "../tiers/database/tls";
 import {
   APP_OOM_POLICY_FILE,
   renderAppEnvironment,
@@ -144,13 +148,36 @@ export function renderRoleSecretFiles(
       return renderStoreSecretFiles(plan, node, passwords, passwords.backup);
     case "storage":
       return renderStorageSecretFiles(plan, node, passwords.corosync!, passwords.backup);
-    case "app-server":
-      return renderAppServerSecretFiles(
-        plan.database && databaseCredentialsOf(plan.database, passwords.database),
-        { ...passwords.environments?.[node.group], ...storePasswordVariables(node.uses, passwords) },
-        node,
+    case "app-server": {
+      const account = plan.database && databaseCredentialsOf(plan.database, passwords.database);
+      const own = passwords.environments?.[node.group] ?? {};
+      const provided = Object.entries(storePasswordVariables(node.uses, passwords)).filter(
+        ([name]) => !Object.hasOwn(own, name),
       );
+      // The secret variables are loaded last, so they repeat a value that `environment` overrides.
+      const environment = new Map(node.environment);
+      const stores = Object.fromEntries(provided.map(([name, value]) => [name, environment.get(name) ?? value]));
+      return [
+        ...renderAppServerSecretFiles(account, { ...own, ...stores }, node),
+        ...(node.connectionUrls && account ? [renderUrlTemplates(plan, node, account, passwords)] : []),
+      ];
+    }
   }
+}
+
+function renderUrlTemplates(
+  plan: Plan,
+  node: PlannedAppServer,
+  account: DatabaseCredentials,
+  passwords: StorePasswords,
+): ConfigFile {
+  const cluster = requireDatabaseCluster(plan);
+  const caFile = isTlsLevelAtLeast(cluster, "used") ? DATABASE_CA_FILE : undefined;
+  const templates = {
+    ...databaseUrlTemplates(node.runtime, { ...cluster, ...account, caFile }),
+    ...storeUrlTemplates(node.uses, (store) => passwords.storePassword(store, "clients")),
+  };
+  return secretFile(URL_TEMPLATES_FILE, renderEnvironmentVariables(Object.entries(templates)));
 }
 
 export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): ConfigFile[] {

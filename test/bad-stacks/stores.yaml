@@ -4,10 +4,9 @@
 # expect: stores.redis.backup | is the string "daily"; expected a yes/no value
 # expect: database.port | 6379 is already used by Redis on the internal VIP
 # expect: appServers.app.uses[1] | "valkey" is not defined in `stores`
-# expect: appServers.app.environment.REDIS_HOST | is reserved: ha-cluster sets this variable for applications that use `redis`
 # expect: mayDelete[0] | allows deleting redis, but it is still listed in `stores`
 config:
   ha-cluster:stores: { redis: { downAfter: 1, cache: lru, backup: daily }, reddis: {} }
   ha-cluster:database: { port: 6379 }
-  ha-cluster:appServers: { app: { uses: [redis, valkey], environment: { REDIS_HOST: elsewhere } } }
+  ha-cluster:appServers: { app: { uses: [redis, valkey] } }
   ha-cluster:mayDelete: [redis]

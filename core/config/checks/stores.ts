@@ -1,4 +1,4 @@
-import { STORES, getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores";
+import { STORES, getStoreDefinition } from "../../tiers/store/stores";
 import type { Problem } from "../problems";
 import { type PartialStackFile, sortedKeys, sortedEntries } from "../schema/draft";
 import { formatNameList, formatKeyPath, quote } from "../schema/messages";
@@ -25,19 +25,7 @@ export function* checkStores({ stores, database, appServers }: PartialStackFile)
             ? `add \`ha-cluster:stores: { ${name}: {} }\``
             : `use a supported store: ${formatNameList(Object.keys(STORES))}`,
         };
-        continue;
       }
-      const user = getStoreDefinition(name).userPerPassword ? (["USER"] as const) : [];
-      const reservedVariables = (["HOST", "PORT", "PASSWORD", ...user] as const).map((suffix) =>
-        storeEnvironmentVariableName(name, suffix),
-      );
-      for (const key of ["environment", "secrets"] as const)
-        for (const variable of sortedKeys(groupSettings?.[key]).filter((each) => reservedVariables.includes(each)))
-          yield {
-            path: formatKeyPath(["appServers", group, key, variable]),
-            cause: `is reserved: ha-cluster sets this variable for applications that use \`${name}\``,
-            hint: "remove it, or choose a different name",
-          };
     }
   }
 }

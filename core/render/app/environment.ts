@@ -11,18 +11,25 @@ export const SECRET_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/environment";
 /** The database password file for the application. It is outside /etc/ha-cluster, which only root can read. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
 export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
+/** The connection URLs without address and port. connection-urls.sh generates {@link CONNECTION_URLS_FILE} from them. */
+export const URL_TEMPLATES_FILE = "/etc/ha-cluster/secrets/url-templates";
+const CONNECTION_URLS_FILE = "/etc/ha-cluster/secrets/connection-urls";
 
 /**
  * The customer's environment variables, and the drop-ins that load them into every unit of the application. Empty if
  * none are needed.
  */
 export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
-  const { environment, hasSecrets } = node;
+  // The customer's variables are listed first, and override a data store's variables of the same name.
+  const environment = node.environment.filter((each, _, all) => each === all.find(([name]) => name === each[0]));
   const files = [
     ...(environment.length > 0 ? [ENVIRONMENT_FILE] : []),
-    ...(hasSecrets ? [SECRET_ENVIRONMENT_FILE] : []),
+    ...(node.hasSecrets ? [SECRET_ENVIRONMENT_FILE] : []),
   ];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
+  // Later files override the URLs. Naming the templates keeps them on the server for as long as this drop-in needs them.
+  if (node.connectionUrls)
+    lines.unshift(`# Generated from ${URL_TEMPLATES_FILE}\nEnvironmentFile=${CONNECTION_URLS_FILE}\n`);
   // Unset DATABASE_PASSWORD. An application that still read it instead of the password file would work until the
   // password is rotated, and then fail on all servers at once.
   if (node.readsPasswordFile) lines.push("UnsetEnvironment=DATABASE_PASSWORD\n");

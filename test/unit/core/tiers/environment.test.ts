@@ -47,7 +47,6 @@ describe("the customer's environment variables", () => {
         "appServers.app.environment.1ST: is not a valid environment variable name",
         "appServers.app.environment.EMPTY: has no value; a setting of the application belongs here",
         "appServers.app.environment.LISTEN_PORT: is reserved: ha-cluster sets this variable for the application",
-        "appServers.app.secrets.DATABASE_PASSWORD: is reserved: ha-cluster sets this variable for the application",
         "appServers.app.secrets.KEY: contains a line break or another control character, which is not supported in environment variables",
         "appServers.app.secrets.MODE: is also set in `environment`",
       ],

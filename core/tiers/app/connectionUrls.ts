@@ -1,0 +1,42 @@
+import type { DatabaseCredentials } from "../database/engines";
+import { getStoreDefinition } from "../store/stores";
+
+/**
+ * Placeholders that connection-urls.sh replaces on the server. A new internal VIP or database port reaches a server
+ * before its secrets do, and must take effect in the URLs at that point.
+ */
+const [INTERNAL_VIP, DATABASE_PORT] = ["{vip}", "{port}"];
+
+interface DatabaseUrlSettings extends Required<DatabaseCredentials> {
+  engine: string;
+  database: string;
+  /** The path of the CA certificate, if applications are to use TLS. */
+  caFile: string | undefined;
+}
+
+/** The templates of `DATABASE_URL` and `JDBC_DATABASE_URL`, in the form that the runtime's usual libraries accept. */
+export function databaseUrlTemplates(runtime: string, settings: DatabaseUrlSettings): Record<string, string> {
+  const { engine, caFile } = settings;
+  const [user, password] = [encodeURIComponent(settings.user), encodeURIComponent(settings.password)];
+  const location = `${INTERNAL_VIP}:${DATABASE_PORT}/${encodeURIComponent(settings.database)}`;
+  const [mysqlScheme, tlsQuery] =
+    runtime === "rails" ? ["mysql2", "?sslverify=true&sslca="] : ["mysql", "?ssl_verify_cert=true&ssl_ca="];
+  const [scheme, jdbcScheme] = engine === "postgresql" ? [engine, engine] : [mysqlScheme, "mariadb"];
+  const withCaFile = (query: string): string => (caFile === undefined ? "" : query + caFile);
+  return {
+    DATABASE_URL: `${scheme}://${user}:${password}@${location}${withCaFile(tlsQuery)}`,
+    ...(runtime === "java" && {
+      JDBC_DATABASE_URL: `jdbc:${jdbcScheme}://${location}?user=${user}&password=${password}${withCaFile("&useSsl=true&serverSslCert=")}`,
+    }),
+  };
+}
+
+/** The template of `REDIS_URL`, if the application uses Redis. */
+export function storeUrlTemplates(
+  uses: readonly string[],
+  passwordOf: (store: string) => string,
+): Record<string, string> {
+  if (!uses.includes("redis")) return {};
+  const { port } = getStoreDefinition("redis");
+  return { REDIS_URL: `redis://:${encodeURIComponent(passwordOf("redis"))}@${INTERNAL_VIP}:${port}/0` };
+}
