@@ -15,6 +15,8 @@ export const SUBCOMMANDS: Record<string, string> = {
   status: "Show the state of the running cluster on one screen",
   verify: "Compare the running cluster with what was deployed",
   ssh: "Open a shell on a server, or run a command there",
+  exec: "Run a command or console in the application's environment",
+  logs: "Show or follow the application's logs from all servers of a group",
   server: "Take servers out of rotation, or put them back",
   release: "List application releases, or switch to another one",
   patch: "Update packages and reboot, one server at a time",

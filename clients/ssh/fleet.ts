@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
+import { quoteForShell } from "../../core/base/shell";
 import type { ClusterSummary } from "../../core/plan/describe";
 import { exec, type ExecOptions, type ExecResult, execOrThrow } from "../exec";
 import { createPrivateFolder, ensureSocketFolder } from "../privateFolder";
@@ -174,9 +175,4 @@ export function parseSshTimeout(text: string | undefined): number {
   throw new Error(
     `HA_CLUSTER_SSH_TIMEOUT is "${text}". Set it to a whole number of seconds from 1 to 999, or unset it`,
   );
-}
-
-/** Quotes text as a single word for a POSIX shell. */
-function quoteForShell(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
 }

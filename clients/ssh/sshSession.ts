@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { exec, execOrThrow } from "../exec";
 import { SSH_FAILURE_EXIT_CODE } from "./fleet";
 import { createPrivateFolder } from "../privateFolder";
@@ -18,36 +19,73 @@ export interface SshTarget {
   /** The load balancers that can serve as the SSH jump host if the server's default jump host is down. */
   jumpHosts: readonly string[];
   forceTty?: boolean;
+  /** Test the connection first, and throw {@link ServerUnreachableError} if it fails. */
+  throwsIfUnreachable?: boolean;
 }
 
+/** The connection failed before the remote command was started. */
+export class ServerUnreachableError extends Error {}
+
 /**
- * Runs ssh on this process's terminal, with pinned host keys. The private key is passed to a temporary ssh-agent and never
- * written to a file.
+ * Runs ssh on this process's terminal, with pinned host keys.
  *
  * @returns the exit code of ssh
  */
-export async function runSshSession(reach: SshAccess, target: SshTarget): Promise<number> {
+export async function runSshSession(access: SshAccess, target: SshTarget): Promise<number> {
+  const { args, close } = await prepareSshSession(access, target);
+  try {
+    const ssh = spawn("ssh", args, { stdio: "inherit" });
+    interruptSignal.addEventListener("abort", () => ssh.kill());
+    return await waitForExit(ssh);
+  } finally {
+    close();
+  }
+}
+
+/** Yields a remote command's output lines until the command exits or `signal` aborts. Throws if the command fails. */
+export async function* readSshLines(access: SshAccess, target: SshTarget, signal: AbortSignal): AsyncGenerator<string> {
+  const { args, close } = await prepareSshSession(access, target);
+  const ssh = spawn("ssh", args, { stdio: ["ignore", "pipe", "pipe"], signal });
+  try {
+    let errors = "";
+    ssh.on("error", ({ message }) => (errors += message));
+    ssh.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
+    const closed = new Promise((resolve) => ssh.on("close", resolve));
+    yield* createInterface({ input: ssh.stdout });
+    if ((await closed) !== 0 && !signal.aborted) throw new Error(summarizeSshErrors(errors));
+  } finally {
+    ssh.kill();
+    close();
+  }
+}
+
+/**
+ * Returns the arguments for ssh, and a function that cleans up after the session. The private key is passed to a
+ * temporary ssh-agent and never written to a file.
+ */
+async function prepareSshSession(access: SshAccess, target: SshTarget): Promise<{ args: string[]; close: () => void }> {
   const folder = createPrivateFolder("ssh");
   const socket = join(folder, "agent");
   const agent = spawn("ssh-agent", ["-D", "-a", socket], { stdio: ["ignore", "pipe", "inherit"] });
+  const close = (): void => {
+    agent.kill();
+    rmSync(folder, { recursive: true, force: true });
+  };
   try {
     // Wait for ssh-agent's first output, which shows that its socket is ready.
     await Promise.race([once(agent.stdout, "data"), waitForExit(agent)]);
     const env = { ...process.env, SSH_AUTH_SOCK: socket };
     await execOrThrow("ssh-add", ["-t", String(SSH_AGENT_KEY_LIFETIME_SECONDS), "-"], {
       env,
-      input: reach.sshPrivateKey,
+      input: access.sshPrivateKey,
     });
-    const config = ["-F", writeSshConfig(folder, socket, reach.sshKnownHosts)];
-    const route = await findWorkingSshRoute(reach, target, config);
+    const config = ["-F", writeSshConfig(folder, socket, access.sshKnownHosts)];
+    const route = await findWorkingSshRoute(access, target, config);
     interruptSignal.throwIfAborted();
-    const args = [...config, ...(target.forceTty ? ["-t"] : []), ...route, "--", ...target.command];
-    const ssh = spawn("ssh", args, { stdio: "inherit" });
-    interruptSignal.addEventListener("abort", () => ssh.kill());
-    return await waitForExit(ssh);
-  } finally {
-    agent.kill();
-    rmSync(folder, { recursive: true, force: true });
+    return { args: [...config, ...(target.forceTty ? ["-t"] : []), ...route, "--", ...target.command], close };
+  } catch (error) {
+    close();
+    throw error;
   }
 }
 
@@ -59,19 +97,28 @@ async function waitForExit(child: ChildProcess): Promise<number> {
 /** Returns the ssh arguments that reach the server: through its usual jump host or, if that fails, through another one. */
 async function findWorkingSshRoute(
   { ssh }: SshAccess,
-  { server, jumpHosts }: SshTarget,
+  { server, jumpHosts, throwsIfUnreachable }: SshTarget,
   config: string[],
 ): Promise<string[]> {
   const usual = ssh[server]!.split(" ").slice(1);
   const jumpIndex = usual.indexOf("-J") + 1;
-  if (jumpIndex === 0) return usual;
+  if (jumpIndex === 0 && !throwsIfUnreachable) return usual;
   const others = jumpHosts.flatMap((name) => ssh[name]?.split(" ").at(-1) ?? []);
-  for (const jumpHost of new Set([usual[jumpIndex]!, ...others])) {
+  const routes =
+    jumpIndex === 0 ? [usual] : [...new Set([usual[jumpIndex]!, ...others])].map((host) => usual.with(jumpIndex, host));
+  let errors = "";
+  for (const route of routes) {
+    const { code, stderr } = await exec("ssh", [...config, ...route, "true"]);
     interruptSignal.throwIfAborted();
-    const route = usual.with(jumpIndex, jumpHost);
-    if ((await exec("ssh", [...config, ...route, "true"])).code !== SSH_FAILURE_EXIT_CODE) return route;
+    if (code !== SSH_FAILURE_EXIT_CODE) return route;
+    errors ||= stderr;
   }
+  if (throwsIfUnreachable) throw new ServerUnreachableError(summarizeSshErrors(errors));
   return usual;
+}
+
+function summarizeSshErrors(stderr: string): string {
+  return stderr.trim().replaceAll(/[\r\n]+/g, "; ") || "the connection was lost";
 }
 
 /** Writes an ssh configuration file, because command-line options would not apply to the jump host connection. */

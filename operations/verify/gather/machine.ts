@@ -6,6 +6,7 @@ import { STATUS_LINE_FILTER } from "../../../clients/haproxyStats";
 import { SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
 import type { ExecResult } from "../../../clients/exec";
 import { type Fleet, parseSshTimeout, SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/fleet";
+import { quoteForShell } from "../../../core/base/shell";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import type { InspectedServer } from "../checks/vrrp";
 import { listDaemons } from "../checks/daemons";
@@ -127,8 +128,4 @@ export function buildInspectionScript(machine: DeployedMachine): string {
     existsSync(roleScript) ? readScript(roleScript) : "",
     "print_sections\n",
   ].join("\n");
-}
-
-function quoteForShell(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -5,7 +5,7 @@ import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/
 import { dualStack, specOf } from "../../support/specs";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Machine } from "./machine";
-import type { ShellResult } from "./shell";
+import { runSyncOrThrow, type ShellResult } from "./shell";
 import type { Site } from "./site";
 
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
@@ -49,3 +49,13 @@ export async function pushApp(machine: Machine, node: App, files = bundleFiles(a
 
 /** Runs the bootstrap step that a group's first deployment runs on one server; see components/appServer.ts. */
 export const allowSampleApp = (machine: Machine): Promise<string> => machine.output("/opt/ha-cluster/app-founding.sh");
+
+export const BALANCER_ADDRESSES = planned.loadBalancers.map(({ internal }) => internal);
+
+/** Creates a network namespace that has the load balancers' internal addresses, and returns its name. */
+export function addBalancerAddresses(site: Site): string {
+  const namespace = site.addNamespace("lbs", ["internal"]);
+  for (const address of BALANCER_ADDRESSES)
+    runSyncOrThrow("ip", "-n", namespace, "addr", "add", `${address}/26`, "dev", "eth0");
+  return namespace;
+}

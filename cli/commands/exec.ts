@@ -1,0 +1,32 @@
+import { setInterruptHandlers } from "../../clients/interruption";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { execInApp } from "../../operations/app/execInApp";
+import { addStackOptions } from "../options";
+import { type AppServerSelection, readSelectedAppServers } from "../selectAppServers";
+import type { Subcommand } from "../subcommand";
+
+export const subcommand: Subcommand<AppServerSelection> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Run a command on one application server, in the current release and with the application's user and environment. For example: \`ha-cluster exec -- python3 manage.py shell\`.
+
+Arguments are passed literally; for variables and pipes, use \`sh -c '...'\`. Standard input is forwarded, and the command gets a terminal unless its input or output is redirected. The command is stopped when the SSH connection closes. The server logs the command line, so pass passwords on standard input.`,
+      )
+      .argument("[command...]", "the command and its arguments (default: a shell)")
+      .option("--group <name>", "the application server group; required if there are several and --server is not given")
+      .option("--server <name>", "the host name or ID of the server (default: the group's first reachable server)")
+      .passThroughOptions(),
+  exitCodes: {
+    0: "the command succeeded; its other exit codes are passed on too",
+    2: "invalid usage",
+    [SSH_FAILURE_EXIT_CODE]: "the stack could not be read, or the connection failed",
+  },
+  errorExitCode: SSH_FAILURE_EXIT_CODE,
+  run: async (options, args) => {
+    const access = await readSelectedAppServers(options);
+    // A signal ends the SSH session at once, so suppress the default "finishing the current step" message.
+    setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+    return execInApp(access, args);
+  },
+};

@@ -1,0 +1,26 @@
+#!/bin/sh
+# exec-over-ssh.sh SSHD_PID COMMAND…: the server side of `ha-cluster exec`. Runs COMMAND in the current release with
+# the application's user and environment, and stops it when the sshd process of the connection exits.
+set -eu
+
+HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/common.sh"
+. "$HERE/run-as-app.sh"
+
+sshd_pid=$1 unit=app-exec-$$.service
+shift
+
+# Escape each $ as $$, because systemd would expand variables. The final dot preserves trailing newlines.
+for argument; do
+    argument=$(printf '%s.' "$argument" | sed 's/\$/$$/g')
+    shift
+    set -- "$@" "${argument%.}"
+done
+
+# The command is a child of systemd, so sshd cannot stop it.
+setsid -f sh -c "tail --pid=$sshd_pid -f /dev/null; systemctl stop $unit" </dev/null >/dev/null 2>&1
+
+# With both --pty and --pipe, systemd-run allocates a terminal only if it has one itself. The shell converts death by a
+# signal to an exit code, because systemd would report SIGINT and SIGTERM as success.
+app_systemd_run /srv/app/current --unit="$unit" --description='ha-cluster exec' --pty --pipe --send-sighup \
+    -p IgnoreSIGPIPE=no -p MemoryMax=90% "$APP_EXEC" /bin/sh -c 'trap : INT QUIT; (exec "$$@"); exit' ha-cluster "$@"

@@ -1,0 +1,35 @@
+import { isatty } from "node:tty";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { quoteForShell } from "../../core/base/shell";
+import { runSshSession, ServerUnreachableError } from "../../clients/ssh/sshSession";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import type { AppServerAccess } from "./appServerAccess";
+
+const EXEC_SCRIPT = `${SERVER_SCRIPTS_DIR}/exec-over-ssh.sh`;
+const OUTDATED_SCRIPTS_MESSAGE = "The scripts on this server are too old for ha-cluster exec. Run: pulumi up";
+
+/**
+ * Runs a command, or a shell if `args` is empty, in the application's environment on the first reachable server. A
+ * command that may have started is never retried on another server.
+ *
+ * @returns the command's exit code
+ */
+export async function execInApp({ servers, sshAccess, jumpHosts }: AppServerAccess, args: string[]): Promise<number> {
+  const command = [
+    `[ -e ${EXEC_SCRIPT} ] || { echo '${OUTDATED_SCRIPTS_MESSAGE}' >&2; exit ${SSH_FAILURE_EXIT_CODE}; };`,
+    // The parent of the login shell is the sshd process of this connection.
+    `exec sudo -n ${EXEC_SCRIPT} "$PPID"`,
+    ...(args.length > 0 ? args : ["bash"]).map(quoteForShell),
+  ];
+  // A remote terminal would merge stderr into stdout, and alter redirected data.
+  const forceTty = [0, 1, 2].every(isatty);
+  for (const { name: server } of servers) {
+    try {
+      return await runSshSession(sshAccess, { server, command, jumpHosts, forceTty, throwsIfUnreachable: true });
+    } catch (error) {
+      if (!(error instanceof ServerUnreachableError)) throw error;
+      console.error(`Cannot connect to ${server}: ${error.message}`);
+    }
+  }
+  throw new Error("The command did not run, because no selected server is reachable. Run: ha-cluster verify");
+}

@@ -1,0 +1,118 @@
+import { setMaxListeners } from "node:events";
+import { stripVTControlCharacters } from "node:util";
+import { interruptSignal } from "../../clients/interruption";
+import { quoteForShell } from "../../core/base/shell";
+import { readSshLines } from "../../clients/ssh/sshSession";
+import type { AppServerAccess } from "./appServerAccess";
+
+export interface AppLogOptions {
+  follow?: boolean;
+  /** A duration such as `10m`, or a time in the syntax of systemd.time(7). */
+  since?: string;
+  lines?: number;
+}
+
+/** The fields that are read from `journalctl --output=json`; see systemd.journal-fields(7). */
+interface JournalRecord {
+  __REALTIME_TIMESTAMP: string;
+  /** An array of bytes if the message contains control characters or is not UTF-8. */
+  MESSAGE?: string | number[];
+  _SYSTEMD_UNIT?: string;
+  /** The unit that a message from systemd itself is about. */
+  UNIT?: string;
+}
+
+interface AppLogEntry {
+  microseconds: number;
+  text: string;
+}
+
+/** The number of lines per server without `--lines` and `--since`. */
+export const DEFAULT_LOG_LINES = { once: 100, follow: 10 };
+
+/** Matches the application's services, except the agent and the template unit that sends releases to peers. */
+const APP_UNIT_PATTERN = /^\/etc\/systemd\/system\/(app(?!-agent\.)(?:-[\w-]+)?)\.service$/;
+
+/**
+ * Prints the application's logs from all given servers. Reports a server that fails, and continues with the others.
+ *
+ * @returns whether the logs of all servers were read
+ */
+export async function printAppLogs(
+  { servers, sshAccess, jumpHosts }: AppServerAccess,
+  options: AppLogOptions,
+): Promise<boolean> {
+  const stop = new AbortController();
+  setMaxListeners(0, stop.signal);
+  interruptSignal.addEventListener("abort", () => stop.abort());
+  let isComplete = true;
+
+  const streams = servers.map(async function* ({ name: server, files }) {
+    const target = { server, jumpHosts, command: [buildJournalCommand(files, options)], throwsIfUnreachable: true };
+    try {
+      for await (const line of readSshLines(sshAccess, target, stop.signal)) yield parseLogEntry(server, line);
+    } catch (error) {
+      if (stop.signal.aborted) return;
+      isComplete = false;
+      console.error(`Cannot read the logs of ${server}: ${(error as Error).message}`);
+    }
+  });
+  await Promise.all(
+    (options.follow ? streams : [mergeByTime(streams)]).map(async (entries) => {
+      for await (const { text } of entries) {
+        // The write fails when the reader of a pipe has exited, as in `ha-cluster logs --follow | head`.
+        const error = await new Promise((resolve) => process.stdout.write(text, resolve));
+        if (error) stop.abort();
+      }
+    }),
+  );
+  return isComplete;
+}
+
+/** Builds the remote command. journalctl exits by itself when the SSH connection closes. */
+function buildJournalCommand(files: readonly { path: string }[], { follow, since, lines }: AppLogOptions): string {
+  // Name each unit, because a glob would match only the units that have already logged something.
+  const units = files
+    .flatMap(({ path }) => APP_UNIT_PATTERN.exec(path)?.[1] ?? [])
+    .flatMap((unit) => (unit.startsWith("app-job-") ? [unit, `${unit}.run`] : [unit]));
+  const journalctl = [
+    "sudo -n env TZ=UTC journalctl --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT,UNIT",
+    ...units.map((unit) => `--unit=${unit}.service`),
+  ].join(" ");
+  const print = `exec ${journalctl}${follow ? " --follow" : ""}`;
+  const printLast = `${print} --lines=${lines ?? DEFAULT_LOG_LINES[follow ? "follow" : "once"]}`;
+  if (since === undefined) return printLast;
+  const sinceOptions = `--lines=all --since=${quoteForShell(toJournalTime(since))}`;
+  if (lines === undefined) return `${print} ${sinceOptions}`;
+  // Given both limits, journalctl would print the first lines instead of the last. Pass only the stricter limit.
+  const count = `$(${journalctl} ${sinceOptions} 2>/dev/null | head -n ${lines} | wc -l)`;
+  return `if [ ${count} -lt ${lines} ]; then ${print} ${sinceOptions}; else ${printLast}; fi`;
+}
+
+/** Converts a bare duration or an ISO 8601 time in UTC, neither of which journalctl accepts on Debian 12. */
+function toJournalTime(since: string): string {
+  return /^(\d+ ?[a-z]+)+$/.test(since) ? `-${since}` : since.replace(/^([\d-]+)T([\d:.]+)Z?$/, "$1 $2");
+}
+
+function parseLogEntry(server: string, json: string): AppLogEntry {
+  const record = JSON.parse(json) as JournalRecord;
+  const microseconds = Number(record.__REALTIME_TIMESTAMP);
+  const source = (record.UNIT ?? record._SYSTEMD_UNIT ?? "app").replaceAll(/^app-|\..*/g, "");
+  const prefix = `${server} ${new Date(microseconds / 1000).toISOString()} ${source}: `;
+  // Logs contain text from the application's clients, which must not control the operator's terminal.
+  const lines = stripVTControlCharacters(Buffer.from(record.MESSAGE ?? "").toString()).split("\n");
+  return { microseconds, text: lines.map((line) => `${(prefix + line).replaceAll(/(?!\t)\p{Cc}/gu, "")}\n`).join("") };
+}
+
+/** Merges streams that are each sorted by time. */
+async function* mergeByTime(streams: AsyncGenerator<AppLogEntry, void>[]): AsyncGenerator<AppLogEntry> {
+  const heads = await Promise.all(streams.map((stream) => stream.next()));
+  for (;;) {
+    const times = heads.map((head) => (head.done ? Infinity : head.value.microseconds));
+    const index = times.indexOf(Math.min(...times));
+    const oldest = heads[index]!;
+    if (oldest.done) return;
+    yield oldest.value;
+    heads[index] = await streams[index]!.next();
+  }
+}

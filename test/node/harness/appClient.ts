@@ -1,0 +1,18 @@
+// appClient.ts FOLDER REQUEST: runs `ha-cluster exec` or `ha-cluster logs` against test machines, which have no Pulumi
+// stack. FOLDER/access describes the servers. REQUEST is JSON: the arguments for exec, or the options for logs.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { runCommand } from "../../../cli/runCommand";
+import type { AppServerAccess } from "../../../operations/app/appServerAccess";
+import { execInApp } from "../../../operations/app/execInApp";
+import { type AppLogOptions, printAppLogs } from "../../../operations/app/printAppLogs";
+
+const [folder = "", json = ""] = process.argv.slice(2);
+const access = JSON.parse(readFileSync(join(folder, "access"), "utf8")) as AppServerAccess;
+const request = JSON.parse(json) as string[] | AppLogOptions;
+process.env["TMPDIR"] = join(folder, "tmp");
+
+void runCommand(async () => {
+  if (Array.isArray(request)) return execInApp(access, request);
+  return (await printAppLogs(access, request)) ? 0 : 1;
+}, 2);
