@@ -105,6 +105,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
     why,
   });
   const ping: FirewallRule = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
+  const hasJobs = servers.apps.some(({ jobs = {} }) => Object.keys(jobs).length > 0);
   const flows: ByFirewallZone<FirewallRule[]> = {
     "lb-external": planExternalFirewallRules(spec, servers),
     "lb-internal": [
@@ -126,6 +127,8 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
         .sort((a, b) => a - b)
         .map((port) => tcp(port, balancers, "application, from load balancers")),
       tcp(HAPROXY_AGENT_PORT, balancers, "whether load balancers are to drain it"),
+      // A new server must get a response from peers that do not list it yet, or it would take them for lost.
+      ...(hasJobs ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
       tcp(RELEASE_TRANSFER_PORT, apps, "an application server takes its release from another"),
       ping,
     ],

@@ -5,6 +5,7 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { WrongCloudError } from "../recover/decide";
 import { listPendingRecoverySteps } from "../recover/pendingRecovery";
 import { checkBackups } from "./checks/backups";
+import { checkJobConnections, checkLastJobRuns } from "./checks/jobs";
 import { checkPrimaryKeys } from "./checks/primaryKeys";
 import { checkTestRestores } from "./checks/testRestores";
 import { checkCertificates } from "./checks/certificates";
@@ -226,6 +227,8 @@ export function evaluateObservations(
     ...checkVrrp(configured, allBalancersInspected),
     ...checkDatabases(configured, countAbsentDatabases(deployed, observations)),
     ...checkStorage(storage),
+    ...checkLastJobRuns(configured),
+    ...(configured.length === machines.length ? configured.flatMap(checkJobConnections) : []),
     ...checkPrimaryKeys(configured),
     ...checkBackups(configured),
     ...checkTestRestores(configured),

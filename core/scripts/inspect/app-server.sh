@@ -1,9 +1,35 @@
 #!/bin/sh
-# Adds the state of an application server's NFS mount to the output of inspect.sh. NFS_MOUNT_POINT is empty if the
-# server has no shared folders.
+# Adds the state of an application server's scheduled jobs and NFS mount to the output of inspect.sh. NFS_MOUNT_POINT
+# is empty if the server has no shared folders.
 set -eu
 
+# Prints "JOB OCCURRENCE EXIT_CODE|interrupted" from the records that run-job.sh writes.
+print_job_runs() {
+    local records job started
+    for records in "$STATE"/jobs/*; do
+        [ -s "$records/started" ] || continue
+        job=${records##*/} started=$(cat "$records/started")
+        [ -e "/run/app-jobs/$job/claimed" ] || grep -qs "^$started " "$records/finished" || echo "$job $started interrupted"
+        [ ! -e "$records/finished" ] || sed "s/^/$job /" "$records/finished"
+    done
+}
+
+# Prints each ADDRESS:PORT that job elections need and that does not respond.
+print_unreachable_job_endpoints() {
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    HERE=/opt/ha-cluster timeout 10 sh -c '. $HERE/common.sh && . $HERE/job-election.sh
+        job_list_unreachable_balancers &
+        job_read_peer_states | sed -n "s/ unreachable\$/:$AGENT_PORT/p"
+        wait' </dev/null 2>/dev/null || :
+}
+
 print_role_sections() {
+    if [ -e /etc/ha-cluster/job-settings ]; then
+        echo @job-runs
+        print_job_runs
+        echo @job-unreachable
+        print_unreachable_job_endpoints
+    fi
     [ -n "$NFS_MOUNT_POINT" ] || return 0
     echo @nfs
     # A request to an unreachable hard mount blocks until it is killed, and must not keep the SSH session's streams open.

@@ -11,6 +11,7 @@ import { FIREWALL_FILE, isManagedFile } from "./network";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
 import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
+import { STATIC_SERVER_UNIT } from "../../../core/tiers/app/staticFiles";
 import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage";
 
 const FIREWALL_DAEMON: Daemon = {
@@ -82,6 +83,13 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${APP_RELEASE_SOCKET_UNIT}`,
     },
     HAPROXY_AGENT_DAEMON,
+    {
+      unit: STATIC_SERVER_UNIT,
+      runMode: "always",
+      configPaths: /^\/etc\/app\/nginx\.conf$/,
+      configLoadedAtStartOf: "main",
+      requiresFile: `${SYSTEMD_UNIT_FOLDER}/${STATIC_SERVER_UNIT}`,
+    },
     FIREWALL_DAEMON,
   ],
 };
@@ -94,18 +102,18 @@ const TIME_TOLERANCE_SECONDS = 0.1;
 
 /** Lists every daemon that may run on the server, including those that run only if a certain file is deployed. */
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
-  const workers = files.flatMap(({ path }): Daemon[] => {
-    const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];
+  const workersAndTimers = files.flatMap(({ path }): Daemon[] => {
+    const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service|app-job-[^/]+\.timer)$/.exec(path) ?? [];
     return unit === undefined
       ? []
-      : [{ unit, runMode: "always", configPaths: NO_CONFIG_FILES_PATTERN, configLoadedAtStartOf: "main" }];
+      : [{ unit, runMode: "always", configPaths: NO_CONFIG_FILES_PATTERN, configLoadedAtStartOf: "unit" }];
   });
   const tier = findStoreOfServer({ id, role }) ?? detectDeployedDatabaseEngine(files)?.engine;
   const roleDaemons =
     role === "app-server"
       ? [getApplicationDaemon(files)]
       : (tier?.daemons ?? [detectWitnessDaemon(files) ?? []].flat());
-  return [...roleDaemons, ...DAEMONS_BY_ROLE[role], ...workers];
+  return [...roleDaemons, ...DAEMONS_BY_ROLE[role], ...workersAndTimers];
 }
 
 /** Checks that each daemon is running, is enabled at boot, and has loaded the current version of its files. */
@@ -121,7 +129,8 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
   const unit = facts.units.get(daemon.unit);
   if (!unit?.loaded) return [createFinding({ expected: "installed", found: "not installed" })];
   const findings: Finding[] = [];
-  if (unit.enabled !== "enabled") {
+  // app.service starts the static file server, which therefore needs no enabling.
+  if (unit.enabled !== "enabled" && daemon.unit !== STATIC_SERVER_UNIT) {
     findings.push(createFinding({ expected: "enabled, so that it starts at boot", found: unit.enabled }));
   }
   if (unit.needsDaemonReload) {

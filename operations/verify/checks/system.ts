@@ -70,10 +70,10 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
   return findings;
 }
 
-/** Reports failed systemd units, except those of deployed daemons, which have their own check. */
+/** Reports failed systemd units, except those of deployed daemons and scheduled jobs, which have their own checks. */
 export function checkFailedSystemdUnits(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return facts.failedUnits
-    .filter((unit) => !facts.units.has(unit))
+    .filter((unit) => !facts.units.has(unit) && !unit.startsWith("app-job-"))
     .map((unit) => ({
       check: "units",
       where: machine.name,

@@ -67,6 +67,13 @@ export interface MachineFacts {
   storage?: StorageFacts;
   /** `mounted`, `missing` or `unresponsive`. Only for application servers with shared folders. */
   nfsMount?: string;
+  /** Only for application servers with scheduled jobs. */
+  jobs?: {
+    /** The last runs on this server. `dueAt` is in Unix seconds, and `result` is an exit code or `interrupted`. */
+    runs: { job: string; dueAt: number; result: string }[];
+    /** The peers and load balancers that this server cannot reach, as `ADDRESS:PORT`. */
+    unreachable: string[];
+  };
 }
 
 export type FileFacts =
@@ -145,6 +152,12 @@ export function parseMachineFacts(
     storeWarnings: lines("store-warnings"),
     ...(sections.has("storage") && { storage: parseStorageFacts(pairs("storage"), lines("pacemaker").join("\n")) }),
     ...(sections.has("acme") && { acme: lines("acme").map(parseAcmeStatusLine) }),
+    ...(sections.has("job-runs") && {
+      jobs: {
+        runs: fields("job-runs").map(([job, dueAt, result]) => ({ job: job!, dueAt: Number(dueAt), result: result! })),
+        unreachable: lines("job-unreachable"),
+      },
+    }),
     ...(sections.has("nfs") && { nfsMount: lines("nfs")[0] }),
   };
 }

@@ -7,11 +7,31 @@ my $LEAVING = "/run/ha-cluster/leaving"; # see leaving.sh
 my $listener = IO::Socket::INET->new(LocalAddr => $ARGV[0], LocalPort => $ARGV[1], Listen => 128, ReuseAddr => 1)
     or die "cannot listen on port $ARGV[1] of $ARGV[0]: $!\n";
 
+sub read_lines {
+    open(my $file, "<", shift) or return;
+    chomp(my @lines = <$file>);
+    return @lines;
+}
+
+# Returns the state of the scheduled jobs if the client is a server of this group; see job-election.sh and run-job.sh.
+sub report_jobs {
+    my ($client) = @_;
+    return "" unless grep { $_ eq $client } read_lines("/etc/ha-cluster/neighbours");
+    my $report = "peer\n";
+    # Read the markers first, so that a run that ends in between still appears as started.
+    for (glob("/run/app-jobs/*/*")) { $report .= "$2 $1\n" if m{([^/]+)/([^/]+)$} }
+    for my $path (glob("/var/lib/ha-cluster/jobs/*/started")) {
+        my ($job) = $path =~ m{([^/]+)/started$};
+        $report .= "started $job $_\n" for read_lines($path);
+    }
+    return $report;
+}
+
 $SIG{PIPE} = "IGNORE";
 my $inode = (stat($0))[1];
 # systemd starts the one of other scripts.
 while ((stat($0))[1] == $inode) {
-    accept(my $asker, $listener) or next;
+    my $asker = $listener->accept or next;
     # By weights, as "ready" would end an operator's drain too (haproxy's configuration manual, agent-check).
-    syswrite($asker, -e $LEAVING ? "0%\n" : "100%\n");
+    syswrite($asker, (-e $LEAVING ? "0%\n" : "100%\n") . report_jobs($asker->peerhost));
 }

@@ -27,7 +27,7 @@ update_background_workers() {
         unit=${path##*/}
         keep_running_at_boot "${unit%.service}"
         # shellcheck disable=SC2046 # one word per path
-        if [ -n "$RELEASE_SWITCHED" ] || file_changed "$path" "$path.d/environment.conf" '/etc/app/*.ini' "$APP_ENV" $(app_startup_env_files) || ! systemctl -q is-active "$unit"; then
+        if [ -n "$RELEASE_SWITCHED" ] || file_changed "$path" "$path.d/environment.conf" '/etc/app/*.ini' "$APP_ENV" "$APP_PACKAGES_FILE" $(app_startup_env_files) || ! systemctl -q is-active "$unit"; then
             worker_restart "$unit"
         fi
     done

@@ -1,0 +1,93 @@
+#!/bin/sh
+# Elects the server that runs one occurrence of a scheduled job. Sourced after common.sh.
+#
+# Each server's app-agent.pl reports its job state to its peers. A server first publishes a claim and then reads its
+# peers' claims, so of two competing servers at least one sees the other. The address that sorts first wins a tie.
+# The words "peer", "claimed", "running" and "started" in the agent's response are protocol tokens.
+set -eu
+
+JOB_SETTINGS=/etc/ha-cluster/job-settings # see render/app/jobs.ts
+OWN_ADDRESS=$(setting /etc/ha-cluster/app.env LISTEN_ADDRESS)
+AGENT_PORT=$(setting $JOB_SETTINGS AGENT_PORT)
+JOB_PEERS=$(cat /etc/ha-cluster/neighbours)
+
+# win_job_election JOB OCCURRENCE CLAIM_FILE: whether this server must run the occurrence.
+win_job_election() {
+    local status=0
+    # Without the agent, peers cannot see this server's claim.
+    wait_for 5 systemctl -q is-active app-agent || fail "Skipped on this server: app-agent is not running. Run: ha-cluster verify --repair"
+    wait_for 40 run_election_round "$@" || status=$?
+    [ $status -ne 1 ] || fail "Skipped on this server: the election did not finish within 40 s. Run: ha-cluster verify"
+    return $status
+}
+
+# One round of win_job_election. Returns 0 if this server won, 1 if another round is needed, and 2 if it lost.
+run_election_round() {
+    local job="$1" occurrence="$2" claim_file="$3" rivals
+    JOB_PEER_STATES=$(job_read_peer_states)
+    [ -z "$(list_peers_reporting "started $job $occurrence")" ] || return 2
+    if [ -n "$(list_peers_reporting "running $job")" ]; then
+        log "Skipped: the previous run has not finished on $(list_peers_reporting "running $job")."
+        return 2
+    fi
+    if [ -n "$(list_peers_reporting not-a-peer)" ]; then
+        log "Skipped on this server: it is joining or leaving the group, and some peers would not see its claim."
+        return 2
+    fi
+    if [ -n "$(list_peers_reporting unreachable)" ]; then
+        if ! reaches_half_of_balancers; then
+            log "Skipped on this server: it is partitioned from a peer and from most load balancers."
+            return 2
+        fi
+        JOB_PEERS=$(list_peers_reporting peer)
+    fi
+    rivals=$(list_peers_reporting "claimed $job")
+    # shellcheck disable=SC2086 # one word per address
+    if [ "$(printf '%s\n' $rivals "$OWN_ADDRESS" | LC_ALL=C sort | head -n 1)" != "$OWN_ADDRESS" ]; then
+        rm -f "$claim_file"
+    elif [ ! -e "$claim_file" ]; then
+        : >"$claim_file"
+    elif [ -z "$rivals" ]; then
+        return 0
+    fi
+    return 1
+}
+
+list_peers_reporting() { printf '%s\n' "$JOB_PEER_STATES" | sed -n "s/^\([^ ]*\) $1\$/\1/p"; }
+
+# Queries all peers in parallel, and prefixes each line of their responses with the peer's address. Prints
+# "ADDRESS unreachable" if there is no response, and "ADDRESS not-a-peer" if this server is not in that peer's group.
+job_read_peer_states() {
+    local peer line
+    for peer in $JOB_PEERS; do
+        {
+            # Retry, because an agent restarts after an upgrade of the scripts.
+            wait_for 3 read_peer_agent "$peer" || :
+            printf '%s\n' "$AGENT_RESPONSE" | while read -r line; do echo "$peer $line"; done
+        } &
+    done
+    wait
+}
+
+read_peer_agent() {
+    AGENT_RESPONSE=$("$HERE/read-agent.pl" "$1" "$AGENT_PORT" "$OWN_ADDRESS") || AGENT_RESPONSE=unreachable
+    case $AGENT_RESPONSE in
+    *peer*) return 0 ;;
+    *%) AGENT_RESPONSE=not-a-peer ;;
+    esac
+    return 1
+}
+
+# The load balancers act as witnesses: they distinguish a lost peer from a partition that isolates this server.
+reaches_half_of_balancers() {
+    [ $((2 * $(job_list_unreachable_balancers | wc -l))) -le "$(setting $JOB_SETTINGS BALANCERS | wc -w)" ]
+}
+
+# Prints ADDRESS:PORT for each unreachable load balancer. A refused connection counts as reachable.
+job_list_unreachable_balancers() {
+    local endpoint
+    for endpoint in $(setting $JOB_SETTINGS BALANCERS); do
+        { [ "$("$HERE/ask.sh" tcp "${endpoint%:*}" "${endpoint#*:}" 3 "$OWN_ADDRESS")" != silent ] || echo "$endpoint"; } &
+    done
+    wait
+}
