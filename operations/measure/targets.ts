@@ -43,8 +43,13 @@ function buildDrillTarget(
     check &&
     (check.kind !== "http" || (options.hasBasicAuth ?? options.allow ?? options.rateLimit ?? options.redirects));
   const status = action === undefined ? 404 : "redirectToHttps" in action ? 301 : undefined;
+  // Applications such as Django reject an address as the Host header, so send the health check's host name, unless
+  // that name selects another service.
+  const hostHeader = check?.kind === "http" ? check.host : undefined;
+  const sendsHost = hostHeader !== undefined && findRoutingRule(frontend, bind, hostHeader, "/")?.action === action;
   return {
     url: `${frontend.scheme!}://${host}${port === defaultPort ? "" : `:${port}`}${check?.kind === "http" ? check.path : "/"}`,
+    ...(sendsHost && { host: hostHeader }),
     ...(status !== undefined && { status }),
     ...(check?.kind === "http" && { statusPattern: healthyStatusPattern(check) }),
     ...(acceptsRefusal && { statusPattern: "^[234]" }),

@@ -79,6 +79,7 @@ class TrafficClient {
       servername: target.servername,
     };
     const request = secureContext ? https.request(target.url, tlsOptions) : http.request(target.url, { agent: false });
+    if (target.host !== undefined) request.setHeader("Host", target.host);
     // Limit the total time. The request's own timeout would restart with every byte received.
     const timer = setTimeout(() => {
       record(`no answer within ${this.config.timeout} ms`);

@@ -11,6 +11,7 @@ export interface ClientTarget {
   /** The CA certificate, as PEM text. */
   ca?: string;
   servername?: string;
+  host?: string;
   status: number;
   /** A regular expression for the accepted statuses; overrides `status`. */
   statusPattern?: string;

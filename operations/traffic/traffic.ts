@@ -13,6 +13,8 @@ export interface TrafficTarget {
   caFile?: string;
   /** The name to send as SNI and to verify. Default: the URL's host. Required for an HTTPS URL with an IP address. */
   servername?: string;
+  /** The Host header. Default: the URL's host. */
+  host?: string;
   /** The expected HTTP status. Default: 200. */
   status?: number;
   /** A regular expression for the accepted statuses; overrides `status`. */
@@ -59,12 +61,13 @@ export class Traffic {
   ) {
     this.consecutiveSuccesses = targets.map(() => 0);
     const clientConfig: TrafficClientConfig = {
-      targets: targets.map(({ url, caFile, servername, status = 200, statusPattern, contains }) => ({
+      targets: targets.map(({ url, caFile, servername, host, status = 200, statusPattern, contains }) => ({
         url,
         status,
         ...(statusPattern === undefined ? {} : { statusPattern }),
         ...(caFile === undefined ? {} : { ca: readFileSync(caFile, "utf8") }),
         ...(servername === undefined ? {} : { servername }),
+        ...(host === undefined ? {} : { host }),
         ...(contains === undefined ? {} : { contains }),
       })),
       perSecond,

@@ -38,3 +38,11 @@ test("a drill accepts the same statuses as the service's health check", async (t
     cases.map(([, , isAccepted]) => isAccepted),
   );
 });
+
+test("a drill sends the health check's host name, unless that name selects another service", () => {
+  const web = { http: 80, healthCheck: { host: "shop.example.com" } };
+  const findHost = (services: object) =>
+    listDrillTargets(createPlan(specOf(dualStack({ services }))), tmpdir())[0]!.host;
+  assert.equal(findHost({ web }), "shop.example.com");
+  assert.equal(findHost({ web, shop: { http: 80, hosts: ["shop.example.com"] } }), undefined);
+});
