@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs ruff, mypy and go vet on the Python and Go files that are not in unchecked-files.txt. Tests need no types.
+# Runs ruff, mypy and go vet on the Python and Go files that are not in unchecked-files.txt. Tests and examples need no types.
 # shellcheck disable=SC1090,SC2154
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 list_new_files() { git ls-files --cached --others --exclude-standard -- "$@" | grep -vxFf test/unchecked-files.txt || :; }
 
 mapfile -t python_files < <(list_new_files '*.py')
-mapfile -t python_sources < <(list_new_files '*.py' ':!test' ':!lab/tests')
+mapfile -t python_sources < <(list_new_files '*.py' ':!test' ':!lab/tests' ':!docs')
 mapfile -t go_files < <(list_new_files '*.go')
 echo "checking ${#python_files[@]} Python files and ${#go_files[@]} Go files"
 

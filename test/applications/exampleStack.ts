@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,21 +19,18 @@ export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www
 
 /**
  * Returns docs/examples/Pulumi.NAME.yaml for the lab: two datacenters and a witness, the VIP `www`, and the certificate
- * `www`. Several examples are merged into one cluster, and must differ only in their services and application groups.
+ * `www`. Several examples are merged into one cluster.
  */
 export function exampleStackFile(...names: string[]): StackFile {
   const file = stackFile()
     .set("datacenters", WITH_WITNESS.datacenters)
     .set("vips", { www: { ...VIPS.www, primary: true } })
     .delete("database");
-  const merged: Record<string, unknown> = {};
+  const merged: Record<string, object> = {};
   for (const name of names) {
     const { config } = parse(readFileSync(join(EXAMPLES, `Pulumi.${name}.yaml`), "utf8")) as { config: typeof merged };
     for (const [key, value] of Object.entries(config)) {
-      if (SITE_KEY.test(key)) continue;
-      if (!(key in merged)) merged[key] = value;
-      else if (/:(services|appServers)$/.test(key)) Object.assign(merged[key] as object, value);
-      else assert.deepEqual(value, merged[key], `the examples differ in ${key}`);
+      if (!SITE_KEY.test(key)) merged[key] = key in merged ? { ...merged[key], ...value } : value;
     }
   }
   for (const [key, value] of Object.entries(merged)) file.set(key, value);

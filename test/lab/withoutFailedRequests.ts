@@ -26,7 +26,9 @@ export async function withoutFailedRequests(
     path,
     of = cluster,
     ...load
-  }: { path?: string; of?: LabCluster } & Partial<Pick<RolloutTrafficOptions, "perSecond" | "totalPerSecond">> = {},
+  }: { path?: string; of?: LabCluster } & Partial<
+    Pick<RolloutTrafficOptions, "perSecond" | "totalPerSecond" | "targets">
+  > = {},
 ): Promise<MeasuredRollout> {
   const folder = temporaryFolder();
   try {

@@ -1,0 +1,12 @@
+"""The database settings and schema. Running this file creates the missing tables."""
+
+from os import environ
+
+from sqlalchemy import Column, Integer, MetaData, Table, Text, create_engine, make_url
+
+# pool_pre_ping replaces connections that a database failover has closed.
+engine = create_engine(make_url(environ["DATABASE_URL"]).set(drivername="mysql+pymysql"), pool_pre_ping=True)
+notes = Table("fastapi_notes", MetaData(), Column("id", Integer, primary_key=True), Column("text", Text))
+
+if __name__ == "__main__":
+    notes.metadata.create_all(engine)
