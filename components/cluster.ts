@@ -17,6 +17,7 @@ import { waitForOldConnections, pushTransitionalConfigs } from "./transitions";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission";
 import { DatabaseServer } from "./databaseServer";
+import { GroupIsolation } from "./groupIsolation";
 import { removeOldSshKeys } from "./login";
 import { LoadBalancer } from "./loadBalancer";
 import { ExistingMachines } from "./machines/existing";
@@ -68,7 +69,9 @@ export class Cluster extends pulumi.ComponentResource {
       ...createScriptManifest(nodeFiles, SERVER_SCRIPTS_DIR),
       ...(Object.keys(releases).length > 0 && { releases: toRecordedReleases(releases) }),
     };
-    super("ha-cluster:index:Cluster", name, inputs, opts);
+    const isolation = args.change.isolatesAppGroups && !args.inPart ? new GroupIsolation(name) : undefined;
+    const options = isolation ? pulumi.mergeOptions(opts, { transformations: [isolation.addErrorHook] }) : opts;
+    super("ha-cluster:index:Cluster", name, inputs, options);
     const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);
@@ -95,7 +98,11 @@ export class Cluster extends pulumi.ComponentResource {
     const { balancers, databases, stores, apps } = declareInRolloutOrder(plan, args.change, ready, {
       declareConnectionDrainWait: (dependencies, loadBalancer: LoadBalancer | undefined) =>
         waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
-      balancer: (node, dependencies) => new LoadBalancer(node.id, { context, node, gate: dependencies }, parent),
+      balancer: (node, dependencies) => {
+        // Existing application hosts are updated first, and the load balancers must wait for all of their groups.
+        const gate = [...dependencies, ...(isolation?.listDeclaredServers() ?? [])];
+        return new LoadBalancer(node.id, { context, node, gate }, parent);
+      },
       database: (node, jump, dependencies) =>
         node.role === "witness"
           ? new Witness(node.id, { context, node, jump, gate: dependencies }, parent)
@@ -104,7 +111,11 @@ export class Cluster extends pulumi.ComponentResource {
         node.role === "storage"
           ? new StorageServer(node.id, { context, node, jump, gate: dependencies }, parent)
           : new StoreServer(node.id, { context, node, jump, gate: dependencies }, parent),
-      app: (node, jump, dependencies) => new AppServer(node.id, { context, node, jump, gate: dependencies }, parent),
+      app: (node, jump, dependencies) => {
+        const declare = (gate: PrerequisiteResources, turn?: Promise<unknown>): AppServer =>
+          new AppServer(node.id, { context, node, jump, gate, turn }, parent);
+        return isolation ? isolation.declareServer(node, dependencies, declare) : declare(dependencies);
+      },
     });
 
     let finished: PrerequisiteResources = [...balancers, ...apps].map(({ done }) => done);

@@ -1,4 +1,4 @@
-import type * as pulumi from "@pulumi/pulumi";
+import * as pulumi from "@pulumi/pulumi";
 import type { InternalServer } from "../core/plan/plan";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
@@ -18,12 +18,14 @@ export interface InternalServerArgs<Node> {
   jump: LoadBalancer | undefined;
   /** The resources that must complete before this server is changed. */
   gate: PrerequisiteResources;
+  /** If set, nothing is pushed to the server until this promise resolves. */
+  turn?: Promise<unknown> | undefined;
 }
 
 /** Declares a server that is only on the internal network, and the commands that install its configuration. */
 export function declareInternalServer(
   parent: pulumi.Resource,
-  { context, node, jump, gate: dependencies }: InternalServerArgs<InternalServer>,
+  { context, node, jump, gate: dependencies, turn }: InternalServerArgs<InternalServer>,
   extraSteps: Pick<ServerDeploymentArgs, "bootstrapStep" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
   // Wait until the load balancer that serves as SSH jump host is configured. Loading its firewall for the first time
@@ -32,6 +34,7 @@ export function declareInternalServer(
   const before = (ssh: SshConnection): pulumi.Resource[] =>
     prepareServerForStop(node, ssh, context, { parent }, prerequisites);
   const machine = context.machines.internalServer(node, jump?.ssh, before, parent);
+  const ready = afterHostKeyInstalled(node.id, machine, context, prerequisites);
   const done = pushToServer(
     node.id,
     {
@@ -44,7 +47,7 @@ export function declareInternalServer(
       ...extraSteps,
     },
     { parent },
-    afterHostKeyInstalled(node.id, machine, context, prerequisites),
+    turn ? pulumi.output(turn).apply(() => ready) : ready,
   );
   return { machine, done };
 }

@@ -21,7 +21,7 @@ import {
   type ConnectionDrainPause,
   planConnectionDrainPause,
 } from "./transitions";
-import { findServersWithRelease } from "./releases";
+import { findServersWithRelease, hasIndependentReleases } from "./releases";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
 import { isDecommissioned, mayBeBlockedByPeerFirewall, REMOVAL_REASON } from "./departures";
@@ -152,6 +152,8 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorO
   password?: PasswordRotation;
   /** IDs of the application servers to which the configured application release was already uploaded. */
   serversWithRelease: string[];
+  /** Whether the other application groups proceed when one fails. False in a run that stops servers. */
+  isolatesAppGroups: boolean;
 }
 
 export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
@@ -290,6 +292,7 @@ export function computeClusterChange(
     versions,
     ...(password && { password }),
     serversWithRelease: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
+    isolatesAppGroups: resized.length + replaced.length === 0 && hasIndependentReleases(plan, deployed),
     ...planSshAccess(formatSshUserAndKeyVersions(plan), versions, { existing, reachable, rebuilt }),
   };
 }

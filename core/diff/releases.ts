@@ -1,6 +1,6 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
 import type { Deployed } from "./deployed";
-import { MIGRATION_COMMAND_PATH } from "../tiers/app/release";
+import { MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
 import { fileInBundle } from "./files";
 import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 
@@ -50,6 +50,21 @@ export function sortAppServersForRollout(
     host === undefined ? 3 + rolloutRank(deployedIds.has(id), migrates) : rolloutRank(onHosts.has(id), migrates);
   const healthRank = ({ id }: PlannedAppServer): number => Number(!unhealthy.includes(id));
   return nodes.toSorted((a, b) => rank(a) - rank(b) || healthRank(a) - healthRank(b));
+}
+
+/**
+ * Names the set of application servers whose rollout stops when one of them fails. Groups with the same release form
+ * one chain, because one group may run the migration for all of them.
+ */
+export function releaseChainOf({ release, group }: PlannedAppServer): string {
+  return release ?? `groups/${group}`;
+}
+
+/** Whether this run deploys a release, and the stack has another application group that can proceed if it fails. */
+export function hasIndependentReleases({ appServers }: Plan, { bundles }: Pick<Deployed, "bundles">): boolean {
+  const getsRelease = ({ id, release }: PlannedAppServer): boolean =>
+    release !== undefined && !fileInBundle(bundles[id] ?? "", TARGET_RELEASE_FILE).includes(`\n${release}\n`);
+  return new Set(appServers.map(releaseChainOf)).size > 1 && appServers.some(getsRelease);
 }
 
 function rolloutRank(isDeployed: boolean, migrates: boolean): number {

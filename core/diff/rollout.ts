@@ -6,7 +6,7 @@ import { rerunReasonAfterInterruption } from "./pushTriggers";
 import type { Change } from "./change";
 import type { Deployed, StateResource, LastRollout, ActiveSecretVersions } from "./deployed";
 import { renderConfigTextByServer, diffBundles, applyBundleDiff } from "./files";
-import { sortAppServersForRollout } from "./releases";
+import { releaseChainOf, sortAppServersForRollout } from "./releases";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
 import { selectSecretVersionsToRecord } from "./secretVersions";
 import { getStoreNameOfServer } from "../tiers/store/stores";
@@ -272,12 +272,16 @@ export function createRolloutRecord(
   ];
   roles.forEach((nodes, index) => {
     const number = mustUpdateRolesSerially(change) ? index + 1 : 1;
-    for (const { id, role } of nodes) {
+    for (const node of nodes) {
+      const { id, role } = node;
+      const chain: RolloutStep["chain"] = [
+        number,
+        role === "app-server" && change.isolatesAppGroups ? releaseChainOf(node) : role,
+      ];
       const text = texts[id]!;
       if (bundles[id] === undefined) made.push(id);
-      else if (bundles[id] !== text) steps.push({ id, chain: [number, role], text });
-      else if (change.transitions[id]?.open === true)
-        steps.push({ id, after: change.pushTriggers[id]!, chain: [number, role], text });
+      else if (bundles[id] !== text) steps.push({ id, chain, text });
+      else if (change.transitions[id]?.open === true) steps.push({ id, after: change.pushTriggers[id]!, chain, text });
     }
   });
   return {
