@@ -7,6 +7,17 @@ import type { PrerequisiteResources } from "./context";
 /** How long a failure is delayed for one other server. Pulumi does not notify the program of every reason to stop. */
 const SERVER_TIMEOUT_MS = 30 * 60_000;
 
+interface Signal {
+  promise: Promise<void>;
+  resolve: () => void;
+}
+
+function createSignal(): Signal {
+  let resolve!: () => void;
+  const promise = new Promise<void>((done) => (resolve = done));
+  return { promise, resolve };
+}
+
 interface TrackedServer {
   node: PlannedAppServer;
   dependencies: PrerequisiteResources;
@@ -23,8 +34,9 @@ interface TrackedServer {
  */
 export class GroupIsolation {
   private readonly servers = new Map<pulumi.Resource, TrackedServer>();
-  private readonly failures = new Map<string | undefined, PromiseWithResolvers<void>>();
+  private readonly failures = new Map<string | undefined, Signal>();
   private readonly hook: pulumi.ErrorHook;
+  private delayedCount = 0;
 
   constructor(name: string) {
     this.hook = new pulumi.ErrorHook(`${name}-finish-other-groups`, async (failed) => {
@@ -70,8 +82,8 @@ export class GroupIsolation {
   }
 
   /** @param chain undefined for the resources that belong to no application server */
-  private failureOf(chain: string | undefined): PromiseWithResolvers<void> {
-    if (!this.failures.has(chain)) this.failures.set(chain, Promise.withResolvers());
+  private failureOf(chain: string | undefined): Signal {
+    if (!this.failures.has(chain)) this.failures.set(chain, createSignal());
     return this.failures.get(chain)!;
   }
 
@@ -81,10 +93,12 @@ export class GroupIsolation {
     const node = servers.find((each) => each.node.id === id)?.node;
     this.failureOf(node && releaseChainOf(node)).resolve();
     if (!node) return;
+    const aborted = this.failureOf(undefined);
+    // Each delayed failure occupies one of the workers that `pulumi up --parallel` allows.
+    if (++this.delayedCount === Number(process.env["PULUMI_NODEJS_PARALLEL"])) aborted.resolve();
     void pulumi.log.warn(
       `appServers.${node.group}: the rollout stopped at ${node.id}. The error is reported after the other groups have finished`,
     );
-    const aborted = this.failureOf(undefined);
     for (const { settled } of servers) {
       const timeout = sleep(SERVER_TIMEOUT_MS, "timeout", { ref: false });
       if ((await Promise.race([settled, aborted.promise, timeout])) === "timeout") aborted.resolve();

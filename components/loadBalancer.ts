@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { mustRelaxHealthChecks, withRelaxedHealthChecks } from "../core/diff/healthTransition";
+import { isBackendTransitionDue, withTransitionalBackends } from "../core/diff/backendTransition";
 import type { PlannedLoadBalancer } from "../core/plan/plan";
 import { bundleFiles } from "../core/render/bundle";
 import type { ClusterContext, PrerequisiteResources } from "./context";
@@ -22,12 +22,12 @@ export class LoadBalancer extends pulumi.ComponentResource {
   readonly ssh: SshConnection;
   /**
    * Completes when this load balancer serves the planned configuration. If `finishTransition` is set, HAProxy still
-   * uses temporary, more lenient health checks at that point.
+   * uses transitional backend settings at that point.
    */
   readonly done: pulumi.Resource;
   /**
-   * Declares the command that replaces HAProxy's temporary, lenient health checks with the final configuration. Set
-   * only when an application release and its health check change in the same `pulumi up`.
+   * Declares the command that replaces the transitional backend settings with the final configuration. Set only in a run
+   * that needs them; see core/diff/backendTransition.ts.
    */
   readonly finishTransition?: (dependencies: PrerequisiteResources) => pulumi.Resource;
 
@@ -55,8 +55,8 @@ export class LoadBalancer extends pulumi.ComponentResource {
       { parent: this },
       afterHostKeyInstalled(node.id, machine, context, args.gate),
     );
-    const transition = context.change.healthTransition;
-    const isDue = mustRelaxHealthChecks(transition);
+    const transition = context.change.backendTransition;
+    const isDue = isBackendTransitionDue(transition);
     const relaxed =
       transition && (isDue || transition.previouslyTransitioned.includes(node.id))
         ? declareOneTimeCommand(
@@ -64,7 +64,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
             {
               ssh: machine.ssh,
               script: buildPushCommand(node.role, "files"),
-              stdin: bundleFiles(context.content(withRelaxedHealthChecks(node, transition)).files),
+              stdin: bundleFiles(context.content(withTransitionalBackends(node, transition)).files),
               attempts: SSH_CONNECT_ATTEMPTS.booting,
               label: transition.label,
               isDue,

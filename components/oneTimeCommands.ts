@@ -119,13 +119,13 @@ export function setDatabaseUserPasswords(
  */
 export function pushTransitionalFiles(
   name: string,
-  { role, files, ...step }: OneTimeCommandArgs & { role: Role; files: ConfigFile[] },
+  { role, ...step }: OneTimeCommandArgs & { role: Role; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
   return declareOneTimeCommand(
     `${name}-between`,
-    { ...step, script: buildPushCommand(role, "files"), stdin: bundleFiles(files) },
+    { ...step, script: buildPushCommand(role, "files") },
     opts,
     dependencies,
   );

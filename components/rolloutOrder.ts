@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../core/diff/change";
-import { mustRelaxHealthChecks } from "../core/diff/healthTransition";
+import { isBackendTransitionDue } from "../core/diff/backendTransition";
 import { sortAppServersForRollout } from "../core/diff/releases";
 import {
   mustUpdateRolesSerially,
@@ -73,7 +73,7 @@ export function declareInRolloutOrder<
     | "replaced"
     | "pause"
     | "outdatedPrefixLength"
-    | "healthTransition"
+    | "backendTransition"
     | keyof UpdateOrderFacts
   >,
   dependencies: PrerequisiteResources,
@@ -93,14 +93,13 @@ export function declareInRolloutOrder<
     sortAppServersForRollout(plan.appServers, change),
     ({ host }) => host !== undefined,
   );
-  // When an application release and its health check change together, application servers wait until every load
-  // balancer has the temporary, lenient health check.
-  const relaxesChecks = mustRelaxHealthChecks(change.healthTransition);
+  // Application servers wait until every load balancer has the transitional backend settings, if the run needs any.
+  const hasBackendTransition = isBackendTransitionDue(change.backendTransition);
   const addHosts = (after: PrerequisiteResources): void => {
     for (const node of hosts)
       apps.push(factories.app(node, undefined, apps.length > 0 ? dependOnLastServer(apps) : after));
   };
-  if (!relaxesChecks) addHosts(dependencies);
+  if (!hasBackendTransition) addHosts(dependencies);
   const start = apps.length > 0 ? dependOnLastServer(apps) : dependencies;
   const addBalancers = (nodes: PlannedLoadBalancer[], after: PrerequisiteResources): void => {
     for (const node of nodes) {
@@ -163,8 +162,8 @@ export function declareInRolloutOrder<
   }
   // Update application servers only after the data stores and storage are healthy and the database users exist.
   const users = plan.database?.access ? dependOnLastServer(databases) : [];
-  const relaxed = relaxesChecks ? dependOnLastServer(balancers) : [];
-  if (relaxesChecks) addHosts(relaxed);
+  const relaxed = hasBackendTransition ? dependOnLastServer(balancers) : [];
+  if (hasBackendTransition) addHosts(relaxed);
   const first = factories.declareConnectionDrainWait(
     [...afterOthers(), ...storesDone, ...users, ...relaxed],
     balancers[0],

@@ -6,7 +6,7 @@ import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { ConnectToDeployedServer } from "./decommission";
 import type { SshConnection } from "./machines/machine";
 import { sleepOnServer, pushTransitionalFiles } from "./oneTimeCommands";
-import { renderTemporaryConfigFiles } from "../core/diff/transitions";
+import { renderTemporaryBundle } from "../core/diff/transitions";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
@@ -34,7 +34,7 @@ export function pushTransitionalConfigs(
     // The security groups must allow a new port before any server connects to it.
     const done = pushTransitionalFiles(
       node.id,
-      { ...args, files: renderTemporaryConfigFiles(plan, node, move, nodeFiles.samples) },
+      { ...args, stdin: renderTemporaryBundle(plan, node, change, nodeFiles.samples) },
       opts,
       move.isDue ? [...previous, ...machines.shared] : [],
     );

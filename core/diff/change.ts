@@ -8,7 +8,7 @@ import {
   type ActiveSecretVersions,
 } from "./deployed";
 import { computePushTrigger } from "./pushTriggers";
-import { type HealthCheckRelaxation, planHealthCheckRelaxation } from "./healthTransition";
+import { type BackendTransition, planBackendTransition } from "./backendTransition";
 import {
   type SshAccessChanges,
   planSshAccess,
@@ -146,7 +146,7 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorO
   transitions: Record<string, TemporaryServerConfig>;
   /** The wait for old connections to close, after the load balancers are updated and before the applications are. */
   pause?: ConnectionDrainPause;
-  healthTransition?: HealthCheckRelaxation;
+  backendTransition?: BackendTransition;
   versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
   password?: PasswordRotation;
@@ -221,7 +221,7 @@ export function computeClusterChange(
   };
   const transitions = planTemporaryConfigs(plan, kept, deployed);
   const pause = planConnectionDrainPause(transitions, kept, deployed);
-  const healthTransition = planHealthCheckRelaxation(plan, deployed);
+  const backendTransition = planBackendTransition(plan, deployed);
   const existing = [...kept, ...unfinished];
   const reachable = existing.filter((pair) => !isBeingRepaired(pair));
   const keys = existing.flatMap(({ current: { user } }) =>
@@ -288,7 +288,7 @@ export function computeClusterChange(
     ) as Change["preliminaryPushTriggers"],
     transitions,
     ...(pause && { pause }),
-    ...(healthTransition && { healthTransition }),
+    ...(backendTransition && { backendTransition }),
     versions,
     ...(password && { password }),
     serversWithRelease: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),

@@ -32,7 +32,6 @@ import {
 } from "./checks/stores";
 import { checkTlsChange } from "./checks/tls";
 import {
-  checkAppEditsInTwoStepRollout,
   checkReadPortReuse,
   checkTwoStepRolloutPrerequisites,
   checkVrrpTransition,
@@ -96,7 +95,6 @@ export function checkDiff(
     ...checkVrrpTransition(plan, deployed, change),
     ...checkTwoStepRolloutPrerequisites(plan, deployed, change),
     ...checkReadPortReuse(plan, change),
-    ...firstProblemPerPath(checkAppEditsInTwoStepRollout(deployed, change)),
     ...checkAddressConflicts(plan, deployed, change),
     ...checkFailedServers(change),
     ...checkDecommissionSupport(change),

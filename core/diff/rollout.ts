@@ -1,7 +1,7 @@
 import type { SampleAppFiles } from "../tiers/app/samples";
 import { digestPem } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
-import { bundleFiles } from "../render/bundle";
+import { isBackendTransitionDue } from "./backendTransition";
 import { rerunReasonAfterInterruption } from "./pushTriggers";
 import type { Change } from "./change";
 import type { Deployed, StateResource, LastRollout, ActiveSecretVersions } from "./deployed";
@@ -10,7 +10,7 @@ import { releaseChainOf, sortAppServersForRollout } from "./releases";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
 import { selectSecretVersionsToRecord } from "./secretVersions";
 import { getStoreNameOfServer } from "../tiers/store/stores";
-import { renderTemporaryConfigFiles } from "./transitions";
+import { renderTemporaryBundle } from "./transitions";
 import { jumpHostDatacenterOf } from "../plan/servers";
 
 /**
@@ -254,7 +254,7 @@ export function createRolloutRecord(
   for (const { planned: node } of change.kept) {
     const move = change.transitions[node.id];
     if (move?.isDue !== true || !change.protectedServers.includes(node.id)) continue;
-    const text = bundleFiles(renderTemporaryConfigFiles(plan, node, move, samples));
+    const text = renderTemporaryBundle(plan, node, change, samples);
     steps.push({ id: node.id, between: move.label, chain: [0, "between"], text });
   }
   const texts = renderConfigTextByServer(plan, samples);
@@ -263,21 +263,26 @@ export function createRolloutRecord(
   // balancer is new.
   const databases = sortForUpdate(plan.databases, change);
   const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
+  // After transitional backends, the load balancers finish last. Any of them may have its other new settings earlier.
+  const balancers = sortForUpdate(plan.loadBalancers, change);
+  const finishesBalancersLast = isBackendTransitionDue(change.backendTransition);
+  const chainOf = (node: PlannedServer, stage: number): RolloutStep["chain"] => {
+    if (node.role === "load-balancer" && finishesBalancersLast) return [1, node.id];
+    return [stage, node.role === "app-server" && change.isolatesAppGroups ? releaseChainOf(node) : node.role];
+  };
   const roles: readonly (readonly PlannedServer[])[] = [
-    sortForUpdate(plan.loadBalancers, change),
+    finishesBalancersLast ? [] : balancers,
     [...databases.filter((each) => !waiting.includes(each)), ...waiting],
     [...orderStoreServers(plan.stores, change).flat(), ...(plan.witness ? [plan.witness] : [])],
     ...(plan.storage ? [sortForUpdate(plan.storage.servers, change)] : []),
     sortAppServersForRollout(plan.appServers, change),
+    finishesBalancersLast ? balancers : [],
   ];
   roles.forEach((nodes, index) => {
     const number = mustUpdateRolesSerially(change) ? index + 1 : 1;
     for (const node of nodes) {
-      const { id, role } = node;
-      const chain: RolloutStep["chain"] = [
-        number,
-        role === "app-server" && change.isolatesAppGroups ? releaseChainOf(node) : role,
-      ];
+      const { id } = node;
+      const chain = chainOf(node, number);
       const text = texts[id]!;
       if (bundles[id] === undefined) made.push(id);
       else if (bundles[id] !== text) steps.push({ id, chain, text });

@@ -6,9 +6,11 @@ import { describeClientImpact } from "./clientImpact";
 import type { Change } from "./change";
 import type { Deployed } from "./deployed";
 import { changedFiles } from "./files";
-import { describeRelaxedHealthChecks } from "./healthTransition";
+import { describeRelaxedHealthChecks } from "./backendTransition";
 import type { PlannedServer } from "../plan/plan";
 import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
+import { APP_PACKAGES_FILE } from "../tiers/app/optionFiles";
+import { STATIC_SERVER_UNIT } from "../tiers/app/staticFiles";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
 import { needsSampleAppRestart } from "../tiers/app/samples";
@@ -23,6 +25,9 @@ const APP_RESTART_FILES = [
   "/etc/ha-cluster/environment",
   "/etc/systemd/system/app.service.d/environment.conf",
   SHARED_FOLDERS_FILE,
+  APP_PACKAGES_FILE,
+  "/etc/app/nginx.conf",
+  `/etc/systemd/system/${STATIC_SERVER_UNIT}`,
   ...Object.values(RUNTIMES).flatMap(({ capacity, renderConfigFiles: files }) =>
     files(capacity).map(({ path }) => path),
   ),
@@ -141,7 +146,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     ...describeStaleReplacePermissions(change),
     ...describeZoneMoves(change),
     ...describeCapacityChanges(change.kept, deployed),
-    ...describeRelaxedHealthChecks(change.healthTransition),
+    ...describeRelaxedHealthChecks(change.backendTransition),
     ...describePasswordOverlap(change),
     ...describeKeyRemovals(change),
     ...describeClientImpact(deployed, bundles),

@@ -1,8 +1,9 @@
 import type { InterfaceAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
 import { applyRolloutOverrides, type RolloutOverrides } from "../plan/transition";
-import { type Bind, isWebSocketBackend } from "../plan/haproxy";
-import { parseRequestCapacities, describeCapacityDecrease, describeCapacityIncrease } from "./capacity";
-import { maxConcurrentRequestsPerService } from "../tiers/app/capacity";
+import type { Bind } from "../plan/haproxy";
+import { type BackendTransition, withTransitionalBackends } from "./backendTransition";
+import { describeCapacityDecrease } from "./capacity";
+import { renderTemporaryAppBundle } from "./temporaryAppBundle";
 import { requireDatabaseCluster } from "../tiers/database/cluster";
 import {
   pickOverridableVrrpSettings,
@@ -17,12 +18,12 @@ import { fileInBundle } from "./files";
 import { hasTemporaryConfig, listPossiblyDeployedConfigs } from "./pushedBundles";
 import type { PlannedAndDeployedServer } from "./matched";
 import type { SampleAppFiles } from "../tiers/app/samples";
-import type { ConfigFile } from "../base/file";
-import { renderAppServerFiles, renderServerFiles } from "../render/files";
+import { bundleFiles } from "../render/bundle";
+import { renderServerFiles } from "../render/files";
 
 /**
  * A server's transitional configuration. It is needed when two sides must agree on a setting but are updated one server
- * at a time: application ports and capacity, database endpoints, the gateway, VRRP settings and load balancer
+ * at a time: application ports, database endpoints, the gateway, VRRP settings and load balancer
  * addresses.
  *
  * First the load balancers support both the old and the new value. Then the servers behind them are updated, with
@@ -31,6 +32,8 @@ import { renderAppServerFiles, renderServerFiles } from "../render/files";
 export interface TemporaryServerConfig {
   /** An application server's old TCP ports, to which the load balancers may still connect. Empty for other roles. */
   previousPorts: number[];
+  /** The files of an application server's last completed push. Absent for other roles. */
+  deployedBundle?: string | undefined;
   /** The old settings that a load balancer keeps supporting during the rollout. Absent for other roles. */
   transition?: RolloutOverrides;
   /** A description of the change, appended to the remote command. A new text makes Pulumi rerun the command. */
@@ -59,10 +62,6 @@ interface DeployedConnectionSettings {
   gateways: string[];
   /** The TCP port on which each application answers now, by IP address, if it may not use the planned port yet. */
   appPortsByAddress: Record<string, number>;
-  /**
-   * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
-   */
-  connectionLimits: Record<string, number>;
   adverts: VrrpSettingsByInstance[];
   /** The old addresses that each load balancer may still have, by ID. Empty if no load balancer has any. */
   previousAddresses: Record<string, InterfaceAddress[]>;
@@ -78,12 +77,13 @@ export function planTemporaryConfigs(
   return Object.fromEntries(
     kept.flatMap(({ planned, current }): [string, TemporaryServerConfig][] => {
       const { transitionLabel } = current;
-      const { why, ...own } = planTemporaryServerConfig(
+      const { why, ...settings } = planTemporaryServerConfig(
         planned,
         listPossiblyDeployedConfigs(current, deployed),
         plan,
         found,
       );
+      const own = { ...settings, ...(planned.role === "app-server" && { deployedBundle: deployed.bundles[planned.id] }) };
       if (why.length > 0) {
         const label = why.join(", ");
         // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
@@ -126,20 +126,6 @@ function collectConnectionSettings(
         return port === undefined || listeningPorts.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
     ),
-    connectionLimits: Object.fromEntries(
-      kept.flatMap(({ planned, current }): [string, number][] => {
-        if (planned.role !== "app-server") return [];
-        const texts = listPossiblyDeployedConfigs(current, deployed);
-        const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
-          ({ name, servers }) =>
-            !isWebSocketBackend(name) && servers.some(({ address }) => address === planned.internal),
-        );
-        return describeCapacityIncrease(planned, texts).map(() => [
-          planned.internal,
-          maxConcurrentRequestsPerService(Math.min(...parseRequestCapacities(planned, texts)), backends.length),
-        ]);
-      }),
-    ),
     adverts: balancers.map(parseVrrpAdvertSettings),
     previousAddresses: findOldAddresses(kept, deployed),
   };
@@ -174,7 +160,6 @@ function planTemporaryServerConfig(
     oldDatabaseReadEndpoints: readers,
     gateways,
     appPortsByAddress: ports,
-    connectionLimits,
     adverts: currentAdverts,
     previousAddresses,
   }: DeployedConnectionSettings,
@@ -199,7 +184,6 @@ function planTemporaryServerConfig(
       gateways,
       adverts,
       ports,
-      connectionLimits,
       previousAddresses,
     };
     return { previousPorts: [], transition, why };
@@ -217,7 +201,6 @@ function planTemporaryServerConfig(
     ...(findOldReadEndpoints(texts, plan)
       ? [planned ? `readers at ${formatEndpoint(planned)}` : "no port for readers"]
       : []),
-    ...describeCapacityIncrease(node, texts),
   ];
   return { previousPorts, why };
 }
@@ -313,15 +296,18 @@ function findOldGateways(bundles: readonly string[], { internal }: Plan): string
 }
 
 /** Renders a server's temporary configuration files for the first step of a two-step rollout. */
-export function renderTemporaryConfigFiles(
+export function renderTemporaryBundle(
   plan: Plan,
   node: PlannedServer,
-  move: TemporaryServerConfig,
+  { transitions, backendTransition }: { transitions: Record<string, TemporaryServerConfig>; backendTransition?: BackendTransition },
   samples: SampleAppFiles,
-): ConfigFile[] {
-  // Leave out the application release, which a later step deploys.
-  if (node.role === "app-server")
-    return renderAppServerFiles(plan, { ...node, release: undefined }, samples, move.previousPorts);
-  const between = node.role === "load-balancer" ? applyRolloutOverrides(plan, node, move.transition!) : { plan, node };
-  return renderServerFiles(between.plan, between.node, samples);
+): string {
+  const { deployedBundle, previousPorts, transition } = transitions[node.id]!;
+  if (node.role !== "load-balancer") {
+    const bundle = deployedBundle ?? bundleFiles(renderServerFiles(plan, node, samples));
+    return node.role === "app-server" ? renderTemporaryAppBundle(plan, node, bundle, previousPorts) : bundle;
+  }
+  const balancer = backendTransition ? withTransitionalBackends(node, backendTransition) : node;
+  const between = applyRolloutOverrides(plan, balancer, transition!);
+  return bundleFiles(renderServerFiles(between.plan, between.node, samples));
 }

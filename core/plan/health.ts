@@ -10,7 +10,7 @@ export interface HttpCheck extends Required<Omit<HealthCheck, "status">>, Pick<H
   kind: "http";
   /**
    * Additional HTTP statuses that count as healthy: `default` adds 401, 403 and 404. `any` accepts every status, and is
-   * used while a rollout changes the health check (core/diff/healthTransition.ts).
+   * used while a rollout changes the health check (core/diff/backendTransition.ts).
    */
   accepts?: "default" | "any";
 }

@@ -32,11 +32,6 @@ export interface RolloutOverrides {
   adverts: Record<string, VrrpAdvertOverride>;
   /** The old port of each application server that has not moved to its new port yet, keyed by IP address. */
   ports: Record<string, number>;
-  /**
-   * The temporary haproxy `maxconn` of each application server that does not have its planned process and thread counts
-   * yet, keyed by IP address.
-   */
-  connectionLimits: Record<string, number>;
   /** The old external IP addresses that each load balancer keeps in addition to its new ones, keyed by server id. */
   previousAddresses: Record<string, InterfaceAddress[]>;
 }
@@ -45,7 +40,7 @@ export interface RolloutOverrides {
 export function applyRolloutOverrides(
   plan: Plan,
   node: PlannedLoadBalancer,
-  { endpoints: writers, readers = [], gateways, adverts, ports, connectionLimits, previousAddresses }: RolloutOverrides,
+  { endpoints: writers, readers = [], gateways, adverts, ports, previousAddresses }: RolloutOverrides,
 ): { plan: Plan; node: PlannedLoadBalancer } {
   const { firewall, database } = plan;
   const endpoints = [...writers, ...readers];
@@ -70,13 +65,7 @@ export function applyRolloutOverrides(
     })),
     backends: node.haproxy.backends.map((backend) => ({
       ...backend,
-      servers: backend.servers.map((each) => {
-        const port = ports[each.address] ?? each.port;
-        const maxConnections = backend.hasComputedLimit
-          ? (connectionLimits[each.address] ?? each.maxConnections)
-          : each.maxConnections;
-        return { ...each, port, ...(maxConnections !== undefined && { maxConnections }) };
-      }),
+      servers: backend.servers.map((each) => ({ ...each, port: ports[each.address] ?? each.port })),
     })),
   };
   return {

@@ -11,6 +11,7 @@ import { VRRP_PASSWORD_FILE } from "./keepalived";
 import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "./app/environment";
 import { loadBalancerInterfaceStanzas, renderInterfaceAddressList, renderInterfaceStanzas } from "./network";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
+import { PROXIED_APP_ENDPOINT, servesStaticFiles } from "../tiers/app/staticFiles";
 import { getAppRuntime } from "../tiers/app/runtimes";
 import { listCredentialPaths, renderBackendFiles } from "./backendOptions";
 import { renderOwnConfigFiles, renderOwnSecretFiles } from "./ownConfig";
@@ -107,13 +108,18 @@ ${Object.entries(defaultTimeoutsInUse(node.haproxy))
  * @param files all files that the host gets, except secrets
  */
 export function renderAppHostAdoptionSettings(node: PlannedAppServer, files: readonly ConfigFile[]): string {
-  const { host, internal, port } = node;
+  const { host, internal } = node;
   const { cacheDirectory } = getAppRuntime(node);
   return `ROLE=app-server
 RELEASE=${host!.release}
 ADDRESS=${internal}
-PORTS=${port} ${RELEASE_TRANSFER_PORT} ${HAPROXY_AGENT_PORT}
+PORTS=${listAppHostPorts(node).join(" ")}
 ${cacheDirectory === undefined ? "" : `FOLDER=${cacheDirectory}\n`}${renderManagedPaths([...files.map(({ path }) => path), APP_DATABASE_CREDENTIALS_FILE, SECRET_ENVIRONMENT_FILE])}`;
+}
+
+/** The TCP ports that the application and its helper services listen on. */
+export function listAppHostPorts(node: PlannedAppServer): number[] {
+  return [node.port, RELEASE_TRANSFER_PORT, HAPROXY_AGENT_PORT, ...(servesStaticFiles(node) ? [PROXIED_APP_ENDPOINT.port] : [])];
 }
 
 function renderManagedPaths(paths: readonly string[]): string {

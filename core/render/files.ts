@@ -253,21 +253,10 @@ export function renderDatabaseFiles(plan: Plan, node: PlannedDatabase): ConfigFi
   ];
 }
 
-/**
- * Renders an application server's configuration files.
- *
- * @param previousPorts ports that load balancers may still connect to, which are redirected to the current port
- */
-export function renderAppServerFiles(
-  plan: Plan,
-  node: PlannedAppServer,
-  samples: SampleAppFiles,
-  previousPorts: readonly number[] = [],
-): ConfigFile[] {
-  const redirects = previousPorts.map((from) => ({ from, to: node.port }));
+export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples: SampleAppFiles): ConfigFile[] {
   return [
     // On an existing host, ha-cluster manages only the application.
-    ...(node.host ? [] : renderInternalServerFiles(plan, node, { redirects })),
+    ...(node.host ? [] : renderInternalServerFiles(plan, node)),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_OOM_POLICY_FILE,
     ...renderRuntimeFiles(node),
@@ -290,7 +279,8 @@ const SYSCTLS_BY_ROLE: Partial<Record<InternalServer["role"], string>> = {
   database: DATABASE_SYSCTLS,
 };
 
-function renderInternalServerFiles(plan: Plan, node: InternalServer, extras?: NftablesOptions): ConfigFile[] {
+/** Renders the network, firewall and other system files of a server behind the load balancers. */
+export function renderInternalServerFiles(plan: Plan, node: InternalServer, extras?: NftablesOptions): ConfigFile[] {
   const stanzas = internalServerInterfaceStanzas(plan, node);
   return [
     ...renderBootNetworkFiles(plan, stanzas),

@@ -24,9 +24,12 @@ export function getHostRequirements(spec: Spec, machines: ExistingMachines, plan
       interfaces: spec.interfaces,
       release: host.release,
     })),
-    applications: plan.appServers.map(({ hostname, internal, port, host, runtime }) => ({
-      ...{ name: hostname, internal, ports: [port, RELEASE_TRANSFER_PORT, HAPROXY_AGENT_PORT], release: host!.release },
-      folder: getAppRuntime({ runtime }).cacheDirectory,
+    applications: plan.appServers.map((node) => ({
+      name: node.hostname,
+      internal: node.internal,
+      ports: listAppHostPorts(node),
+      release: node.host!.release,
+      folder: getAppRuntime(node).cacheDirectory,
     })),
     vips,
     routerIds: [ipv4, ...(vips.ipv6.length > 0 ? [ipv6] : []), internal],

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
-import { withRelaxedHealthChecks } from "../../core/diff/healthTransition";
+import { withTransitionalBackends } from "../../core/diff/backendTransition";
 import { until } from "../../clients/poll";
 import { createPlan, type Plan } from "../../core/plan/plan";
 import { stackOnExistingHosts, specOf } from "../support/specs";
@@ -92,7 +92,7 @@ for (const release of TESTABLE_RELEASES) {
     test("during a transition, a release that lacks the new path stays up", async (t) => {
       const planned = planWith({ path: "/ready?status=410", status: 204 });
       const transition = { backends: ["web"], previouslyTransitioned: [], label: "" };
-      planned.loadBalancers = planned.loadBalancers.map((node) => withRelaxedHealthChecks(node, transition));
+      planned.loadBalancers = planned.loadBalancers.map((node) => withTransitionalBackends(node, transition));
       await expectCheckResult(await open(t, planned), "L7OK/410");
     });
   });

@@ -3,9 +3,11 @@ import { hash } from "node:crypto";
 import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../core/diff/change";
 import type { Deployed, StateResource } from "../../core/diff/deployed";
 import { parseRequestCapacities } from "../../core/diff/capacity";
+import { isBackendTransitionDue, withTransitionalBackends } from "../../core/diff/backendTransition";
+import { renderLoadBalancerFiles } from "../../core/render/files";
 import { COMMAND_TYPE } from "../../core/diff/commands";
 import { renderConfigTextByServer } from "../../core/diff/files";
-import { changesLoadBalancerAddresses, renderTemporaryConfigFiles } from "../../core/diff/transitions";
+import { changesLoadBalancerAddresses, renderTemporaryBundle } from "../../core/diff/transitions";
 import { createRolloutRecord, type RolloutRecord } from "../../core/diff/rollout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
@@ -110,7 +112,7 @@ export class SimulatedCluster {
       const move = change.transitions[node.id];
       if (node.role === "load-balancer" && changesLoadBalancerAddresses(move)) this.addAddresses(node);
       if (move?.isDue !== true) continue;
-      const stdin = bundleFiles(renderTemporaryConfigFiles(now, node, move, SAMPLES));
+      const stdin = renderTemporaryBundle(now, node, change, SAMPLES);
       const command = { create: `push # ${move.label}`, stdin };
       steps.push({ name: `${node.id}-between`, id: node.id, host: server.sshAddress, command });
     }
@@ -121,15 +123,22 @@ export class SimulatedCluster {
       const config = `push${afterwards(change.pushTriggers[id])}`;
       steps.push({ name: `${id}-config`, id, host, command: { create: config, stdin: texts[id]! } });
     };
+    const { backendTransition } = change;
+    const lastSteps: Step[] = [];
     for (const node of now.loadBalancers) {
       steps.push({ name: `${node.id}-external`, port: node });
       push(node.id, node.external.ipv4);
+      if (!backendTransition || !isBackendTransitionDue(backendTransition)) continue;
+      const config = steps.pop()!;
+      const stdin = bundleFiles(renderLoadBalancerFiles(now, withTransitionalBackends(node, backendTransition)));
+      steps.push({ ...config, name: `${node.id}-relaxed-checks`, command: { create: `push # ${backendTransition.label}`, stdin } });
+      lastSteps.push(config);
     }
     for (const { id } of now.databases) push(id);
     if (change.pause?.isDue === true)
       steps.push({ name: "ports-pause", command: { create: `sleep # ${change.pause.label}` } });
     for (const { id } of now.appServers) push(id);
-    const due = steps.filter(({ name, command, port }) =>
+    const due = [...steps, ...lastSteps].filter(({ name, command, port }) =>
       port
         ? ownAddresses(port).join() !== this.ports.get(port.id)!.recorded.join()
         : JSON.stringify(command) !== JSON.stringify(this.commands.get(name)),

@@ -5,9 +5,6 @@ import { certificatePath } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
 import type { RolloutOverrides } from "../../plan/transition";
 import { renderVips } from "../../render/network";
-import { bundleFiles } from "../../render/bundle";
-import { renderEnvironmentFiles } from "../../render/app/environment";
-import { renderWorkerUnits } from "../../render/app/workers";
 import {
   type VrrpSettingsByInstance,
   parseVrrpAdvertSettings,
@@ -17,7 +14,7 @@ import {
 import type { Change } from "../change";
 import { formatEndpoint, plannedReadEndpoint } from "../database";
 import type { Deployed } from "../deployed";
-import { changedFiles, fileInBundle } from "../files";
+import { fileInBundle } from "../files";
 import { changesLoadBalancerAddresses } from "../transitions";
 import { listPossiblyDeployedConfigs } from "../pushedBundles";
 import { configKeyForAddressChange } from "./addresses";
@@ -120,31 +117,6 @@ export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem
     },
   ];
 }
-
-/**
- * Refuses to change an application's environment variables or workers during a two-step rollout. The temporary
- * configuration is installed before the secrets and the release that the new settings may need.
- */
-export function checkAppEditsInTwoStepRollout({ bundles }: Deployed, { kept, transitions }: Change): Problem[] {
-  return kept.flatMap(({ planned }) => {
-    if (planned.role !== "app-server" || transitions[planned.id]?.isDue !== true) return [];
-    const now = bundleFiles([...renderEnvironmentFiles(planned), ...renderWorkerUnits(planned)]);
-    const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) =>
-      APP_ENV_AND_WORKER_FILE_PATTERN.test(path),
-    );
-    if (changed.length === 0) return [];
-    return [
-      {
-        path: formatKeyPath(["appServers", planned.group]),
-        cause: `changes variables or workers in the same run as the two-step change "${transitions[planned.id]!.label}", which reaches the applications before their secrets and releases`,
-        hint: "use two runs, one for each change",
-      },
-    ];
-  });
-}
-
-/** Matches the files that hold user-defined variables and worker units. */
-const APP_ENV_AND_WORKER_FILE_PATTERN = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
 
 /**
  * Names the planned VIPs, IPv6 address and certificates that a load balancer does not have yet. The internal VIP is

@@ -8,7 +8,7 @@ import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
 import { parseDeployedState } from "../../../core/diff/parseState";
-import { renderTemporaryConfigFiles } from "../../../core/diff/transitions";
+import { renderTemporaryBundle } from "../../../core/diff/transitions";
 
 /** The address of the first application server in the rendered files. Tests do not start the others. */
 export const RENDERED_APP_ADDRESS = "198.51.100.223";
@@ -46,7 +46,7 @@ export function testNetworkSpec(changes: RawStack = {}): Spec {
 /** Renders the configuration bundles for the load balancers of three datacenters. */
 export function renderBalancerBundles(changes: RawStack = {}): BalancerBundles {
   const planned = createPlan(testNetworkSpec(changes));
-  return bundlePerBalancer(planned, (node) => renderLoadBalancerFiles(planned, node));
+  return bundlePerBalancer(planned, (node) => bundleFiles(renderLoadBalancerFiles(planned, node)));
 }
 
 /** Renders the transitional bundles that load balancers run during the change from `before` to `now`. */
@@ -57,7 +57,7 @@ export function renderTransitionBundles(before: RawStack, now: RawStack): Balanc
     parseDeployedState(stateOf(createPlan(testNetworkSpec(before)))),
   );
   return bundlePerBalancer(planned, (node) =>
-    renderTemporaryConfigFiles(planned, node, transitions[node.id]!, SAMPLES),
+    renderTemporaryBundle(planned, node, { transitions }, SAMPLES),
   );
 }
 
@@ -65,9 +65,9 @@ type BalancerBundles = [lb1: string, lb2: string, lb3: string];
 
 function bundlePerBalancer(
   { loadBalancers }: Plan,
-  files: (node: PlannedLoadBalancer) => ConfigFile[],
+  render: (node: PlannedLoadBalancer) => string,
 ): BalancerBundles {
   const nodes = [...loadBalancers].sort((a, b) => (a.id < b.id ? -1 : 1));
-  const [lb1, lb2, lb3] = nodes.map((node) => bundleFiles(files(node)));
+  const [lb1, lb2, lb3] = nodes.map(render);
   return [lb1!, lb2!, lb3!];
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../core/diff/change";
-import { planHealthCheckRelaxation } from "../../../core/diff/healthTransition";
+import { planBackendTransition } from "../../../core/diff/backendTransition";
 import { parseDeployedState } from "../../../core/diff/parseState";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan, type Plan } from "../../../core/plan/plan";
@@ -29,7 +29,7 @@ function onHosts(release: string, healthCheck: HealthCheck): Plan {
 
 describe("a health check transition is planned", () => {
   const relaxed = (from: Plan, to: Plan): string[] =>
-    planHealthCheckRelaxation(to, parseDeployedState(stateOf(from)))?.backends ?? [];
+    planBackendTransition(to, parseDeployedState(stateOf(from)))?.backends ?? [];
 
   test("when the release changes and the check has a new path or becomes strict", () => {
     assert.deepEqual(relaxed(inCloud("one", "/old"), inCloud("two", "/new")), ["web"]);
@@ -46,7 +46,7 @@ describe("a health check transition is planned", () => {
     const [old, next] = [inCloud("one", "/old"), inCloud("two", "/new")];
     const state = parseDeployedState(stateOf(old));
     state.bundles["app-dc1-1"] = parseDeployedState(stateOf(next)).bundles["app-dc1-1"]!;
-    assert.deepEqual(planHealthCheckRelaxation(old, state)?.backends, ["web"]);
+    assert.deepEqual(planBackendTransition(old, state)?.backends, ["web"]);
   });
 });
 

@@ -15,7 +15,7 @@ import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/spe
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/diff/parseState";
-import { renderTemporaryConfigFiles } from "../../../../core/diff/transitions";
+import { renderTemporaryBundle } from "../../../../core/diff/transitions";
 
 const planFor = (raw: RawStack): Plan => createPlan(specOf(raw));
 const advertsFromPlan = (raw: RawStack): VrrpSettingsByInstance =>
@@ -100,7 +100,7 @@ describe("VRRP advert compatibility between load balancers", () => {
       );
       for (const node of planFor(raw(now)).loadBalancers) {
         const between = parseVrrpAdvertSettings(
-          bundleFiles(renderTemporaryConfigFiles(planFor(raw(now)), node, transitions[node.id]!, SAMPLES)),
+          renderTemporaryBundle(planFor(raw(now)), node, { transitions }, SAMPLES),
         );
         const { transport, members } = between["INTERN"]!;
         assert.deepEqual([between["EXTERN"]!.transport, transport], [now, before]);

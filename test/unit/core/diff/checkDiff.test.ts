@@ -30,13 +30,6 @@ describe("refused changes to a running cluster", () => {
     /serversNamed: app/,
   );
   testRefusedChange(
-    "changing environment variables and the application port in the same run",
-    { now: dualStack({ appServers: { app: { port: 8081, environment: { MODE: "new" } } } }) },
-    "appServers.app",
-    /changes variables or workers in the same run as/,
-    /use two runs/,
-  );
-  testRefusedChange(
     "renaming the customer",
     { now: dualStack({ customer: "acme" }) },
     "customer",

@@ -10,7 +10,9 @@ describe("changing an application's port", () => {
   test("one run updates the applications, the load balancers, and the applications again", () => {
     const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
     const change = world.change(planForSettings(onPort(9000)));
-    assert.deepEqual(change.transitions["app-dc1-1"], {
+    const { deployedBundle, ...transition } = change.transitions["app-dc1-1"]!;
+    assert.match(deployedBundle!, /^LISTEN_PORT=8080$/m);
+    assert.deepEqual(transition, {
       previousPorts: [8080],
       label: "port 8080 to 9000",
       isDue: true,
@@ -53,9 +55,9 @@ describe("changing an application's concurrent request limit", () => {
   test("an increase updates the applications before the load balancers", () => {
     const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
     const change = world.change(planForSettings(more));
-    assert.equal(change.transitions["app-dc1-1"]?.label, "24 to 96 requests at a time");
-    assert.equal(change.transitions["lb-dc1"], undefined);
-    assert.equal(world.up(more), 3 + 3 + 1 + 3);
+    assert.deepEqual(change.transitions, {});
+    assert.deepEqual(Object.values(change.backendTransition!.connectionLimits!), [11, 11, 11]);
+    assert.equal(world.up(more), 3 + 3 + 3);
     world.assertConvergedOn(more);
     assert.equal(world.up(more), 0);
   });

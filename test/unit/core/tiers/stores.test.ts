@@ -19,7 +19,7 @@ import { stateOf } from "../../../support/state";
 import { minimalStoreConfig } from "../../../support/vendors";
 import * as fixture from "../../operations/verify/fixtures/cluster";
 import { parseDeployedState } from "../../../../core/diff/parseState";
-import { renderTemporaryConfigFiles } from "../../../../core/diff/transitions";
+import { renderTemporaryBundle } from "../../../../core/diff/transitions";
 
 const stores = { redis: {} };
 const WITH_UNUSED_REDIS = dualStack({ stores });
@@ -160,7 +160,7 @@ describe("stores", () => {
     const at = (vip: string): RawStack => ({ ...WITH_USED_REDIS, internal: { cidr: "198.51.100.0/24", vip } });
     const { planned, change } = diffStacks(at("198.51.100.1"), at("198.51.100.2"));
     const node = planned.loadBalancers[0]!;
-    const text = bundleFiles(renderTemporaryConfigFiles(planned, node, change.transitions[node.id]!, SAMPLES));
+    const text = renderTemporaryBundle(planned, node, change, SAMPLES);
     assert.deepEqual(text.match(/bind \S+:6379/g), ["bind 198.51.100.2:6379", "bind 198.51.100.1:6379"]);
     assert.equal(change.transitions["redis-dc1"]?.isDue, true);
   });

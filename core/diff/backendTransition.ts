@@ -1,0 +1,132 @@
+import { type Backend, isWebSocketBackend } from "../plan/haproxy";
+import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
+import {
+  parseDefaultCheckHosts,
+  HEALTH_CHECKS_FILE,
+  HEALTH_SETTINGS_FILE,
+  formatHealthCheckLine,
+} from "../render/probes";
+import { TARGET_RELEASE_FILE } from "../tiers/app/release";
+import { maxConcurrentRequestsPerService } from "../tiers/app/capacity";
+import { hasKnownKeepAlive } from "../tiers/app/entryPoint";
+import { describeCapacityIncrease, parseRequestCapacities } from "./capacity";
+import type { Deployed } from "./deployed";
+import { fileInBundle } from "./files";
+import type { HttpCheck } from "../plan/health";
+
+/**
+ * HAProxy settings that fit both the old and the new application, for a run that changes its health check, capacity or
+ * entry point. The load balancers get these settings first. Then the application servers are updated, and only then
+ * the load balancers get their planned configuration.
+ */
+export interface BackendTransition {
+  /** Names of the HAProxy backends whose health checks accept any HTTP status during this run. May be empty. */
+  backends: string[];
+  /** The `maxconn` of each server that may not have its increased capacity yet, by address. */
+  connectionLimits?: Record<string, number>;
+  /** Addresses of the servers whose old or new entry point does not support connection reuse, while the other does. */
+  withoutReuse?: string[];
+  /**
+   * IDs of the load balancers to which an earlier `pulumi up` pushed transitional backends. The Pulumi
+   * Command that did so stays declared, so that later previews show no change.
+   */
+  previouslyTransitioned: string[];
+  /** A shell comment that contains the run number, so that Pulumi runs the remote command again. */
+  label: string;
+}
+
+export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTransition | undefined {
+  const { bundles, rollout, relaxedChecks: previouslyTransitioned = [] } = deployed;
+  // After an interrupted run, a server may also have the files which that run was pushing.
+  const possibleBundles = (id: string): string[] =>
+    bundles[id] === undefined ? [] : [bundles[id], ...(rollout.isComplete ? [] : (rollout.possibleBundles[id] ?? []))];
+  const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
+    ({ check, servers }) =>
+      check.kind === "http" &&
+      plan.appServers.some(
+        ({ id, internal, release }) =>
+          release !== undefined &&
+          servers.some(({ address }) => address === internal) &&
+          possibleBundles(id).some(
+            (text) =>
+              !readBundledFileLines(text, TARGET_RELEASE_FILE).includes(release) &&
+              mayDeployedAppFailHealthCheck(check, text),
+          ),
+      ),
+  ).map(({ name }) => name);
+  const transition = {
+    backends,
+    connectionLimits: Object.fromEntries(plan.appServers.flatMap((node) => planConnectionLimit(plan, node, possibleBundles(node.id)))),
+    withoutReuse: plan.appServers
+      .filter((node) => possibleBundles(node.id).some((text) => changesKeepAliveSupport(node, text)))
+      .map(({ internal }) => internal),
+    previouslyTransitioned,
+    label: `rollout ${rollout.number + 1}`,
+  };
+  return isBackendTransitionDue(transition) || previouslyTransitioned.length > 0 ? transition : undefined;
+}
+
+/** Returns the `maxconn` that fits the server's deployed capacity, if the planned capacity is higher. */
+function planConnectionLimit(plan: Plan, node: PlannedAppServer, bundles: readonly string[]): [address: string, limit: number][] {
+  const services = plan.loadBalancers[0]!.haproxy.backends.filter(
+    ({ name, servers }) => !isWebSocketBackend(name) && servers.some(({ address }) => address === node.internal),
+  );
+  if (services.length === 0 || describeCapacityIncrease(node, bundles).length === 0) return [];
+  return [[node.internal, maxConcurrentRequestsPerService(Math.min(...parseRequestCapacities(node, bundles)), services.length)]];
+}
+
+function changesKeepAliveSupport(node: PlannedAppServer, bundle: string): boolean {
+  const [, key, value] = /^(\w+)=(.*)/m.exec(fileInBundle(bundle, "/etc/ha-cluster/entry-point")) ?? [];
+  return hasKnownKeepAlive(node) !== hasKnownKeepAlive({ runtime: node.runtime, ...(key && { [key]: value }) });
+}
+
+/**
+ * Whether the deployed application release may fail this health check, because it was only tested with other checks.
+ */
+function mayDeployedAppFailHealthCheck(check: HttpCheck, bundle: string): boolean {
+  if (fileInBundle(bundle, HEALTH_CHECKS_FILE) === "") return false;
+  if (!readBundledFileLines(bundle, HEALTH_CHECKS_FILE).includes(formatHealthCheckLine(check))) return true;
+  const wasDefault = parseDefaultCheckHosts(fileInBundle(bundle, HEALTH_SETTINGS_FILE)).includes(check.host);
+  return wasDefault && check.path === "/healthz" && check.accepts === undefined;
+}
+
+function readBundledFileLines(bundle: string, path: string): string[] {
+  return fileInBundle(bundle, path).split("\n");
+}
+
+export function isBackendTransitionDue(transition: BackendTransition | undefined): boolean {
+  const { backends = [], connectionLimits = {}, withoutReuse = [] } = transition ?? {};
+  return backends.length + Object.keys(connectionLimits).length + withoutReuse.length > 0;
+}
+
+/** Returns a copy of the load balancer with the transitional settings in its backends. */
+export function withTransitionalBackends(
+  node: PlannedLoadBalancer,
+  { backends: relaxed, connectionLimits = {}, withoutReuse = [] }: BackendTransition,
+): PlannedLoadBalancer {
+  const backends = node.haproxy.backends.map(({ reuse, ...backend }): Backend => {
+    const { name, check, servers, options, hasComputedLimit } = backend;
+    const isReuseConfigured = options?.httpReuse !== undefined || options?.grpc === true;
+    const keepsReuse = isReuseConfigured || !servers.some(({ address }) => withoutReuse.includes(address));
+    return {
+      ...backend,
+      ...(reuse && keepsReuse && { reuse }),
+      check: check.kind === "http" && relaxed.includes(name) ? { ...check, accepts: "any" } : check,
+      servers: servers.map((server) => {
+        const maxConnections = hasComputedLimit && connectionLimits[server.address];
+        return maxConnections ? { ...server, maxConnections } : server;
+      }),
+    };
+  });
+  return { ...node, haproxy: { ...node.haproxy, backends } };
+}
+
+/** Returns a preview line for each service whose health check accepts any HTTP status during this `pulumi up`. */
+export function describeRelaxedHealthChecks(transition: BackendTransition | undefined): string[] {
+  return (transition?.backends ?? [])
+    .filter((name) => !isWebSocketBackend(name))
+    .map(
+      (name) =>
+        `${name}: the release and the health check change together; the load balancers accept any status until every server runs the new release, and are then updated a second time`,
+    );
+}

@@ -1,0 +1,40 @@
+import type { Plan, PlannedAppServer } from "../plan/plan";
+import { renderAppEnvironment } from "../render/app/files";
+import { bundleFiles } from "../render/bundle";
+import { renderInternalServerFiles } from "../render/files";
+import { applyBundleDiff, fileInBundle } from "./files";
+
+const APP_ENV_FILE = "/etc/ha-cluster/app.env";
+
+/** The consecutive lines of app.env that locate the database. */
+const DATABASE_ENDPOINT_LINES = /^(DATABASE_(HOST|PORT|READ_PORT)=.*\n)+/m;
+
+/**
+ * Renders an application server's files for the first step of a two-step rollout: the deployed application, with the
+ * planned network, port and database endpoint. This step precedes the upload of scripts, secrets and the release, which
+ * any other new setting of the application may need.
+ *
+ * @param previousPorts ports that load balancers may still connect to, which are redirected to the planned port
+ */
+export function renderTemporaryAppBundle(
+  plan: Plan,
+  node: PlannedAppServer,
+  deployedBundle: string,
+  previousPorts: readonly number[],
+): string {
+  const read = (path: string): string => fileInBundle(deployedBundle, path);
+  const readVariable = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(read(APP_ENV_FILE))?.[1] ?? "unknown";
+  const listenPort = new RegExp(`(?<=PORT=|--port |${node.internal}:)${readVariable("LISTEN_PORT")}\\b`, "g");
+  const withPlannedPort = (path: string): string => read(path).replaceAll(listenPort, String(node.port));
+  const [endpoint] = DATABASE_ENDPOINT_LINES.exec(renderAppEnvironment(node, plan.database))!;
+  const redirects = previousPorts.map((from) => ({ from, to: node.port }));
+  const changed = [
+    withPlannedPort(APP_ENV_FILE).replace(DATABASE_ENDPOINT_LINES, endpoint),
+    withPlannedPort("/etc/systemd/system/app.service"),
+    withPlannedPort("/etc/app/nginx.conf"),
+    // The data stores share the internal VIP with the database.
+    read("/etc/ha-cluster/environment").replaceAll(`_HOST="${readVariable("DATABASE_HOST")}"`, `_HOST="${plan.internal.vip}"`),
+    bundleFiles(renderInternalServerFiles(plan, node, { redirects })),
+  ];
+  return applyBundleDiff(deployedBundle, changed.join(""));
+}
