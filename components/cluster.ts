@@ -70,7 +70,7 @@ export class Cluster extends pulumi.ComponentResource {
       ...(Object.keys(releases).length > 0 && { releases: toRecordedReleases(releases) }),
     };
     const isolation = args.change.isolatesAppGroups && !args.inPart ? new GroupIsolation(name) : undefined;
-    const options = isolation ? pulumi.mergeOptions(opts, { transformations: [isolation.addErrorHook] }) : opts;
+    const options = isolation ? pulumi.mergeOptions(opts, { transformations: [isolation.addHooks] }) : opts;
     super("ha-cluster:index:Cluster", name, inputs, options);
     const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };

@@ -4,8 +4,11 @@ import { releaseChainOf } from "../core/diff/releases";
 import type { PlannedAppServer } from "../core/plan/plan";
 import type { PrerequisiteResources } from "./context";
 
-/** How long a failure is delayed for one other server. Pulumi does not notify the program of every reason to stop. */
-const SERVER_TIMEOUT_MS = 30 * 60_000;
+/**
+ * How long Pulumi may be idle before a delayed failure is reported. The program is not notified when Pulumi stops
+ * starting steps, as it does after Ctrl-C or after the failure of another resource.
+ */
+const MAX_IDLE_SECONDS = 60;
 
 interface Signal {
   promise: Promise<void>;
@@ -34,22 +37,40 @@ interface TrackedServer {
  */
 export class GroupIsolation {
   private readonly servers = new Map<pulumi.Resource, TrackedServer>();
-  private readonly failures = new Map<string | undefined, Signal>();
-  private readonly hook: pulumi.ErrorHook;
-  private delayedCount = 0;
+  private readonly failures = new Map<string, Signal>();
+  /** The URNs of the resources that Pulumi is creating or updating. */
+  private readonly running = new Set<string>();
+  private lastActivityMs = 0;
+  private readonly hooks: pulumi.ResourceHookBinding = {};
 
   constructor(name: string) {
-    this.hook = new pulumi.ErrorHook(`${name}-finish-other-groups`, async (failed) => {
-      await this.delayFailure(failed.name);
+    // Pulumi's mocks cannot register hooks.
+    if (!("registerErrorHook" in (pulumi.runtime.getMonitor() ?? {}))) return;
+    const recordEnd = ({ urn }: { urn: string }): void => {
+      this.running.delete(urn);
+      this.lastActivityMs = Date.now();
+    };
+    const started = [new pulumi.ResourceHook(`${name}-step-started`, ({ urn }) => void this.running.add(urn))];
+    const ended = [new pulumi.ResourceHook(`${name}-step-ended`, recordEnd)];
+    const failed = new pulumi.ErrorHook(`${name}-step-failed`, async (step) => {
+      recordEnd(step);
+      await this.delayFailure(step.name);
       return false; // no retry
     });
+    this.hooks = {
+      beforeCreate: started,
+      beforeUpdate: started,
+      afterCreate: ended,
+      afterUpdate: ended,
+      onError: [failed],
+    };
   }
 
-  /** Must apply to the whole cluster: when any other resource fails, the remaining groups can no longer finish. */
-  readonly addErrorHook: pulumi.ResourceTransformation = ({ props, opts }) => ({
-    props,
-    opts: { ...opts, hooks: { ...opts.hooks, onError: [...(opts.hooks?.onError ?? []), this.hook] } },
-  });
+  /** Must apply to the whole cluster, because the other groups may wait for any of its resources. */
+  readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) =>
+    resource instanceof pulumi.CustomResource
+      ? { props, opts: { ...opts, hooks: { ...this.hooks, ...opts.hooks } } }
+      : undefined;
 
   /**
    * Declares an application server. Its dependencies on other chains are replaced with the promise `turn`, which also
@@ -64,7 +85,10 @@ export class GroupIsolation {
     const turn = Promise.all(dependencies.flatMap((each) => this.servers.get(each)?.settled ?? []));
     const server = declare(this.skipOtherChains(chain, dependencies), turn);
     const updated = new Promise((resolve) => server.done.urn.apply(resolve));
-    const settled = turn.then(() => Promise.race([updated, this.failureOf(chain).promise]));
+    const settled = turn.then(async () => {
+      await Promise.race([updated, this.failureOf(chain).promise]);
+      this.lastActivityMs = Date.now();
+    });
     this.servers.set(server.done, { node, dependencies, settled });
     return server;
   }
@@ -81,27 +105,23 @@ export class GroupIsolation {
     });
   }
 
-  /** @param chain undefined for the resources that belong to no application server */
-  private failureOf(chain: string | undefined): Signal {
+  private failureOf(chain: string): Signal {
     if (!this.failures.has(chain)) this.failures.set(chain, createSignal());
     return this.failures.get(chain)!;
   }
 
-  private async delayFailure(resourceName: string): Promise<void> {
+  /** Resolves when Pulumi may report the failure of this resource. */
+  async delayFailure(resourceName: string): Promise<void> {
     const servers = [...this.servers.values()];
     const id = /^(.+)-(?:secrets|release|release-room|config)$/.exec(resourceName)?.[1];
     const node = servers.find((each) => each.node.id === id)?.node;
-    this.failureOf(node && releaseChainOf(node)).resolve();
     if (!node) return;
-    const aborted = this.failureOf(undefined);
-    // Each delayed failure occupies one of the workers that `pulumi up --parallel` allows.
-    if (++this.delayedCount === Number(process.env["PULUMI_NODEJS_PARALLEL"])) aborted.resolve();
+    this.failureOf(releaseChainOf(node)).resolve();
     void pulumi.log.warn(
       `appServers.${node.group}: the rollout stopped at ${node.id}. The error is reported after the other groups have finished`,
     );
-    for (const { settled } of servers) {
-      const timeout = sleep(SERVER_TIMEOUT_MS, "timeout", { ref: false });
-      if ((await Promise.race([settled, aborted.promise, timeout])) === "timeout") aborted.resolve();
-    }
+    const finished = Promise.all(servers.map(({ settled }) => settled));
+    while (!(await Promise.race([finished, sleep(1000)])))
+      if (this.running.size === 0 && Date.now() - this.lastActivityMs > MAX_IDLE_SECONDS * 1000) return;
   }
 }

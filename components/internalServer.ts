@@ -47,7 +47,7 @@ export function declareInternalServer(
       ...extraSteps,
     },
     { parent },
-    turn ? pulumi.output(turn.then(() => true)).apply(() => ready) : ready,
+    turn ? pulumi.output(turn.then(() => true)).apply(() => pulumi.output(ready)) : ready,
   );
   return { machine, done };
 }

@@ -1,8 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Role } from "../core/plan/servers";
 import type { KeyKind, KeyPair } from "../core/secrets/openssh";
-import type { ConfigFile } from "../core/base/file";
-import { bundleFiles } from "../core/render/bundle";
 import { buildPushCommand } from "./push";
 import { SSH_CONNECT_ATTEMPTS, type OneTimeCommandArgs, declareOneTimeCommand } from "./remote";
 

@@ -56,7 +56,9 @@ export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTr
   ).map(({ name }) => name);
   const transition = {
     backends,
-    connectionLimits: Object.fromEntries(plan.appServers.flatMap((node) => planConnectionLimit(plan, node, possibleBundles(node.id)))),
+    connectionLimits: Object.fromEntries(
+      plan.appServers.flatMap((node) => planConnectionLimit(plan, node, possibleBundles(node.id))),
+    ),
     withoutReuse: plan.appServers
       .filter((node) => possibleBundles(node.id).some((text) => changesKeepAliveSupport(node, text)))
       .map(({ internal }) => internal),
@@ -67,12 +69,21 @@ export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTr
 }
 
 /** Returns the `maxconn` that fits the server's deployed capacity, if the planned capacity is higher. */
-function planConnectionLimit(plan: Plan, node: PlannedAppServer, bundles: readonly string[]): [address: string, limit: number][] {
+function planConnectionLimit(
+  plan: Plan,
+  node: PlannedAppServer,
+  bundles: readonly string[],
+): [address: string, limit: number][] {
   const services = plan.loadBalancers[0]!.haproxy.backends.filter(
     ({ name, servers }) => !isWebSocketBackend(name) && servers.some(({ address }) => address === node.internal),
   );
   if (services.length === 0 || describeCapacityIncrease(node, bundles).length === 0) return [];
-  return [[node.internal, maxConcurrentRequestsPerService(Math.min(...parseRequestCapacities(node, bundles)), services.length)]];
+  return [
+    [
+      node.internal,
+      maxConcurrentRequestsPerService(Math.min(...parseRequestCapacities(node, bundles)), services.length),
+    ],
+  ];
 }
 
 function changesKeepAliveSupport(node: PlannedAppServer, bundle: string): boolean {

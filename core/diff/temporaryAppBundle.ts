@@ -23,7 +23,8 @@ export function renderTemporaryAppBundle(
   previousPorts: readonly number[],
 ): string {
   const read = (path: string): string => fileInBundle(deployedBundle, path);
-  const readVariable = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(read(APP_ENV_FILE))?.[1] ?? "unknown";
+  const readVariable = (name: string): string =>
+    new RegExp(`^${name}=(.*)$`, "m").exec(read(APP_ENV_FILE))?.[1] ?? "unknown";
   const listenPort = new RegExp(`(?<=PORT=|--port |${node.internal}:)${readVariable("LISTEN_PORT")}\\b`, "g");
   const withPlannedPort = (path: string): string => read(path).replaceAll(listenPort, String(node.port));
   const [endpoint] = DATABASE_ENDPOINT_LINES.exec(renderAppEnvironment(node, plan.database))!;
@@ -33,7 +34,10 @@ export function renderTemporaryAppBundle(
     withPlannedPort("/etc/systemd/system/app.service"),
     withPlannedPort("/etc/app/nginx.conf"),
     // The data stores share the internal VIP with the database.
-    read("/etc/ha-cluster/environment").replaceAll(`_HOST="${readVariable("DATABASE_HOST")}"`, `_HOST="${plan.internal.vip}"`),
+    read("/etc/ha-cluster/environment").replaceAll(
+      `_HOST="${readVariable("DATABASE_HOST")}"`,
+      `_HOST="${plan.internal.vip}"`,
+    ),
     bundleFiles(renderInternalServerFiles(plan, node, { redirects })),
   ];
   return applyBundleDiff(deployedBundle, changed.join(""));

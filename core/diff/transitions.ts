@@ -83,7 +83,10 @@ export function planTemporaryConfigs(
         plan,
         found,
       );
-      const own = { ...settings, ...(planned.role === "app-server" && { deployedBundle: deployed.bundles[planned.id] }) };
+      const own = {
+        ...settings,
+        ...(planned.role === "app-server" && { deployedBundle: deployed.bundles[planned.id] }),
+      };
       if (why.length > 0) {
         const label = why.join(", ");
         // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
@@ -299,7 +302,10 @@ function findOldGateways(bundles: readonly string[], { internal }: Plan): string
 export function renderTemporaryBundle(
   plan: Plan,
   node: PlannedServer,
-  { transitions, backendTransition }: { transitions: Record<string, TemporaryServerConfig>; backendTransition?: BackendTransition },
+  {
+    transitions,
+    backendTransition,
+  }: { transitions: Record<string, TemporaryServerConfig>; backendTransition?: BackendTransition },
   samples: SampleAppFiles,
 ): string {
   const { deployedBundle, previousPorts, transition } = transitions[node.id]!;

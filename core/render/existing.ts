@@ -119,7 +119,12 @@ ${cacheDirectory === undefined ? "" : `FOLDER=${cacheDirectory}\n`}${renderManag
 
 /** The TCP ports that the application and its helper services listen on. */
 export function listAppHostPorts(node: PlannedAppServer): number[] {
-  return [node.port, RELEASE_TRANSFER_PORT, HAPROXY_AGENT_PORT, ...(servesStaticFiles(node) ? [PROXIED_APP_ENDPOINT.port] : [])];
+  return [
+    node.port,
+    RELEASE_TRANSFER_PORT,
+    HAPROXY_AGENT_PORT,
+    ...(servesStaticFiles(node) ? [PROXIED_APP_ENDPOINT.port] : []),
+  ];
 }
 
 function renderManagedPaths(paths: readonly string[]): string {

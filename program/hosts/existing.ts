@@ -1,10 +1,10 @@
-import { type ExistingMachines, RELEASE_TRANSFER_PORT, type Secrets, type Spec } from "../../core/config/spec";
+import type { ExistingMachines, Secrets, Spec } from "../../core/config/spec";
 import type { ClusterOutputs } from "../../clients/ssh/fleet";
 import { describePlan } from "../../core/plan/describe";
 import { defaultTimeoutsInUse } from "../../core/plan/existing";
 import { requireExistingHost, type Plan, listServers } from "../../core/plan/plan";
 import type { HostRequirements } from "./expected";
-import { HAPROXY_AGENT_PORT } from "../../core/tiers/app/agent";
+import { listAppHostPorts } from "../../core/render/existing";
 import { getAppRuntime } from "../../core/tiers/app/runtimes";
 
 /**

@@ -1,6 +1,6 @@
 // If the event loop empties while a promise is pending, the program has not registered all its resources, and Pulumi
 // fails it on exit. But the SDK first signals completion (cmd/run/index.js, beforeExitHandler), and the engine then
-// deletes every unregistered resource. Only resource hooks need that signal, and we have none, so disable it. The
+// deletes every unregistered resource. Only delete hooks need that signal, and we have none, so disable it. The
 // engine then relies on the exit code.
 require("@pulumi/pulumi/runtime/settings").signalAndWaitForShutdown = () => Promise.resolve();
 

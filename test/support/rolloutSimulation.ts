@@ -131,7 +131,11 @@ export class SimulatedCluster {
       if (!backendTransition || !isBackendTransitionDue(backendTransition)) continue;
       const config = steps.pop()!;
       const stdin = bundleFiles(renderLoadBalancerFiles(now, withTransitionalBackends(node, backendTransition)));
-      steps.push({ ...config, name: `${node.id}-relaxed-checks`, command: { create: `push # ${backendTransition.label}`, stdin } });
+      steps.push({
+        ...config,
+        name: `${node.id}-relaxed-checks`,
+        command: { create: `push # ${backendTransition.label}`, stdin },
+      });
       lastSteps.push(config);
     }
     for (const { id } of now.databases) push(id);

@@ -1,7 +1,6 @@
 import type { Spec } from "../../../core/config/spec";
 import { computeClusterChange } from "../../../core/diff/change";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
-import type { ConfigFile } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { dualStack, type RawStack, specOf } from "../../support/specs";
@@ -56,17 +55,12 @@ export function renderTransitionBundles(before: RawStack, now: RawStack): Balanc
     planned,
     parseDeployedState(stateOf(createPlan(testNetworkSpec(before)))),
   );
-  return bundlePerBalancer(planned, (node) =>
-    renderTemporaryBundle(planned, node, { transitions }, SAMPLES),
-  );
+  return bundlePerBalancer(planned, (node) => renderTemporaryBundle(planned, node, { transitions }, SAMPLES));
 }
 
 type BalancerBundles = [lb1: string, lb2: string, lb3: string];
 
-function bundlePerBalancer(
-  { loadBalancers }: Plan,
-  render: (node: PlannedLoadBalancer) => string,
-): BalancerBundles {
+function bundlePerBalancer({ loadBalancers }: Plan, render: (node: PlannedLoadBalancer) => string): BalancerBundles {
   const nodes = [...loadBalancers].sort((a, b) => (a.id < b.id ? -1 : 1));
   const [lb1, lb2, lb3] = nodes.map(render);
   return [lb1!, lb2!, lb3!];

@@ -4,6 +4,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { groupFailures, summarizeAttempts } from "../../../operations/traffic/summary";
 import { Traffic } from "../../../operations/traffic/traffic";
+import { renderTemporaryAppBundle } from "../../../core/diff/temporaryAppBundle";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../core/render/bundle";
 import { renderAppServerFiles, renderAppServerSecretFiles, renderLoadBalancerFiles } from "../../../core/render/files";
@@ -43,10 +44,8 @@ function renderBalancerBundle(port: number, more?: RawStack): string {
 function renderAppBundle(index: number, port: number, former: number[] = []): string {
   const now = planWithAppPort(port);
   const node = now.appServers.find(({ id }) => id === `app-dc${index + 1}-1`)!;
-  return compactBundle(
-    bundleFiles(renderAppServerFiles(now, node, readNodeFiles().samples, former)),
-    readNodeFiles().scripts,
-  );
+  const bundle = bundleFiles(renderAppServerFiles(now, node, readNodeFiles().samples));
+  return compactBundle(renderTemporaryAppBundle(now, node, bundle, former), readNodeFiles().scripts);
 }
 
 /** Milliseconds after which haproxy would try the same server again. */

@@ -9,7 +9,6 @@ import {
 import { computeClusterChange } from "../../../../core/diff/change";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
-import { bundleFiles } from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
 import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";

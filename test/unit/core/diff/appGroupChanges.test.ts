@@ -43,7 +43,9 @@ function planGroup(keys: RawStack, { port = 8080, databasePort = 3306, vip = "19
   const app = { release: "one", port, ...keys };
   const internal = { cidr: "198.51.100.0/24", vip };
   const stack = dualStack({ appServers: { app }, database: { port: databasePort }, stores: { redis: {} }, internal });
-  return addReleasePathsToPlan(createPlan(specOf(stack)), { app: { from: "", path: `releases/${app.release}`, files: "" } });
+  return addReleasePathsToPlan(createPlan(specOf(stack)), {
+    app: { from: "", path: `releases/${app.release}`, files: "" },
+  });
 }
 
 function readBackend({ haproxy }: PlannedLoadBalancer): { limit: number; reuses: boolean } {
@@ -53,7 +55,9 @@ function readBackend({ haproxy }: PlannedLoadBalancer): { limit: number; reuses:
 
 for (const [runtime, runtimeKeys] of Object.entries(KEYS_BY_RUNTIME))
   test(`${runtime}: one run can change any combination of a group's keys`, () => {
-    const group = fc.tuple(...runtimeKeys, ...COMMON_KEYS).map((parts) => Object.assign({ runtime }, ...parts) as RawStack);
+    const group = fc
+      .tuple(...runtimeKeys, ...COMMON_KEYS)
+      .map((parts) => Object.assign({ runtime }, ...parts) as RawStack);
     const endpoints = choose({ port: 9000 }, { port: 9000, databasePort: 3307, vip: "198.51.100.2" });
     fc.assert(
       fc.property(group, group, endpoints, (oldKeys, newKeys, moved) => {
@@ -75,7 +79,9 @@ for (const [runtime, runtimeKeys] of Object.entries(KEYS_BY_RUNTIME))
         assert.equal(node.id in change.transitions, "port" in moved);
         if (!("port" in moved)) return;
         const expected = renderConfigTextByServer(planGroup(oldKeys, moved), SAMPLES)[node.id]!;
-        assert.deepEqual(changedFiles(expected, renderTemporaryBundle(plan, node, change, SAMPLES)), ["/etc/nftables.conf"]);
+        assert.deepEqual(changedFiles(expected, renderTemporaryBundle(plan, node, change, SAMPLES)), [
+          "/etc/nftables.conf",
+        ]);
       }),
       { numRuns: scaledRunCount(15) },
     );

@@ -8,7 +8,6 @@ import { ROOT } from "../../../../clients/lab/paths";
 import { computeInternalAddress } from "../../../../core/plan/addresses";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan, listServers } from "../../../../core/plan/plan";
-import { bundleFiles } from "../../../../core/render/bundle";
 import { STORES } from "../../../../core/tiers/store/stores";
 import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
 import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK } from "../../../support/changes";
