@@ -41,6 +41,8 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
   ];
 }
 
+export const APP_RESOURCE_LIMITS = "MemoryMax=90%\nLimitNOFILE=65536:524288\n";
+
 /**
  * The resource limits of each systemd unit of the application. Changing them restarts nothing. The percentage refers to
  * the server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before
@@ -48,7 +50,7 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
  */
 export function renderResourceLimitFiles(node: PlannedAppServer): ConfigFile[] {
   return listAppUnitPaths(node).map((unit) =>
-    file(`${unit}.d/00-ha-cluster.conf`, "[Service]\nMemoryMax=90%\nLimitNOFILE=65536:524288\n"),
+    file(`${unit}.d/00-ha-cluster.conf`, `[Service]\n${APP_RESOURCE_LIMITS}`),
   );
 }
 

@@ -1,0 +1,54 @@
+import { renderSystemdSandbox } from "../../base/confinement";
+import { parseCronSchedule } from "../../base/cron";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
+import { quoteSystemdArgument } from "../../base/shell";
+import { METRICS_PORT } from "../../plan/haproxy";
+import type { Plan } from "../../plan/plan";
+import type { AppServer } from "../../plan/servers";
+import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent";
+import { APP_RESOURCE_LIMITS } from "./environment";
+
+/** Renders a timer and a service for each scheduled job, and the settings that run-job.sh reads. */
+export function renderJobFiles(plan: Plan, { jobs = {} }: AppServer): ConfigFile[] {
+  const units = Object.entries(jobs).flatMap(([name, { schedule, command }]) => [
+    file(`/etc/systemd/system/app-job-${name}.timer`, renderJobTimer(name, schedule)),
+    file(`/etc/systemd/system/app-job-${name}.service`, renderJobService(name, command)),
+  ]);
+  return units.length === 0 ? [] : [...units, file("/etc/ha-cluster/job-settings", renderJobSettings(plan))];
+}
+
+function renderJobTimer(name: string, schedule: string): string {
+  const parsed = parseCronSchedule(schedule);
+  if ("problem" in parsed) throw new Error(`the schedule of job ${name} ${parsed.problem}`);
+  return `[Unit]
+Description=Schedule of job ${name}
+
+[Timer]
+${parsed.calendars.map((calendar) => `OnCalendar=${calendar}\n`).join("")}AccuracySec=1
+
+[Install]
+WantedBy=timers.target
+`;
+}
+
+function renderJobService(name: string, command: string): string {
+  return `[Unit]
+Description=Election and supervision of job ${name}
+After=network-online.target app-agent.service
+
+[Service]
+ExecStart=${SERVER_SCRIPTS_DIR}/run-job.sh ${name} ${quoteSystemdArgument(command)}
+RuntimeDirectory=app-jobs/${name}
+# Omit systemd's start and stop messages, which would also appear on the servers that do not run the job.
+LogLevelMax=notice
+SyslogLevel=notice
+`;
+}
+
+/** Each `PROPERTY` line is a systemd directive for the transient unit that runs a job's command. */
+function renderJobSettings({ loadBalancers }: Plan): string {
+  const balancers = loadBalancers.map(({ internal }) => `${internal}:${METRICS_PORT}`).sort();
+  return `AGENT_PORT=${HAPROXY_AGENT_PORT}
+BALANCERS=${balancers.join(" ")}
+${(renderSystemdSandbox() + APP_RESOURCE_LIMITS).replaceAll(/^.+/gm, "PROPERTY=$&")}`;
+}
