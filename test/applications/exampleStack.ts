@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parse, type YAMLMap } from "yaml";
 import { ROOT } from "../../clients/lab/paths";
 import type { Stack } from "../../clients/pulumi/stack";
@@ -42,7 +42,10 @@ export function exampleStackFile(...names: string[]): StackFile {
  * `folder`, where the stack file is written.
  */
 export async function openExampleStack(file: StackFile, folder: string): Promise<Stack> {
-  const groups = (file.get("appServers") as YAMLMap).toJSON() as Record<string, { secrets?: object }>;
+  const groups = (file.get("appServers") as YAMLMap).toJSON() as Record<string, { release: string; secrets?: object }>;
+  // Pulumi does not pass the path of --config-file to the program, so relative paths would start at the checkout.
+  for (const [group, { release }] of Object.entries(groups))
+    file.set(`appServers.${group}.release`, resolve(folder, release));
   const secrets = Object.entries(groups).flatMap(([group, { secrets = {} }]) =>
     Object.keys(secrets).map((name) => `appServers.${group}.secrets.${name}`),
   );
