@@ -23,6 +23,7 @@ describe("backups of a running cluster", () => {
   let privateKey: string;
   let stack: Stack;
   let id: string;
+  let physicalId: string;
 
   const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
   const setSecret = (key: string, input: string): Promise<string> =>
@@ -30,6 +31,12 @@ describe("backups of a running cluster", () => {
   const haCluster = async (name: string, ...words: string[]) => runCliOrFail(name, stack, ...words);
   const row = async (token: string, method = "GET"): Promise<number | undefined> =>
     (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
+  /** Runs a statement through the internal VIP, and returns the number of rows that it selected or changed. */
+  const asAuthor = async (statement: string): Promise<number> => {
+    const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${authorPassword}", database="blog", autocommit=True)`;
+    const script = `import pymysql; print(${connect}.cursor().execute("${statement}"))`;
+    return Number(await lab.sshOrThrow("test-app-dc1-1", `python3 -c '${script}'`));
+  };
 
   before(async () => {
     const backupHost = await createBackupHost();
@@ -112,12 +119,6 @@ describe("backups of a running cluster", () => {
   });
 
   test("point-in-time recovery of an additional database undoes DROP TABLE without a failed request", async (t) => {
-    const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${authorPassword}", database="blog", autocommit=True)`;
-    const asAuthor = (statement: string): Promise<string> =>
-      lab.sshOrThrow(
-        "test-app-dc1-1",
-        `python3 -c 'import pymysql; print(${connect}.cursor().execute("${statement}"))'`,
-      );
     await asAuthor("CREATE TABLE posts (id INT PRIMARY KEY)");
     await asAuthor("INSERT INTO posts VALUES (1), (2)");
     const at = formatUtc(new Date((await waitForNextSecond()) * 1000));
@@ -127,7 +128,7 @@ describe("backups of a running cluster", () => {
       t.diagnostic(said);
       return said;
     });
-    assert.equal((await asAuthor("SELECT * FROM posts")).trim(), "2");
+    assert.equal(await asAuthor("SELECT * FROM posts"), 2);
   });
 
   test("Redis is restored; `verify` reports a server that still locks clients out, and --reopen fixes it", async (t) => {
@@ -155,6 +156,50 @@ describe("backups of a running cluster", () => {
     await haCluster("restore", "--reopen", "--yes");
     await lab.sshOrThrow("test-db-dc2", "systemctl stop ha-cluster-backup.timer");
     assert.match(await haCluster("verify", "--repair"), /test-db-dc2[^]*timer/);
+  });
+
+  test("switching to physical backups, taking one and checking it fail no request", async (t) => {
+    await stack.runOrThrow(["config", "set", "--path", "ha-cluster:backup.method", "physical", ...where]);
+    await withoutFailedRequests(t, async () => {
+      await stack.up();
+      const taken = await haCluster("backup", "now");
+      physicalId = /^backup (\w{8}): taken on test-db/m.exec(taken)?.[1] ?? assert.fail(taken);
+      const checked = await haCluster("backup", "check");
+      t.diagnostic(taken + checked);
+      assert.match(checked, /of all databases of cluster test[^]*the data files are intact/);
+      return checked;
+    });
+  });
+
+  test("`restore --as-copy` copies one database out of a physical backup without a failed request", async (t) => {
+    await asAuthor("INSERT INTO posts VALUES (3)");
+    await withoutFailedRequests(t, async () => {
+      const output = await haCluster("restore", "--from", physicalId, "--database", "blog", "--as-copy");
+      t.diagnostic(output);
+      const copy = /restored as database (blog_\w{8})/.exec(output)?.[1] ?? assert.fail(output);
+      assert.equal(await asAuthor(`SELECT * FROM ${copy}.posts`), 2);
+      return output;
+    });
+    assert.equal(await asAuthor("SELECT * FROM posts"), 3);
+  });
+
+  test("a physical restore requires confirmation, and replaces all databases on every server", async (t) => {
+    assert.equal(await row("after-the-physical-backup", "PUT"), 201);
+    const unconfirmed = await runCli("restore", stack, "--from", physicalId);
+    assert.match(unconfirmed.stdout, /ALL databases and database accounts/);
+    assert.deepEqual([unconfirmed.code, await row("after-the-physical-backup")], [1, 200]);
+    t.diagnostic(await haCluster("restore", "--from", physicalId, "--yes"));
+    await until(
+      "the application to read the restored row",
+      () => row("before-the-backup"),
+      (status) => status === 200,
+    );
+    assert.equal(await row("after-the-physical-backup"), 404);
+    await asAuthor("INSERT INTO posts VALUES (4)");
+    const query = "SET wsrep_sync_wait = 1; SHOW DATABASES LIKE 'blog%'; SELECT id FROM blog.posts ORDER BY id";
+    for (const name of cluster.databases)
+      assert.equal((await lab.sshOrThrow(name, `mariadb -Ne "${query}"`)).trim(), "blog\n1\n2\n4", name);
+    await new Verifier(stack).waitUntilClean();
   });
 
   test("`up` reports a changed backup password, and older backups stay readable", async () => {
