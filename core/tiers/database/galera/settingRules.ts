@@ -14,8 +14,8 @@ export const MARIADB_SETTING_RULES: ServerSettingRule[] = [
   },
   { names: "ssl(_.*)? require_secure_transport", cause: "is managed by ha-cluster", hint: "use `database.tls`" },
   {
-    names: `wsrep_(?!slave_threads|sync_wait|retry_autocommit|log_conflicts|max_ws_|trx_fragment_).* binlog_format
-      binlog_(do|ignore)_db replicate_.* server_id gtid_.* auto_increment_.* innodb_autoinc_lock_mode innodb
+    names: `wsrep_(?!slave_threads|sync_wait|retry_autocommit|log_conflicts|max_ws_|trx_fragment_|auto_increment_control).*
+      binlog_format binlog_(do|ignore)_db replicate_.* server_id gtid_.* auto_increment_.* innodb_autoinc_lock_mode innodb
       (default_)?storage_engine lower_case_table_names innodb_page_size (innodb_|transaction_|tx_)?read_only
       innodb_force_recovery`,
     cause: "can break Galera's replication or state transfers",
