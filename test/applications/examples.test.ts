@@ -98,7 +98,7 @@ describe("the example stack files for Wagtail, FastAPI, Spring Boot and Redmine"
     assert.equal(await readStatus(), 404);
     await until("the page to go live", readStatus, (status) => status === 200, { seconds: 240, intervalMs: 5000 });
     const logs = await runCliOrFail("logs", stack, "--group", "wagtail", "--since", "10m");
-    assert.equal(logs.match(/job-publish: Page published: "Scheduled page"/g)?.length, 1, logs);
+    assert.equal(logs.match(/job-publish: Published: "Scheduled page"/g)?.length, 1, logs);
   });
 
   test("Redmine: the administrator logs in and creates a project", async () => {
