@@ -29,7 +29,7 @@ const APP_RESTART_FILES = [
   "/etc/app/nginx.conf",
   `/etc/systemd/system/${STATIC_SERVER_UNIT}`,
   ...Object.values(RUNTIMES).flatMap(({ capacity, renderConfigFiles: files }) =>
-    files(capacity).map(({ path }) => path),
+    files(capacity, false, undefined, {}).map(({ path }) => path),
   ),
 ];
 
