@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { bundleFiles } from "../../../core/render/bundle";
+import { renderTemporaryAppBundle } from "../../../core/diff/temporaryAppBundle";
+import { renderRoleSecretFiles } from "../../../core/render/files";
+import { createPlan } from "../../../core/plan/plan";
+import { dualStack, specOf } from "../../support/specs";
+import { allowSampleApp, APP_GROUP, appFiles, bootApp } from "../harness/apps";
+import { assertDone } from "../harness/databases";
+import type { Machine } from "../harness/machine";
+import { Site } from "../harness/site";
+
+const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
+const NETWORK = "198.51.100.192/26";
+const APP_PLAN = createPlan({ ...spec, internal: { ...spec.internal, cidr: NETWORK, builtAs: NETWORK } });
+const NODE = { ...APP_GROUP[0], connectionUrls: true };
+const FILES = bundleFiles(appFiles(NODE));
+
+let site: Site;
+let machine: Machine;
+
+async function pushSecrets(database: string, node = NODE): Promise<void> {
+  const passwords = { database, vrrp: "", certificateKeys: {}, storePassword: () => "" };
+  const files = renderRoleSecretFiles(APP_PLAN, node, passwords);
+  assertDone(await machine.push("app-server", "secrets", bundleFiles(files)));
+}
+
+const readUrl = (): Promise<string> =>
+  machine.output("tr '\\0' '\\n' </proc/$(systemctl show --value -p MainPID app)/environ | sed -n s/^DATABASE_URL=//p");
+
+before(async () => {
+  site = Site.open();
+  machine = await bootApp(site, "app1", NODE);
+  await allowSampleApp(machine);
+});
+after(() => site.close());
+
+test("the application gets DATABASE_URL, and restarts with a rotated password", async () => {
+  await pushSecrets("first/one");
+  assertDone(await machine.push("app-server", "files", FILES));
+  assert.equal(await readUrl(), "mysql://app:first%2Fone@198.51.100.200:3306/app");
+  assert.equal(await machine.output("stat -c %a /etc/ha-cluster/secrets/connection-urls"), "600");
+  await pushSecrets("second");
+  assert.equal(await readUrl(), "mysql://app:second@198.51.100.200:3306/app");
+});
+
+test("a new database port reaches the URL in the first step of a two-step rollout", async () => {
+  const plan = { ...APP_PLAN, database: { ...APP_PLAN.database!, port: 3307 } };
+  const bundle = renderTemporaryAppBundle(plan, { ...NODE, port: 9000 }, FILES, [NODE.port]);
+  assertDone(await machine.push("app-server", "files", bundle));
+  assert.equal(await readUrl(), "mysql://app:second@198.51.100.200:3307/app");
+});
+
+test("without the key, the URL lasts until the files are pushed, and its files are then deleted", async () => {
+  await pushSecrets("second", { ...NODE, connectionUrls: false });
+  assert.match(await readUrl(), /^mysql:/);
+  assertDone(await machine.push("app-server", "files", bundleFiles(appFiles(APP_GROUP[0]))));
+  assert.equal(await readUrl(), "");
+  assert.equal(await machine.output("ls /etc/ha-cluster/secrets"), "app.env");
+});
