@@ -45,7 +45,8 @@ test("the application gets DATABASE_URL, and restarts with a rotated password", 
 });
 
 test("a new database port reaches the URL in the first step of a two-step rollout", async () => {
-  const plan = { ...APP_PLAN, database: { ...APP_PLAN.database!, port: 3307 } };
+  assert.ok(APP_PLAN.source === "openstack");
+  const plan = { ...APP_PLAN, database: { ...APP_PLAN.database, port: 3307 } };
   const bundle = renderTemporaryAppBundle(plan, { ...NODE, port: 9000 }, FILES, [NODE.port]);
   assertDone(await machine.push("app-server", "files", bundle));
   assert.equal(await readUrl(), "mysql://app:second@198.51.100.200:3307/app");
