@@ -217,7 +217,7 @@ app_failure_logs() {
         invocation=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID UNIT=app.service UNIT_RESULT=exit-code)
         echo "The application keeps exiting. The output of its last failed run:"
         journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | summarize_error_output
-    elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ]; then
+    elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ] && [ "${APP_CHECK_RESULT#[1-5]}" = "$APP_CHECK_RESULT" ]; then
         echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
     fi
     ! command -v "$(app_runtime)_startup_errors" >/dev/null || "$(app_runtime)_startup_errors"
@@ -295,6 +295,8 @@ app_wait_until_healthy() {
 # Runs the health checks once. Returns 2 (wait_for gives up) once the status has been wrong for BAD_RESPONSE_SECONDS.
 app_poll_health() {
     ! app_is_healthy "$HEALTH_BASELINE_FILE" || return 0
+    # A new release that keeps exiting is broken. A server's first release may still be waiting for the database.
+    if [ -e "$ROLLBACK_RELEASE_FILE" ] && [ "$(unit_property app NRestarts)" -ge 5 ]; then return 2; fi
     case $APP_CHECK_RESULT in [1-5]??) ;; *) return 1 ;; esac
     BAD_STATUS_SINCE=${BAD_STATUS_SINCE:-$(uptime_centiseconds)}
     [ $(($(uptime_centiseconds) - BAD_STATUS_SINCE)) -lt $((BAD_RESPONSE_SECONDS * 100)) ] || return 2

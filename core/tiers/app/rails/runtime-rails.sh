@@ -10,9 +10,10 @@ rails_validate_config() { validate_with_command ruby ruby -c "$VIEW/etc/app/puma
 
 rails_prepare_startup() { :; }
 
+# Requires Rack in the script, because `ruby -rrack` would load Debian's version before Bundler selects the Gemfile's.
 rails_check_release() {
     # shellcheck disable=SC2016 # the inner shell expands "$@"
-    app_run_in_release_dir /bin/sh -c 'set -- ruby -rrack -e "Rack::Builder.parse_file(%q(config.ru))"
+    app_run_in_release_dir /bin/sh -c 'set -- ruby -e "require %q(rack); Rack::Builder.parse_file(%q(config.ru))"
         [ ! -e Gemfile ] || set -- bundle exec "$@"
         exec "$@"'
 }

@@ -34,8 +34,8 @@ function writeFiles(name: string, files: Record<string, string>): void {
   }
 }
 
-function read(release: string, standing = NOTHING_DEPLOYED): Promise<ReleaseReadResult> {
-  const spec = specOf(dualStack({ appServers: { app: { release } } }));
+function read(release: string, standing = NOTHING_DEPLOYED, keys = {}): Promise<ReleaseReadResult> {
+  const spec = specOf(dualStack({ appServers: { app: { release, ...keys } } }));
   return readReleases(spec, createPlan(spec), folder, standing);
 }
 
@@ -191,4 +191,16 @@ test("a release that is missing locally is only a warning if every server alread
   const half = await read("../elsewhere", { ...standing, uploadedReleases: { "app-dc1-1": path } });
   assert.match(half.problems[0]!.cause, /does not exist .*, and app-dc2-1 lacks it$/);
   assert.equal((await read("../mistyped", standing)).problems.length, 1);
+});
+
+test("`dependencies` must name a file of the release, and a local virtual environment is not uploaded", async () => {
+  writeFiles("site", { "requirements.txt": "wagtail", ".venv/bin/python": "" });
+  const { releases, problems } = await read("site", NOTHING_DEPLOYED, { dependencies: "./requirements.txt" });
+  assert.deepEqual(problems, []);
+  assert.doesNotMatch(releases["app"]!.files, /venv/);
+  const missing = await read("site", NOTHING_DEPLOYED, { dependencies: "production.txt" });
+  assert.deepEqual(
+    missing.problems.map(({ path }) => path),
+    ["appServers.app.dependencies"],
+  );
 });

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { validate } from "../../../../core/config/validate";
+import { WEBSOCKET_BACKEND_SUFFIX } from "../../../../core/plan/haproxy";
+import { createPlan } from "../../../../core/plan/plan";
+import { dualStack, type RawStack, specOf } from "../../../support/specs";
+
+const stackWith = (keys: RawStack): RawStack =>
+  dualStack({ storage: { size: 1 }, appServers: { app: { release: "./shop", ...keys } } });
+
+const INVALID: [keys: RawStack, key: string, cause: RegExp][] = [
+  [{ packages: ["haproxy-"] }, "packages", /Debian package/],
+  [{ packages: ["php-gd php-intl"] }, "packages", /Debian package/],
+  [{ wsgi: "mysite/wsgi.py" }, "wsgi", /module name/],
+  [{ asgi: "main.py:app" }, "asgi", /module name/],
+  [{ wsgi: "a", command: "b" }, "command", /one entry point/],
+  [{ runtime: "php", static: { "/": "public" } }, "static", /not supported with runtime php/],
+  [{ release: "shop.jar" }, "release", /cannot run/],
+  [{ runtime: "java", jar: "../shop.jar" }, "jar", /inside the release/],
+  [{ dependencies: "Gemfile" }, "dependencies", /not a dependency file/],
+  [{ packageIndex: "https://pypi.example.com" }, "packageIndex", /only to `dependencies`/],
+  [
+    { dependencies: "r.txt", packageIndex: "https://a:hunter2@example.com" },
+    "packageIndex",
+    /^(?!.*hunter2).*credentials/,
+  ],
+  [{ writable: ["/tmp"] }, "writable", /inside the release/],
+  [{ writable: ["media/tmp"], shared: ["media"] }, "writable", /already writable/],
+  [{ static: { "/a { }": "static" } }, "static", /URL path/],
+  [{ static: { "/a": "b; root /" } }, "static", /inside the release/],
+  [{ static: { "/a": "a", "/a/": "b" } }, "static", /trailing slash/],
+  [{ static: { "/a": "a" }, port: 9202 }, "port", /reserved/],
+];
+
+for (const [keys, key, cause] of INVALID) {
+  test(`${JSON.stringify(keys)} is refused`, () => {
+    const [problem, ...others] = validate(stackWith(keys), "dev").problems;
+    assert.deepEqual(others, []);
+    assert.ok(problem!.path.startsWith(`appServers.app.${key}`), problem!.path);
+    assert.match(problem!.cause, cause);
+  });
+}
+
+test("the entry point decides whether HAProxy reuses connections, and whether it limits WebSockets", () => {
+  const describeBackends = (keys: RawStack) => {
+    const { backends } = createPlan(specOf(stackWith(keys))).loadBalancers[0]!.haproxy;
+    return {
+      reuses: backends.some(({ reuse }) => reuse === "always"),
+      limitsWebSockets: !backends.some(({ name }) => name.endsWith(WEBSOCKET_BACKEND_SUFFIX)),
+    };
+  };
+  assert.deepEqual(describeBackends({ wsgi: "mysite.wsgi" }), { reuses: true, limitsWebSockets: true });
+  assert.deepEqual(describeBackends({ asgi: "main:app" }), { reuses: true, limitsWebSockets: false });
+  for (const keys of [{ command: "./server" }, { runtime: "java", release: "shop.jar" }])
+    assert.deepEqual(describeBackends(keys), { reuses: false, limitsWebSockets: false });
+});
