@@ -15,6 +15,7 @@ set -eu
 . "$HERE/follow-release.sh"
 . "$HERE/prepare-release.sh"
 . "$HERE/static-server.sh"
+. "$HERE/connection-urls.sh"
 . "$HERE/workers.sh"
 . "$HERE/shared-folders.sh"
 . "$HERE/app-health.sh"
@@ -83,6 +84,7 @@ app_server_post_push() {
 
 app_server_apply_config() {
     local was_out_of_rotation is_healthy
+    update_connection_urls
     reload_unit_files
     app_stop_removed_agent
     apply_network_config
@@ -159,7 +161,7 @@ app_server_unapplied_files() {
 
 app_is_healthy_and_current() {
     # shellcheck disable=SC2046 # one word per path
-    is_unit_running_and_enabled app && app_is_healthy &&
+    is_unit_running_and_enabled app && app_is_healthy && are_connection_urls_current &&
         ! file_changed_while_running "$(running_process_start_time "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
 }
 
@@ -188,6 +190,7 @@ app_server_resume_service() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
 app_startup_env_files() {
     local path
     grep -qs ^DATABASE_PASSWORD_FILE= $APP_ENV || echo $APP_SECRET_ENV
+    ! has_connection_urls || echo "$CONNECTION_URLS_TEMPLATE"
     for path in $APP_CUSTOM_ENV $APP_CUSTOM_SECRET_ENV; do
         ! grep -qsxF "EnvironmentFile=$path" $APP_ENV_DROP_IN || echo "$path"
     done

@@ -4,6 +4,7 @@ set -eu
 
 APP_ENV=/etc/ha-cluster/app.env # LISTEN_ADDRESS, LISTEN_PORT and the other generated variables
 APP_SECRET_ENV=/etc/ha-cluster/secrets/app.env
+CONNECTION_URLS_FILE=/etc/ha-cluster/secrets/connection-urls # see connection-urls.sh
 # The optional `environment` and `secrets` from the stack file.
 APP_CUSTOM_ENV=/etc/ha-cluster/environment
 APP_CUSTOM_SECRET_ENV=/etc/ha-cluster/secrets/environment
@@ -16,7 +17,7 @@ app_systemd_run() {
     shift
     systemd-run -q --wait --collect -p User="$(unit_property app User)" -p PrivateTmp=yes -p WorkingDirectory="$folder" \
         -p Environment="$(unit_property app Environment)" -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
-        -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV \
+        -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV -p EnvironmentFile=-$CONNECTION_URLS_FILE \
         -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV "$@"
 }
 
