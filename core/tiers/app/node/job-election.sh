@@ -7,9 +7,10 @@
 set -eu
 
 JOB_SETTINGS=/etc/ha-cluster/job-settings # see render/app/jobs.ts
-OWN_ADDRESS=$(setting /etc/ha-cluster/app.env LISTEN_ADDRESS)
-AGENT_PORT=$(setting $JOB_SETTINGS AGENT_PORT)
-JOB_PEERS=$(cat /etc/ha-cluster/neighbours)
+# The script installer also loads this file on a new server, where these files do not exist yet.
+OWN_ADDRESS=$(setting /etc/ha-cluster/app.env LISTEN_ADDRESS 2>/dev/null) || :
+AGENT_PORT=$(setting $JOB_SETTINGS AGENT_PORT 2>/dev/null) || :
+JOB_PEERS=$(cat /etc/ha-cluster/neighbours 2>/dev/null) || :
 
 # win_job_election JOB OCCURRENCE CLAIM_FILE: whether this server must run the occurrence.
 win_job_election() {
