@@ -8,6 +8,7 @@ import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draf
 import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
 import { servingDatacenterNames } from "./quorum";
 import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent";
+import { checkJobSchedules } from "./jobs";
 import { checkAppOptions } from "./appOptions";
 
 /** Ports that are already in use on every application server, each with its error message. */
@@ -43,15 +44,17 @@ export function* checkServerSettings(draft: PartialStackFile): Generator<Problem
     yield* checkValueIsSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, Object.keys(RUNTIMES));
     yield* checkProcessAndThreadCounts(name, draft);
     yield* checkEnvironmentVariables(name, group);
-    for (const worker of sortedKeys(group?.workers).filter(
-      (each) => !/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(each),
-    )) {
-      yield {
-        path: formatKeyPath(["appServers", name, "workers", worker]),
-        cause: "is not a valid worker name; it becomes part of a systemd unit name",
-        hint: "use at most 32 lowercase letters, digits and hyphens, for example queue",
-      };
-    }
+    for (const kind of ["worker", "job"] as const)
+      for (const unit of sortedKeys(group?.[`${kind}s`]).filter(
+        (each) => !/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(each),
+      )) {
+        yield {
+          path: formatKeyPath(["appServers", name, `${kind}s`, unit]),
+          cause: `is not a valid ${kind} name; it becomes part of a systemd unit name`,
+          hint: "use at most 32 lowercase letters, digits and hyphens, for example queue",
+        };
+      }
+    yield* checkJobSchedules(name, draft);
     if (group) yield* checkAppOptions(name, group);
     const port = group?.port;
     const conflict = port === undefined ? undefined : RESERVED_APP_SERVER_PORTS.get(port);

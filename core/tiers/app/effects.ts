@@ -13,7 +13,7 @@ const BUILD_CHANGE_EFFECT = defineStackKeyEffect(
 const STARTUP_CHANGE_EFFECT = defineStackKeyEffect("restart", "Applications drain and restart one at a time");
 const JOB_CHANGE_EFFECT = defineStackKeyEffect(
   "reload",
-  "The change applies from the job's next run. The application does not restart",
+  "The change applies from the job's next run. Removing a job stops a run in progress. The application does not restart",
 );
 
 /** What changing each key of an application group does to a running cluster. */

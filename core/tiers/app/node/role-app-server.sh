@@ -17,6 +17,7 @@ set -eu
 . "$HERE/static-server.sh"
 . "$HERE/connection-urls.sh"
 . "$HERE/workers.sh"
+. "$HERE/jobs.sh"
 . "$HERE/shared-folders.sh"
 . "$HERE/app-health.sh"
 . "$HERE/found-app-server.sh"
@@ -96,6 +97,7 @@ $(recent_logs app-agent)"
         systemctl -q disable --now app 2>/dev/null || :
         static_stop_server
         workers_stop_removed
+        jobs_update_timers
         release_discard_pending
         shared_unmount_unused_storage
         return
@@ -127,6 +129,7 @@ $(recent_logs app-agent)"
 $(app_failure_logs)"
     log "app: healthy on $(app_address)"
     update_background_workers
+    jobs_update_timers
     # Wait until the load balancers send requests here again, before the rollout stops the next server.
     [ -z "$was_out_of_rotation" ] || app_wait_until_in_rotation
     if is_managed_file $RELEASE_SOCKET; then
@@ -154,6 +157,7 @@ app_server_unapplied_files() {
     ! is_managed_file "$APP_UNIT" || app_is_healthy_and_current || echo "$APP_UNIT"
     ! is_managed_file "$RELEASE_SOCKET" || is_unit_running_and_enabled app-release.socket || echo "$RELEASE_SOCKET"
     shared_unapplied_files
+    jobs_list_stopped_timers
     for path in "$APP_AGENT_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
         if [ -e "$path" ] && ! is_unit_running_and_enabled "${path##*/}"; then echo "$path"; fi
     done
@@ -179,6 +183,7 @@ app_server_leave_service() {
     leaving_reject_connections "$port"
     app_wait_until_out_of_rotation
     wait_for "$DRAIN_SECONDS" are_ports_drained "$port" || log "drain timed out; connections still open: $(leaving_count_connections "$port")"
+    jobs_wait_until_finished
     : >"$STOPPED"
     systemctl stop app
 }
