@@ -1,4 +1,5 @@
 import { DATABASE_FRONTEND } from "../plan/haproxy";
+import { RUNTIMES } from "../tiers/app/runtimes";
 import type { ChangedDefault } from "../tiers/changedDefault";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
 import { STORES } from "../tiers/store/stores";
@@ -15,11 +16,13 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
     message:
       "database connections: HAProxy no longer closes them after 10 idle minutes; `database.idleTimeout: 600` restores that limit",
   },
-  ...[...Object.values(DATABASE_ENGINES), ...Object.values(STORES)].flatMap((tier) => tier.changedDefaults ?? []),
+  ...[...Object.values(DATABASE_ENGINES), ...Object.values(STORES), ...Object.values(RUNTIMES)].flatMap(
+    (tier) => tier.changedDefaults ?? [],
+  ),
 ];
 
 /**
- * Describes the defaults of the database and the data stores that this run changes on deployed servers.
+ * Describes the defaults of the database, data stores and runtimes that this run changes on deployed servers.
  *
  * @param bundles the configuration files that each server will receive, by server ID
  */

@@ -79,6 +79,10 @@ function* checkRuntimeSupport(group: Group): Generator<GroupProblem> {
         hint: `remove it, or set \`runtime\` to ${supported.join(" or ")}`,
       };
   }
+  for (const [name, value] of sortedEntries(group.phpSettings)) {
+    const problem = value === undefined ? undefined : RUNTIMES[runtime]!.checkSetting?.(name, value);
+    if (problem) yield { key: ["phpSettings", name], ...problem };
+  }
   const jarRuntimes = listRuntimesWith("jar");
   if (isJarRelease(group.release) && !jarRuntimes.includes(runtime))
     yield {

@@ -6,6 +6,7 @@ import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
 import { renderSystemdSandbox } from "../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
 import { RELEASE_RETENTION_PATH, MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../../tiers/app/release";
+import { getAppRuntime } from "../../tiers/app/runtimes";
 import { planAppService } from "../../tiers/app/entryPoint";
 import { renderAppOptionFiles } from "../../tiers/app/optionFiles";
 import {
@@ -66,7 +67,7 @@ export function renderAppEnvironment(app: PlannedAppServer, database: DatabaseCl
 LISTEN_PORT=${app.port}
 SERVER_NAME=${app.hostname}
 DATACENTER=${app.datacenter}
-${database ? renderDatabaseVariables(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
+${getAppRuntime(app).renderEnvironment?.(app) ?? ""}${database ? renderDatabaseVariables(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
 }
 
 function renderDatabaseVariables(cluster: DatabaseCluster): string {

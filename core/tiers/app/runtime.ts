@@ -1,4 +1,6 @@
 import { type ConfigFile, SERVER_SCRIPTS_DIR } from "../../base/file";
+import type { FieldValidationError } from "../../base/fields";
+import type { ChangedDefault } from "../changedDefault";
 import type { RequestCapacity } from "./capacity";
 import type { AppOptions } from "./options";
 
@@ -62,6 +64,11 @@ export interface Runtime {
   supportedOptions: (keyof AppOptions)[];
   /** An `Environment=` line with default variables for the application and its background workers. */
   environmentDirective?: string;
+  /** Renders additional lines of app.env, which the application and all of its commands read. */
+  renderEnvironment?: (options: AppOptions) => string;
+  /** Validates one entry of `phpSettings`. */
+  checkSetting?: (name: string, value: unknown) => FieldValidationError | undefined;
+  changedDefaults?: ChangedDefault[];
   systemdService: AppService;
   /** Returns a replacement for `systemdService` if the group's entry point or build step needs one. */
   planCustomService?: (settings: AppServiceSettings) => AppService | undefined;

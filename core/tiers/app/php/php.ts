@@ -2,6 +2,15 @@ import { type ConfigFile, file } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { type RequestCapacity, processCountCommand, type ProcessLimits } from "../capacity";
 import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS, type Runtime } from "../runtime";
+import {
+  checkPhpSetting,
+  PHP_INI_ENVIRONMENT,
+  computePostLimit,
+  DEFAULT_UPLOAD_LIMIT,
+  PHP_INI_PATH,
+  renderPhpIni,
+  renderPoolSettings,
+} from "./phpSettings";
 
 const APACHE_CONFIG = "/etc/app/apache.conf";
 const FPM_CONFIG = "/etc/app/php-fpm.conf";
@@ -18,7 +27,7 @@ const SPARE_PROCESS_LIMITS: ProcessLimits = { min: 4, perCore: 4, memoryMibPerPr
 /** By default, PHP would treat a shared folder as missing for up to 120 s after the storage is mounted. */
 const FPM_SHARED_FOLDER_SETTINGS = "php_admin_value[realpath_cache_ttl] = 5\n";
 
-const APACHE_DEFAULTS = { threadsPerChild: 25, serverLimit: 16 };
+const APACHE_DEFAULTS = { threadsPerChild: 25, serverLimit: 16, limitRequestBody: 1024 ** 3 };
 
 const APACHE_MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
@@ -46,17 +55,33 @@ ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE_SYMLINK}) exec ap
 KillMode=mixed
 `,
   },
-  renderConfigFiles: (capacity, hasSharedFolders, maxHeaderSize) => [
-    file(APACHE_CONFIG, renderApacheConfig(capacity, maxHeaderSize)),
-    file(FPM_CONFIG, renderPhpFpmConfig(capacity) + (hasSharedFolders ? FPM_SHARED_FOLDER_SETTINGS : "")),
+  renderConfigFiles: (capacity, hasSharedFolders, maxHeaderSize, settings) => [
+    file(APACHE_CONFIG, renderApacheConfig(capacity, computePostLimit(settings ?? {}), maxHeaderSize)),
+    file(
+      FPM_CONFIG,
+      renderPhpFpmConfig(capacity) +
+        renderPoolSettings(settings ?? {}) +
+        (hasSharedFolders ? FPM_SHARED_FOLDER_SETTINGS : ""),
+    ),
     renderFpmUnit(capacity),
+    ...(settings ? [file(PHP_INI_PATH, renderPhpIni(settings))] : []),
+  ],
+  renderEnvironment: ({ phpSettings }) => (phpSettings ? PHP_INI_ENVIRONMENT : ""),
+  checkSetting: checkPhpSetting,
+  changedDefaults: [
+    {
+      path: FPM_CONFIG,
+      before: /^(?!.*upload_max_filesize).*\[global\]/s,
+      after: /upload_max_filesize/,
+      message: `PHP: the default upload limit is now ${DEFAULT_UPLOAD_LIMIT}; \`phpSettings: { upload_max_filesize: 2M, post_max_size: 8M }\` restores Debian's limits`,
+    },
   ],
   processThreadCountPatterns: [/^pm\.max_children = (\d+)$/m],
   heldPackages: ["^php", "^apache2"],
   sampleAppFiles: ["index.php"],
 };
 
-function renderApacheConfig({ processes }: RequestCapacity, maxHeaderSize?: number): string {
+function renderApacheConfig({ processes }: RequestCapacity, postLimit: number, maxHeaderSize?: number): string {
   const threads = Math.max(APACHE_DEFAULTS.threadsPerChild, processes + 1);
   return `ServerRoot /usr/lib/apache2
 ${APACHE_MODULES.map((name) => `LoadModule ${name}_module modules/mod_${name}.so\n`).join("")}
@@ -68,6 +93,7 @@ ErrorLog syslog:daemon
 ServerTokens Prod
 TraceEnable Off
 TypesConfig /etc/mime.types
+LimitRequestBody ${postLimit === Infinity ? 0 : Math.max(postLimit, APACHE_DEFAULTS.limitRequestBody)}
 ${maxHeaderSize === undefined ? "" : `LimitRequestFieldSize ${maxHeaderSize}\n`}
 # HAProxy enforces the timeouts, and closes idle connections first.
 Timeout 3600
@@ -81,19 +107,34 @@ ThreadsPerChild ${threads}
 MaxRequestWorkers ${threads * APACHE_DEFAULTS.serverLimit}
 MaxSpareThreads ${threads * APACHE_DEFAULTS.serverLimit}
 
-# Nobody but the load balancers reaches this port (/etc/nftables.conf): what they say of the client is true.
+# These headers can be trusted, because only the load balancers reach this port (/etc/nftables.conf).
 RemoteIPHeader X-Real-IP
 SetEnvIf X-Forwarded-Proto ^https$ HTTPS=on
+ProxyFCGISetEnvIf "reqenv('HTTPS') == 'on'" REQUEST_SCHEME https
+# If the Host header has a port, Apache already reports that port.
+ProxyFCGISetEnvIf "reqenv('HTTPS') == 'on' && %{HTTP_HOST} !~ /:[0-9]+$/" SERVER_PORT 443
 
-# Frameworks keep what is for the web in public/.
+# The last DocumentRoot applies. Laravel and Symfony use public/, and Drupal uses web/.
+DocumentRoot \${RELEASE}
+<IfFile \${RELEASE}/web/index.php>
+    <IfFile !\${RELEASE}/index.php>
+        <IfFile !\${RELEASE}/.htaccess>
+            DocumentRoot \${RELEASE}/web
+        </IfFile>
+    </IfFile>
+</IfFile>
 <IfFile \${RELEASE}/public/index.php>
     DocumentRoot \${RELEASE}/public
 </IfFile>
-<IfFile !\${RELEASE}/public/index.php>
-    DocumentRoot \${RELEASE}
-</IfFile>
-# .git, .env and their like; .well-known is meant for others.
-RedirectMatch 404 "/\\.(?!well-known/)"
+# Hide files such as .git and .env. In a path such as Nextcloud's /remote.php/dav/.file, the name is only PATH_INFO.
+RedirectMatch 404 "^(?!/(index|public|remote)\\.php/).*/\\.(?!well-known/)"
+
+# php-fpm ignores a request body without Content-Length, so Apache must buffer a chunked body.
+SetEnvIfNoCase Transfer-Encoding chunked proxy-sendcl=1
+# Forward streamed output when PHP pauses. Without retry=0, one failed connection would disable PHP for a minute.
+<Proxy "unix:${FPM_SOCKET_PATH}|fcgi://php">
+    ProxySet flushpackets=auto retry=0
+</Proxy>
 
 <Directory />
     Require all denied

@@ -5,12 +5,25 @@ set -eu
 # Uses apache2-bin, because the apache2 package would add a second web server service.
 php_packages() { printf '%s\n' apache2-bin media-types php-fpm "$(app_database_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
 
-php_config_files() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/systemd/system/app-php.service; }
+php_config_files() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/app/php.ini /etc/systemd/system/app-php.service; }
 
 php_validate_config() {
     mkdir -p /run/app # the service's runtime directory, which is missing before its first start
     validate_with_command apache2 env RELEASE=/srv LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view apache2 -t -f "$VIEW/etc/app/apache.conf"
     validate_with_command php-fpm "$(php_fpm_binary)" --test --fpm-config "$VIEW/etc/app/php-fpm.conf"
+    ! validate_has_staged_file /etc/app/php.ini || validate_with_command php php_validate_ini "$VIEW/etc/app/php.ini"
+}
+
+# php_validate_ini FILE: fails on a syntax error or an unknown directive, which PHP would ignore. Skips the directives
+# that exist only in php-fpm.
+php_validate_ini() {
+    # shellcheck disable=SC2016 # PHP variables
+    php -r '
+        $settings = parse_ini_file($argv[1]);
+        if ($settings === false) exit(1);
+        $unknown = preg_grep("/^(cgi|fastcgi)\./", array_keys(array_diff_key($settings, ini_get_all())), PREG_GREP_INVERT);
+        foreach ($unknown as $name) echo "phpSettings.$name: unknown directive. Correct the name, or add its extension to `packages`.\n";
+        exit($unknown ? 1 : 0);' "$1"
 }
 
 php_fpm_binary() { find /usr/sbin -name 'php-fpm*' | sort -V | tail -n 1; }
@@ -20,7 +33,7 @@ php_prepare_startup() { app_disable_default_service "$(basename "$(php_fpm_binar
 # Checks the syntax of the release's entry script, and prints any errors.
 php_check_release() {
     local entry
-    for entry in public/index.php index.php; do
+    for entry in public/index.php index.php web/index.php; do
         [ -e "$CURRENT_LINK/$entry" ] || continue
         app_run_in_release_dir /usr/bin/php -l "$entry"
         return
