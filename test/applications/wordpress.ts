@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
-import { chmodSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execOrThrow } from "../../clients/exec";
 import type { Lab } from "../../clients/lab/lab";
 import { Site } from "../node/harness/site";
+import { buildCachedFolder } from "./downloads";
+import { EXAMPLES } from "./exampleStack";
 
 export const HOST = "www.example.com";
 export const ADMIN = { name: "editor", password: "a password for the lab" };
@@ -14,32 +16,29 @@ export const SQL_IN_POST =
 
 const PACKAGES = ["wordpress", "wordpress-theme-twentytwentythree", "php-getid3", "libjs-cropper", "libjs-underscore"];
 
-/**
- * The only file of the release that is not Debian's. The last two constants keep WordPress from calling other hosts.
- */
-const WP_CONFIG = `<?php
-define('DB_HOST', getenv('DATABASE_HOST') . ':' . getenv('DATABASE_PORT'));
-define('DB_NAME', getenv('DATABASE_NAME'));
-define('DB_USER', getenv('DATABASE_USER'));
-define('DB_PASSWORD', getenv('DATABASE_PASSWORD'));
-define('DB_CHARSET', 'utf8mb4');
-define('DISABLE_WP_CRON', true);
-define('WP_HTTP_BLOCK_EXTERNAL', true);
-$table_prefix = 'wp_';
-defined('ABSPATH') || define('ABSPATH', __DIR__ . '/');
-require_once ABSPATH . 'wp-settings.php';
-`;
+/** Keeps WordPress from sending HTTP requests, such as update checks. */
+const BLOCK_HTTP_REQUESTS = `$GLOBALS['wp_filter']['pre_http_request'][10][] =
+    ['function' => fn () => new WP_Error('blocked', 'Blocked by the test'), 'accepted_args' => 0];`;
 
-/** Unpacks Debian's WordPress into one self-contained folder, and returns its path. */
+/** Writes the example's wp-config.php into a release. Every response then has `version` in its X-Release header. */
+export function writeWpConfig(release: string, version: number): void {
+  const example = readFileSync(join(EXAMPLES, "wordpress", "wp-config.php"), "utf8");
+  const start = `<?php\n${BLOCK_HTTP_REQUESTS}\nheader('X-Release: ${version}');`;
+  writeFileSync(join(release, "wp-config.php"), example.replace("<?php", start));
+}
+
+/** Copies Debian's WordPress into one self-contained folder, replaces wp-config.php, and returns the folder's path. */
 export async function buildRelease(folder: string): Promise<string> {
-  const script = `apt-get -qq -o APT::Sandbox::User=root download ${PACKAGES.join(" ")}
-    for package in *.deb; do dpkg-deb -x "$package" packages; done
-    rm packages/usr/share/wordpress/.htaccess
-    cp -rL packages/usr/share/wordpress release`;
-  await execOrThrow("apt-get", ["-o", "DPkg::Lock::Timeout=300", "update", "-qq"]);
-  await execOrThrow("sh", ["-ec", script], { cwd: folder });
-  const release = join(folder, "release");
-  writeFileSync(join(release, "wp-config.php"), WP_CONFIG);
+  const packages = await buildCachedFolder(
+    "wordpress",
+    `apt-get -qq -o DPkg::Lock::Timeout=300 update
+    apt-get -qq -o APT::Sandbox::User=root download ${PACKAGES.join(" ")}
+    for package in *.deb; do dpkg-deb -x "$package" .; done
+    rm usr/share/wordpress/.htaccess`,
+  );
+  const release = join(folder, "wordpress");
+  await execOrThrow("cp", ["-rL", join(packages, "usr/share/wordpress"), release]);
+  writeWpConfig(release, 1);
   return release;
 }
 
@@ -54,7 +53,7 @@ define('WP_INSTALLING', true);
 define('WP_SITEURL', 'https://${HOST}');
 $_SERVER['HTTP_HOST'] = '${HOST}';
 function wp_new_blog_notification() {}
-require '/mnt/release/wp-load.php';
+require '/mnt/wordpress/wp-load.php';
 require ABSPATH . 'wp-admin/includes/upgrade.php';
 wp_install('Old site', '${ADMIN.name}', 'editor@example.com', true, '', '${ADMIN.password}');
 $posts = json_decode(file_get_contents('/mnt/posts.json'));
@@ -80,6 +79,8 @@ foreach ($posts->titles as $title) {
   return join(folder, "blog.sql.gz");
 }
 
+const REST_NONCE_PATH = "/wp-admin/admin-ajax.php?action=rest-nonce";
+
 /** A visitor with cookies, who reaches the site over HTTPS at one VIP. */
 export class Browser {
   constructor(
@@ -90,7 +91,7 @@ export class Browser {
   async request(path: string, ...curlArguments: string[]): Promise<{ status: number; body: string }> {
     const { vip, caFile, cookieFile } = this.options;
     const { stdout } = await this.lab.runInClientNamespace(
-      ...["curl", "--silent", "--globoff", "--max-time", "30", "--write-out", "\n%{http_code}", "--cacert", caFile],
+      ...["curl", "--silent", "--globoff", "--max-time", "110", "--write-out", "\n%{http_code}", "--cacert", caFile],
       ...["--resolve", `${HOST}:443:${vip.includes(":") ? `[${vip}]` : vip}`],
       ...["--cookie", cookieFile, "--cookie-jar", cookieFile, ...curlArguments, `https://${HOST}${path}`],
     );
@@ -111,6 +112,17 @@ export class Browser {
     return body;
   }
 
+  async install(): Promise<void> {
+    const fields = {
+      weblog_title: "Example site",
+      user_name: ADMIN.name,
+      admin_password: ADMIN.password,
+      admin_password2: ADMIN.password,
+      admin_email: "editor@example.com",
+    };
+    assert.match(await this.submit("/wp-admin/install.php?step=2", fields, 200), /WordPress has been installed/);
+  }
+
   async logIn(): Promise<void> {
     await this.page("/wp-login.php");
     await this.submit("/wp-login.php", { log: ADMIN.name, pwd: ADMIN.password, testcookie: "1" }, 302);
@@ -124,11 +136,29 @@ export class Browser {
     await this.page(`${path}?settings-updated=true`);
   }
 
-  /** Publishes through the REST API, as the block editor does. Returns the path of the post. */
-  async publish(title: string): Promise<string> {
-    const nonce = await this.page("/wp-admin/admin-ajax.php?action=rest-nonce");
-    const post = await this.submit("/wp-json/wp/v2/posts", { _wpnonce: nonce, title, status: "publish" }, 201);
+  /**
+   * Publishes through the REST API, as the block editor does. Returns the path of the post.
+   *
+   * @param date schedules the post, if it is more than a minute ahead
+   */
+  async publish(title: string, date = new Date()): Promise<string> {
+    const fields = {
+      _wpnonce: await this.page(REST_NONCE_PATH),
+      title,
+      status: "publish",
+      date_gmt: date.toISOString(),
+    };
+    const post = await this.submit("/wp-json/wp/v2/posts", fields, 201);
     return new URL((JSON.parse(post) as { link: string }).link).pathname;
+  }
+
+  /** Adds a file to the media library. Returns its URL path, and the names of the generated image sizes. */
+  async upload(file: string): Promise<{ path: string; sizes: string[] }> {
+    const form = ["--form", `_wpnonce=${await this.page(REST_NONCE_PATH)}`, "--form", `file=@${file}`];
+    const { status, body } = await this.request("/wp-json/wp/v2/media", ...form);
+    assert.equal(status, 201, body);
+    const media = JSON.parse(body) as { source_url: string; media_details: { sizes?: object } };
+    return { path: new URL(media.source_url).pathname, sizes: Object.keys(media.media_details.sizes ?? {}) };
   }
 
   async postTitles(): Promise<string[]> {
