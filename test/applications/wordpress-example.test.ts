@@ -15,7 +15,7 @@ import { CERTIFICATE } from "../support/specs";
 import { buildAptArchive } from "./downloads";
 import { exampleStackFile, openExampleStack } from "./exampleStack";
 import { startPackageMirror } from "./packageMirror";
-import { Browser, buildRelease, writeWpConfig } from "./wordpress";
+import { WordPressBrowser, buildRelease, writeWpConfig } from "./wordpress";
 
 process.env.HA_CLUSTER_SSH_TIMEOUT = "60";
 
@@ -39,7 +39,8 @@ async function removeCluster(): Promise<void> {
 describe("docs/examples/Pulumi.wordpress.yaml", () => {
   const folder = temporaryFolder();
   const caFile = join(folder.path, "ca.pem");
-  const browser = (name: string, vip: string) => new Browser(lab, { vip, caFile, cookieFile: join(folder.path, name) });
+  const browser = (name: string, vip: string) =>
+    new WordPressBrowser(lab, { vip, caFile, cookieFile: join(folder.path, name) });
   const editor = browser("editor", VIPS.www.ipv4);
   const visitors = [browser("ipv4", VIPS.www.ipv4), browser("ipv6", VIPS.www.ipv6)];
   // WordPress checks that the content matches the file's extension.
@@ -117,7 +118,7 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
 
   test("a new release fails no request, and keeps the upload", async (t) => {
     writeWpConfig(release, 2);
-    const readPost = async (visitor: Browser): Promise<string> => {
+    const readPost = async (visitor: WordPressBrowser): Promise<string> => {
       const { status, body } = await visitor.request(postPath, "--include");
       return `${status} from release ${/^x-release: (\d)/im.exec(body)?.[1] ?? "unknown"}${body.includes(TITLE) ? "" : " without the post"}`;
     };

@@ -10,7 +10,7 @@ import { cluster, runCliOrFail, lab, openTestStack, stackFile, VIPS } from "../l
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { Browser, buildRelease, dumpStandaloneSite, SQL_IN_POST } from "./wordpress";
+import { WordPressBrowser, buildRelease, dumpStandaloneSite, SQL_IN_POST } from "./wordpress";
 
 const FAMILIES = ["ipv4", "ipv6"] as const;
 const OLD_POSTS = Array.from({ length: 40 }, (_, index) => `Old post ${index}`);
@@ -25,8 +25,8 @@ function query(sql: string): Promise<string> {
 describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
   const folder = temporaryFolder();
   const caFile = join(folder.path, "ca.pem");
-  const browser = (family: (typeof FAMILIES)[number]): Browser =>
-    new Browser(lab, { vip: VIPS.www[family], caFile, cookieFile: join(folder.path, `cookies-${family}`) });
+  const browser = (family: (typeof FAMILIES)[number]): WordPressBrowser =>
+    new WordPressBrowser(lab, { vip: VIPS.www[family], caFile, cookieFile: join(folder.path, `cookies-${family}`) });
   const posts = ["Hello world!", ...OLD_POSTS];
   let stack: Stack;
   let dump: string;

@@ -2,12 +2,11 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execOrThrow } from "../../clients/exec";
-import type { Lab } from "../../clients/lab/lab";
 import { Site } from "../node/harness/site";
+import { Browser, HOST } from "./browser";
 import { buildCachedFolder } from "./downloads";
 import { EXAMPLES } from "./exampleStack";
 
-export const HOST = "www.example.com";
 export const ADMIN = { name: "editor", password: "a password for the lab" };
 
 /** Text in a post that an import must not mistake for SQL to adapt. */
@@ -81,37 +80,7 @@ foreach ($posts->titles as $title) {
 
 const REST_NONCE_PATH = "/wp-admin/admin-ajax.php?action=rest-nonce";
 
-/** A visitor with cookies, who reaches the site over HTTPS at one VIP. */
-export class Browser {
-  constructor(
-    private readonly lab: Lab,
-    private readonly options: { vip: string; caFile: string; cookieFile: string },
-  ) {}
-
-  async request(path: string, ...curlArguments: string[]): Promise<{ status: number; body: string }> {
-    const { vip, caFile, cookieFile } = this.options;
-    const { stdout } = await this.lab.runInClientNamespace(
-      ...["curl", "--silent", "--globoff", "--max-time", "110", "--write-out", "\n%{http_code}", "--cacert", caFile],
-      ...["--resolve", `${HOST}:443:${vip.includes(":") ? `[${vip}]` : vip}`],
-      ...["--cookie", cookieFile, "--cookie-jar", cookieFile, ...curlArguments, `https://${HOST}${path}`],
-    );
-    const end = stdout.lastIndexOf("\n");
-    return { status: Number(stdout.slice(end + 1)), body: stdout.slice(0, end) };
-  }
-
-  /** Returns the body of a page that must answer 200. */
-  async page(path: string): Promise<string> {
-    const { status, body } = await this.request(path);
-    assert.equal(status, 200, `${path}: ${body.slice(0, 500)}`);
-    return body;
-  }
-
-  async submit(path: string, fields: Record<string, string>, expectedStatus: number): Promise<string> {
-    const { status, body } = await this.request(path, "--data", new URLSearchParams(fields).toString());
-    assert.equal(status, expectedStatus, `${path}: ${body.slice(-1500)}`);
-    return body;
-  }
-
+export class WordPressBrowser extends Browser {
   async install(): Promise<void> {
     const fields = {
       weblog_title: "Example site",
