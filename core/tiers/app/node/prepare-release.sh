@@ -18,7 +18,7 @@ build_release() {
     [ "$(cat "$release/.ha-cluster-built" 2>/dev/null)" != "$version" ] || return 0
     log "release: building $1"
     started=$(uptime_centiseconds)
-    discard_build_copy
+    discard_release_build
     install -d -m 0700 "$BUILD_DIR"
     install -d -o www-data -g www-data "$BUILD_DIR/home"
     cp -a "$release" "$copy"
@@ -39,7 +39,7 @@ $errors"
 }
 
 # Stops an interrupted build, and deletes the temporary copies of the release.
-discard_build_copy() {
+discard_release_build() {
     [ -d "$BUILD_DIR" ] || return 0
     systemctl stop app-build 2>/dev/null || :
     rm -rf "$BUILD_DIR/release" "$BUILD_DIR/unbuilt"
@@ -48,11 +48,11 @@ discard_build_copy() {
 # prepare_release_folders RELEASE_DIR: creates the release's shared and writable folders.
 prepare_release_folders() {
     shared_link_release "$1"
-    create_writable_folders "$1"
+    prepare_writable_folders "$1"
 }
 
-# create_writable_folders RELEASE_DIR: creates each `writable` folder if necessary, and makes www-data its owner.
-create_writable_folders() {
+# prepare_writable_folders RELEASE_DIR: creates each `writable` folder if necessary, and makes www-data its owner.
+prepare_writable_folders() {
     local folder
     [ -e $WRITABLE_FOLDERS_FILE ] || return 0
     while read -r folder; do

@@ -78,7 +78,7 @@ app_server_pre_install() {
 }
 
 app_server_post_push() {
-    discard_build_copy
+    discard_release_build
     release_discard_download
     [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE"
 }
@@ -107,7 +107,7 @@ $(recent_logs app-agent)"
     shared_unmount_unused_storage
     link_initial_release
     release_switch_to_configured
-    create_writable_folders "$CURRENT_LINK"
+    prepare_writable_folders "$CURRENT_LINK"
     "$(app_runtime)_prepare_startup"
     keep_running_at_boot app
     app_check_release
@@ -213,7 +213,7 @@ is_release_service_up() {
 app_check_release() {
     [ -z "$(app_entry_point command)" ] || return 0
     "$(app_runtime)_check_release" >"$INCOMING/loading" 2>&1 || fail "the release does not load:
-$(summarize_error_output <"$INCOMING/loading")"
+$(summarize_app_output <"$INCOMING/loading")"
 }
 
 # Prints the application's last log lines, the output of its last crash, and the output of the runtime's optional
@@ -224,7 +224,7 @@ app_failure_logs() {
     if [ "$(unit_property app NRestarts)" != 0 ]; then
         invocation=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID UNIT=app.service UNIT_RESULT=exit-code)
         echo "The application keeps exiting. The output of its last failed run:"
-        journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | summarize_error_output
+        journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | summarize_app_output
     elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ] && [ "${APP_CHECK_RESULT#[1-5]}" = "$APP_CHECK_RESULT" ]; then
         echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
     fi

@@ -31,7 +31,7 @@ run_release_script() {
         </dev/null >"$INCOMING/script-output" 2>&1 || status=$?
     redact <"$INCOMING/script-output" >"$output"
     [ $status -ne 0 ] || return 0
-    summarize_error_output <"$output"
+    summarize_app_output <"$output"
     [ $(($(uptime_centiseconds) - started)) -lt $((limit * 100)) ] || echo "The command was stopped after $limit s."
     echo "The exit status was $status. The full output is in $output on this server."
     return 1
@@ -39,7 +39,7 @@ run_release_script() {
 
 # Shortens a failed command's output to its first and last 25 lines, because the cause may be at either end. Keeps only
 # the first two frames of each Ruby, Java, JavaScript or PHP stack trace.
-summarize_error_output() {
+summarize_app_output() {
     awk '
         { frames = /^[ \t]+at |^#[0-9]+ |:[0-9]+:in [`\047][^\047]*\047$/ ? frames + 1 : 0 }
         frames <= 2 && NF { lines[++count] = substr($0, 1, 1000) }
