@@ -257,7 +257,7 @@ export function renderDatabaseFiles(plan: Plan, node: PlannedDatabase): ConfigFi
 export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples: SampleAppFiles): ConfigFile[] {
   return [
     // On an existing host, ha-cluster manages only the application.
-    ...(node.host ? [] : renderInternalServerFiles(plan, node)),
+    ...(node.host ? [] : renderInternalServerFiles(plan, node, { redirects: [] })),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_OOM_POLICY_FILE,
     ...renderRuntimeFiles(node),

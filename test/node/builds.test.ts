@@ -17,7 +17,8 @@ const FILES = {
 };
 const KEYS = {
   wsgi: "mysite.wsgi",
-  build: 'mkdir out && echo "$(id -un) ${GREETING} 100% $PWD" >out/built',
+  build:
+    'test -w /run/app-build -a ~ = /run/app-build && mkdir out && echo "$(id -un) ${GREETING} 100% $PWD" >out/built',
   environment: { GREETING: "it's" },
 };
 
@@ -54,6 +55,8 @@ test("a failed build shows both ends of its output, restarts nothing, and is ret
   assert.match(stderr, /the build failed.*cause: \*\*\*\n.*lines omitted.* 200\n.*exit status was 3/s);
   assert.equal(await app.readMainPid(), pid);
   assert.match(await app.request("/out/built"), /^www-data/);
+  const failed = /so releases\/(\S+) was not/.exec(stderr)![1]!;
+  assert.match((await app.machine.run(`/opt/ha-cluster/switch-release.sh ${failed}`)).stderr, /did not finish/);
 
   await app.machine.output("echo fixed >/etc/fixed; chmod 644 /etc/fixed");
   assertDone(await app.deploy(keys, FILES));

@@ -17,7 +17,7 @@ const KEYS_THAT_NEED_A_RELEASE = ["migrate", "workers", "jobs", "dependencies", 
 
 /** Validates how an application group builds and starts its release. */
 export function* checkAppOptions(name: string, group: Group): Generator<Problem> {
-  for (const check of [checkKeyCombinations, checkRuntimeSupport, checkPaths, checkStaticFolders])
+  for (const check of [checkKeyCombinations, checkRuntimeSupport, checkPaths, checkStaticFolders, checkPortVariables])
     for (const { key, ...problem } of check(group))
       yield { path: formatKeyPath(["appServers", name, ...key]), ...problem };
 }
@@ -138,5 +138,18 @@ function* checkStaticFolders(group: Group): Generator<GroupProblem> {
       key: ["port"],
       cause: `${group.port} is reserved for the application behind the \`static\` file server`,
       hint: "choose a different port, for example 8080",
+    };
+}
+
+/** A jar or `command` that is given a different port would listen where no request arrives. */
+function* checkPortVariables(group: Group): Generator<GroupProblem> {
+  const isJar = group.jar !== undefined || isJarRelease(group.release);
+  const names = group.command !== undefined ? ["PORT"] : isJar ? ["PORT", "SERVER_PORT"] : [];
+  const port = String(servesStaticFiles(group) ? PROXIED_APP_ENDPOINT.port : group.port);
+  for (const name of names.filter((each) => (group.environment?.[each] ?? port) !== port))
+    yield {
+      key: ["environment", name],
+      cause: `differs from ${port}, the port on which the application must listen`,
+      hint: "remove it. To change the port, set the group's `port`",
     };
 }

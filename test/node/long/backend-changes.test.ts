@@ -45,7 +45,8 @@ function renderAppBundle(index: number, port: number, former: number[] = []): st
   const now = planWithAppPort(port);
   const node = now.appServers.find(({ id }) => id === `app-dc${index + 1}-1`)!;
   const bundle = bundleFiles(renderAppServerFiles(now, node, readNodeFiles().samples));
-  return compactBundle(renderTemporaryAppBundle(now, node, bundle, former), readNodeFiles().scripts);
+  const pushed = former.length > 0 ? renderTemporaryAppBundle(now, node, bundle, former) : bundle;
+  return compactBundle(pushed, readNodeFiles().scripts);
 }
 
 /** Milliseconds after which haproxy would try the same server again. */

@@ -6,6 +6,7 @@ set -eu
 BUILD_SCRIPT=/etc/ha-cluster/build # installs `dependencies` and runs `build`; absent if the group has neither key
 BUILD_DIR=$APP_ROOT/.ha-cluster-build # accessible only to root, so the running application cannot alter a build
 BUILD_HOME=/run/app-build # where a build sees $BUILD_DIR/home, which keeps download caches between builds
+BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
 WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, relative to the release
 
 # build_release PATH: builds a release that is not running, unless it was already built for this Debian version.
@@ -15,7 +16,7 @@ build_release() {
     local release="$APP_ROOT/$1" copy="$BUILD_DIR/release" version started errors
     [ -e $BUILD_SCRIPT ] || return 0
     version=$(setting /etc/os-release VERSION_ID)
-    [ "$(cat "$release/.ha-cluster-built" 2>/dev/null)" != "$version" ] || return 0
+    [ "$(cat "$release/$BUILD_STATUS_FILE" 2>/dev/null)" != "$version" ] || return 0
     log "release: building $1"
     started=$(uptime_centiseconds)
     discard_release_build
@@ -23,20 +24,27 @@ build_release() {
     install -d -o www-data -g www-data "$BUILD_DIR/home"
     cp -a "$release" "$copy"
     chown -hR www-data:www-data "$copy"
+    write_release_build_status "$release" unfinished
     # The running application takes precedence if CPU or memory is short.
     errors=$(run_release_script $BUILD_SCRIPT "$release" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
         -p BindPaths="$copy:$release $BUILD_DIR/home:$BUILD_HOME" --setenv HOME=$BUILD_HOME) ||
         fail "the build failed, so $1 was not activated:
 $errors"
     chown -hR root:root "$copy"
-    rm -rf "$copy/.ha-cluster-built"
-    echo "$version" >"$copy/.ha-cluster-built"
+    write_release_build_status "$copy" "$version"
     chmod -R u=rwX,go=rX "$copy"
+    # Hide the release from other users, because a build may write secrets to its files.
+    install -d -g www-data -m 0750 "$copy"
     sync -f "$copy"
     mv -T "$release" "$BUILD_DIR/unbuilt"
     mv -T "$copy" "$release"
     log "release: built $1 ($(seconds_since "$started") s)"
 }
+
+# write_release_build_status RELEASE_DIR STATUS: removes the old file first, so that root never writes through a symlink.
+write_release_build_status() { rm -rf "${1:?}/$BUILD_STATUS_FILE" && echo "$2" >"$1/$BUILD_STATUS_FILE"; }
+
+has_unfinished_release_build() { grep -qsx unfinished "$1/$BUILD_STATUS_FILE"; }
 
 # Stops an interrupted build, and deletes the temporary copies of the release.
 discard_release_build() {

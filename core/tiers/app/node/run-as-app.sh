@@ -12,11 +12,12 @@ APP_EXEC=$HERE/app-exec.sh
 
 # app_systemd_run FOLDER [OPTION…] "$APP_EXEC" COMMAND…: runs COMMAND in a transient unit, and waits for it. The options
 # are those of systemd-run. systemd expands variables in COMMAND, so write each literal $ as $$.
+# HOME is the private /tmp, because consoles and package managers need a writable home folder.
 app_systemd_run() {
     local folder="$1"
     shift
     systemd-run -q --wait --collect -p User="$(unit_property app User)" -p PrivateTmp=yes -p WorkingDirectory="$folder" \
-        -p Environment="$(unit_property app Environment)" -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
+        -p Environment="HOME=/tmp $(unit_property app Environment)" -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
         -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV -p EnvironmentFile=-$CONNECTION_URLS_FILE \
         -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV "$@"
 }
@@ -40,7 +41,7 @@ run_release_script() {
 # Shortens a failed command's output to its first and last 25 lines, because the cause may be at either end. Keeps only
 # the first two frames of each Ruby, Java, JavaScript or PHP stack trace.
 summarize_app_output() {
-    awk '
+    redact | awk '
         { frames = /^[ \t]+at |^#[0-9]+ |:[0-9]+:in [`\047][^\047]*\047$/ ? frames + 1 : 0 }
         frames <= 2 && NF { lines[++count] = substr($0, 1, 1000) }
         END {

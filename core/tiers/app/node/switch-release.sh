@@ -74,6 +74,7 @@ if [ "$1" = --list ]; then
 fi
 release=releases/$1 SWITCH_IN_PROGRESS=
 [ -d "$APP_ROOT/$release" ] || fail "there is no folder $APP_ROOT/$release. To see the installed releases, run: $0 --list"
+! has_unfinished_release_build "$APP_ROOT/$release" || fail "the build of $release did not finish. Fix the build, and deploy it with pulumi up."
 mkdir -p "${REASON%/*}"
 lock_server
 [ ! -e "$JOURNAL" ] || fail "a push to this server was interrupted. Run pulumi up first."
@@ -84,6 +85,7 @@ rm -rf "$INCOMING"
 mkdir -p "$INCOMING/files"
 : >"$INCOMING/old-trees"
 : >"$INCOMING/paths"
+register_secrets /etc/ha-cluster/secrets
 
 prepare_release_folders "$APP_ROOT/$release"
 previous_release=$(readlink "$CURRENT_LINK")

@@ -119,7 +119,9 @@ DocumentRoot \${RELEASE}
 <IfFile \${RELEASE}/web/index.php>
     <IfFile !\${RELEASE}/index.php>
         <IfFile !\${RELEASE}/.htaccess>
-            DocumentRoot \${RELEASE}/web
+            <IfFile !\${RELEASE}/index.html>
+                DocumentRoot \${RELEASE}/web
+            </IfFile>
         </IfFile>
     </IfFile>
 </IfFile>

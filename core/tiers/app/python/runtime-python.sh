@@ -29,7 +29,9 @@ python_check_release() {
         case $asgi in *:*) ;; *) asgi=$asgi:application ;; esac
         set -- python3 -c 'import sys, uvicorn.importer; uvicorn.importer.import_from_string(sys.argv[1])' "${asgi%'()'}"
     else
-        set -- "$HERE/start-gunicorn.sh" --check-config --config $GUNICORN_CONFIG "${wsgi:-wsgi}"
+        set -- "$HERE/start-gunicorn.sh" --check-config "${wsgi:-wsgi}"
+        # The file is missing after a rollback to the files of an early ha-cluster version.
+        [ ! -e $GUNICORN_CONFIG ] || set -- "$@" --config $GUNICORN_CONFIG
     fi
     ! app_run_in_release_dir env PYTHONDONTWRITEBYTECODE=1 "$@" || return 0
     if [ -z "$asgi$wsgi" ] && [ ! -e "$CURRENT_LINK/wsgi.py" ]; then

@@ -30,6 +30,7 @@ const INVALID: [keys: RawStack, key: string, cause: RegExp][] = [
   [{ static: { "/a": "b; root /" } }, "static", /inside the release/],
   [{ static: { "/a": "a", "/a/": "b" } }, "static", /trailing slash/],
   [{ static: { "/a": "a" }, port: 9202 }, "port", /reserved/],
+  [{ command: "node server.js", environment: { PORT: "3000" } }, "environment.PORT", /differs from 8080/],
 ];
 
 for (const [keys, key, cause] of INVALID) {

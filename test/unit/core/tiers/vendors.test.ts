@@ -102,14 +102,14 @@ for (const name of ["elasticsearch", "mongodb"])
       );
     });
 
-    test("derives the application's user name from the password, and refuses an override", () => {
+    test("derives the application's user name from the password, and accepts an override", () => {
       const [user, password] = [`${name.toUpperCase()}_USER`, `${name.toUpperCase()}_PASSWORD`];
       assert.deepEqual(storePasswordVariables([name], { storePassword: () => "abc" }), {
         [user]: "app-ba7816bf",
         [password]: "abc",
       });
       const appServers = { app: { uses: [name], environment: { [user]: "mine" } } };
-      assert.deepEqual(paths(stackWithStore(name, {}, { appServers })), [`appServers.app.environment.${user}`]);
+      assert.deepEqual(paths(stackWithStore(name, {}, { appServers })), []);
     });
   });
 
