@@ -154,7 +154,7 @@ function readArchiveRelease(file: string): Promise<ReleaseContents> {
   throw new Error(`is not ${RELEASE_FORMATS_DESCRIPTION}`);
 }
 
-/** A jar is deployed without unpacking. It is still named by its entries, because each build has new timestamps. */
+/** A jar is deployed as one file. The release name hashes its entries, because each build changes its timestamps. */
 async function readJarRelease(file: string): Promise<ReleaseContents> {
   const { entries, archive } = await readZipRelease(file);
   return {

@@ -66,7 +66,7 @@ export class GroupIsolation {
     };
   }
 
-  /** Must apply to the whole cluster, because the other groups may wait for any of its resources. */
+  /** Adds the step hooks to a resource. Apply it to the whole cluster, because a group may wait for any resource. */
   readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) =>
     resource instanceof pulumi.CustomResource
       ? { props, opts: { ...opts, hooks: { ...this.hooks, ...opts.hooks } } }

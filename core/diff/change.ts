@@ -152,7 +152,7 @@ export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorO
   password?: PasswordRotation;
   /** IDs of the application servers to which the configured application release was already uploaded. */
   serversWithRelease: string[];
-  /** Whether the other application groups proceed when one fails. False in a run that stops servers. */
+  /** Whether the other application groups proceed when one fails. False in a run that resizes or replaces servers. */
   isolatesAppGroups: boolean;
 }
 

@@ -85,7 +85,7 @@ export interface Deployed {
   configAuthors: Record<string, string>;
   /** The temporary configuration files that each server last received during a two-step rollout, by server ID. */
   temporaryConfigFiles: Record<string, string>;
-  /** IDs of the load balancers whose health checks an earlier run temporarily relaxed; see backendTransition.ts. */
+  /** IDs of the load balancers that got transitional backend settings in an earlier run; see backendTransition.ts. */
   relaxedChecks?: string[];
   /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
   pendingCreates: string[];

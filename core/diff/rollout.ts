@@ -263,7 +263,8 @@ export function createRolloutRecord(
   // balancer is new.
   const databases = sortForUpdate(plan.databases, change);
   const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
-  // After transitional backends, the load balancers finish last. Any of them may have its other new settings earlier.
+  // With a backend transition, the load balancers get their final configuration last. Each has its own chain in the
+  // first stage, because the transitional push already applies its other new settings.
   const balancers = sortForUpdate(plan.loadBalancers, change);
   const finishesBalancersLast = isBackendTransitionDue(change.backendTransition);
   const chainOf = (node: PlannedServer, stage: number): RolloutStep["chain"] => {

@@ -127,7 +127,8 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
         .sort((a, b) => a - b)
         .map((port) => tcp(port, balancers, "application, from load balancers")),
       tcp(HAPROXY_AGENT_PORT, balancers, "whether load balancers are to drain it"),
-      // A new server must get a response from peers that do not list it yet, or it would take them for lost.
+      // Admit the whole internal network, because peers may not have a new server's address yet. If they dropped its
+      // queries, the new server would treat them as down and run their jobs a second time.
       ...(hasJobs ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
       tcp(RELEASE_TRANSFER_PORT, apps, "an application server takes its release from another"),
       ping,

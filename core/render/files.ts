@@ -155,7 +155,8 @@ export function renderRoleSecretFiles(
       const provided = Object.entries(storePasswordVariables(node.uses, passwords)).filter(
         ([name]) => !Object.hasOwn(own, name),
       );
-      // The secret variables are loaded last, so they repeat a value that `environment` overrides.
+      // systemd loads the secrets file last. If `environment` overrides a data store's password variable, the secrets
+      // file must therefore contain that value too.
       const environment = new Map(node.environment);
       const stores = Object.fromEntries(provided.map(([name, value]) => [name, environment.get(name) ?? value]));
       return [

@@ -141,7 +141,7 @@ function* checkStaticFolders(group: Group): Generator<GroupProblem> {
     };
 }
 
-/** A jar or `command` that is given a different port would listen where no request arrives. */
+/** Rejects a `PORT` or `SERVER_PORT` in `environment` that would make a jar or `command` listen on the wrong port. */
 function* checkPortVariables(group: Group): Generator<GroupProblem> {
   const isJar = group.jar !== undefined || isJarRelease(group.release);
   const names = group.command !== undefined ? ["PORT"] : isJar ? ["PORT", "SERVER_PORT"] : [];

@@ -27,7 +27,8 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
     ...(node.hasSecrets ? [SECRET_ENVIRONMENT_FILE] : []),
   ];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
-  // Later files override the URLs. Naming the templates keeps them on the server for as long as this drop-in needs them.
+  // Load the URLs first, so that `environment` and `secrets` override them. The "Generated from" line is required:
+  // a push keeps an obsolete secret file only while an installed file contains its path (core/scripts/push/files.sh).
   if (node.connectionUrls)
     lines.unshift(`# Generated from ${URL_TEMPLATES_FILE}\nEnvironmentFile=${CONNECTION_URLS_FILE}\n`);
   // Unset DATABASE_PASSWORD. An application that still read it instead of the password file would work until the

@@ -79,7 +79,8 @@ read_peer_agent() {
     return 1
 }
 
-# The load balancers act as witnesses: they distinguish a lost peer from a partition that isolates this server.
+# Whether at least half of the load balancers respond. If they do, an unreachable peer is assumed to be down. Otherwise
+# this server is assumed to be partitioned.
 reaches_half_of_balancers() {
     [ $((2 * $(job_list_unreachable_balancers | wc -l))) -le "$(setting $JOB_SETTINGS BALANCERS | wc -w)" ]
 }

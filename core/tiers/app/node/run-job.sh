@@ -39,7 +39,7 @@ if ! is_job_due || grep -qsx $occurrence "$records/started"; then
     log "Skipped: the job is not due now. To run its command manually, use ha-cluster exec."
     exit 0
 fi
-# Let a settled peer win the election. If there is none, the job still runs.
+# If this server is deploying or its application is down, give a peer 30 s to take the job. Then join the election anyway.
 wait_for 30 is_server_settled || :
 win_job_election "$job" $occurrence "$markers/claimed" || exit 0
 

@@ -34,7 +34,10 @@ KillMode=mixed
   sampleAppFiles: ["wsgi.py"],
 };
 
-/** These services have no reload, because a reloaded server would keep the previous release's virtual environment. */
+/**
+ * Plans app.service for a group with `asgi`, `wsgi` or a build step. It has no ExecReload, because a reloaded server
+ * would keep the previous release's virtual environment.
+ */
 function planCustomService(settings: AppServiceSettings): AppService | undefined {
   const { asgi, wsgi, internal, port, capacity } = settings;
   const service = (type: AppService["type"], command: string): AppService => ({
