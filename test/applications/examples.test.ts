@@ -170,5 +170,13 @@ describe("the example stack files for Wagtail, FastAPI, Spring Boot and Redmine"
     await redmine.page("/my/account");
   });
 
-  test("`verify` reports no finding", () => new Verifier(stack).waitUntilClean());
+  test("`verify` is clean once Redmine's table without a primary key is altered as the warning suggests", async () => {
+    const verifier = new Verifier(stack);
+    const { stdout } = await verifier.run("--json");
+    const statement = /ALTER TABLE `app`.`changeset_parents` .*?PRIMARY KEY/.exec(stdout);
+    assert.ok(statement, stdout);
+    const { code, stderr } = await lab.sshWithInput(exampleCluster.databases[0]!, "mariadb", statement[0]);
+    assert.equal(code, 0, stderr);
+    await verifier.waitUntilClean();
+  });
 });
