@@ -59,21 +59,20 @@ INSERT INTO attachments SELECT seq, REPEAT('x', 50000) FROM ${engine === "galera
   });
 
   test("a backup survives ALTER TABLE, and contains the new column", async () => {
+    if (engine === "postgresql")
+      await queryAsAdmin("ALTER SYSTEM SET max_standby_streaming_delay = 0; SELECT pg_reload_conf();", "taker");
     const output = await takeStalledBackup(async () => {
       await execute(`ALTER TABLE notes ADD COLUMN added_later INT${engine === "galera" ? ", FORCE" : ""}`);
-      await queryAsAdmin(
+      // A PostgreSQL standby cancels the dump to replay ALTER TABLE. If the dump's socket is completely full, the
+      // cancellation takes effect only after the stall, and the replay waits for its lock until then.
+      const query =
         engine === "galera"
           ? "SET wsrep_sync_wait = 1; SELECT added_later FROM app.notes"
-          : "ALTER SYSTEM SET max_standby_streaming_delay = 0; SELECT pg_reload_conf();",
-        "taker",
-      );
-      if (engine === "postgresql")
-        await until(
-          "the standby to cancel the dump",
-          () => queryAsAdmin("\\c app\n\\d notes", "taker"),
-          (text) => text.includes("added_later"),
-          { seconds: 90, intervalMs: 2000 },
-        );
+          : "\\c app\nSELECT 1 FROM pg_attribute WHERE attname = 'added_later' UNION SELECT 1 FROM pg_locks WHERE NOT granted";
+      await until("ALTER TABLE to reach the backup node", () => queryAsAdmin(query, "taker"), Boolean, {
+        seconds: 90,
+        intervalMs: 2000,
+      });
     });
     assertDone(await site().restic(`dump ${parseBackupId(output)} /dump.sql | grep -c added_later`));
     await execute("DROP TABLE attachments, notes");
