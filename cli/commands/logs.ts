@@ -11,7 +11,7 @@ export const subcommand: Subcommand<AppServerSelection & AppLogOptions> = {
       .description(
         `Show the logs of the application, its web server, its workers and its scheduled jobs, from all servers of a group. The logs come from the systemd journal, which has standard output, standard error and syslog messages, but not the application's own log files.
 
-Each line starts with the server, the time in UTC and the source. Lines are sorted by time, except with --follow. A server that is or becomes unreachable is reported, and the others continue.`,
+Each log line starts with the server's name, the time in UTC and the service that wrote it. Lines are sorted by time, except with --follow. If a server is unreachable, the command reports it and still shows the other servers' logs.`,
       )
       .option("--group <name>", "the application server group; required if there are several and --server is not given")
       .option("--server <name>", "show only the server with this host name or ID")

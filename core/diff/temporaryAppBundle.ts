@@ -6,13 +6,13 @@ import { applyBundleDiff, fileInBundle } from "./files";
 
 const APP_ENV_FILE = "/etc/ha-cluster/app.env";
 
-/** The consecutive lines of app.env that locate the database. */
+/** Matches the lines of /etc/ha-cluster/app.env that set the database's host and ports. */
 const DATABASE_ENDPOINT_LINES = /^(DATABASE_(HOST|PORT|READ_PORT)=.*\n)+/m;
 
 /**
- * Renders an application server's files for the first step of a two-step rollout: the deployed application, with the
- * planned network, port and database endpoint. This step precedes the upload of scripts, secrets and the release, which
- * any other new setting of the application may need.
+ * Renders the temporary files that an application server gets first when a port or an internal address changes.
+ * Only the network, the listen port and the database endpoint are updated. All other application settings keep their
+ * deployed values, because they may need scripts, secrets or a release that have not been uploaded yet.
  *
  * @param previousPorts ports that load balancers may still connect to, which are redirected to the planned port
  */

@@ -18,8 +18,8 @@ const SITE_KEY = /:(cloud|datacenters|external|internal|nameservers|vips|certifi
 export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www], datacenters: ["dc1", "dc2"] });
 
 /**
- * Returns docs/examples/Pulumi.NAME.yaml for the lab: two datacenters and a witness, the VIP `www`, and the certificate
- * `www`. Several examples are merged into one cluster.
+ * Merges the named stack files of docs/examples into one stack file for the lab cloud. The cluster has two datacenters
+ * and a witness. Its VIP and its certificate are both named `www`.
  */
 export function exampleStackFile(...names: string[]): StackFile {
   const file = stackFile()

@@ -48,7 +48,7 @@ export const appServersSchema = z
         }),
         port: portSchema(8080).default(8080).register(docs, {
           description: "The port that the application listens on, on the internal network",
-          limits: "not 22, 920 or 9201",
+          limits: "not 22, 920 or 9201; with `static`, also not 9202",
         }),
         perDatacenter: perDatacenterSchema(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1")
           .default(1)

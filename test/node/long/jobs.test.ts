@@ -72,7 +72,7 @@ function readTicks(): { machine: Machine; minute: number; line: string }[] {
   );
 }
 
-/** Waits for the next occurrence of `tick` to end on the given machines, and checks that every occurrence so far ran once. */
+/** Waits for the next run of the scheduled job `tick` to finish, and checks that the job has run once in every minute. */
 async function waitForNextTick(running = machines) {
   const next = currentMinute() + 1;
   const findRun = () => Promise.resolve(readTicks().find(({ minute }) => minute === next));

@@ -3,7 +3,8 @@
 # app-job-JOB.timer starts this script on every server of the group. An occurrence is the Unix time of its minute.
 #
 # app-agent.pl and `ha-cluster verify` read these files:
-#   /run/app-jobs/JOB/claimed, running     markers, which systemd removes when this script exits
+#   /run/app-jobs/JOB/claimed              marks this server as a candidate to run the job; removed when this script exits
+#   /run/app-jobs/JOB/running              marks the job as running on this server; removed when this script exits
 #   /var/lib/ha-cluster/jobs/JOB/started   the last occurrence that this server started
 #   /var/lib/ha-cluster/jobs/JOB/finished  the last occurrence that this server finished, and its exit code
 set -eu

@@ -1,5 +1,5 @@
 #!/bin/sh
-# start-puma.sh ARGUMENT…: runs the Puma of the release's Gemfile, or Debian's Puma if the bundle has none.
+# start-puma.sh ARGUMENT…: starts the Puma web server. Uses Debian's puma package unless the release bundles the gem.
 set -eu
 
 [ -e Gemfile ] || exec puma "$@"
