@@ -9,6 +9,7 @@ import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { generateOwnConfigStack, type OwnConfigStack } from "../../operations/adopt/generateOwnConfigStack";
 import { readLoadBalancerFromFolder, readLoadBalancerOverSsh } from "../../operations/adopt/readLoadBalancer";
+import { quoteIfNeeded } from "../../core/base/shell";
 
 interface InitOptions extends CloudChoices {
   stack?: string;
@@ -123,10 +124,10 @@ function describeProject(stackName: string, project: NewProject, hasExampleValue
   const toolchainScript = relative(process.cwd(), join(PACKAGE_ROOT, "toolchain", "env.sh"));
   const steps = [
     !existsSync(join("node_modules", "ha-cluster")) && "npm install TARBALL_OR_GIT_URL  # the ha-cluster package",
-    !isPulumiOnPath && `eval "$(${quoteForShell(toolchainScript)})"  # in every new shell`,
-    passphraseFile && `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteForShell(passphraseFile)}  # in every new shell`,
+    !isPulumiOnPath && `eval "$(${quoteIfNeeded(toolchainScript)})"  # in every new shell`,
+    passphraseFile && `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteIfNeeded(passphraseFile)}  # in every new shell`,
     hasExampleValues && `\${EDITOR:-vi} ${stackFile}  # enter your cloud, zones and addresses`,
-    ...removedSecrets.map((path) => `pulumi config set --secret --path ${quoteForShell(path)} < FILE`),
+    ...removedSecrets.map((path) => `pulumi config set --secret --path ${quoteIfNeeded(path)} < FILE`),
     "npx ha-cluster plan",
     "pulumi up",
     "npx ha-cluster status",
@@ -142,8 +143,4 @@ function describeProject(stackName: string, project: NewProject, hasExampleValue
   ]
     .filter(Boolean)
     .join("\n");
-}
-
-function quoteForShell(text: string): string {
-  return /^[\w./:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

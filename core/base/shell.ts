@@ -34,3 +34,8 @@ export function quoteSystemdArgument(argument: string): string {
 export function quoteForShell(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
+
+/** Quotes a shell word only if it has special characters. Use it for commands that are printed for the user to run. */
+export function quoteIfNeeded(text: string): string {
+  return /^[\w./:-]+$/.test(text) ? text : quoteForShell(text);
+}

@@ -30,6 +30,7 @@ import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options";
 import { isJarRelease, RELEASE_JAR_NAME } from "../tiers/app/release";
 import { isDnsName } from "./addresses";
 import { type BackendOptions, backendOptionsSchema } from "./schema/haproxy";
+import { sortUnique } from "../base/sortUnique";
 
 /**
  * Builds the spec from a valid stack file: applies the defaults that depend on other keys, normalizes addresses and
@@ -94,7 +95,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(group.migrate !== undefined && { migrate: group.migrate }),
       ...(group.readsPasswordFile && { readsPasswordFile: true }),
       uses: [...new Set(group.uses)].sort(),
-      ...(group.shared && { shared: [...new Set(group.shared.map(normalizeReleasePath))].sort() }),
+      ...(group.shared && { shared: sortUnique(group.shared.map(normalizeReleasePath)) }),
       ...pickAppOptions(group),
       ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),
       workers: sortedEntries(group.workers),
@@ -217,13 +218,12 @@ function buildHttpUsers({ services }: StackFile): Pick<Secrets, "httpUsers"> {
 }
 
 function buildDatabaseAccess({ databases, users: written }: StackFile["database"]): { access?: DatabaseAccess } {
-  const sortUnique = (...all: string[]): string[] => [...new Set(all)].sort();
   const users = sortedEntries(written).map(([name, { reads, writes }]) => ({
     name,
-    reads: sortUnique(...reads, ...writes),
-    writes: sortUnique(...writes),
+    reads: sortUnique([...reads, ...writes]),
+    writes: sortUnique(writes),
   }));
-  return databases.length + users.length === 0 ? {} : { access: { databases: sortUnique(...databases), users } };
+  return databases.length + users.length === 0 ? {} : { access: { databases: sortUnique(databases), users } };
 }
 
 function buildBackup(keys: StackFile["backup"] & {}): Backup {
@@ -360,14 +360,14 @@ function buildService(name: string, service: StackFile["services"][string], file
   const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? sortedKeys(file.vips));
   const base = {
     name,
-    vips: [...new Set(configured)].sort(),
+    vips: sortUnique(configured),
     servers: service.servers ?? sortedKeys(file.appServers)[0]!,
     timeouts: service.timeouts ?? {},
     ...(service.maxConnectionsPerServer !== undefined && { maxConnectionsPerServer: service.maxConnectionsPerServer }),
     ...buildTcpCheck(service),
     ...buildBackendOptions(service),
   };
-  const hosts = [...new Set((service.sni ?? service.hosts ?? []).map((host) => host.toLowerCase()))].sort();
+  const hosts = sortUnique((service.sni ?? service.hosts ?? []).map((host) => host.toLowerCase()));
   if (service.tcp !== undefined)
     return { ...base, kind: "tcp", port: service.tcp, ...(hosts.length > 0 && { sni: hosts }) };
   return {
@@ -376,7 +376,7 @@ function buildService(name: string, service: StackFile["services"][string], file
     ...(service.http !== undefined && { http: service.http }),
     ...(service.https !== undefined && { https: { port: service.https, certificate: service.certificate! } }),
     hosts,
-    paths: [...new Set((service.paths ?? []).map(stripTrailingSlashes))].sort(),
+    paths: sortUnique((service.paths ?? []).map(stripTrailingSlashes)),
     redirect: service.redirect ?? false,
     healthCheck: base.tcpCheck ? {} : buildHealthCheck(service.healthCheck),
     ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),

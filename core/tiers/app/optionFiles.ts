@@ -4,6 +4,7 @@ import { DEPENDENCY_INSTALLERS } from "./dependencyInstallers";
 import { ENTRY_POINT_KEYS } from "./entryPoint";
 import { type AppOptions, normalizeReleasePath } from "./options";
 import { servesStaticFiles } from "./staticFiles";
+import { sortUnique } from "../../base/sortUnique";
 
 /** The Debian packages that the group needs in addition to the runtime's. Changing the list restarts the application. */
 export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";
@@ -31,8 +32,4 @@ export function renderAppOptionFiles(group: AppOptions & { runtime: string }): C
   return Object.entries(linesByPath)
     .filter(([, lines]) => lines.length > 0)
     .map(([path, lines]) => file(path, `${lines.join("\n")}\n`));
-}
-
-function sortUnique(values: readonly string[]): string[] {
-  return [...new Set(values)].sort();
 }

@@ -1,7 +1,7 @@
 import type { DatabaseEngine, UnreplicatedTable } from "../engine";
 import { SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
-import { readShellConstant, readShellConstantWords } from "../../../base/shell";
+import { quoteIfNeeded, readShellConstant, readShellConstantWords } from "../../../base/shell";
 import { NO_CONFIG_FILES_PATTERN } from "../../daemon";
 import { DATABASE_TLS_SETTING } from "../tls";
 import { MARIADB_DUMP } from "./dump";
@@ -183,7 +183,7 @@ export const galera: DatabaseEngine = {
 function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
   return [...text.matchAll(/(\w+):(\d+):(\w+):(\w+)/g)].map(([, storage, rows, ...hex]) => {
     const names = hex.map((each) => Buffer.from(each, "hex").toString());
-    const args = names.map((name) => (/^\w+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`)).join(" ");
+    const args = names.map(quoteIfNeeded).join(" ");
     const fix = args.endsWith("_unreplicated")
       ? "this is the original of a converted table: merge any rows that you still need, then drop it"
       : `do not use ALTER TABLE, which loses the rows. On this node, run: sudo ${SERVER_SCRIPTS_DIR}/galera-convert.sh ${args}`;

@@ -1,0 +1,3 @@
+export function sortUnique(values: readonly string[]): string[] {
+  return [...new Set(values)].sort();
+}
