@@ -154,7 +154,7 @@ function readArchiveRelease(file: string): Promise<ReleaseContents> {
   throw new Error(`is not ${RELEASE_FORMATS_DESCRIPTION}`);
 }
 
-/** A jar is deployed as one file. The release name hashes its entries, because each build changes its timestamps. */
+/** Reads a jar, which is deployed as one file. Its entries are hashed, so that new timestamps are not a new release. */
 async function readJarRelease(file: string): Promise<ReleaseContents> {
   const { entries, archive } = await readZipRelease(file);
   return {

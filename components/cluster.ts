@@ -99,7 +99,8 @@ export class Cluster extends pulumi.ComponentResource {
       declareConnectionDrainWait: (dependencies, loadBalancer: LoadBalancer | undefined) =>
         waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
       balancer: (node, dependencies) => {
-        // Existing application hosts are updated first, and the load balancers must wait for all of their groups.
+        // Wait for every existing application host declared so far. With isolation, the last host does not depend on
+        // the hosts of other groups.
         const gate = [...dependencies, ...(isolation?.listDeclaredServers() ?? [])];
         return new LoadBalancer(node.id, { context, node, gate }, parent);
       },

@@ -30,7 +30,7 @@ interface TrackedServer {
 
 /**
  * Lets the other application groups finish when a server of one group fails. Servers are still updated in rollout
- * order, but depend only on servers of their own chain (see {@link releaseChainOf}).
+ * order, but depend only on their own chain: the servers with the same release (see {@link releaseChainOf}).
  *
  * Pulumi starts no further step once a step has failed. An error hook therefore delays the failure until the other
  * groups have finished. Pulumi then reports the original error, and the state does not record the failed step.
@@ -110,7 +110,7 @@ export class GroupIsolation {
     return this.failures.get(chain)!;
   }
 
-  /** Resolves when Pulumi may report the failure of this resource. */
+  /** If the failed resource updates an application server, waits until the other groups finish or Pulumi is idle. */
   async delayFailure(resourceName: string): Promise<void> {
     const servers = [...this.servers.values()];
     const id = /^(.+)-(?:secrets|release|release-room|config)$/.exec(resourceName)?.[1];

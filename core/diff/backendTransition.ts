@@ -24,7 +24,7 @@ export interface BackendTransition {
   backends: string[];
   /** The `maxconn` of each server that may not have its increased capacity yet, by address. */
   connectionLimits?: Record<string, number>;
-  /** Addresses of the servers whose old or new entry point does not support connection reuse, while the other does. */
+  /** Addresses of the servers whose entry point change turns HAProxy's connection reuse on or off. */
   withoutReuse?: string[];
   /**
    * IDs of the load balancers to which an earlier `pulumi up` pushed transitional backends. The Pulumi

@@ -53,8 +53,8 @@ export function sortAppServersForRollout(
 }
 
 /**
- * Names the set of application servers whose rollout stops when one of them fails. Groups with the same release form
- * one chain, because one group may run the migration for all of them.
+ * Returns the key of the server's chain: the application servers whose rollout stops when one of them fails. Groups
+ * with the same release form one chain, because one group may run the migration for all of them.
  */
 export function releaseChainOf({ release, group }: PlannedAppServer): string {
   return release ?? `groups/${group}`;

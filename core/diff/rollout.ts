@@ -263,8 +263,8 @@ export function createRolloutRecord(
   // balancer is new.
   const databases = sortForUpdate(plan.databases, change);
   const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
-  // With a backend transition, the load balancers get their final configuration last. Each has its own chain in the
-  // first stage, because the transitional push already applies its other new settings.
+  // With a backend transition, the load balancers get their final configuration last. The transitional push already
+  // installs their other new settings, so record each one as an independent step of stage 1 (see RolloutStep.chain).
   const balancers = sortForUpdate(plan.loadBalancers, change);
   const finishesBalancersLast = isBackendTransitionDue(change.backendTransition);
   const chainOf = (node: PlannedServer, stage: number): RolloutStep["chain"] => {

@@ -9,7 +9,6 @@ const PACKAGES = "python3-mysqldb redmine redmine-mysql dbconfig-no-thanks pytho
 
 const WAGTAIL_WHEELS = join(__dirname, "wagtail-wheels.txt");
 
-/** Downloads what the servers install. */
 export async function downloadDependencies(): Promise<{ aptArchive: string; wheelIndex: string }> {
   return {
     aptArchive: await buildAptArchive(PACKAGES.split(" ")),

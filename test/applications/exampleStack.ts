@@ -11,7 +11,7 @@ import { WITH_WITNESS } from "../support/specs";
 
 export const EXAMPLES = join(ROOT, "docs", "examples");
 
-/** The keys that describe the site instead of the application. The lab's values replace them. */
+/** The keys that describe the infrastructure instead of the application. The lab's values replace them. */
 const SITE_KEY = /:(cloud|datacenters|external|internal|nameservers|vips|certificates|ssh|rootSecret)$/;
 
 /** The cluster that {@link exampleStackFile} describes. */

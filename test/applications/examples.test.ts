@@ -126,7 +126,7 @@ describe("the example stack files for Wagtail, FastAPI, Spring Boot and Redmine"
   });
 
   test("FastAPI: holds 1,000 WebSockets while its home page answers", async (t) => {
-    // The sockets come from the host's address, because they use up one client's connection limit.
+    // Connect from the host, not the browser's network namespace: the sockets use up one IP address's connection limit.
     const dispatcher = new Agent({ connect: { ca: CERTIFICATE, servername: HOST } });
     const sockets: WebSocket[] = [];
     t.after(() => sockets.forEach((socket) => socket.close()));

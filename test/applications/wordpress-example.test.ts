@@ -51,7 +51,7 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
   let postPath: string;
   let uploadPath: string;
 
-  /** Downloads the upload from each application server in turn, on a load balancer. */
+  /** Runs curl on a load balancer to fetch the uploaded file directly from each application server. */
   async function assertUploadOnBothServers(): Promise<void> {
     const checksum = createHash("sha256").update(upload).digest("hex");
     for (const server of SERVERS) {

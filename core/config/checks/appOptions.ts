@@ -37,7 +37,7 @@ function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
     if (group[key] !== undefined && group.release === undefined)
       yield {
         key: [key],
-        cause: "requires `release`, because it runs in the release folder",
+        cause: "requires `release`, because it applies to the release folder",
         hint: "set `release` to the path of the application, or remove this key",
       };
   const [first, second] = ENTRY_POINT_KEYS.filter((key) => group[key] !== undefined);
@@ -60,7 +60,7 @@ function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
   if (group.connectionUrls === true && group.readsPasswordFile === true)
     yield {
       key: ["connectionUrls"],
-      cause: "conflicts with `readsPasswordFile`, because `DATABASE_URL` contains the password",
+      cause: "conflicts with `readsPasswordFile`, because `DATABASE_URL` would put the password into the environment",
       hint: "remove one of them",
     };
 }

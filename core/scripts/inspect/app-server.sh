@@ -3,7 +3,7 @@
 # is empty if the server has no shared folders.
 set -eu
 
-# Prints "JOB OCCURRENCE EXIT_CODE|interrupted" from the records that run-job.sh writes.
+# Prints "JOB SCHEDULED_UNIX_TIME EXIT_CODE|interrupted" for each job's last runs, as recorded by run-job.sh.
 print_job_runs() {
     local records job started
     for records in "$STATE"/jobs/*; do

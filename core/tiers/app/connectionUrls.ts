@@ -2,8 +2,8 @@ import type { DatabaseCredentials } from "../database/engines";
 import { getStoreDefinition } from "../store/stores";
 
 /**
- * Placeholders that connection-urls.sh replaces on the server. A new internal VIP or database port reaches a server
- * before its secrets do, and must take effect in the URLs at that point.
+ * Placeholders that connection-urls.sh replaces on the server. The URLs are pushed with the secrets, but a new internal
+ * VIP or database port is pushed earlier and must take effect in the URLs immediately.
  */
 const [INTERNAL_VIP, DATABASE_PORT] = ["{vip}", "{port}"];
 

@@ -26,7 +26,8 @@ const pip: DependencyInstaller = {
   renderCommands: (file, index) => [
     ...(index ? [exportDefault("PIP_INDEX_URL", index.href)] : []),
     ...(index?.protocol === "http:" ? [exportDefault("PIP_TRUSTED_HOST", index.host)] : []),
-    // Debian's modules stay importable, but never satisfy a requirement: a package update must not change a release.
+    // Debian's modules stay importable. --ignore-installed still puts every requirement into .venv, so that an apt
+    // upgrade cannot change its version.
     "python3 -m venv --clear --system-site-packages .venv",
     ". .venv/bin/activate",
     `pip install --quiet --no-input --disable-pip-version-check --ignore-installed --requirement ${quoteForShell(file)}`,

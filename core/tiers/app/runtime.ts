@@ -13,7 +13,7 @@ export const CURRENT_RELEASE_SYMLINK = "/srv/app/current";
  */
 export const KEEP_ALIVE_SECONDS = 20;
 
-/** The wrapper that adds the release's installed programs to PATH. */
+/** The wrapper that resolves the release's symlink and activates its Python virtual environment, if it has one. */
 export const APP_EXEC_SCRIPT = `${SERVER_SCRIPTS_DIR}/app-exec.sh`;
 
 /** Renders the systemd directives that run a command in the current release. */
@@ -32,7 +32,7 @@ export interface AppService {
   start: (engine?: string) => string;
 }
 
-/** The settings that determine how the application starts. It must listen on `internal` and `port`. */
+/** The settings that determine how the application starts. It must listen on the address `internal` and on `port`. */
 export interface AppServiceSettings extends AppOptions {
   runtime: string;
   capacity: RequestCapacity;

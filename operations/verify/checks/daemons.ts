@@ -129,7 +129,7 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
   const unit = facts.units.get(daemon.unit);
   if (!unit?.loaded) return [createFinding({ expected: "installed", found: "not installed" })];
   const findings: Finding[] = [];
-  // app.service starts the static file server, which therefore needs no enabling.
+  // The nginx unit is never enabled, because app.service starts it through `Wants=`.
   if (unit.enabled !== "enabled" && daemon.unit !== STATIC_SERVER_UNIT) {
     findings.push(createFinding({ expected: "enabled, so that it starts at boot", found: unit.enabled }));
   }

@@ -11,8 +11,8 @@ java_validate_config() { validate_with_command python3 python3 -c 'import sys, x
 
 java_prepare_startup() { app_disable_default_service tomcat10; }
 
-# Checks only the layout, because loading a release means starting it. Tomcat would offer a packed jar or WAR file as a
-# download, and pass the default health check.
+# Checks only the file layout, because Java cannot load a release without starting it. Rejects a folder that just wraps
+# a jar or WAR file: Tomcat would serve that file as a download, and still pass the default health check.
 java_check_release() {
     local jar
     jar=$(app_entry_point jar)

@@ -17,7 +17,7 @@ for argument; do
     set -- "$@" "${argument%.}"
 done
 
-# The command is a child of systemd, so sshd cannot stop it.
+# Stop the unit when the SSH connection closes. The command is a child of systemd, so sshd cannot stop it.
 setsid -f sh -c "tail --pid=$sshd_pid -f /dev/null; systemctl stop $unit" </dev/null >/dev/null 2>&1
 
 # With both --pty and --pipe, systemd-run allocates a terminal only if it has one itself. The shell converts death by a

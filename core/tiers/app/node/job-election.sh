@@ -3,7 +3,7 @@
 #
 # Each server's app-agent.pl reports its job state to its peers. A server first publishes a claim and then reads its
 # peers' claims, so of two competing servers at least one sees the other. The address that sorts first wins a tie.
-# The words "peer", "claimed", "running" and "started" in the agent's response are protocol tokens.
+# Do not rename "peer", "claimed", "running" or "started" in the agent's response: peers with older scripts parse them.
 set -eu
 
 JOB_SETTINGS=/etc/ha-cluster/job-settings # see render/app/jobs.ts
@@ -32,7 +32,7 @@ run_election_round() {
         return 2
     fi
     if [ -n "$(list_peers_reporting not-a-peer)" ]; then
-        log "Skipped on this server: it is joining or leaving the group, and some peers would not see its claim."
+        log "Skipped on this server: some servers of the group do not list it as a member. If no deployment is in progress, run: pulumi up"
         return 2
     fi
     if [ -n "$(list_peers_reporting unreachable)" ]; then
@@ -57,7 +57,7 @@ run_election_round() {
 list_peers_reporting() { printf '%s\n' "$JOB_PEER_STATES" | sed -n "s/^\([^ ]*\) $1\$/\1/p"; }
 
 # Queries all peers in parallel, and prefixes each line of their responses with the peer's address. Prints
-# "ADDRESS unreachable" if there is no response, and "ADDRESS not-a-peer" if this server is not in that peer's group.
+# "ADDRESS unreachable" if there is no response, and "ADDRESS not-a-peer" if that peer does not list this server.
 job_read_peer_states() {
     local peer line
     for peer in $JOB_PEERS; do

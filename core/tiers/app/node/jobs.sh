@@ -4,7 +4,7 @@ set -eu
 
 JOB_UNIT_PREFIX=/etc/systemd/system/app-job- # a job's unit files are this prefix plus NAME.timer and NAME.service
 
-# Applies the changed timers. A run in progress continues, unless its job was removed.
+# Applies changed timers, and starts stopped ones. A run in progress continues, unless its job was removed.
 jobs_update_timers() {
     local job
     { cat "$INCOMING/paths" && jobs_list_stopped_timers; } | sed -n "s|^$JOB_UNIT_PREFIX\(.*\)\.timer\$|\1|p" | sort -u | while read -r job; do

@@ -5,7 +5,7 @@ set -eu
 
 BUILD_SCRIPT=/etc/ha-cluster/build # installs `dependencies` and runs `build`; absent if the group has neither key
 BUILD_DIR=$APP_ROOT/.ha-cluster-build # accessible only to root, so the running application cannot alter a build
-BUILD_HOME=/run/app-build # where a build sees $BUILD_DIR/home, which keeps download caches between builds
+BUILD_HOME=/run/app-build # a build's HOME: a bind mount of $BUILD_DIR/home, which keeps the download caches
 BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
 WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, relative to the release
 

@@ -303,7 +303,7 @@ app_wait_until_healthy() {
 # Runs the health checks once. Returns 2 (wait_for gives up) once the status has been wrong for BAD_RESPONSE_SECONDS.
 app_poll_health() {
     ! app_is_healthy "$HEALTH_BASELINE_FILE" || return 0
-    # A new release that keeps exiting is broken. A server's first release may still be waiting for the database.
+    # Give up after 5 restarts of a new release. A server's first release is exempt: the database may not be up yet.
     if [ -e "$ROLLBACK_RELEASE_FILE" ] && [ "$(unit_property app NRestarts)" -ge 5 ]; then return 2; fi
     case $APP_CHECK_RESULT in [1-5]??) ;; *) return 1 ;; esac
     BAD_STATUS_SINCE=${BAD_STATUS_SINCE:-$(uptime_centiseconds)}

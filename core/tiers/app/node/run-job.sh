@@ -1,6 +1,7 @@
 #!/bin/sh
 # run-job.sh JOB COMMAND: runs one occurrence of a scheduled job, if this server wins the election for it.
-# app-job-JOB.timer starts this script on every server of the group. An occurrence is the Unix time of its minute.
+# app-job-JOB.timer starts this script on every server of the group. An occurrence is one scheduled run, identified by
+# the Unix time of its minute.
 #
 # app-agent.pl and `ha-cluster verify` read these files:
 #   /run/app-jobs/JOB/claimed              marks this server as a candidate to run the job; removed when this script exits
@@ -37,7 +38,7 @@ is_server_settled() {
 }
 
 if ! is_job_due || grep -qsx $occurrence "$records/started"; then
-    log "Skipped: the job is not due now. To run its command manually, use ha-cluster exec."
+    log "Skipped: the job is not due now, or has already run in this minute. To run its command manually, use ha-cluster exec."
     exit 0
 fi
 # If this server is deploying or its application is down, give a peer 30 s to take the job. Then join the election anyway.

@@ -4,7 +4,7 @@ import type { FieldValidationError } from "../../../base/fields";
 type PhpSettings = Readonly<Record<string, string | number | boolean>>;
 
 export const PHP_INI_PATH = "/etc/app/php.ini";
-/** The line of app.env that makes PHP read {@link PHP_INI_PATH}. The empty first entry keeps Debian's own folder. */
+/** The line of app.env that makes PHP read {@link PHP_INI_PATH}. The leading `:` keeps Debian's conf.d folder. */
 export const PHP_INI_ENVIRONMENT = "PHP_INI_SCAN_DIR=:/etc/app\n";
 export const DEFAULT_UPLOAD_LIMIT = "64M";
 
@@ -36,7 +36,7 @@ function parseSize(size: PhpSettings[string]): number {
   return bytes > 0 ? bytes : Infinity;
 }
 
-/** Returns the size of the largest request body in bytes, or Infinity. By default, it follows the upload limit. */
+/** Returns `post_max_size` in bytes, or Infinity. The default is the upload limit plus {@link FORM_FIELDS_MIB}. */
 export function computePostLimit(settings: PhpSettings): number {
   const { post_max_size: post, upload_max_filesize: upload = DEFAULT_UPLOAD_LIMIT } = settings;
   return post === undefined ? (Math.ceil(parseSize(upload) / MIB) + FORM_FIELDS_MIB) * MIB : parseSize(post);

@@ -37,7 +37,7 @@ python_check_release() {
     if [ -z "$asgi$wsgi" ] && [ ! -e "$CURRENT_LINK/wsgi.py" ]; then
         echo "The release has no wsgi.py. Set appServers.<name>.wsgi (such as mysite.wsgi), asgi or command."
     elif [ -e "$CURRENT_LINK/requirements.txt" ] && [ ! -e "$BUILD_SCRIPT" ]; then
-        echo "To install the release's requirements, set appServers.<name>.dependencies to requirements.txt."
+        echo "If a module is missing, set appServers.<name>.dependencies to requirements.txt."
     fi
     return 1
 }

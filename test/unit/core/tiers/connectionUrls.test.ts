@@ -8,7 +8,7 @@ import { dualStack, specOf } from "../../../support/specs";
 const PASSWORD = "p@ss/{vip}&";
 const ENCODED = "p%40ss%2F%7Bvip%7D%26";
 
-/** Loads the files of the application's drop-in like systemd, with the URL templates in place of the generated file. */
+/** Merges the drop-in's environment files as systemd does. The URLs keep their `{vip}` and `{port}` placeholders. */
 function loadVariables(keys: object, database = {}, secrets = {}): Record<string, string | undefined> {
   const app = { connectionUrls: true, uses: ["redis"], secrets, ...keys };
   const plan = createPlan(specOf(dualStack({ database, stores: { redis: {} }, appServers: { app } })));
@@ -31,7 +31,7 @@ test("each runtime gets percent-encoded URLs with the scheme of its libraries", 
   assert.equal(JDBC_DATABASE_URL, `jdbc:mariadb://{vip}:{port}/app?user=app&password=${ENCODED}`);
   assert.equal(REDIS_URL, `redis://:${ENCODED}@{vip}:6379/0`);
   assert.match(loadVariables({ runtime: "rails" })["DATABASE_URL"]!, /^mysql2:\/\/app:/);
-  // PostgreSQL has one login for each password.
+  // With PostgreSQL, the user name has a suffix that is derived from the password.
   assert.match(
     loadVariables({ runtime: "rails" }, { engine: "postgresql" })["DATABASE_URL"]!,
     /^postgresql:\/\/app[^:]+:/,
