@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack";
-import { INTERNAL_VIP, lab, openTestStack, runCli, stackFile } from "../lab/support";
+import { cluster, INTERNAL_VIP, lab, openTestStack, runCliOrFail, stackFile } from "../lab/support";
 import { withoutFailedRequests } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 import { RELEASES, writeRelease } from "../support/releases";
@@ -21,6 +21,9 @@ def application(environ, start):
 `,
 };
 const SHOP_KEYS = { wsgi: "shop", threads: 20, connectionUrls: true, environment: { MODE: "one", DATACENTER: "own" } };
+
+/** The default traffic targets expect the sample application's response body. These targets accept any body. */
+const TRAFFIC = { targets: (["ipv4", "ipv6"] as const).map((family) => ({ url: cluster.url(family, "/healthz") })) };
 
 const folder = temporaryFolder();
 const file = stackFile()
@@ -54,7 +57,7 @@ after(async () => {
   // The sample application starts only with the default entry point.
   setGroup("app", responding({ word: "old" }));
   await up();
-  await runCli("release", stack, "--group", "app", "--to", "sample");
+  await runCliOrFail("release", stack, "--group", "app", "--to", "sample");
   await (await openTestStack(stackFile(), folder.path)).up();
   folder.remove();
 });
@@ -62,10 +65,7 @@ after(async () => {
 test("a group gets a release, entry point, threads and variables although an earlier group's release fails", async (t) => {
   setGroup("api", broken, { migrate: "true" });
   setGroup("app", SHOP, SHOP_KEYS);
-  await withoutFailedRequests(t, async () => {
-    await assert.rejects(up, /no_such_module/);
-    return "";
-  });
+  await withoutFailedRequests(t, () => assert.rejects(up, /no_such_module/).then(() => ""), TRAFFIC);
   await assertGroupResponds("api", "old");
   await assertGroupResponds("app", `one own ${INTERNAL_VIP}:3306`);
 });
@@ -74,7 +74,7 @@ test("the next run retries the failed group, and can change ports together with 
   setGroup("api", responding({ word: "new" }));
   setGroup("app", SHOP, { ...SHOP_KEYS, port: 9000, threads: 24, environment: { MODE: "two", DATACENTER: "own" } });
   file.set("database.port", 3307);
-  await withoutFailedRequests(t, up);
+  await withoutFailedRequests(t, up, TRAFFIC);
   await assertGroupResponds("api", "new");
   await assertGroupResponds("app", `two own ${INTERNAL_VIP}:3307`);
   assert.match(await lab.sshOrThrow("test-lb-dc1", "cat /etc/haproxy/haproxy.cfg"), /:9000 .*maxconn 23\b/);
