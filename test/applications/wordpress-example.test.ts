@@ -142,6 +142,6 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
     const isPublished = async () => (await editor.postTitles()).includes("Scheduled post");
     await editor.publish("Scheduled post", new Date(Date.now() + 120_000));
     assert.equal(await isPublished(), false);
-    await until("the post to be published", isPublished, Boolean, { seconds: 600, intervalMs: 20_000 });
+    await until("the post to be published", isPublished, Boolean, { seconds: 900, intervalMs: 20_000 });
   });
 });

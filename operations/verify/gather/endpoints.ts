@@ -2,7 +2,7 @@ import http from "node:http";
 import https from "node:https";
 import type { Duplex } from "node:stream";
 import { connect, TLSSocket } from "node:tls";
-import type { Fleet } from "../../../clients/ssh/fleet";
+import { type Fleet, parseSshTimeout } from "../../../clients/ssh/fleet";
 
 /** The result of one request to a URL. */
 export interface UrlProbeResult {
@@ -15,8 +15,6 @@ export interface UrlProbeResult {
   /** The Node.js error code, such as ECONNREFUSED. */
   error?: string;
 }
-
-const URL_TIMEOUT_MS = 5000;
 
 /** These errors mean that the local machine cannot use the address family. They are not a fault of the cluster. */
 const NO_LOCAL_ROUTE_ERRORS = new Set(["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]);
@@ -33,6 +31,7 @@ export function lacksLocalRoute({ error, from }: UrlProbeResult): boolean {
  * @param tunnel a stream to use instead of a direct connection
  */
 export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Promise<UrlProbeResult> {
+  const timeoutMs = parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]) * 1000;
   return new Promise((resolve) => {
     const tlsOptions = { rejectUnauthorized: false, ...(serverName !== undefined && { servername: serverName }) };
     const options = tunnel === undefined ? { agent: false } : { createConnection: () => tunnel };
@@ -43,7 +42,7 @@ export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Pro
       : http.get(url, options);
     // The `timeout` option only works with a real socket, not with a tunnel.
     const timeoutError = Object.assign(new Error("timeout"), { code: "ETIMEDOUT" });
-    const timer = setTimeout(() => request.destroy(timeoutError), URL_TIMEOUT_MS);
+    const timer = setTimeout(() => request.destroy(timeoutError), timeoutMs);
     request.on("response", (response) => {
       const answer: UrlProbeResult = { url, status: response.statusCode ?? 0 };
       if (response.socket instanceof TLSSocket) {
