@@ -3,6 +3,7 @@ import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Unwrap } from "@pulumi/pulumi";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
+import { parseSshTimeout } from "../../clients/ssh/fleet";
 import { sshFingerprint, toOpenSshPrivateKey, type KeyPair } from "../../core/secrets/openssh";
 import { sudoPrefix } from "../remote";
 import { buildHostKeyScriptCommand, prependHostKeyToScript } from "../oneTimeCommands";
@@ -22,8 +23,10 @@ export interface HostKeyReplacement {
   script: string;
 }
 
-/** How long to wait for SSH on a booting server. Pulumi's remote commands wait equally long. */
-const SSH_BOOT_TIMEOUT_SECONDS = 270;
+/** How long to wait for SSH on a booting server: 270 s like Pulumi's remote commands, or ten SSH timeouts if longer. */
+export function bootTimeoutSeconds(): number {
+  return Math.max(270, 10 * parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]));
+}
 
 const HOST_KEY_ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
 
@@ -35,7 +38,7 @@ const HOST_KEY_ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha
  */
 export async function replaceFirstHostKey(
   replacement: HostKeyReplacement,
-  { seconds = SSH_BOOT_TIMEOUT_SECONDS, waits }: { seconds?: number; waits?: (reason: string) => Promise<void> },
+  { seconds = bootTimeoutSeconds(), waits }: { seconds?: number; waits?: (reason: string) => Promise<void> },
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {

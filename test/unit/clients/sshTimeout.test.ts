@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { parseSshTimeout } from "../../../clients/ssh/fleet";
 import { probeUrl } from "../../../operations/verify/gather/endpoints";
+import { bootTimeoutSeconds } from "../../../components/machines/replaceFirstHostKey";
 
 test("HA_CLUSTER_SSH_TIMEOUT defaults to 5 s and accepts only whole seconds", () => {
   assert.deepEqual([undefined, "", "30"].map(parseSshTimeout), [5, 5, 30]);
@@ -21,4 +22,11 @@ test("HA_CLUSTER_SSH_TIMEOUT also limits the URL checks of `verify`", async (t) 
   assert.deepEqual(await probeUrl(url), { url, error: "ETIMEDOUT" });
   process.env.HA_CLUSTER_SSH_TIMEOUT = "60";
   assert.deepEqual(await probeUrl(url), { url, status: 200 });
+});
+
+test("HA_CLUSTER_SSH_TIMEOUT can extend the wait for a booting server, but not shorten it", () => {
+  process.env.HA_CLUSTER_SSH_TIMEOUT = "1";
+  assert.equal(bootTimeoutSeconds(), 270);
+  process.env.HA_CLUSTER_SSH_TIMEOUT = "60";
+  assert.equal(bootTimeoutSeconds(), 600);
 });

@@ -29,7 +29,7 @@ $(recent_logs corosync && recent_logs sbd)"
         storage_poll 180 has_all_corosync_members || :
         systemctl start pacemaker
     fi
-    storage_poll 120 pacemaker_has_joined || fail "This server did not join a storage cluster with quorum. Check that the other storage servers are running.
+    storage_poll 300 pacemaker_has_joined || fail "This server did not join a storage cluster with quorum. Check that the other storage servers are running.
 $(recent_logs corosync)"
 }
 
