@@ -91,7 +91,7 @@ app_server_apply_config() {
     apply_network_config
     update_running_unit app-release.socket
     update_running_unit app-agent.service
-    ! is_managed_file $APP_AGENT_UNIT || wait_for 20 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
+    ! is_managed_file $APP_AGENT_UNIT || wait_for 60 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
 $(recent_logs app-agent)"
     if ! is_managed_file $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
@@ -133,7 +133,7 @@ $(app_failure_logs)"
     # Wait until the load balancers send requests here again, before the rollout stops the next server.
     [ -z "$was_out_of_rotation" ] || app_wait_until_in_rotation
     if is_managed_file $RELEASE_SOCKET; then
-        wait_for 20 is_release_service_up || fail "app-release, which serves the release to peers, does not respond as expected on port $RELEASE_PORT: $RELEASE_SERVICE_RESPONSE
+        wait_for 60 is_release_service_up || fail "app-release, which serves the release to peers, does not respond as expected on port $RELEASE_PORT: $RELEASE_SERVICE_RESPONSE
 $(recent_logs 'app-release*')"
     fi
     finalize_release_activation
@@ -205,7 +205,7 @@ app_startup_env_files() {
 is_release_service_up() {
     local self
     self=$(setting $APP_ENV LISTEN_ADDRESS)
-    RELEASE_SERVICE_RESPONSE=$("$HERE/ask.sh" status "$self" "$RELEASE_PORT" / 3 "$self" 2>&1) || return 1
+    RELEASE_SERVICE_RESPONSE=$("$HERE/ask.sh" status "$self" "$RELEASE_PORT" / 20 "$self" 2>&1) || return 1
     [ "$RELEASE_SERVICE_RESPONSE" = 403 ]
 }
 
