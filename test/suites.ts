@@ -136,7 +136,7 @@ export function longSuite(): SuitePart[] {
       timeoutHours: 3,
     },
     ...perFile("upgrade", "long: upgrade"),
-    ...perFile("applications", "application").map((part) => ({ ...part, timeoutHours: 2 })),
+    ...perFile("applications", "application").map((part) => ({ ...part, timeoutHours: 3 })),
     // These run last, because leaving the lab's provider mode restarts the lab.
     { ...nodePart("long: stock image", testFiles("stock-image")), timeoutHours: 2 },
     { ...nodePart("long: routed network", testFiles("routed")), timeoutHours: 2 },

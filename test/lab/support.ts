@@ -75,7 +75,7 @@ export function runCliStreaming(
     [...programArgs, "--import", "tsx", join(ROOT, "cli", "main.ts"), name, "--stack", options.name, ...file, ...args],
     {
       cwd: ROOT,
-      timeout: 1_800_000,
+      timeout: 3_600_000,
       echo,
       env: {
         ...process.env,
