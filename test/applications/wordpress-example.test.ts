@@ -128,7 +128,8 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
     const traffic = visitors.map(async (visitor) => {
       while (!deployment.signal.aborted) {
         responses.push(await readPost(visitor));
-        await sleep(2000);
+        // Each page takes an emulated server several seconds, so more traffic would starve the deployment of CPU time.
+        await sleep(20_000);
       }
     });
     await Promise.all([stack.up().finally(() => deployment.abort()), ...traffic]);
