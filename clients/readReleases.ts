@@ -154,7 +154,7 @@ function readArchiveRelease(file: string): Promise<ReleaseContents> {
   throw new Error(`is not ${RELEASE_FORMATS_DESCRIPTION}`);
 }
 
-/** Reads a jar, which is deployed as one file. Its entries are hashed, so that new timestamps are not a new release. */
+/** Reads a jar, which is deployed as one file. The release hash covers its contents and ignores timestamps. */
 async function readJarRelease(file: string): Promise<ReleaseContents> {
   const { entries, archive } = await readZipRelease(file);
   return {

@@ -99,8 +99,8 @@ export class Cluster extends pulumi.ComponentResource {
       declareConnectionDrainWait: (dependencies, loadBalancer: LoadBalancer | undefined) =>
         waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
       balancer: (node, dependencies) => {
-        // Wait for every existing application host declared so far. With isolation, the last host does not depend on
-        // the hosts of other groups.
+        // A load balancer must wait for all application servers declared before it. Waiting for the last one is not
+        // enough, because GroupIsolation removes the dependencies between application groups.
         const gate = [...dependencies, ...(isolation?.listDeclaredServers() ?? [])];
         return new LoadBalancer(node.id, { context, node, gate }, parent);
       },

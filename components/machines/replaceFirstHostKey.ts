@@ -23,7 +23,7 @@ export interface HostKeyReplacement {
   script: string;
 }
 
-/** How long to wait for SSH on a booting server: 270 s like Pulumi's remote commands, or ten SSH timeouts if longer. */
+/** How long to wait for SSH on a booting server: ten times HA_CLUSTER_SSH_TIMEOUT, and at least 270 s. */
 export function bootTimeoutSeconds(): number {
   return Math.max(270, 10 * parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]));
 }

@@ -263,8 +263,9 @@ export function createRolloutRecord(
   // balancer is new.
   const databases = sortForUpdate(plan.databases, change);
   const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
-  // With a backend transition, the load balancers get their final configuration last. The transitional push already
-  // installs their other new settings, so record each one as an independent step of stage 1 (see RolloutStep.chain).
+  // A run with a BackendTransition configures each load balancer twice: before and after the application servers.
+  // The first push already installs most new settings. Each load balancer is therefore recorded in the first stage,
+  // with no dependency on another server.
   const balancers = sortForUpdate(plan.loadBalancers, change);
   const finishesBalancersLast = isBackendTransitionDue(change.backendTransition);
   const chainOf = (node: PlannedServer, stage: number): RolloutStep["chain"] => {

@@ -22,7 +22,7 @@ def application(environ, start):
 };
 const SHOP_KEYS = { wsgi: "shop", threads: 20, connectionUrls: true, environment: { MODE: "one", DATACENTER: "own" } };
 
-/** The default traffic targets expect the sample application's response body. These targets accept any body. */
+/** The URLs to request during a deployment. The response body is not checked, because it differs between releases. */
 const TRAFFIC = { targets: (["ipv4", "ipv6"] as const).map((family) => ({ url: cluster.url(family, "/healthz") })) };
 
 const folder = temporaryFolder();

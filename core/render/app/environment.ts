@@ -11,7 +11,10 @@ export const SECRET_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/environment";
 /** The database password file for the application. It is outside /etc/ha-cluster, which only root can read. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
 export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
-/** The URLs with `{vip}` and `{port}` placeholders. connection-urls.sh turns them into {@link CONNECTION_URLS_FILE}. */
+/**
+ * The file with templates for variables such as DATABASE_URL. On the server, connection-urls.sh replaces `{vip}` with
+ * the internal VIP and `{port}` with the database port, and writes the result to {@link CONNECTION_URLS_FILE}.
+ */
 export const URL_TEMPLATES_FILE = "/etc/ha-cluster/secrets/url-templates";
 const CONNECTION_URLS_FILE = "/etc/ha-cluster/secrets/connection-urls";
 

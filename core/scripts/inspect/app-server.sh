@@ -3,7 +3,8 @@
 # is empty if the server has no shared folders.
 set -eu
 
-# Prints "JOB SCHEDULED_UNIX_TIME EXIT_CODE|interrupted" for each job's last runs, as recorded by run-job.sh.
+# Prints the latest runs of the scheduled jobs on this server, one per line. The fields are the job's name, the
+# scheduled time in Unix seconds, and the exit code or the word "interrupted".
 print_job_runs() {
     local records job started
     for records in "$STATE"/jobs/*; do

@@ -32,7 +32,7 @@ export interface AppService {
   start: (engine?: string) => string;
 }
 
-/** The settings that determine how the application starts. It must listen on the address `internal` and on `port`. */
+/** The settings for the application's systemd service. `internal` is the IP address that the application listens on. */
 export interface AppServiceSettings extends AppOptions {
   runtime: string;
   capacity: RequestCapacity;

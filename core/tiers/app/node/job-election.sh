@@ -56,8 +56,9 @@ run_election_round() {
 
 list_peers_reporting() { printf '%s\n' "$JOB_PEER_STATES" | sed -n "s/^\([^ ]*\) $1\$/\1/p"; }
 
-# Queries all peers in parallel, and prefixes each line of their responses with the peer's address. Prints
-# "ADDRESS unreachable" if there is no response, and "ADDRESS not-a-peer" if that peer does not list this server.
+# Queries all peers in parallel, and prefixes each line of their responses with the peer's address.
+# Prints "ADDRESS unreachable" for a peer that does not respond.
+# Prints "ADDRESS not-a-peer" for a peer whose list of application group members does not include this server.
 job_read_peer_states() {
     local peer line
     for peer in $JOB_PEERS; do
