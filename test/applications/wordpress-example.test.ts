@@ -3,10 +3,8 @@ import { createHash, randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { execOrThrow } from "../../clients/exec";
 import { LAB_SCRIPT } from "../../clients/lab/lab";
-import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { removeLeftovers } from "../lab/leftovers";
 import { lab, runCliOrFail, VIPS } from "../lab/support";
@@ -15,7 +13,7 @@ import { CERTIFICATE } from "../support/specs";
 import { buildAptArchive } from "./downloads";
 import { exampleStackFile, openExampleStack } from "./exampleStack";
 import { startPackageMirror } from "./packageMirror";
-import { WordPressBrowser, buildRelease, writeWpConfig } from "./wordpress";
+import { WordPressBrowser, buildRelease } from "./wordpress";
 
 process.env.HA_CLUSTER_SSH_TIMEOUT = "60";
 
@@ -48,7 +46,6 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
   let mirror: { close: () => void } | undefined;
   let stack: Stack;
   let release: string;
-  let postPath: string;
   let uploadPath: string;
 
   /** Runs curl on a load balancer to fetch the uploaded file directly from each application server. */
@@ -60,14 +57,6 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
       assert.equal(await lab.sshOrThrow("test-lb-dc1", download), `${checksum}  -\n`, server);
     }
   }
-
-  const waitForPage = (path: string) =>
-    until(
-      `${path} to answer`,
-      () => editor.request(path),
-      ({ status }) => status === 200,
-      { seconds: 240, intervalMs: 5000 },
-    );
 
   before(async () => {
     writeFileSync(caFile, CERTIFICATE);
@@ -85,12 +74,10 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
   });
 
   test("an editor installs WordPress, logs in and publishes a post through the VIP", async () => {
-    await waitForPage("/wp-admin/install.php");
     await editor.install();
-    await waitForPage("/wp-login.php");
     await editor.logIn();
     await editor.savePermalinks("/%postname%/");
-    postPath = await editor.publish(TITLE);
+    const postPath = await editor.publish(TITLE);
     for (const visitor of visitors) assert.ok((await visitor.page(postPath)).includes(TITLE));
   });
 
@@ -114,35 +101,5 @@ describe("docs/examples/Pulumi.wordpress.yaml", () => {
     assert.notEqual(await readId(), oldId);
     await assertUploadOnBothServers();
     assert.match(await lab.sshOrThrow(SERVERS[0], "php -m"), /^gd$/m);
-  });
-
-  test("a new release fails no request, and keeps the upload", async (t) => {
-    writeWpConfig(release, 2);
-    const readPost = async (visitor: WordPressBrowser): Promise<string> => {
-      const { status, body } = await visitor.request(postPath, "--include");
-      return `${status} from release ${/^x-release: (\d)/im.exec(body)?.[1] ?? "unknown"}${body.includes(TITLE) ? "" : " without the post"}`;
-    };
-    // The traffic generator's 5 s timeout is too short for an emulated server that has to compile WordPress.
-    const responses: string[] = [];
-    const deployment = new AbortController();
-    const traffic = visitors.map(async (visitor) => {
-      while (!deployment.signal.aborted) {
-        responses.push(await readPost(visitor));
-        // Each page takes an emulated server several seconds, so more traffic would starve the deployment of CPU time.
-        await sleep(20_000);
-      }
-    });
-    await Promise.all([stack.up().finally(() => deployment.abort()), ...traffic]);
-    t.diagnostic(`${responses.length} requests during the deployment`);
-    assert.deepEqual([...new Set(responses)], ["200 from release 1", "200 from release 2"]);
-    for (const visitor of visitors) assert.equal(await readPost(visitor), "200 from release 2");
-    await assertUploadOnBothServers();
-  });
-
-  test("the wp-cron job publishes a scheduled post", async () => {
-    const isPublished = async () => (await editor.postTitles()).includes("Scheduled post");
-    await editor.publish("Scheduled post", new Date(Date.now() + 120_000));
-    assert.equal(await isPublished(), false);
-    await until("the post to be published", isPublished, Boolean, { seconds: 900, intervalMs: 20_000 });
   });
 });

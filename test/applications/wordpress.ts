@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execOrThrow } from "../../clients/exec";
+import { until } from "../../clients/poll";
 import { Site } from "../node/harness/site";
 import { Browser, HOST } from "./browser";
 import { buildCachedFolder } from "./downloads";
@@ -81,7 +82,17 @@ foreach ($posts->titles as $title) {
 const REST_NONCE_PATH = "/wp-admin/admin-ajax.php?action=rest-nonce";
 
 export class WordPressBrowser extends Browser {
+  private async waitForPage(path: string): Promise<void> {
+    await until(
+      `${path} to answer`,
+      () => this.request(path),
+      ({ status }) => status === 200,
+      { seconds: 240, intervalMs: 5000 },
+    );
+  }
+
   async install(): Promise<void> {
+    await this.waitForPage("/wp-admin/install.php");
     const fields = {
       weblog_title: "Example site",
       user_name: ADMIN.name,
@@ -90,6 +101,7 @@ export class WordPressBrowser extends Browser {
       admin_email: "editor@example.com",
     };
     assert.match(await this.submit("/wp-admin/install.php?step=2", fields, 200), /WordPress has been installed/);
+    await this.waitForPage("/wp-login.php");
   }
 
   async logIn(): Promise<void> {
