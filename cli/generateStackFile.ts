@@ -5,6 +5,7 @@ import { Cinder } from "../clients/openstack/cinder";
 import { type CloudOffer, readCloudOffer } from "../clients/openstack/readCloudOffer";
 import { CloudSession, resolveCloudAccess } from "../clients/openstack/session";
 import { EncryptedSecret } from "../core/base/encrypted";
+import { sortUnique } from "../core/base/sortUnique";
 import { PULUMI_CONFIG_PREFIX } from "../core/config/engineValues";
 import { formatIp, formatNetwork, nthIp, nthSubnet, parseNetwork } from "../core/config/ip";
 import { formatProblem, formatProblems } from "../core/config/problems";
@@ -141,7 +142,7 @@ function chooseOne<T extends { name: string | null }>(
   isSuitable: (item: T) => boolean,
 ): T {
   const found = all.filter((item) => (given === undefined ? isSuitable(item) : item.name === given));
-  const listNames = (items: T[]): string[] => [...new Set(items.map(({ name }) => JSON.stringify(name)))].sort();
+  const listNames = (items: T[]): string[] => sortUnique(items.map(({ name }) => JSON.stringify(name)));
   if (listNames(found).length === 1) return found[0]!;
   const cause =
     given === undefined ? `cannot choose the ${option} automatically` : `${option} "${given}" was not found`;

@@ -94,7 +94,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(group.keepReleases !== undefined && { keepReleases: group.keepReleases }),
       ...(group.migrate !== undefined && { migrate: group.migrate }),
       ...(group.readsPasswordFile && { readsPasswordFile: true }),
-      uses: [...new Set(group.uses)].sort(),
+      uses: sortUnique(group.uses),
       ...(group.shared && { shared: sortUnique(group.shared.map(normalizeReleasePath)) }),
       ...pickAppOptions(group),
       ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),

@@ -1,3 +1,4 @@
+import { sortUnique } from "../base/sortUnique";
 import { INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata";
 import { getExistingHostAppGroup } from "../tiers/app/runningRelease";
 import type { PendingOperation, StateResource } from "./deployed";
@@ -151,7 +152,7 @@ export function findEverConfiguredAppGroups(commands: CommandsByName): string[] 
     const id = /^(.+)-\d+-config$/.exec(resourceName(each))?.[1];
     return datacenter !== undefined && id?.endsWith(`-${datacenter}`) ? [id.slice(0, -datacenter.length - 1)] : [];
   });
-  return [...new Set(groups)].sort();
+  return sortUnique(groups);
 }
 
 /** Whether a database server has ever been configured. */
@@ -177,7 +178,7 @@ export function findPendingCreates(
     .map(({ resource }) => resource)
     .filter(({ urn }) => !liveUrns.has(urn));
   const halfRecovered = live.filter(({ initErrors = [] }) => initErrors.includes(INCOMPLETE_RECOVERY_MARKER));
-  return [...new Set([...creating, ...halfRecovered].map(resourceName))].sort();
+  return sortUnique([...creating, ...halfRecovered].map(resourceName));
 }
 
 /** Extracts the cause from a provider error, where it follows the resource name and the error count. */

@@ -1,3 +1,4 @@
+import { sortUnique } from "../base/sortUnique";
 import { type Plan, listServers, serverSoftwareOf } from "../plan/plan";
 import { groupBy } from "../plan/lint/report";
 import { type ScriptsWithRoles, selectScriptsForRole, computeScriptsVersion } from "../render/scripts";
@@ -17,7 +18,7 @@ export function describeScriptUpgrade(
     const label = kinds.filter(([first]) => first!.role === role).length > 1 ? `${role} (${tier!})` : role;
     const outdated = members.map(({ id }) => versions[id]).filter((each) => each !== version);
     if (outdated.length === 0) return [];
-    const before = [...new Set(outdated.map((each) => each ?? "an earlier release"))].sort().join(", ");
+    const before = sortUnique(outdated.map((each) => each ?? "an earlier release")).join(", ");
     return `${label} scripts: ${outdated.length} of ${members.length} servers are updated to version ${version} (from ${before}), one at a time; each tests the new scripts before using them, and nothing restarts`;
   });
 }

@@ -1,3 +1,4 @@
+import { sortUnique } from "../base/sortUnique";
 import type { Secrets } from "../config/spec";
 import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry } from "../plan/lint/chain";
 import type { Plan } from "../plan/plan";
@@ -92,7 +93,7 @@ export function describeSecretChanges(
       ),
     ...Object.entries(before.environments).flatMap(([group, fingerprints]) => {
       const values = environments[group] ?? {};
-      const names = [...new Set([...Object.keys(fingerprints), ...Object.keys(values)])].sort();
+      const names = sortUnique([...Object.keys(fingerprints), ...Object.keys(values)]);
       const changes = names.flatMap((name) => {
         const value = values[name];
         if (value === undefined) return [`${name} is removed`];

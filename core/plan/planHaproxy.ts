@@ -1,3 +1,4 @@
+import { sortUnique } from "../base/sortUnique";
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec, TcpService } from "../config/spec";
 import { countConcurrentRequests, maxConcurrentRequestsPerService } from "../tiers/app/capacity";
@@ -111,7 +112,7 @@ function withConnectionLimits(
 /** The networks that are exempt from per-client limits, because many clients share one address there. */
 function listNetworksExemptFromLimits({ clients, services }: Spec): string[] {
   const proxies = services.flatMap((service) => (service.kind === "http" ? service.trustedProxies : []));
-  return [...new Set([...clients.unlimited, ...proxies])].sort();
+  return sortUnique([...clients.unlimited, ...proxies]);
 }
 
 function planHttpFrontends(spec: Spec, backends: Backend[]): Frontend[] {

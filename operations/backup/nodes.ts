@@ -2,6 +2,7 @@ import { runViaAnyJumpHost, type ServerSshRoute } from "../../clients/ssh/anyJum
 import type { ExecResult } from "../../clients/exec";
 import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import { sortUnique } from "../../core/base/sortUnique";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
@@ -39,7 +40,7 @@ export function listStoresWithBackups(machines: readonly BackupServer[]): string
   const facts = machines
     .filter(({ role }) => role === "store" || role === "storage")
     .map((each) => findBackupSettingsFile(each)?.text ?? "");
-  return [...new Set(facts.flatMap((text) => /^ENGINE=(.+)$/m.exec(text)?.[1] ?? []))].sort();
+  return sortUnique(facts.flatMap((text) => /^ENGINE=(.+)$/m.exec(text)?.[1] ?? []));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { sortUnique } from "../../core/base/sortUnique";
 import type { ClusterSummary, ServerDescription } from "../../core/plan/describe";
 import type { DrillVip } from "../measure/record";
 import { COLOUR_STYLES, getBalancerColourClass } from "./colours";
@@ -27,7 +28,7 @@ export function renderTopology(
   roles: HighlightedServers,
 ): string {
   const all: NamedServer[] = Object.entries(servers);
-  const datacenters = [...new Set(all.map(([, { datacenter }]) => datacenter))].sort();
+  const datacenters = sortUnique(all.map(([, { datacenter }]) => datacenter));
   const balancers = all.filter(([, { role }]) => role === "load-balancer").map(([name]) => name);
   const width = (SVG_WIDTH_PX - 2 * SVG_MARGIN_PX - COLUMN_GAP_PX * (datacenters.length - 1)) / datacenters.length;
   const columns = datacenters.map((datacenter, index) => ({

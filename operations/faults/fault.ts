@@ -1,4 +1,5 @@
 import type { Fleet } from "../../clients/ssh/fleet";
+import { sortUnique } from "../../core/base/sortUnique";
 import type { PowerControl } from "./cloud";
 
 /** How long a storage server may take to boot and resync after a fault has made its watchdog reset it. */
@@ -68,7 +69,7 @@ export function datacenterOf(fleet: Fleet, machine: string): string {
  */
 export function listOtherDatacenters(fleet: Fleet, machine: string): string[] {
   const ownDatacenter = datacenterOf(fleet, machine);
-  const all = [...new Set(fleet.listServers("load-balancer").map((name) => datacenterOf(fleet, name)))].sort();
+  const all = sortUnique(fleet.listServers("load-balancer").map((name) => datacenterOf(fleet, name)));
   const ownIndex = all.indexOf(ownDatacenter);
   return [...all.slice(ownIndex + 1), ...all.slice(0, ownIndex)];
 }

@@ -1,3 +1,4 @@
+import { sortUnique } from "../../core/base/sortUnique";
 import { type OutageStatistics, measureOutage } from "../traffic/gap";
 import { ipFamilyOfUrl, type DrillRecord, type DrillVip, type TestWriteResults } from "./record";
 import { mergeBalancerStatePeriods, type TimeSpan } from "./spans";
@@ -98,7 +99,7 @@ export function computeWriteMetrics(
 function computeIpFamilyMetrics(record: DrillRecord, ipFamily: "ipv4" | "ipv6"): Partial<DrillMetrics> {
   const attempts = record.attempts.filter(({ url }) => ipFamilyOfUrl(url) === ipFamily);
   if (attempts.length === 0) return {};
-  const schemes = [...new Set(attempts.map(({ url }) => new URL(url).protocol.replace(":", "")))].sort();
+  const schemes = sortUnique(attempts.map(({ url }) => new URL(url).protocol.replace(":", "")));
   const byScheme = Object.fromEntries(
     schemes.map((scheme) => [scheme, measureOutage(attempts.filter(({ url }) => url.startsWith(`${scheme}:`)))]),
   );

@@ -1,5 +1,6 @@
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
 import type { NovaServer } from "../../clients/openstack/nova";
+import { sortUnique } from "../../core/base/sortUnique";
 
 /**
  * The first Nova microversion with server descriptions. A server created by an older client has its name as
@@ -52,7 +53,7 @@ export class RunNotes {
         ? [description.slice(SERVER_DESCRIPTION_PREFIX.length)]
         : [],
     );
-    return [...new Set(texts)].sort();
+    return sortUnique(texts);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { sortUnique } from "../../base/sortUnique";
 import { readNetworkOrAddress } from "../addresses";
 import type { Problem } from "../problems";
 import { checkRouting, hasRouteConflict } from "./routing";
@@ -248,5 +249,5 @@ function* checkPortConflict(
 function serviceVipNames(service: PartialService, draft: PartialStackFile): string[] {
   if (!hasKey(service, "vips")) return sortedKeys(draft.vips);
   const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? []);
-  return [...new Set(configured.filter((name): name is string => name !== undefined))].sort();
+  return sortUnique(configured.filter((name): name is string => name !== undefined));
 }

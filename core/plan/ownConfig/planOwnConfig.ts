@@ -9,6 +9,7 @@ import {
 } from "../../base/ownConfig";
 import { parseHaproxy } from "../../base/parseHaproxy";
 import { parseKeepalived } from "../../base/parseKeepalived";
+import { sortUnique } from "../../base/sortUnique";
 import type { Problem } from "../../config/problems";
 import { setSecretHint } from "../../config/schema/issues";
 import type { Secrets, Spec } from "../../config/spec";
@@ -74,7 +75,7 @@ function planHost({ vips, ownConfig }: Spec, secrets: Secrets, node: LoadBalance
     [HAPROXY_CONFIG_PATH]: haproxy.added,
     [KEEPALIVED_CONFIG_PATH]: keepalived.added,
   };
-  const secretNames = [...new Set(files.flatMap(({ text }) => listSecretPlaceholders(text)))].sort();
+  const secretNames = sortUnique(files.flatMap(({ text }) => listSecretPlaceholders(text)));
   const values = JSON.stringify(["own-config", ...secretNames.map((name) => secrets.ownConfig![name])]);
   const plan: OwnConfigPlan = {
     files: files.map((file) => ({ ...file, added: added[file.path] ?? [] })),
