@@ -17,8 +17,11 @@ import { listVersionCheckedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type MachineFacts, parseMachineFacts } from "./facts";
 
-/** The time limit for inspecting one server over SSH, even under load. A slower server is reported as unreachable. */
-const INSPECTION_TIMEOUT_SECONDS = 30;
+/**
+ * The time limit for inspecting one server. It must exceed the sum of the timeouts in the inspection script, or a slow
+ * database or backup repository is reported as an unreachable server. SSH keepalives detect a dead server sooner.
+ */
+const INSPECTION_TIMEOUT_SECONDS = 90;
 
 /** The time limit for storage servers and their clients, whose inspection may wait for Pacemaker or NFS. */
 const STORAGE_INSPECTION_TIMEOUT_SECONDS = 240;
