@@ -17,7 +17,8 @@ import { WordPressBrowser, buildRelease, writeWpConfig } from "./wordpress";
 
 const TITLE = "Published before the release";
 
-// Shared storage needs emulated servers, which are too slow to serve WordPress during a deployment.
+// This test omits shared storage so that it can run on containers. NFS requires QEMU virtual machines in the lab, and
+// those are too slow to serve WordPress during a deployment.
 describe("docs/examples/Pulumi.wordpress.yaml without shared storage", () => {
   const folder = temporaryFolder();
   const caFile = join(folder.path, "ca.pem");
@@ -26,7 +27,7 @@ describe("docs/examples/Pulumi.wordpress.yaml without shared storage", () => {
   let stack: Stack;
   let release: string;
 
-  /** Sends enough requests to reach both application servers. */
+  /** Asserts that the X-Release header is `version`, in enough responses to cover both application servers. */
   async function assertServesRelease(version: number): Promise<void> {
     for (let request = 0; request < 4; request++)
       assert.match((await editor.request("/", "--head")).body, new RegExp(`^x-release: ${version}\\b`, "im"));
