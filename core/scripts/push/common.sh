@@ -70,7 +70,8 @@ unit_property() { systemctl show -p "$2" "$1" | sed 's/^[^=]*=//'; }
 
 # tcp_listeners [FILTER]: lists listening sockets in ss(8) format, with the local address in column 4.
 # sed removes the header, because iproute2 4.3 (Ubuntu 16.04) has no -H.
-# Its errors are discarded: a push ignores SIGPIPE, so sed would report a broken pipe when `grep -q` stops reading.
+# The stderr of sed is discarded because configuration pushes ignore SIGPIPE. Otherwise, sed would print "Broken pipe"
+# when a reader exits early, as in `tcp_listeners | grep -q`.
 tcp_listeners() { ss -ltnp "$@" | sed 1d 2>/dev/null; }
 
 # recent_logs UNIT: prints the unit's last log lines, for an error message. A busy journald can lag by seconds, and
