@@ -1,6 +1,5 @@
 import { exec, type ExecOptions } from "../exec";
 import type { Deployed, PendingOperation, StateResource } from "../../core/diff/deployed";
-import { parseDeployedState } from "../../core/diff/parseState";
 
 /**
  * Reads the deployed cluster with `pulumi stack export`. The export works inside a running `up` or `preview`, and needs
@@ -20,5 +19,7 @@ export async function readState(stack: string, options: ExecOptions = {}): Promi
   const { deployment } = JSON.parse(stdout) as {
     deployment: { resources?: StateResource[]; pending_operations?: PendingOperation[] };
   };
+  // Loaded on demand, because it imports most of the planner, which quick commands such as `ssh` do not need.
+  const { parseDeployedState } = await import("../../core/diff/parseState");
   return parseDeployedState(deployment.resources ?? [], deployment.pending_operations ?? []);
 }

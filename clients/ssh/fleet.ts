@@ -11,6 +11,12 @@ import type { Stack } from "../pulumi/stack";
 /** The exit code with which ssh reports its own failure, as opposed to a failure of the remote command. */
 export const SSH_FAILURE_EXIT_CODE = 255;
 
+/**
+ * Turns off sntrup761, which takes 0.2 s of CPU time per connection in OpenSSH 9.2. From version 9.9, ssh uses the much
+ * faster post-quantum ML-KEM instead.
+ */
+export const SSH_KEX_DIRECTIVE = "KexAlgorithms -sntrup*";
+
 /** The length of an SSH control socket's name: 40 characters for %C in ControlPath, and a temporary suffix of 17. */
 const CONTROL_SOCKET_NAME_BYTES = 40 + 17;
 
@@ -156,6 +162,7 @@ ${files.map((file) => `  IdentityFile ${file}`).join("\n")}
   UserKnownHostsFile ${knownHostsFile}
   GlobalKnownHostsFile /dev/null
   StrictHostKeyChecking yes
+  ${SSH_KEX_DIRECTIVE}
   BatchMode yes
   LogLevel ERROR
   ConnectTimeout ${seconds}

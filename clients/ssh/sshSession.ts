@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { exec, execOrThrow } from "../exec";
-import { SSH_FAILURE_EXIT_CODE } from "./fleet";
+import { SSH_FAILURE_EXIT_CODE, SSH_KEX_DIRECTIVE } from "./fleet";
 import { createPrivateFolder } from "../privateFolder";
 import { interruptSignal } from "../interruption";
 import type { SshAccess } from "../pulumi/sshAccess";
@@ -145,6 +145,7 @@ IdentityFile none
 UserKnownHostsFile "${knownHostsFile}"
 GlobalKnownHostsFile /dev/null
 StrictHostKeyChecking yes
+${SSH_KEX_DIRECTIVE}
 BatchMode yes
 LogLevel ERROR
 ConnectTimeout 10

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { exec } from "../../clients/exec";
 import { createPrivateFolder } from "../../clients/privateFolder";
-import { parseSshTimeout } from "../../clients/ssh/fleet";
+import { parseSshTimeout, SSH_KEX_DIRECTIVE } from "../../clients/ssh/fleet";
 import { summarizeSshErrors } from "../../clients/ssh/sshSession";
 import { DEPLOY_USER, type DeploySettings } from "../../core/tiers/app/deployKeys";
 import { type DeployTarget, EXPORT_HINT } from "./deployTarget";
@@ -93,6 +93,7 @@ function writeSshConfig({ loadBalancers, servers }: DeployTarget, privateKey: st
     `UserKnownHostsFile ${write("known_hosts", knownHosts)}`,
     "GlobalKnownHostsFile /dev/null",
     "StrictHostKeyChecking yes",
+    SSH_KEX_DIRECTIVE,
     "BatchMode yes",
     "LogLevel ERROR",
     `ConnectTimeout ${parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"] || "15")}`,

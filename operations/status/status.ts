@@ -77,7 +77,7 @@ const DAY_MS = 86_400_000;
 /** Inspects all servers over SSH. Unlike `verify`, it neither queries the cloud nor runs a Pulumi preview. */
 export async function gatherStatus(fleet: Fleet, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
-  const observations = await inspectServers(fleet, provisioned);
+  const observations = await inspectServers(fleet, provisioned, "status");
   const [reporter, backend] = [chooseBalancerToQuery(observations.inspections), getDatabaseBackendName(deployed)];
   const recorded =
     reporter && backend ? await fleet.run(reporter.machine.name, buildShowDatabaseWriterCommand(backend)) : undefined;

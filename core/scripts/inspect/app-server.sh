@@ -25,12 +25,12 @@ print_unreachable_job_endpoints() {
 }
 
 print_role_sections() {
-    if [ -e /etc/ha-cluster/pages ] && [ "$(readlink /srv/app/current)" != releases/sample ]; then
+    if [ -z "$STATUS_ONLY" ] && [ -e /etc/ha-cluster/pages ] && [ "$(readlink /srv/app/current)" != releases/sample ]; then
         echo @pages
         timeout 25 /opt/ha-cluster/request-pages.pl "$(sed -n 's/^LISTEN_ADDRESS=//p' /etc/ha-cluster/app.env)" \
             "$(sed -n 's/^LISTEN_PORT=//p' /etc/ha-cluster/app.env)" </etc/ha-cluster/pages 2>/dev/null || :
     fi
-    if [ -e /etc/ha-cluster/job-settings ]; then
+    if [ -z "$STATUS_ONLY" ] && [ -e /etc/ha-cluster/job-settings ]; then
         echo @job-runs
         print_job_runs
         echo @job-unreachable

@@ -8,6 +8,7 @@
 #   UNITS, PACKAGES: names of systemd units and of packages
 #   EXPECTED_FILES: "SHA256 shown|secret PATH" for each pushed file
 #   DATABASE_INSPECT_SCRIPT: on a database server, the engine's script that prints its status
+#   STATUS_ONLY: not empty to skip the slow checks that `ha-cluster status` does not show; exported
 #   NFS_MOUNT_POINT: on an application server with shared folders, where the storage is mounted
 # It appends the script for the server's role, if any, and the call that prints the output.
 #
@@ -32,24 +33,11 @@ print_clock() {
 }
 
 print_sections() {
-    local path marker pid name values
+    local marker pid
     echo @clock
     print_clock
     take_initial_readings
-    echo @sync
-    systemd-detect-virt --container || :
-    timedatectl show -p NTPSynchronized --value 2>/dev/null || :
-    echo @files
-    print_file_status
-    echo @scripts
-    ls -A /opt/ha-cluster 2>/dev/null || :
-    echo @version
-    # Computes the checksum of the installed scripts without calling upgrade.sh, which may be damaged.
-    (cd /opt/ha-cluster && sha256sum -- *) 2>/dev/null | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12
-    echo @owned
-    cat $STATE/owned/files $STATE/owned/secrets 2>/dev/null | while read -r path; do [ -e "$path" ] || echo "$path"; done
-    echo @interrupted
-    if [ -e $STATE/journal ]; then head -n 1 $STATE/journal; fi
+    [ -n "$STATUS_ONLY" ] || print_drift_sections
     echo @marks
     for marker in /run/ha-cluster/*; do
         [ ! -f "$marker" ] || echo "${marker##*/} $(head -n 1 "$marker")"
@@ -64,6 +52,31 @@ print_sections() {
     for pid in $(systemctl show -p MainPID -- $UNITS | sed -n 's/^MainPID=//p') $(list_role_pids); do
         [ "$pid" = 0 ] || print_process_start "$pid"
     done
+    echo @addresses
+    show_addresses
+    print_role_sections
+    echo @database
+    if [ -n "$DATABASE_INSPECT_SCRIPT" ]; then sh -c "$DATABASE_INSPECT_SCRIPT"; fi
+    echo @backup
+    [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
+    echo @end
+}
+
+print_drift_sections() {
+    local path
+    echo @sync
+    systemd-detect-virt --container || timedatectl show -p NTPSynchronized --value 2>/dev/null || :
+    echo @files
+    print_file_status
+    echo @scripts
+    ls -A /opt/ha-cluster 2>/dev/null || :
+    echo @version
+    # Computes the checksum of the installed scripts without calling upgrade.sh, which may be damaged.
+    (cd /opt/ha-cluster && sha256sum -- *) 2>/dev/null | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12
+    echo @owned
+    cat $STATE/owned/files $STATE/owned/secrets 2>/dev/null | while read -r path; do [ -e "$path" ] || echo "$path"; done
+    echo @interrupted
+    if [ -e $STATE/journal ]; then head -n 1 $STATE/journal; fi
     echo @failed
     systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1
     echo @disk
@@ -71,32 +84,19 @@ print_sections() {
     echo @inodes
     df -Pi / /var/lib 2>/dev/null | awk 'NR > 1 && $2 > 0 { print $6, $2, $4 }' | sort -u
     echo @sysctls
-    for name in $SYSCTLS net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind net.netfilter.nf_conntrack_count net.netfilter.nf_conntrack_max; do
-        # shellcheck disable=SC2046 # the name may be a glob pattern
-        values=$(sort -u /proc/sys/$(echo "$name" | tr . /) 2>/dev/null | paste -s -d ' ')
-        [ -z "$values" ] || echo "$name $values"
-    done
-    echo @addresses
-    show_addresses
+    # shellcheck disable=SC2086 # one word per name
+    print_sysctls $SYSCTLS net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind net.netfilter.nf_conntrack_count net.netfilter.nf_conntrack_max
     echo @routes
     { ip -4 route show default && ip -6 route show default; } | awk '$2 == "via" && $4 == "dev" { print $5, $3 }'
     echo @firewall
     print_firewall_diff
     echo @packages
-    for name in $PACKAGES; do
-        # shellcheck disable=SC2016 # expanded by dpkg-query
-        dpkg-query -W -f='${Package} ${Version} ${db:Status-Status}\n' "$name" 2>/dev/null || :
-    done
+    # shellcheck disable=SC2016,SC2086 # expanded by dpkg-query; one word per name
+    [ -z "$PACKAGES" ] || dpkg-query -W -f='${Package} ${Version} ${db:Status-Status}\n' $PACKAGES 2>/dev/null || :
     echo @updates
     list_pending_updates
     echo @reboot
     if [ -e /run/reboot-required ]; then sort -u /run/reboot-required.pkgs 2>/dev/null | grep . || echo /run/reboot-required; fi
-    print_role_sections
-    echo @database
-    if [ -n "$DATABASE_INSPECT_SCRIPT" ]; then sh -c "$DATABASE_INSPECT_SCRIPT"; fi
-    echo @backup
-    [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
-    echo @end
 }
 
 # Prints "PATH MODE OWNER:GROUP CTIME same|differs shown|secret" or "PATH absent|other" for each pushed file, followed
@@ -116,6 +116,18 @@ print_file_status() {
         echo "$path $facts"
         case $facts in *' differs shown') head -c 65536 "$path" | tr '\000' '?' | sed 's/^/|/' && echo ;; esac
     done
+}
+
+# print_sysctls NAME…: prints each name with its value, or each glob pattern with its distinct values.
+print_sysctls() {
+    perl -le 'for my $name (@ARGV) {
+        my %values;
+        for my $path (glob "/proc/sys/" . $name =~ tr{.}{/}r) {
+            open my $file, "<", $path or next;
+            $values{s/\n//r} = 1 for <$file>;
+        }
+        print join " ", $name, sort keys %values if %values;
+    }' "$@"
 }
 
 # print_process_start PID: prints "PID SECONDS_SINCE_BOOT" from field 22 of /proc/PID/stat (see proc(5)). The command name

@@ -28,6 +28,9 @@ const STORAGE_INSPECTION_TIMEOUT_SECONDS = 240;
 
 const SERVER_SCRIPTS_FOLDER = join(__dirname, "..", "..", "..", "core", "scripts");
 
+/** `status` leaves out the facts that only the drift checks need, such as files and packages. */
+type InspectionScope = "full" | "status";
+
 export interface UnreachableServer {
   name: string;
   reason: string;
@@ -41,9 +44,10 @@ export interface UnreachableServer {
 export async function inspectServers(
   fleet: Fleet,
   machines: readonly DeployedMachine[],
+  scope: InspectionScope = "full",
 ): Promise<{ inspections: InspectedServer[]; unreachable: UnreachableServer[] }> {
   const first = await Promise.all(
-    machines.map(async (machine) => ({ machine, facts: await inspectServer(fleet, machine) })),
+    machines.map(async (machine) => ({ machine, facts: await inspectServer(fleet, machine, undefined, scope) })),
   );
   const inspections: InspectedServer[] = first.flatMap(({ machine, facts }) =>
     typeof facts === "string" ? [] : [{ machine, facts }],
@@ -62,7 +66,7 @@ export async function inspectServers(
         const jump = fleet.getJumpHost(name);
         if (jump === undefined || !failures.has(jump)) return unreachable.push({ name, reason });
         if (other === undefined) return unreachable.push({ name, reason, jump });
-        const facts = await inspectServer(fleet, machine, other);
+        const facts = await inspectServer(fleet, machine, other, scope);
         if (typeof facts !== "string") return inspections.push({ machine, facts });
         return unreachable.push({ name, reason: `${facts} (tried through ${other}, because ${jump} is unreachable)` });
       }),
@@ -79,12 +83,13 @@ export async function inspectServer(
   fleet: Fleet,
   machine: DeployedMachine,
   jumpHost?: string,
+  scope: InspectionScope = "full",
 ): Promise<MachineFacts | string> {
   const inspect = async (): Promise<ExecResult & { before: number; after: number }> => {
     const before = Date.now() / 1000;
     const route = jumpHost === undefined ? {} : { jumpHost };
     const result = await fleet.run(machine.name, "sh", {
-      input: buildInspectionScript(machine),
+      input: buildInspectionScript(machine, scope),
       seconds:
         machine.role === "storage" || hasSharedFolders(machine)
           ? STORAGE_INSPECTION_TIMEOUT_SECONDS
@@ -109,7 +114,7 @@ export async function inspectServer(
 }
 
 /** Builds the inspection script for a server. It is sent on stdin, so its contents appear on no command line. */
-export function buildInspectionScript(machine: DeployedMachine): string {
+export function buildInspectionScript(machine: DeployedMachine, scope: InspectionScope = "full"): string {
   const wanted = machine.files.map(({ path, text, part, hasSecrets }) => {
     const sum = createHash("sha256").update(text).digest("hex");
     return `${sum} ${part === "secrets" || hasSecrets ? "secret" : "shown"} ${path}`;
@@ -121,6 +126,7 @@ export function buildInspectionScript(machine: DeployedMachine): string {
     `show_addresses() { ${SHOW_ADDRESSES_COMMAND}; }`,
     `status_lines() { ${STATUS_LINE_FILTER}; }`,
     `ASK_PL_SOURCE=${quoteForShell(readScript(join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl")))}`,
+    `export STATUS_ONLY=${scope === "status" ? "yes" : ""}`,
     `SYSCTLS=${quoteForShell([...getDeployedSysctls(machine).keys()].join(" "))}`,
     `UNITS=${quoteForShell(units.join(" "))}`,
     `PACKAGES=${quoteForShell(listVersionCheckedPackages(machine).join(" "))}`,
