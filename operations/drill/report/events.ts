@@ -1,6 +1,6 @@
 import type { DrillRecord, BalancerStateSample } from "../record";
 import { convertSamplesToTimeSpans } from "../spans";
-import { formatMilliseconds } from "./markup";
+import { formatMilliseconds } from "../../html/markup";
 
 export interface DrillEvent {
   /** When the event happened, in milliseconds since the epoch. */

@@ -2,9 +2,9 @@ import type { ClusterSummary } from "../../../core/plan/describe";
 import type { DrillMetrics } from "../figures";
 import type { FailoverGuaranteeResult } from "../guarantees";
 import type { DrillResult } from "../runTrial";
-import { COLOUR_STYLES } from "./colours";
+import { renderDocument, renderMetricCard } from "../../html/renderDocument";
 import { listDrillEvents } from "./events";
-import { formatMilliseconds, escapeMarkup } from "./markup";
+import { formatMilliseconds, escapeMarkup } from "../../html/markup";
 import { buildMetricRows } from "./rows";
 import { renderTimeline } from "./timeline";
 import { renderTopology } from "./topology";
@@ -31,19 +31,7 @@ export function renderDrillReport(report: DrillReport): string {
     activeAfterDrill: finalHealth.active,
     affectedServers: record.affectedServers,
   };
-  return `<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escapeMarkup(`Drill ${record.fault.name}, stack ${stack}, ${date}`)}</title>
-<style>${COLOUR_STYLES}${PAGE_STYLES}</style>
-</head>
-<body class="drill">
-<main>
-<header>
+  const content = `<header>
 <p class="eyebrow">Failover drill · stack ${escapeMarkup(stack)} · <time>${escapeMarkup(date)}</time></p>
 <h1>${escapeMarkup(record.fault.name)} <span class="verdict ${areGuaranteesMet ? "held" : "broken"}">${areGuaranteesMet ? "all guarantees met" : "guarantees not met"}</span></h1>
 <p class="lead">${escapeMarkup(formatAsSentence(record.fault.description))} VRRP advertisement interval: ${advertInterval} s.</p>
@@ -77,11 +65,8 @@ ${listDrillEvents(record)
   .map(({ when, what }) => `<li><span>${escapeMarkup(when)}</span> ${escapeMarkup(what)}</li>`)
   .join("\n")}
 </ol>
-</section>
-</main>
-</body>
-</html>
-`;
+</section>`;
+  return renderDocument(`Drill ${record.fault.name}, stack ${stack}, ${date}`, PAGE_STYLES, content);
 }
 
 function formatAsSentence(text: string): string {
@@ -105,10 +90,6 @@ function renderMetricCards({ ipv4, ipv6, writes, heal }: DrillMetrics): string {
   ].join("\n");
 }
 
-function renderMetricCard(value: string, label: string): string {
-  return `<div class="card"><b>${escapeMarkup(value)}</b><span>${escapeMarkup(label)}</span></div>`;
-}
-
 function renderGuarantee({ text, isMet }: FailoverGuaranteeResult): string {
   return `<li class="${isMet ? "held" : "broken"}"><span class="hidden">${isMet ? "met:" : "not met:"}</span> ${escapeMarkup(text)}</li>`;
 }
@@ -118,18 +99,6 @@ function renderMetricRow({ label: what, value, meaning }: ReturnType<typeof buil
 }
 
 const PAGE_STYLES = `
-* { box-sizing: border-box; }
-body { margin: 0; font: 16px/1.5 system-ui, sans-serif; }
-main { max-width: 1040px; margin: 0 auto; padding: 1.5rem 1rem 3rem; }
-h1 { font-size: 1.7rem; margin: .2rem 0 .4rem; display: flex; flex-wrap: wrap; gap: .8rem; align-items: center; line-height: 1.2; }
-h2 { font-size: 1.1rem; margin: 2rem 0 .6rem; }
-.eyebrow, .faint, small { color: var(--faint); } .eyebrow { margin: 0; font-size: .9rem; } .lead { margin: 0; max-width: 48rem; }
-.verdict { font-size: .85rem; font-weight: 600; padding: .25rem .7rem; border-radius: 1rem; color: var(--paper); }
-.verdict.held { background: var(--ok); } .verdict.broken { background: var(--bad); }
-.cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(9.5rem, 1fr)); gap: .8rem; margin-top: 1.4rem; }
-.card { background: var(--box); border: 1px solid var(--line); border-radius: .6rem; padding: .8rem 1rem; }
-.card b { display: block; font-size: 1.5rem; line-height: 1.25; font-variant-numeric: tabular-nums; } .card span { color: var(--faint); font-size: .9rem; }
-.columns { display: grid; grid-template-columns: repeat(auto-fit, minmax(19rem, 1fr)); gap: 0 2.5rem; align-items: start; }
 .pledges { list-style: none; padding: 0; margin: 0; } .pledges li { padding: .4rem 0 .4rem 1.8rem; position: relative; border-bottom: 1px solid var(--line); }
 .pledges li::before { position: absolute; left: .2rem; font-weight: 700; } .pledges .held::before { content: "✓"; color: var(--ok); } .pledges .broken::before { content: "✗"; color: var(--bad); }
 table { border-collapse: collapse; width: 100%; } th { text-align: left; font-weight: 500; } small { display: block; font-weight: 400; font-size: .82rem; }

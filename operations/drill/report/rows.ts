@@ -1,5 +1,5 @@
 import type { DrillMetrics } from "../figures";
-import { formatMilliseconds } from "./markup";
+import { formatMilliseconds } from "../../html/markup";
 
 export interface MetricRow {
   label: string;

@@ -1,9 +1,9 @@
 import type { RequestAttempt } from "../../traffic/gap";
 import { ipFamilyOfUrl, type BalancerStateHistory, type DrillRecord, type DrillVip } from "../record";
 import { convertSamplesToTimeSpans } from "../spans";
-import { COLOUR_STYLES, getBalancerColourClass } from "./colours";
+import { COLOUR_STYLES, getBalancerColourClass } from "../../html/colours";
 import { listDrillEvents, summarizeDrill } from "./events";
-import { escapeMarkup, formatCoordinate } from "./markup";
+import { escapeMarkup, formatCoordinate } from "../../html/markup";
 
 const SVG_WIDTH_PX = 960;
 const LEFT_MARGIN_PX = 150;
@@ -46,7 +46,7 @@ export function renderTimeline(record: DrillRecord): string {
   const text = [summarizeDrill(record), ...listDrillEvents(record).map(({ when, what }) => `${when} ${what}`)].join(
     ". ",
   );
-  return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SVG_WIDTH_PX} ${bottom + 28}" role="img" aria-labelledby="timeline-title timeline-text">
+  return `<svg class="report" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SVG_WIDTH_PX} ${bottom + 28}" role="img" aria-labelledby="timeline-title timeline-text">
 <title id="timeline-title">${escapeMarkup(`${record.fault.name}: requests and VIPs over time`)}</title>
 <desc id="timeline-text">${escapeMarkup(text)}</desc>
 <style>${COLOUR_STYLES}</style>

@@ -1,8 +1,8 @@
 import { sortUnique } from "../../../core/base/sortUnique";
 import type { ClusterSummary, ServerDescription } from "../../../core/plan/describe";
 import type { DrillVip } from "../record";
-import { COLOUR_STYLES, getBalancerColourClass } from "./colours";
-import { escapeMarkup } from "./markup";
+import { COLOUR_STYLES, getBalancerColourClass } from "../../html/colours";
+import { escapeMarkup } from "../../html/markup";
 
 export interface HighlightedServers {
   /** The load balancer that held the VIPs before the fault. */
@@ -56,7 +56,7 @@ ${column.others.map((server, row) => renderServer(server, column.x + 10, inner +
       .filter(({ kind }) => (kind === "internal") === isInternal)
       .map(({ address }) => address)
       .join("   ");
-  return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SVG_WIDTH_PX} ${bottom + 12}" role="img" aria-labelledby="topology-title topology-text">
+  return `<svg class="report" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SVG_WIDTH_PX} ${bottom + 12}" role="img" aria-labelledby="topology-title topology-text">
 <title id="topology-title">The machines of the stack</title>
 <desc id="topology-text">${escapeMarkup(describeTopology(columns, roles))}</desc>
 <style>${COLOUR_STYLES}</style>

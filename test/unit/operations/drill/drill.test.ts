@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatFailoverTable } from "../../../../bench/failoverTable";
 import { listDrillEvents } from "../../../../operations/drill/report/events";
-import { formatMilliseconds, escapeMarkup } from "../../../../operations/drill/report/markup";
+import { formatMilliseconds, escapeMarkup } from "../../../../operations/html/markup";
 import { renderDrillReport } from "../../../../operations/drill/report/page";
 import { renderTimeline } from "../../../../operations/drill/report/timeline";
 import { renderTopology } from "../../../../operations/drill/report/topology";
