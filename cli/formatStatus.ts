@@ -1,13 +1,35 @@
 import { formatColumns } from "../core/base/columns";
-import type { BackendStatus, BackupStatus, ClusterStatus, StorageStatus } from "../operations/status/status";
+import { formatUtcMinute } from "../core/base/formatUtcMinute";
+import type { StatusSection } from "../operations/status/page/renderStatusPage";
+import {
+  type BackendStatus,
+  type BackupStatus,
+  type ClusterStatus,
+  isBackendServerUp,
+  type StorageStatus,
+} from "../operations/status/status";
+import { formatAlerts } from "./formatAlerts";
 
 /** Formats the output of `ha-cluster status`. */
 export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
+  const problems = status.servers.flatMap((server) => server.problems.map((text) => [server.name, text]));
+  const sections = [...formatStatusSection("Server problems", problems), ...listStatusSections(status, now)];
+  return [
+    `Stack ${stackName}`,
+    ...(status.alerts ? [formatAlerts(status.alerts)] : []),
+    ...sections.map(({ title, rows, notes = [] }) =>
+      [title, ...(rows.length === 0 ? [] : formatColumns(rows)), ...notes].join("\n  "),
+    ),
+    ...(status.unreachable.length === 0 ? [] : [`For causes and fixes, run: ha-cluster verify --stack ${stackName}`]),
+  ].join("\n\n");
+}
+
+/** Lists the sections that the text and the HTML page have in common. */
+export function listStatusSections(status: ClusterStatus, now: Date): StatusSection[] {
   const { vips, reportedBy, backends, databases, certificates, backups, unreachable } = status;
   const isComplete = unreachable.length === 0;
   const noHolder = isComplete ? "NO HOLDER" : "no reachable holder";
   const sections = [
-    [`Stack ${stackName}`],
     formatStatusSection(
       "VIPs",
       vips.map(({ address, floatingIp, holders }) => [
@@ -46,24 +68,23 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
       "Unreachable servers",
       unreachable.map(({ server, reason }) => [server, reason]),
     ),
-    isComplete ? [] : [`For causes and fixes, run: ha-cluster verify --stack ${stackName}`],
   ];
-  return sections.flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n"))).join("\n\n");
+  return sections.flat().map((section) => (typeof section === "string" ? { title: section, rows: [] } : section));
 }
 
-function formatStatusSection(title: string, rows: string[][]): string[] {
-  return rows.length === 0 ? [] : [title, ...formatColumns(rows).map((line) => `  ${line}`)];
+function formatStatusSection(title: string, rows: string[][]): StatusSection[] {
+  return rows.length === 0 ? [] : [{ title, rows }];
 }
 
-function formatStorageSection({ vip, servers, totalBytes, freeBytes, problems }: StorageStatus): string[] {
+function formatStorageSection({ vip, servers, totalBytes, freeBytes, problems }: StorageStatus): StatusSection {
   const toGiB = (bytes: number): string => (bytes / 2 ** 30).toFixed(1);
   const space = totalBytes === null ? "" : `, ${toGiB(freeBytes!)} of ${toGiB(totalBytes)} GiB free`;
   const rows = servers.map(({ server, role, state }) => [server, role, state]);
-  return [...formatStatusSection(`Storage (${vip}${space})`, rows), ...problems.map((text) => `  PROBLEM: ${text}`)];
+  return { title: `Storage (${vip}${space})`, rows, notes: problems.map((text) => `PROBLEM: ${text}`) };
 }
 
 function formatBackendRow({ name, singleWriter, servers }: BackendStatus): string[] {
-  const up = servers.filter(({ status }) => /^(UP|no check)/.test(status));
+  const up = servers.filter(isBackendServerUp);
   if (singleWriter) return [name, "writer", up.map((server) => server.name).join(", ") || "NONE"];
   const others = servers.filter((server) => !up.includes(server)).map((server) => `${server.name} ${server.status}`);
   return [name, `${up.length}/${servers.length} up`, others.join(", ")];
@@ -76,5 +97,5 @@ function describeBackup({ takenAt, error }: BackupStatus, now: Date): string {
 
 function formatPastTime(time: string, now: Date): string {
   const hours = (now.getTime() - Date.parse(time)) / 3_600_000;
-  return `${time.slice(0, 16).replace("T", " ")} UTC, ${hours.toFixed(1)} hours ago`;
+  return `${formatUtcMinute(time)}, ${hours.toFixed(1)} hours ago`;
 }

@@ -13,6 +13,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   plan: "Validate a stack file and show what it would change",
   preflight: "Check the hosts or the cloud before the first deployment",
   status: "Show the state of the running cluster on one screen",
+  alerts: "List, silence or test alerts",
   verify: "Compare the running cluster with what was deployed",
   ssh: "Open a shell on a server, or run a command there",
   exec: "Run a command or console in the application's environment",

@@ -1,26 +1,36 @@
+import { writeFileSync } from "node:fs";
 import { awaitUnlessInterrupted } from "../../clients/interruption";
 import { openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { findMonitoring } from "../../operations/alerts/monitoringAccess";
+import { readAlerts } from "../../operations/alerts/readAlerts";
+import { renderStatusPage } from "../../operations/status/page/renderStatusPage";
+import { readMetricHistory } from "../../operations/status/readMetricHistory";
 import { gatherStatus } from "../../operations/status/status";
-import { formatStatus } from "../formatStatus";
+import { formatStatus, listStatusSections } from "../formatStatus";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
-import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
+import { errorMessage, printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 
 interface StatusOptions extends StackSelection {
   json?: boolean;
+  html?: string | true;
 }
 
 export const subcommand: Subcommand<StatusOptions> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Show the VIP holders, backends, database and storage roles, certificate expiry dates and last backups. Needs SSH access, but no cloud credentials. For a full health check, use `ha-cluster verify`.",
+        "Show the firing alerts, VIP holders, backends, database and storage roles, certificate expiry dates and last backups. Needs SSH access, but no cloud credentials. For a full health check, use `ha-cluster verify`.",
       )
-      .addOption(jsonOption("the status")),
+      .addOption(jsonOption("the status"))
+      .option(
+        "--html [file]",
+        "also write a self-contained page, with plots of the last day (default: status-<stack>.html)",
+      ),
   exitCodes: {
     0: "every server was inspected, whether or not it is healthy",
     1: "some servers are unreachable; the others are shown",
-    2: "invalid usage, or the stack could not be read",
+    2: "invalid usage, the stack could not be read, or the page could not be written",
   },
   errorExitCode: 2,
   run: printStatus,
@@ -33,14 +43,40 @@ async function printStatus(options: StatusOptions): Promise<number> {
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
   const fleet = openSshToDeployedServers(deployed);
   try {
-    const status = await awaitUnlessInterrupted(gatherStatus(fleet, deployed));
+    const monitoring = findMonitoring(fleet, deployed);
+    const [inspected, alerts, history] = await awaitUnlessInterrupted(
+      Promise.all([
+        gatherStatus(fleet, deployed),
+        monitoring && readAlerts(monitoring),
+        monitoring && options.html ? readMetricHistory(monitoring, new Date()) : undefined,
+      ]),
+    );
+    const status = { ...inspected, alerts };
     console.log(
       options.json
         ? JSON.stringify({ version: 1, stack: name, ...status }, undefined, 2)
         : formatStatus(name, status, new Date()),
     );
+    if (options.html) {
+      const now = new Date();
+      const page = renderStatusPage({ stack: name, now, status, sections: listStatusSections(status, now), history });
+      writeStatusPage(options.html === true ? `status-${name.split("/").at(-1)}.html` : options.html, page);
+    }
     return status.unreachable.length === 0 ? 0 : 1;
   } finally {
     await fleet.close();
   }
+}
+
+function writeStatusPage(path: string, page: string): void {
+  try {
+    writeFileSync(path, page);
+  } catch (error) {
+    throw new Error(
+      `Could not write the page (${errorMessage(error)}). Give --html a file in a folder that you can write to.`,
+      { cause: error },
+    );
+  }
+  // On stderr, so that the output of --json stays valid.
+  console.error(`\nWrote ${path}`);
 }

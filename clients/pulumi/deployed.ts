@@ -58,6 +58,8 @@ export interface DeployedMachine {
   /** The host name. */
   name: string;
   role: Role;
+  /** Undefined if the stack outputs don't list the server. */
+  datacenter?: string;
   files: PushedFile[];
   /**
    * The version of the scripts last deployed to the server. Undefined if an older ha-cluster deployed them without a
@@ -151,7 +153,12 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
     if (role === undefined) continue;
     const machine = buildDeployedMachine(id, plan?.name, role, usesCloud, machineResources, scripts?.[role]);
     const floatingIp = ofType(FLOATING_IP_TYPE).find(({ parent }) => getUrnName(parent ?? "") === id);
-    machines.push({ ...machine, ...(floatingIp && { floatingIpUrn: floatingIp.urn }) });
+    const datacenter = plan && outputs.servers?.[plan.name]?.datacenter;
+    machines.push({
+      ...machine,
+      ...(datacenter && { datacenter }),
+      ...(floatingIp && { floatingIpUrn: floatingIp.urn }),
+    });
     const connection = findSshConnection(machineResources);
     if (connection) connections.set(machine.name, connection);
   }

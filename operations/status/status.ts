@@ -12,9 +12,14 @@ import { isMaster, type InspectedServer } from "../verify/checks/vrrp";
 import { inspectServers, type UnreachableServer } from "../verify/gather/machine";
 import { checkNfsMount, checkStorage } from "../verify/checks/storage";
 import { formatDrbdState, readStorageSetting, summarizeStorageCluster } from "../verify/storageCluster";
+import type { AlertStatus } from "../alerts/readAlerts";
+import { type ClusterServerStatus, listServerStatuses } from "./listServerStatuses";
 
-/** The output of `ha-cluster status --json`, documented in docs/monitor.md. */
+/** The output of `ha-cluster status --json`, documented in docs/status.md. */
 export interface ClusterStatus {
+  /** Absent without `monitoring.alerts`. */
+  alerts?: AlertStatus;
+  servers: ClusterServerStatus[];
   /** Each VIP with the reachable load balancers that hold it. There should be exactly one. */
   vips: { address: string; floatingIp?: string; holders: string[] }[];
   /** The load balancer that `backends` and the database writer were read from: the active one, if it is reachable. */
@@ -97,6 +102,7 @@ export function summarizeStatus(
     inspections.find(({ machine }) => machine.name === name);
   const writer = findDatabaseWriter(backends, getDatabaseBackendName({ machines }), recordedWriter);
   return {
+    servers: listServerStatuses(machines, inspections),
     vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
       address,
       ...(address in floatingIps && { floatingIp: floatingIps[address] }),
@@ -164,6 +170,10 @@ function summarizeStorageStatus(
 function chooseBalancerToQuery(inspectedServers: readonly InspectedServer[]): InspectedServer | undefined {
   const candidates = inspectedServers.filter(({ facts }) => facts.backends.length > 0);
   return candidates.find(isMaster) ?? candidates[0];
+}
+
+export function isBackendServerUp({ status }: { status: string }): boolean {
+  return /^(UP|no check)/.test(status);
 }
 
 function listBackends({ facts }: InspectedServer): BackendStatus[] {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatStatus } from "../../../cli/formatStatus";
+import { formatStatus, listStatusSections } from "../../../cli/formatStatus";
+import { renderStatusPage } from "../../../operations/status/page/renderStatusPage";
 import { parseAcmeStatusLine } from "../../../operations/verify/gather/acmeFacts";
 import { evaluateObservations } from "../../../operations/verify/verify";
 import { type StatusObservations, summarizeStatus } from "../../../operations/status/status";
@@ -69,6 +70,32 @@ test("status and verify report ACME problems, with the earliest expiry on any lo
   );
   setAcme("dev-lb-dc2", "due", -1, "BB ");
   assert.deepEqual(severities(), ["drift", "drift"]);
+});
+
+test("without monitoring, the page shows each datacenter's servers and what is wrong with them", () => {
+  const renderText = (observations: StatusObservations): string => {
+    const status = summarize(observations);
+    const page = renderStatusPage({
+      stack: "dev",
+      now: NOW,
+      status,
+      sections: listStatusSections(status, NOW),
+      history: undefined,
+    });
+    return page.replace(/(\s*<[^>]*>\s*)+/g, "|");
+  };
+  const seen = observe();
+  assert.match(
+    renderText(seen),
+    /no problems found.*\|dc1\|dev-lb-dc1\|Load balancer\|active\|.*Database\|writer\|dc2\|.*out of rotation.*records no metrics/,
+  );
+  getServerFacts(seen, "dev-lb-dc2").units.get("keepalived.service")!.active = "failed";
+  assert.match(screen(seen), /Server problems\n +dev-lb-dc2 +keepalived/);
+  assert.match(renderText(seen), /needs attention.*dev-lb-dc2: keepalived.service is not running \(failed\)/);
+  assert.match(
+    renderText({ inspections: [], unreachable: [] }),
+    /needs attention\|0 of 9.*held by no reachable server/,
+  );
 });
 
 test("the writer is the recorded server while it is up, and otherwise the first server that is up", () => {

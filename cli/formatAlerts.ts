@@ -1,0 +1,26 @@
+import { formatColumns } from "../core/base/columns";
+import { formatUtcMinute } from "../core/base/formatUtcMinute";
+import type { AlertSilence, AlertStatus } from "../operations/alerts/readAlerts";
+
+/** Formats the output of `ha-cluster alerts`, which is also a section of `ha-cluster status`. */
+export function formatAlerts({ firing, silences, error }: AlertStatus): string {
+  if (error !== undefined) return `Alerts: UNKNOWN. ${error}`;
+  const lines = [
+    firing.length === 0 ? "Alerts: none firing" : "Alerts",
+    ...firing.flatMap(({ name, severity, silenced, since, summary, command }) => [
+      `  ${(silenced ? "silenced" : severity.toUpperCase()).padEnd(8)}  ${name}, since ${formatUtcMinute(since)}`,
+      ...[summary, command && `Run: ${command}`].filter(Boolean).map((text) => `${" ".repeat(12)}${text}`),
+    ]),
+  ];
+  if (silences.length > 0)
+    lines.push("", "Silences", ...formatColumns(silences.map(formatSilenceRow)).map((line) => `  ${line}`));
+  return lines.join("\n");
+}
+
+export function shortenSilenceId(id: string): string {
+  return id.slice(0, 8);
+}
+
+function formatSilenceRow({ id, matchers, until, author, comment }: AlertSilence): string[] {
+  return [shortenSilenceId(id), matchers.join(" "), `until ${formatUtcMinute(until)}`, `${author}: ${comment}`];
+}
