@@ -37,7 +37,7 @@ func withRunner(t *testing.T, script string) *pulumirpc.ProgramInfo {
 
 func run(t *testing.T, alive context.Context, request *pulumirpc.RunRequest) *pulumirpc.RunResponse {
 	t.Helper()
-	response, err := (&host{engine: "127.0.0.1:1", alive: alive}).Run(context.Background(), request)
+	response, err := newHost(alive, "127.0.0.1:1").Run(context.Background(), request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,23 +110,42 @@ func TestNoFailureIsTakenForAnEnd(t *testing.T) {
 	same(t, run(t, t.Context(), &pulumirpc.RunRequest{Info: project(t, nil)}).Error, "@pulumi/pulumi is not installed: run npm ci")
 }
 
-func TestProgramIsAskedToEndWithTheEngine(t *testing.T) {
-	info := withRunner(t, `process.on("SIGTERM", () => process.exit(7)); setTimeout(() => {}, 60000)
+// interrupt runs a program with this SIGINT handler, calls stop once it has started, and returns the run's error.
+func interrupt(t *testing.T, h *host, handler string, stop func()) string {
+	t.Helper()
+	info := withRunner(t, `process.on("SIGINT", () => {`+handler+`}); setTimeout(() => {}, 60000)
 		require("fs").writeFileSync(__dirname + "/../../../../../begun", "")`)
-	alive, gone := context.WithCancel(t.Context())
 	go func() {
-		defer gone()
-		for alive.Err() == nil {
+		defer stop()
+		for h.alive.Err() == nil {
 			if _, err := os.Stat(filepath.Join(info.RootDirectory, "begun")); err == nil {
 				return
 			}
 			time.Sleep(20 * time.Millisecond)
 		}
 	}()
-	same(t, run(t, alive, &pulumirpc.RunRequest{Info: info}).Error, "the program did not come to its end: exit status 7")
+	response, err := h.Run(t.Context(), &pulumirpc.RunRequest{Info: info})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimPrefix(response.Error, "the program did not come to its end: ")
+}
+
+func TestProgramIsAskedToEndWithTheEngine(t *testing.T) {
+	alive, gone := context.WithCancel(t.Context())
+	same(t, interrupt(t, newHost(alive, "127.0.0.1:1"), "process.exit(7)", gone), "exit status 7")
+}
+
+func TestCancelInterruptsTheProgramAndThenKillsIt(t *testing.T) {
+	t.Parallel()
+	for handler, wanted := range map[string]string{"process.exit(0)": "context canceled", "": "signal: killed"} {
+		h := newHost(t.Context(), "127.0.0.1:1")
+		same(t, interrupt(t, h, handler, func() { _, _ = h.Cancel(t.Context(), nil) }), wanted)
+	}
 }
 
 func TestEndsWithItsEngine(t *testing.T) {
+	t.Parallel()
 	engine, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -20,8 +20,20 @@ type host struct {
 	pulumirpc.UnimplementedLanguageRuntimeServer
 	// engine is its address.
 	engine string
-	// alive ends when the engine is gone, and programs end with it.
-	alive context.Context
+	// alive ends when the engine is gone or has called Cancel, and programs end with it.
+	alive  context.Context
+	cancel context.CancelFunc
+}
+
+func newHost(engineAlive context.Context, engine string) *host {
+	alive, cancel := context.WithCancel(engineAlive)
+	return &host{engine: engine, alive: alive, cancel: cancel}
+}
+
+// Cancel interrupts the program. The engine calls it at the first Ctrl-C.
+func (h *host) Cancel(context.Context, *emptypb.Empty) (*emptypb.Empty, error) {
+	h.cancel()
+	return &emptypb.Empty{}, nil
 }
 
 func (*host) GetPluginInfo(context.Context, *emptypb.Empty) (*pulumirpc.PluginInfo, error) {
@@ -43,7 +55,7 @@ func serve(arguments []string) error {
 	server, err := rpcutil.ServeWithOptions(rpcutil.ServeOptions{
 		Cancel: stop,
 		Init: func(server *grpc.Server) error {
-			pulumirpc.RegisterLanguageRuntimeServer(server, &host{engine: engine, alive: alive})
+			pulumirpc.RegisterLanguageRuntimeServer(server, newHost(alive, engine))
 			return nil
 		},
 	})

@@ -18,16 +18,16 @@ import (
 // saidWhy is the exit code of a program that has told the user of its failure (@pulumi/pulumi, cmd/run/index.js).
 const saidWhy = 32
 
-// Run ends with the program, which talks to the engine by itself. It goes on after Ctrl-C, until the engine turns it away.
+// Run ends with the program, which talks to the engine by itself.
 func (h *host) Run(_ context.Context, request *pulumirpc.RunRequest) (*pulumirpc.RunResponse, error) {
 	runner, found := installed(request.GetInfo().GetProgramDirectory(), "@pulumi/pulumi/cmd/run/index.js")
 	if !found {
 		return &pulumirpc.RunResponse{Error: "@pulumi/pulumi is not installed: run npm ci"}, nil
 	}
 	program := exec.CommandContext(h.alive, "node", h.arguments(runner, request)...)
-	// It may have something to take back in the cloud.
-	program.Cancel = func() error { return program.Process.Signal(syscall.SIGTERM) }
-	program.WaitDelay = 2 * time.Minute
+	// The same signal and grace period as in the official language host.
+	program.Cancel = func() error { return program.Process.Signal(syscall.SIGINT) }
+	program.WaitDelay = 5 * time.Second
 	program.Env = append(os.Environ(), environment(request)...)
 	program.Stdout, program.Stderr = os.Stdout, os.Stderr
 	err := program.Run()
