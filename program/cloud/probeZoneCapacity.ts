@@ -6,7 +6,7 @@ import type { Deployed } from "../../core/diff/deployed";
 import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves";
 import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
-import type { CloudSession } from "../../clients/openstack/session";
+import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
 import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova";
 
 /** The first Nova microversion that accepts `networks: "none"`. */
@@ -43,19 +43,20 @@ export async function probeZoneCapacity(
 ): Promise<{ zoneCapacity: ZoneCapacity; problems: Problem[] }> {
   const capacity: Record<string, boolean> = {};
   const stopped = new AbortController();
-  // Handle Ctrl-C, so that the temporary test servers are deleted before this process exits.
+  let step: ZoneMove | undefined;
+  let prober: CapacityProber | undefined;
+  // Pulumi kills the program 5 s after Ctrl-C, which leaves no time to finish a request or to list the servers first.
   const stop = (): void => {
-    stopped.abort();
+    stopped.abort(new Error("interrupted"));
+    void prober?.deleteCreatedServers();
   };
   const signals = ["SIGINT", "SIGTERM"] as const;
   for (const signal of signals) process.on(signal, stop);
-  let step: ZoneMove | undefined;
-  let prober: CapacityProber | undefined;
   try {
     for (;;) {
       const { zoneMoves, images } = changeWith(capacity);
+      if (zoneMoves.unprobed[0] === undefined) break;
       step = zoneMoves.unprobed[0];
-      if (step === undefined) break;
       const { role, image, flavor } = step.planned;
       const group = serverGroups[role];
       if (group === undefined) throw new Error(`the Pulumi state has no server group for role ${role}`);
@@ -68,10 +69,12 @@ export async function probeZoneCapacity(
       });
     }
     await prober?.deleteTestServers();
+    stopped.signal.throwIfAborted();
     return { zoneCapacity: capacity, problems: [] };
   } catch (error) {
     await prober?.deleteTestServers().catch(() => undefined);
-    return { zoneCapacity: capacity, problems: step ? [capacityProbeFailedProblem(step, error)] : [] };
+    const reason: unknown = stopped.signal.reason ?? error;
+    return { zoneCapacity: capacity, problems: step ? [capacityProbeFailedProblem(step, reason)] : [] };
   } finally {
     for (const signal of signals) process.off(signal, stop);
   }
@@ -86,6 +89,9 @@ function capacityProbeFailedProblem({ planned, peersInZone: neighbors }: ZoneMov
 }
 
 class CapacityProber {
+  /** The IDs of the servers that Nova has confirmed, and that it has not yet been asked to delete. */
+  private readonly createdIds: string[] = [];
+
   constructor(
     private readonly session: CloudSession,
     private readonly clusterName: string,
@@ -104,6 +110,7 @@ class CapacityProber {
    * capacity until {@link deleteTestServers}.
    */
   async hasCapacityFor({ planned }: ZoneMove, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
+    this.stopped.throwIfAborted();
     const server = {
       name: `${planned.hostname}-room`,
       ...(planned.bootVolume
@@ -131,12 +138,14 @@ class CapacityProber {
       body,
       microversion: planned.bootVolume?.type ? VOLUME_TYPE_MICROVERSION : NO_NETWORK_MICROVERSION,
     });
-    return await this.waitForTestServerToStart(((await response.json()) as { server: { id: string } }).server.id);
+    const { id } = ((await response.json()) as { server: { id: string } }).server;
+    this.createdIds.push(id);
+    return await this.waitForTestServerToStart(id);
   }
 
   private async waitForTestServerToStart(id: string): Promise<boolean> {
     for (const deadline = Date.now() + TEST_SERVER_TIMEOUT_MS; Date.now() < deadline;) {
-      if (this.stopped.aborted) throw new Error("interrupted");
+      this.stopped.throwIfAborted();
       const { server } = await this.session.read<{ server: NovaServer }>("compute", `servers/${id}`);
       if (server.status === "ACTIVE") return true;
       if (server.status !== "ERROR") {
@@ -150,11 +159,23 @@ class CapacityProber {
     throw new Error(`the capacity test server did not start within ${TEST_SERVER_TIMEOUT_MS / 60_000} minutes`);
   }
 
+  /** Sends all deletions at once. {@link deleteTestServers} repeats any that fail. */
+  async deleteCreatedServers(): Promise<void> {
+    await Promise.allSettled(this.createdIds.splice(0).map((id) => this.deleteServer(id)));
+  }
+
+  private async deleteServer(id: string): Promise<void> {
+    await this.session.call("compute", `servers/${id}`, "DELETE").catch((error: unknown) => {
+      if (httpStatusOf(error) !== 404) throw error;
+    });
+  }
+
   /**
    * Deletes all temporary servers that tested a zone's capacity, including any whose creation was never confirmed, and
    * waits until their capacity is released.
    */
   async deleteTestServers(): Promise<void> {
+    await this.deleteCreatedServers();
     const { path, are: isProbe } = capacityTestServerSelector(this.clusterName);
     const deleting = new Set<string>();
     for (const deadline = Date.now() + TEST_SERVER_TIMEOUT_MS; Date.now() < deadline;) {
@@ -163,7 +184,7 @@ class CapacityProber {
       if (remaining.length === 0) return;
       for (const { id } of remaining.filter((each) => !deleting.has(each.id))) {
         deleting.add(id);
-        await this.session.call("compute", `servers/${id}`, "DELETE");
+        await this.deleteServer(id);
       }
       await sleep(this.pause);
     }

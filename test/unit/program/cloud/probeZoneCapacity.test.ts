@@ -8,6 +8,7 @@ import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
 import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity";
 import { createPlan } from "../../../../core/plan/plan";
 import { CloudSession } from "../../../../clients/openstack/session";
+import { until } from "../../../../clients/poll";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/diff/parseState";
@@ -41,6 +42,8 @@ const nova = {
   refusal: undefined as string | undefined,
   /** How many more times a server is listed after its deletion. */
   lingering: 0,
+  /** Called before each request is handled. The request waits for the result. */
+  onRequest: undefined as ((method: string) => Promise<unknown> | undefined) | undefined,
 };
 
 let http: Server;
@@ -56,7 +59,8 @@ before(async () => {
   http = createServer((request, response) => {
     let text = "";
     request.on("data", (chunk: Buffer) => (text += chunk.toString()));
-    request.on("end", () => {
+    request.on("end", () => void Promise.resolve(nova.onRequest?.(request.method!)).then(respond));
+    const respond = (): void => {
       const log = (code: number, body?: object): void => {
         response.writeHead(code, { "X-Subject-Token": "token" });
         response.end(body && JSON.stringify(body));
@@ -80,6 +84,8 @@ before(async () => {
         nova.made.push({ ...made, group: body["os:scheduler_hints"].group });
         nova.servers.set(made.id, made);
         log(202, { server: { id: made.id } });
+      } else if (id !== undefined && !nova.servers.has(id)) {
+        log(404);
       } else if (request.method === "DELETE") {
         const lingering = nova.lingering;
         if (lingering === 0) nova.servers.delete(id!);
@@ -103,7 +109,7 @@ before(async () => {
           fault === undefined ? { status: "ACTIVE" } : { status: "ERROR", fault: { message: fault } },
         );
       }
-    });
+    };
   });
   await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve));
   url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
@@ -117,6 +123,7 @@ beforeEach(() => {
   nova.places = {};
   nova.refusal = undefined;
   nova.lingering = 0;
+  nova.onRequest = undefined;
 });
 
 const NO_VALID_HOST = "No valid host was found. There are not enough hosts available.";
@@ -232,14 +239,30 @@ describe("the zone capacity probe", () => {
     assert.deepEqual([...nova.servers.keys()], ["other", "theirs"]);
   });
 
-  test("stops on Ctrl-C and leaves no server behind", async () => {
-    const asking = runProbe();
-    while (nova.made.length === 0) await new Promise((resolve) => setImmediate(resolve));
-    process.emit("SIGINT");
-    assert.match((await asking).problems[0]!.cause, /interrupted$/);
-    assert.equal(nova.servers.size, 0);
-    assert.equal(process.listenerCount("SIGINT"), 0);
-  });
+  for (const [phase, method, probes] of [
+    ["creates", "POST", 1],
+    ["starts", "GET", 2],
+    ["deletes", "DELETE", 2],
+  ] as const)
+    test(`on Ctrl-C while Nova ${phase} a probe, deletes all probes without waiting for a read, and stops`, async () => {
+      nova.fates = { dc1: NO_VALID_HOST };
+      let deleted: Promise<unknown> | undefined;
+      nova.onRequest = (received) => {
+        if (!deleted && received === method && nova.made.length === probes) {
+          deleted = until(
+            "the probes are deleted",
+            () => Promise.resolve(nova.made.length === 2 && nova.servers.size === 0),
+            Boolean,
+            { seconds: 20 },
+          );
+          process.emit("SIGINT");
+        }
+        return received === "GET" ? deleted?.catch(() => undefined) : undefined;
+      };
+      assert.match((await runProbe()).problems[0]!.cause, /interrupted$/);
+      await deleted;
+      assert.equal(process.listenerCount("SIGINT"), 0);
+    });
 
   test("is skipped if every server moves to an unoccupied zone", async () => {
     const before = logins;
