@@ -134,10 +134,12 @@ function countNewNetworkResources(
   const zones = Object.entries(plan.firewall.cloudFlows).flatMap(([zone, flows]) => (isNew(zone) ? [flows] : []));
   const rules = zones.flat().flatMap(listRuleSources);
   const { routers, subnets, floatingIps } = countNewFrontResources(plan, deployed);
+  const networks = routers + (isFirst ? 1 : 0);
   return {
-    // The router has a port in each front subnet.
-    ports: ports + subnets,
-    networks: routers + (isFirst ? 1 : 0),
+    // The router has a port in each front subnet. OVN adds a metadata port to each network, even without DHCP, and
+    // Neutron doesn't tell a project whether it uses OVN.
+    ports: ports + subnets + networks,
+    networks,
     subnets: subnets + (isFirst ? internalSubnets(plan.internal).length : 0),
     routers,
     "floating IPs": floatingIps,

@@ -20,7 +20,7 @@ const FIRST_BUILD: Record<string, [count: number, path: string]> = {
   maxTotalCores: [18, "(quota of cores)"],
   maxTotalRAMSize: [9000, "(quota of MiB of memory)"],
   maxServerGroups: [3, "(quota of server groups)"],
-  port: [14, "(quota of ports)"],
+  port: [15, "(quota of ports)"], // 12 for servers, 2 for VIPs, and OVN's metadata port
   network: [1, "(quota of networks)"],
   subnet: [1, "(quota of subnets)"],
   security_group: [4, "(quota of security groups)"],
