@@ -15,6 +15,7 @@ import { withNovaFaults } from "./cloud/serverFailures";
 import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
 import { warnIrreversibleUpgrade } from "./checks/images";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
+import { queryPortSecurity } from "./checks/queryPortSecurity";
 import { warnAllocationPoolOverlap } from "./checks/allocationPools";
 import { type NewExternalAddress, newExternalAddresses } from "./checks/takenAddresses";
 import { checkCloudUserRole } from "./cloud/probeAddresses";
@@ -41,7 +42,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   const { plan, secrets, deployed } = stack;
   const { isRecoveryRun, openCloudSession } = options;
   const intent = readOperatorIntent(stack, options);
-  const { cloud, problems: imageAndZoneProblems } = await queryCloudFacts(stack, intent, options);
+  const { cloud, problems: cloudProblems } = await queryCloudFacts(stack, intent, options);
   const change = computeClusterChange(plan, deployed, intent, cloud);
   const changeWithFaults = await withNovaFaults(change, openCloudSession);
 
@@ -50,7 +51,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   failOnProblems([
     ...(isStateLost ? [] : checkDiff(plan, intent, secrets, deployed, changeWithFaults, cloud)),
     ...(options.isTargetedRun ? [] : checkPasswordRotation(change)),
-    ...imageAndZoneProblems,
+    ...cloudProblems,
     // Skip the cloud checks during `ha-cluster recover`: resources left by the interrupted run still hold the
     // addresses.
     ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, changeWithFaults, openCloudSession)),
@@ -85,12 +86,19 @@ function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): Operato
 }
 
 async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorOverrides, options: RunOptions) {
-  const { cloud, problems } = await queryImagesAndZones(plan, matchServers(plan, deployed), intent);
+  const [{ cloud, problems }, { enablesPortSecurity, problems: networkProblems }] = await Promise.all([
+    queryImagesAndZones(plan, matchServers(plan, deployed), intent),
+    queryPortSecurity(plan, deployed, options.openCloudSession),
+  ]);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
   const off =
     isRotatingPassword && !options.isPreview ? await findStoppedServers(deployed, options.openCloudSession) : [];
-  return { cloud: { ...cloud, stoppedServers: off }, problems };
+  return {
+    cloud: { ...cloud, stoppedServers: off, enablesPortSecurity },
+    // During `ha-cluster recover`, ports that are missing from the state may exist.
+    problems: [...problems, ...(options.isRecoveryRun ? [] : networkProblems)],
+  };
 }
 
 /** The checks that connect to servers. A preview skips them, so it works without access to the servers. */

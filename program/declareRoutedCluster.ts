@@ -17,7 +17,7 @@ export async function declareRoutedCluster(
   diff: ChangeReadyToDeploy,
   options: RunOptions,
 ): Promise<ClusterOutputs> {
-  const front = new FrontNetwork("front", stack.plan);
+  const front = new FrontNetwork("front", stack.plan, diff.change.enablesPortSecurity);
   if (options.isReadOnly || options.isTargetedRun) {
     if (stack.plan.external.ipv6?.prefix === PLACEHOLDER_IPV6_PREFIX)
       void pulumi.log.info(`${PLACEHOLDER_IPV6_PREFIX} is a placeholder for the /64 that \`pulumi up\` will allocate.`);

@@ -44,7 +44,8 @@ export class OpenStackMachines implements MachineSource {
   ) {
     // A first deployment creates the load balancers' external ports early, to fail fast if an IP address is in use.
     const addressed = pulumi.output(change.isFirstDeployment ? waitForResourceCreation(this.externalPorts) : undefined);
-    this.networks = new Networks(`${name}-networks`, { plan, front, addressed }, { parent });
+    const { enablesPortSecurity } = change;
+    this.networks = new Networks(`${name}-networks`, { plan, front, addressed, enablesPortSecurity }, { parent });
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
     this.serverGroups = declareServerGroups(plan, { parent, dependsOn: addressed.apply(() => after) });

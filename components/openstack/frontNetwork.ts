@@ -5,6 +5,7 @@ import { floatingIpName } from "../../core/diff/parseFloatingIps";
 import { parseNetworkOrThrow } from "../../core/plan/addresses";
 import type { Plan } from "../../core/plan/plan";
 import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
+import { declareNetwork } from "./declareNetwork";
 import { NEUTRON_TIMEOUTS } from "./timeouts";
 
 /**
@@ -22,6 +23,7 @@ export class FrontNetwork extends pulumi.ComponentResource {
   constructor(
     name: string,
     private readonly plan: Plan,
+    enablesPortSecurity = false,
   ) {
     super("ha-cluster:openstack:FrontNetwork", name);
     const { network, ipv4, ipv6, routed } = plan.external;
@@ -32,7 +34,7 @@ export class FrontNetwork extends pulumi.ComponentResource {
       description: resourceDescriptionPrefix(plan),
     });
 
-    this.network = new openstack.networking.Network("front", { ...labels("front"), adminStateUp: true }, options);
+    this.network = declareNetwork("front", plan, enablesPortSecurity, parent);
     const externalNetworkId = openstack.networking.getNetworkOutput({ name: network }, parent).id;
     const router = new openstack.networking.Router(
       "front-router",

@@ -6,6 +6,7 @@ import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../
 import { listReservedVips } from "../../core/plan/addressPairs";
 import type { CloudPlan } from "../../core/plan/plan";
 import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
+import { declareNetwork } from "./declareNetwork";
 import type { FrontNetwork } from "./frontNetwork";
 import { NEUTRON_TIMEOUTS } from "./timeouts";
 
@@ -15,6 +16,8 @@ export interface NetworksArgs {
   front?: FrontNetwork;
   /** Resolves when the load balancers' external addresses are allocated. */
   addressed: pulumi.Output<unknown>;
+  /** Whether to enable port security on the internal network, whatever the cloud's default. */
+  enablesPortSecurity?: boolean;
 }
 
 /**
@@ -36,7 +39,11 @@ export class Networks extends pulumi.ComponentResource {
 
   private readonly internal: CloudPlan["internal"];
 
-  constructor(name: string, { plan, front, addressed }: NetworksArgs, opts?: pulumi.ComponentResourceOptions) {
+  constructor(
+    name: string,
+    { plan, front, addressed, enablesPortSecurity = false }: NetworksArgs,
+    opts?: pulumi.ComponentResourceOptions,
+  ) {
     super("ha-cluster:openstack:Networks", name, {}, opts);
     const parent = { parent: this };
     const { external, internal } = plan;
@@ -56,11 +63,10 @@ export class Networks extends pulumi.ComponentResource {
       return port;
     });
 
-    const internalNetwork = new openstack.networking.Network(
-      "internal",
-      { name: `${plan.customer}-internal`, description: resourceDescriptionPrefix(plan), adminStateUp: true },
-      { ...parent, dependsOn: addressed.apply(() => this.reserved), customTimeouts: NEUTRON_TIMEOUTS },
-    );
+    const internalNetwork = declareNetwork("internal", plan, enablesPortSecurity, {
+      ...parent,
+      dependsOn: addressed.apply(() => this.reserved),
+    });
     for (const [index, cidr] of internalSubnets(internal).entries()) {
       const subnetName = index === 0 ? "internal-ipv4" : `internal-ipv4-${index + 1}`;
       const { id } = new openstack.networking.Subnet(

@@ -71,6 +71,8 @@ export interface CloudFacts {
   zoneCapacity?: ZoneCapacity;
   /** IDs of the stopped or deleted servers. Queried only by `up`, and only before a password rotation. */
   stoppedServers?: readonly string[];
+  /** Whether to enable port security on the cluster's networks: only in a first deployment, if Neutron supports it. */
+  enablesPortSecurity?: boolean;
 }
 
 export const NO_OPERATOR_OVERRIDES: OperatorOverrides = { mayDelete: [], mayReplace: [], mayRepair: [] };
@@ -78,7 +80,12 @@ export const NO_OPERATOR_OVERRIDES: OperatorOverrides = { mayDelete: [], mayRepl
 export const NO_CLOUD_FACTS: CloudFacts = { images: {}, zones: {} };
 
 /** What one `pulumi up` would do to the servers, computed from the plan and the state. */
-export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorOverrides, "mayReplace"> {
+export interface Change
+  extends
+    MatchedServers,
+    SshAccessChanges,
+    Pick<OperatorOverrides, "mayReplace">,
+    Pick<CloudFacts, "enablesPortSecurity"> {
   /** Whether the stack has no servers yet. */
   isFirstDeployment: boolean;
   /** IDs of all servers and existing hosts that have received a configuration. */
@@ -266,6 +273,7 @@ export function computeClusterChange(
       return reasons.length > 0 ? [{ ...pair, reasons }] : [];
     }),
     images: cloud.images,
+    enablesPortSecurity: cloud.enablesPortSecurity,
     outdatedPrefixLength: findOutdatedPrefixLengths(plan, kept, deployed),
     rejoining: kept.filter(({ current }) => isDecommissioned(current, deployed)).map(({ planned }) => planned.id),
     unhealthy: kept.filter(({ current }) => unhealthy.includes(current.hostname)).map(({ planned }) => planned.id),

@@ -27,6 +27,8 @@ export interface Scenario {
   onResource?: (resource: pulumi.runtime.MockResourceArgs) => object | undefined;
   /** The description of every server in Nova. */
   serverDescription?: string;
+  /** The port security of the provider's network. By default, Neutron lacks that extension. */
+  portSecurity?: boolean;
 }
 
 export interface Outcome<T> {
@@ -132,7 +134,7 @@ function blockConnectionsExceptTo(port: number): void {
   });
 }
 
-async function startCloudApi({ roles = ["member"], serverDescription }: Scenario, requests: string[]) {
+async function startCloudApi({ roles = ["member"], serverDescription, portSecurity }: Scenario, requests: string[]) {
   const answer = async (method: string, url: string, body: string): Promise<[status: number, body: unknown]> => {
     if (url === "/v3/auth/tokens") {
       const catalog = ["compute", "network"].map((type) => ({
@@ -151,6 +153,7 @@ async function startCloudApi({ roles = ["member"], serverDescription }: Scenario
     }
     if (method !== "GET") return [403, { message: "disallowed by policy" }];
     if (path === "limits" || path.startsWith("v2.0/quotas/")) return [200, await session.read(service, path)];
+    if (path === "v2.0/networks") return [200, { networks: [{ port_security_enabled: portSecurity }] }];
     const server = { id: path.split("/")[1], description: serverDescription };
     const externalPort = { network_id: "id-of-external", fixed_ips: [], allowed_address_pairs: [] };
     const subnets = ["203.0.113.0/24", "2001:db8:45::/48"].map((cidr) => ({ id: cidr, cidr }));

@@ -39,6 +39,7 @@ before(async () => {
   setMockImages(BOOKWORM, BOOKWORM);
   const { result, error } = await runProgram(program, {
     config: routedStack(),
+    portSecurity: false,
     onResource: ({ type, name, ...resource }) => {
       const inputs = resource.inputs as Record<string, string | undefined>;
       const allocated =
@@ -61,6 +62,14 @@ test("one run deploys the pool's prefix, and returns the floating IPs", () => {
   ]);
   assert.equal(inputsOf("floating-ip-192.0.2.21")["portId"], "id-of-vip-192.0.2.21");
   assert.doesNotMatch(String(inputsOf("lb-dc1-config")["stdin"]), /2001:db8::/);
+});
+
+test("both networks get port security, even if the provider's network has it disabled", () => {
+  const networks = state.filter(({ type }) => type.endsWith(":Network"));
+  assert.deepEqual(
+    networks.map(({ inputs }) => inputs!["portSecurityEnabled"]),
+    [true, true],
+  );
 });
 
 test("SSH connects through each load balancer's own floating IP", () => {

@@ -226,3 +226,9 @@ test("loadStack takes a configuration as an argument", async () => {
   assert.equal(error, undefined);
   assert.equal(result?.plan.loadBalancers.length, 3);
 });
+
+test("`up` refuses a provider's network without port security", async () => {
+  const { error = "", resources, requests } = await runProgram(program, { config: config(), portSecurity: false });
+  assert.match(error, /external\.network\s+network external has port security disabled/);
+  assert.deepEqual({ resources, writes: writes(requests) }, { resources: [], writes: [] });
+});
