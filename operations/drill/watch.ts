@@ -36,8 +36,9 @@ interface DrillMonitorScript {
   args: readonly (string | number)[];
 }
 
-function loadPerlMonitorScript(name: string, ...args: DrillMonitorScript["args"]): DrillMonitorScript {
-  return { interpreter: "perl", text: readScript(join(__dirname, "probes", name)), args };
+export function loadPerlMonitorScript(name: string, ...args: DrillMonitorScript["args"]): DrillMonitorScript {
+  const text = ["clock.pl", name].map((file) => readScript(join(__dirname, "probes", file))).join("\n");
+  return { interpreter: "perl", text, args };
 }
 
 /**

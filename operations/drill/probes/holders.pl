@@ -2,11 +2,10 @@
 #
 # Writes a line "MILLISECONDS STATE HAPROXY ADDRESS..." whenever something changed, and five times a second: keepalived's state as
 # its notify script keeps it (or "-"), 1 when haproxy answered within a second, and the VIPs that are on an interface.
-# Reads /proc instead of starting ip(8), so that it costs next to nothing. Only modules of perl-base.
+# Reads /proc instead of starting ip(8), so that it costs next to nothing. Only modules of perl-base, and clock.pl.
 use strict;
 use warnings;
 use Socket;
-use Time::HiRes qw(time sleep);
 
 my ($output, $seconds, $interval) = @ARGV;
 my @vips = map { (split(/\s+/))[1] =~ s{/.*}{}r } read_lines("/etc/ha-cluster/vips");

@@ -1,11 +1,10 @@
 # Asks IPv4 addresses for an ICMP echo by the clock: pings.pl OUTPUT SECONDS INTERVAL_MS TIMEOUT_MS ADDRESS...
 #
 # Writes a line "SENT_AT ADDRESS MILLISECONDS" for each, in milliseconds; "-" when no answer came in time. ping(8) is not
-# everywhere, and does not tell of what was not answered. Only modules of perl-base.
+# everywhere, and does not tell of what was not answered. Only modules of perl-base, and clock.pl.
 use strict;
 use warnings;
 use Socket;
-use Time::HiRes qw(time);
 
 my ($output, $seconds, $interval, $timeout, @addresses) = @ARGV;
 my $id = $$ & 0xffff;
