@@ -118,6 +118,7 @@ update_apt_lists() {
 # prints its output and exits with 1.
 install_packages() {
     local versions_file missing started
+    ensure_ntp_client
     versions_file=$VERSIONS
     [ "$BUNDLE" != files ] || versions_file=$INCOMING/files$VERSIONS
     missing=$(list_missing_packages)
@@ -130,6 +131,12 @@ install_packages() {
     set -- $(echo "$missing" | add_pinned_versions "$versions_file")
     apt_without_daemon_starts install --allow-downgrades --no-install-recommends "$@" || fail_with_package_log "install $*"
     log "installed $* ($(seconds_since "$started") s)"
+}
+
+# try_install_package NAME: installs a package that the push can do without. Returns 1 if apt fails.
+try_install_package() {
+    : >"$APT_LOG"
+    update_apt_lists && apt_without_daemon_starts install --no-install-recommends "$1" && log "installed $1"
 }
 
 # apt_without_daemon_starts ARGUMENT…: runs apt-get while packages are blocked from starting or restarting daemons.

@@ -50,6 +50,7 @@ is_known_role() { command -v "$(role_hook_name apply_config)" >/dev/null; }
 . "$HERE/settle.sh"
 . "$HERE/boot-network.sh"
 . "$HERE/network.sh"
+. "$HERE/ntp.sh"
 . "$HERE/logins.sh"
 . "$HERE/running.sh"
 . "$HERE/originals.sh"
