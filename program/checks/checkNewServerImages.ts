@@ -1,5 +1,6 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
+import { detectDebianRelease } from "../../core/base/detectDebianRelease";
 import { formatProblem, type Problem } from "../../core/config/problems";
 import { type Change, serversToCreate } from "../../core/diff/change";
 import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines";
@@ -31,13 +32,14 @@ async function checkImageProperties(
   const { os_distro = /ubuntu/i.exec(name)?.[0], hw_machine_type = "", hw_cdrom_bus, image_source = "" } = properties;
   if (os_distro && !/debian/i.test(os_distro)) {
     const cause = `${name} is an image of ${os_distro}, but ha-cluster can create only Debian servers`;
-    return [{ path, cause, hint: "use a Debian 12 image from `openstack image list`" }];
+    return [{ path, cause, hint: "use a Debian 12 or 13 image from `openstack image list`" }];
   }
   const hasSataConfigDrive = hw_cdrom_bus === undefined ? hw_machine_type.includes("q35") : hw_cdrom_bus === "sata";
-  if (!hasSataConfigDrive) return [];
+  // Since Debian 13, the cloud kernel has the AHCI driver.
+  if (!hasSataConfigDrive || (detectDebianRelease({ ...properties, name }) ?? 0) >= 13) return [];
   const problem = {
     path,
-    cause: `Nova attaches the config drive of ${name} by SATA. Debian's genericcloud images cannot read such a drive, and then have no network`,
+    cause: `Nova attaches the config drive of ${name} by SATA. Debian 12's genericcloud image cannot read such a drive, and then has no network`,
     hint: "use Debian's `generic` image, or a copy of this image with the properties hw_cdrom_bus=scsi and hw_scsi_model=virtio-scsi (docs/cloud-requirements.md)",
   };
   if (/genericcloud/i.test(name + image_source)) return [problem];

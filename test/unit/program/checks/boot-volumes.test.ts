@@ -110,12 +110,14 @@ test("an Ubuntu image is refused unless the cluster already runs it", async () =
   assert.deepEqual(await check({ appServers: { app: { perDatacenter: 2 } } }, defaultClusterState()), []);
 });
 
-test("a genericcloud image is refused if its config drive would use SATA", async () => {
+test("before Debian 13, a genericcloud image is refused if its config drive would use SATA", async () => {
   const checkImage = (image: string, properties: Record<string, string>): Promise<string[]> => {
     cloud.images[image] = { id: "id", properties };
     return check({ database: { image } });
   };
   assert.deepEqual(await checkImage("genericcloud", { hw_machine_type: "q35" }), ["database.image"]);
   assert.deepEqual(await checkImage("genericcloud", { hw_machine_type: "q35", hw_cdrom_bus: "scsi" }), []);
+  assert.deepEqual(await checkImage("debian-12-genericcloud", { hw_cdrom_bus: "sata" }), ["database.image"]);
+  assert.deepEqual(await checkImage("debian-13-genericcloud", { hw_cdrom_bus: "sata" }), []);
   assert.deepEqual(await checkImage("generic", { hw_machine_type: "q35" }), []);
 });
