@@ -22,6 +22,7 @@ import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 import { checkSubnetExists } from "../cloud/portAddresses";
+import { checkDebianLimits } from "./checkDebianLimits";
 import { checkNewServerImages } from "./checkNewServerImages";
 import { findImageId, checkImageOsReleases } from "./images";
 import { checkAppProcessesFitMemory } from "./memory";
@@ -144,6 +145,7 @@ export async function checkCloudResources(
     checkAppProcessesFitMemory(plan),
     checkExternalNetwork(plan, deployed),
     checkNewServerImages(change),
+    checkDebianLimits(plan, change, openSession),
     checkDisklessFlavors(change),
     ...failed.map(checkFailedResize),
     ...change.resized.map((pair) => checkFlavor(pair, { onDisk: !pair.current.bootVolume })),

@@ -41,10 +41,14 @@ export const cloud = {
   left: {} as Record<string, number>,
 };
 
-/** A mock API session that reports the quotas, each with a usage of 5. */
+/** A mock API session that lists the images and reports the quotas, each with a usage of 5. */
 export const session = {
   projectId: "p",
   read: (service: string, path: string): Promise<object> => {
+    if (service === "image")
+      return Promise.resolve({
+        images: Object.entries(cloud.images).map(([name, { properties }]) => ({ name, ...properties })),
+      });
     const used = 5;
     const limit = (what: string): number => (cloud.left[what] === undefined ? -1 : cloud.left[what] + used);
     if (path === "limits") {

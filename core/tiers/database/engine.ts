@@ -3,6 +3,7 @@ import type { StackKeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { ChangedDefault } from "../changedDefault";
 import type { Daemon } from "../daemon";
+import type { DebianLimit } from "../debianLimit";
 import type { FailoverGuarantee } from "../failover";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
 import type { DumpFormat } from "./dump";
@@ -70,6 +71,10 @@ export interface DatabaseEngine {
   heldPackages: string[];
   /** The supported upgrade between Debian releases: a node on `to` can join nodes on `from`. Absent if there is none. */
   supportedDebianUpgrade?: { from: string; to: string; guide: string };
+  /** Returns the key under `database` whose value works only on older Debian releases, if there is one. */
+  findDebianLimit?: (
+    settings: DatabaseCluster["settings"],
+  ) => (DebianLimit & { key: string; hint: string }) | undefined;
   /**
    * The SQL statement that turns on replication for a table. Absent if {@link DatabaseNodeStatus.unreplicated} reports
    * unreplicated tables instead.

@@ -1,4 +1,5 @@
 import type { BootVolume } from "../../base/bootVolume";
+import type { DebianLimit } from "../debianLimit";
 
 /* Names, paths and ports of the shared storage tier. The scripts in node/ use the same values. */
 
@@ -15,6 +16,12 @@ export const STORAGE_EXPORT_ROOT = `${STORAGE_MOUNT_POINT}/shared`;
 export const DRBD_RESOURCE = { name: "shared", device: "/dev/drbd0", disk: "/dev/ha-cluster-data" };
 
 export const STORAGE_PORTS = { corosync: 5405, drbd: 7789, nfs: 2049 };
+
+/** crm-fence-peer.sh of drbd-utils 9.22 cannot parse the timestamps in Pacemaker 3's node states, and times out. */
+export const STORAGE_DEBIAN_LIMIT: DebianLimit = {
+  newest: 12,
+  reason: "the storage cannot fail over, because DRBD's fence handler does not support Pacemaker 3",
+};
 
 /** Timers in seconds. */
 export const STORAGE_TIMERS = {

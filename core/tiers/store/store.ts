@@ -4,6 +4,7 @@ import type { StackKeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { ChangedDefault } from "../changedDefault";
 import type { Daemon } from "../daemon";
+import type { DebianLimit } from "../debianLimit";
 import type { FailoverGuarantee } from "../failover";
 import type { VendorRepository } from "./vendor";
 
@@ -56,6 +57,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   userPerPassword?: true;
   /** The vendor's package repository. If set, `settingSchemas` must include `buildAptRepositorySchemaFields`. */
   vendorAptRepository?: VendorRepository;
+  /** Absent if the store runs on every supported Debian release. */
+  debianLimit?: DebianLimit;
   /**
    * Renders additional lines for {@link STORE_SETTINGS_FILE}: settings that the store's scripts apply without a
    * restart.

@@ -72,7 +72,7 @@ export const postgresql: DatabaseEngine = {
         description:
           "Seconds after which an unresponsive primary is replaced. After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
         default: `\`${DEFAULT_POSTGRESQL_SETTINGS.leaderTtl}\``,
-        limits: "PostgreSQL only",
+        limits: `PostgreSQL only; at least ${PATRONI_MIN_TTL} on Debian 13`,
       }),
       effect: "reload",
       details: "Updating the first PostgreSQL node applies the new `leaderTtl` value to the whole database cluster",
@@ -135,6 +135,16 @@ export const postgresql: DatabaseEngine = {
     },
     { unit: "etcd.service", runMode: "always", configPaths: /\/etcd\.service$/, configLoadedAtStartOf: "main" },
   ],
+  findDebianLimit: (settings) => {
+    const { leaderTtl } = { ...DEFAULT_POSTGRESQL_SETTINGS, ...settings };
+    if (leaderTtl >= PATRONI_MIN_TTL) return undefined;
+    return {
+      key: "leaderTtl",
+      newest: 12,
+      reason: `Patroni does not accept a value as low as ${leaderTtl}`,
+      hint: `remove this key, or set it to ${PATRONI_MIN_TTL} or more`,
+    };
+  },
   getFailoverGuarantee: (settings) => {
     const { leaderTtl, watchdog } = { ...DEFAULT_POSTGRESQL_SETTINGS, ...settings };
     return {

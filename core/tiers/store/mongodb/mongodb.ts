@@ -60,6 +60,7 @@ export const mongodb: Store<typeof MONGODB_SETTING_SCHEMAS> = {
   userPerPassword: true,
   passwordRotationNeedsAllServers: true,
   vendorAptRepository: MONGODB_APT_REPOSITORY,
+  debianLimit: { newest: 12, reason: "MongoDB is unsupported, because ha-cluster installs its packages for Debian 12" },
   renderScriptSettings: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
   renderConfigFiles: (_, address, memberAddresses) => [
     file(`${CONFIG_DIRECTORY}/mongod.conf`, renderMongodConfig(address, memberAddresses)),
