@@ -66,8 +66,8 @@ function* checkStorageNode(node: StorageNode): Generator<Finding> {
       name,
       "watchdog",
       "provided by the hypervisor",
-      "softdog, which cannot reset a paused VM",
-      "use a flavor with hw:watchdog_action=reset and an image with the i6300esb driver, which Debian 12's cloud kernel lacks; until then, hard-reboot a paused storage server instead of resuming it",
+      "softdog, which cannot reset a server whose kernel hangs",
+      "use a flavor with hw:watchdog_action=reset and an image with the i6300esb driver, which Debian 12's cloud kernel lacks. No watchdog resets a paused VM, so hard-reboot one instead of resuming it",
     );
   if (!capacity) return;
   const disk = [{ mount: STORAGE_MOUNT_POINT, total: capacity.totalBytes, free: capacity.freeBytes }];
