@@ -177,8 +177,8 @@ for (const [runtime, { folder }] of Object.entries(APPLICATIONS))
 
     testSlowClients(folder);
     testBusyWorkers();
-    // Apache has enough threads to survive a short pause by itself.
-    testStoragePause(folder, runtime === "php" ? 60 : 5);
+    // Apache has enough threads to survive a short pause by itself. The other runtimes share Python's path.
+    testStoragePause(folder, ["php", "python"].includes(runtime) ? 60 : 5);
     if (runtime === "python") testFailures("app");
     if (runtime !== "php") return;
     testFailures("app-php");
