@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { AREAS } from "./areas";
 import type { SuitePart } from "./support/runner/parts";
-import type { Suite } from "./support/runner/runSuite";
+import type { PartQueue, Suite } from "./support/runner/runSuite";
 
 function testFiles(folder: string, { recursive = false } = {}): string[] {
   const path = join(__dirname, folder);
@@ -28,6 +28,11 @@ function sharedProcessPart(name: string, paths: string[]): SuitePart {
 
 function atLowPriority(part: SuitePart): SuitePart {
   return { ...part, isLowPriority: true };
+}
+
+/** For CPU-bound parts, which use the time that the other tests spend waiting. */
+function inBackground(parts: SuitePart[]): PartQueue {
+  return { parts: parts.map(atLowPriority), isBackground: true };
 }
 
 function checkPart(name: string, ...command: SuitePart["command"]): SuitePart {
@@ -83,20 +88,28 @@ export function defaultSuite(): Suite {
     checkPart("lab: lint", "lab/test.sh", "lint", "../core/tiers"),
     checkPart("new Python and Go", "test/check-new-code.sh"),
   ];
+  const units = unitParts();
+  const hasNoDeadlines = ({ name, count }: SuitePart): boolean => name === "unit: pure" || count === "exit";
   return [
     [
-      { parts: unitParts(), concurrency: 3 },
+      inBackground(units.filter(hasNoDeadlines)),
+      inBackground(linters),
+      { parts: units.filter((part) => !hasNoDeadlines(part)), concurrency: 2 },
       { parts: fileParts("daemons: ", "daemons"), concurrency: 2 },
     ],
-    [{ parts: [clusterPart("build"), clusterPart("ipv6-rollout", "build")] }, { parts: linters }],
-    [{ parts: [clusterPart("failover", "build")] }],
+    [{ parts: [clusterPart("build"), clusterPart("ipv6-rollout", "build"), clusterPart("failover", "build")] }],
   ];
 }
+
+/** These start first, so that the stage doesn't end with one of them running alone. */
+const SLOW_MACHINE_TESTS = /: (runtimes|(configured-)?release|database|backups|failures|shared-folders|server-drain)$/;
 
 /** @param build the file that has built a dual-stack cluster */
 function integrationStages(build: string): Suite {
   const onCluster = (...names: string[]): SuitePart[] => names.map((name) => clusterPart(name, build));
-  const machines = fileParts("machines: ", "machines");
+  const machines = fileParts("machines: ", "machines").sort(
+    (a, b) => Number(SLOW_MACHINE_TESTS.test(b.name)) - Number(SLOW_MACHINE_TESTS.test(a.name)),
+  );
   // The handover test raises its CPU priority, which would cause timeouts in tests beside it.
   const isHandover = ({ name }: SuitePart): boolean => name === "machines: handover";
   const tools: SuitePart[] = [
@@ -104,16 +117,17 @@ function integrationStages(build: string): Suite {
     { name: "lab: unit", command: ["lab/test.sh", "unit"], count: "pytest" },
   ];
   return [
+    [{ parts: onCluster("port-security", "secrets", "preflight", "refusals") }],
     [
-      { parts: onCluster("port-security", "secrets", "database-restart", "preflight", "refusals") },
-      { parts: tools.map(atLowPriority) },
+      inBackground([...tools, ...fileParts("pulumi: ", "daemons/pulumi")]),
+      { parts: [...onCluster("database-restart", "rollouts", "verify"), clusterPart("existing")] },
     ],
-    [{ parts: onCluster("rollouts", "verify") }],
-    [{ parts: [clusterPart("upgrade"), clusterPart("existing")] }],
     [{ parts: machines.filter(isHandover) }],
+    [{ parts: [clusterPart("upgrade")] }],
     [
-      { parts: machines.filter((part) => !isHandover(part)), concurrency: 3 },
-      { parts: fileParts("pulumi: ", "daemons/pulumi").map(atLowPriority) },
+      // `destroy` mostly waits for the OpenStack provider's fixed delays.
+      { parts: [clusterPart("destroy", "upgrade")] },
+      { parts: machines.filter((part) => !isHandover(part)), concurrency: 5 },
     ],
     // These slow each other down, and use longer timers than the other machine tests for that reason.
     [{ parts: fileParts("machines: engines/", "machines/engines"), concurrency: 3 }],
@@ -146,7 +160,7 @@ export function longSuite(): Suite {
     const cloud = area === "tools" ? longToolParts() : fileParts(`${area}: cloud/`, `cloud/${area}`);
     return [
       // Machine tests mostly wait.
-      [{ parts: fileParts(`${area}: machines/`, `machines/${area}`), concurrency: 2 }],
+      [{ parts: fileParts(`${area}: machines/`, `machines/${area}`), concurrency: 3 }],
       [{ parts: cloud.map((part) => ({ ...part, cluster: area, timeoutHours: 3 })) }],
     ];
   });

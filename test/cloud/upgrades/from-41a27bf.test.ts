@@ -1,5 +1,6 @@
 import { after } from "node:test";
 import { removeLeftovers } from "../harness/leftovers";
+import { testDestroy } from "./testDestroy";
 import { testUpgradeFrom } from "./testUpgradeFrom";
 
 after(() => removeLeftovers());
@@ -8,3 +9,4 @@ testUpgradeFrom(
   "41a27bf",
   /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/,
 );
+testDestroy({ hasBackupHost: false });

@@ -8,14 +8,13 @@ import { execOrThrow } from "../../../clients/exec";
 import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../../operations/status/status";
-import { deleteBackupHost, createBackupHost } from "../harness/backupHost";
-import { readStateResources, snapshotServers } from "../harness/deployedResources";
+import { createBackupHost } from "../harness/backupHost";
+import { snapshotServers } from "../harness/deployedResources";
 import { cluster, runCliOrFail, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
 import { LOAD } from "../harness/underLoad";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { checkOutRelease } from "./checkOutRelease";
 import { readSecretChecksums } from "./readSecretChecksums";
-import { assertStateMatchesCloud } from "../harness/interruptRun";
 
 /** The upgrade from 41a27bf deletes the unused key pair, and the security group rules that name a remote group. */
 const EXPECTED_DELETIONS = /^ +- .*openstack:(?:compute:Keypair|networking:SecGroupRule) .*\n|^ +- [56] to delete\n/gm;
@@ -43,7 +42,7 @@ async function requestRow(token: string, method = "GET"): Promise<number> {
 }
 
 /**
- * Builds a cluster with a released commit, upgrades it, restores its backup and destroys it. Needs an empty test project.
+ * Builds a cluster with a released commit, upgrades it, restores its backup and sets `mayDestroy`. Needs an empty test project.
  *
  * @param summary what the preview of the upgrade must report
  */
@@ -123,13 +122,5 @@ export function testUpgradeFrom(release: string, summary: RegExp): void {
         stack = await openTestStack(file.set("mayDestroy", STACK_NAME), folder);
         await stack.up();
       });
-
-    test("`destroy` leaves nothing in the state or in the cloud", async () => {
-      await stack.destroy();
-      if (!isFirstRelease) await deleteBackupHost();
-      assert.deepEqual([...(await readStateResources(stack)).keys()], []);
-      await assertStateMatchesCloud(stack);
-      assert.deepEqual(await lab.queryOpenStack("keypair", "list"), []);
-    });
   });
 }

@@ -5,6 +5,8 @@ import { hasPassed, type PartResult, type SavedResults } from "./results";
 export interface PartQueue {
   parts: SuitePart[];
   concurrency?: number;
+  /** Whether the following stages may start while this queue is still running. */
+  isBackground?: boolean;
 }
 
 /** Stages run in order, and the queues of a stage run side by side. */
@@ -75,15 +77,18 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     saved.write(result, output);
   };
 
+  const background: Promise<void>[] = [];
   for (const stage of filterSuite(suite, ({ name }) => !results.has(name))) {
     // Even an idle cluster would take CPU time from the other tests.
     if (typeof lab === "object" && listParts([stage]).every(({ cluster }) => cluster === undefined)) await emptyLab();
-    const workers = stage.flatMap(({ parts, concurrency = 1 }) => parts.slice(0, concurrency).map(() => parts));
-    await Promise.all(
-      workers.map(async (pending) => {
-        while (pending.length > 0) await run(pending.shift()!, workers.length === 1);
-      }),
-    );
+    const workers = stage.flatMap((queue) => queue.parts.slice(0, queue.concurrency ?? 1).map(() => queue));
+    const foreground = workers.filter(({ isBackground }) => !isBackground);
+    const runQueue = async ({ parts, isBackground }: PartQueue): Promise<void> => {
+      while (parts.length > 0) await run(parts.shift()!, !isBackground && foreground.length === 1);
+    };
+    background.push(...workers.filter(({ isBackground }) => isBackground).map(runQueue));
+    await Promise.all(foreground.map(runQueue));
   }
+  await Promise.all(background);
   return listParts(suite).map(({ name }) => results.get(name)!);
 }

@@ -21,13 +21,14 @@ function setUp(t: TestContext) {
     count: "exit",
     ...more,
   });
-  const run = async (parts: SuitePart[], isResumed = false) => {
+  const run = async (parts: SuitePart[], isResumed = false, background: SuitePart[] = []) => {
     writeFileSync(log, "");
     const emptyLabProject = () => Promise.resolve().then(() => appendFileSync(log, "empty "));
-    const results = await runSuite([[{ parts }]], { saved, isResumed, emptyLabProject, print: () => undefined });
+    const suite = [[{ parts: background, isBackground: true }], [{ parts }]];
+    const results = await runSuite(suite, { saved, isResumed, emptyLabProject, print: () => undefined });
     return [readFileSync(log, "utf8").trim(), results.map(({ counts }) => counts.failed)];
   };
-  return { part, run };
+  return { part, run, log };
 }
 
 test("a resumed run repeats only the parts that failed or never ran, and reports all", async (t) => {
@@ -48,6 +49,13 @@ test("a part inherits a cluster only from a part of its area that passed", async
 test("a part fails without running if the part that it needs has failed", async (t) => {
   const { part, run } = setUp(t);
   assert.deepEqual(await run([part("a", 1), part("b", 0, { needs: "a" })]), ["a", [1, 1]]);
+});
+
+test("a background part runs beside later stages, and its result counts", async (t) => {
+  const { part, run, log } = setUp(t);
+  const script = `until grep -q later '${log}'; do sleep 0.05; done; sleep 0.1; printf background >>'${log}'; exit 1`;
+  const background = part("background", 1, { command: ["timeout", "20", "sh", "-c", script] });
+  assert.deepEqual(await run([part("later", 0)], false, [background]), ["later background", [1, 0]]);
 });
 
 test("the summary ranks the files of a shared process among the other parts", () => {

@@ -1,0 +1,3 @@
+import { testDestroy } from "./upgrades/testDestroy";
+
+testDestroy();
