@@ -191,7 +191,7 @@ test("a recreated bootstrap server copies the release, and an interrupted transf
   const refused = await pushApp(first, FIRST);
   assertRefused(refused, DOCS_REFERENCE);
   for (const { internal } of [SECOND, THIRD]) {
-    const words = `${internal}: its release releases/43 did not come whole, only \\d+ bytes`;
+    const words = `${internal}: incomplete transfer of releases/43: received only \\d+ bytes`;
     assert.match(refused.stderr, new RegExp(words));
   }
   await assertNotServing(first, FIRST);

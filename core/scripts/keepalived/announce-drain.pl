@@ -5,7 +5,7 @@ use strict;
 use Socket;
 
 my ($self, $port, @peers) = @ARGV;
-socket(my $socket, AF_INET, SOCK_DGRAM, 0) or die "no socket: $!\n";
+socket(my $socket, AF_INET, SOCK_DGRAM, 0) or die "cannot open a UDP socket: $!\n";
 bind($socket, pack_sockaddr_in(0, inet_aton($self)))
     or die "cannot send from $self: $!\n";
 while (1) {

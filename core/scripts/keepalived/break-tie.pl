@@ -15,8 +15,8 @@ my ($ROUNDS, $PAUSE) = (10, 0.1);
 
 # "ip proto 112" in the kernel's filter: all traffic of the clients passes here, too.
 my $filter = pack("(SCCL)*", 0x28, 0, 0, 12, 0x15, 0, 3, 0x0800, 0x30, 0, 0, 23, 0x15, 0, 1, 112, 6, 0, 0, 2048, 6, 0, 0, 0);
-socket(my $socket, $AF_PACKET, SOCK_RAW, 0) or die "no socket: $!\n";
-setsockopt($socket, SOL_SOCKET, $SO_ATTACH_FILTER, pack("S x![P] P", length($filter) / 8, $filter)) or die "no filter: $!\n";
+socket(my $socket, $AF_PACKET, SOCK_RAW, 0) or die "cannot open a packet socket: $!\n";
+setsockopt($socket, SOL_SOCKET, $SO_ATTACH_FILTER, pack("S x![P] P", length($filter) / 8, $filter)) or die "cannot attach the packet filter: $!\n";
 my $request = pack("a16x24", $interface);
 ioctl($socket, $SIOCGIFINDEX, $request) or die "no interface $interface\n";
 bind($socket, pack("SnlSCCx8", $AF_PACKET, $ETH_P_ALL, unpack("x16l", $request), 0, 0, 0)) or die "cannot listen on $interface: $!\n";
@@ -41,7 +41,7 @@ sub ties { grep { keys %{ $others{$_} } > 1 } keys %others }
 
 $SIG{ALRM} = sub { exit 0 };
 alarm($seconds);
-hear(0) // die "cannot hear on $interface: $!\n" until %others;
+hear(0) // die "cannot receive VRRP advertisements on $interface: $!\n" until %others;
 for (1 .. $ROUNDS) {
     select(undef, undef, undef, $PAUSE);
     1 while hear(MSG_DONTWAIT);

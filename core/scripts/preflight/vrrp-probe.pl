@@ -92,7 +92,7 @@ sub send_to {
     socket(my $socket, $family, SOCK_RAW, 255) or die "cannot send: $!\n";
     my $failed = 0;
     for my $to (@to) {
-        my ($source, $target) = map { inet_pton($family, $_) // die "not an address of one family: $_\n" } $from, $to;
+        my ($source, $target) = map { inet_pton($family, $_) // die "invalid address, or mixed IP families: $_\n" } $from, $to;
         my $packet = $family == AF_INET
             ? pack("CCnnnCCn", 0x45, 0xc0, 20 + length $payload, 0, 0, 255, 112, 0) . $source . $target . $payload
             : pack("NnCC", 0x60000000, length $payload, 112, 255) . $source . $target . $payload;

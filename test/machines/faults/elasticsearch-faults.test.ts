@@ -50,7 +50,7 @@ test("connections to a server that stops answering pings are closed once, and it
   assert.equal(lost, 0);
   assert.match(
     await said(CONNECTIVITY_MONITOR.unit),
-    new RegExp(`^${store().address(at)} is silent: [1-9]\\d* conn.*$`),
+    new RegExp(`^${store().address(at)} stopped answering pings: closed [1-9]\\d* conn.*$`),
   );
 });
 

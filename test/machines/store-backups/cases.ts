@@ -147,7 +147,7 @@ export function registerStoreBackupTests(
     const { text } = await backupFixture.restic(`backup --stdin --stdin-filename ${file} </tmp/half`);
     await assert.rejects(
       restore(/snapshot (\w+) saved/.exec(text)![1]!),
-      /Cannot restore backup \w+: .*(its end|EOF)[^]*\nNothing was changed/,
+      /Cannot restore backup \w+: .*(truncated or corrupt|EOF)[^]*\nNothing was changed/,
     );
     assert.equal(await readAllData(), originalData);
   });
@@ -170,12 +170,12 @@ export function registerStoreBackupTests(
   test("restoring as a copy leaves the live data unchanged, refuses an existing copy, and removes a copy that fails verification", async (t) => {
     const modifiedData = await readWhenServing();
     const restoreAsCopy = async () => runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`);
-    await assert.rejects(withCorruptingLoader(restoreAsCopy), /comes back with (an)?other /);
+    await assert.rejects(withCorruptingLoader(restoreAsCopy), /differs from the backup/);
     assert.equal(await readAllData(), modifiedData);
     const output = await restoreAsCopy();
     t.diagnostic(output);
     assert.match(output, new RegExp(`restored as .*${id}.*; the live data is unchanged`));
-    await assert.rejects(restoreAsCopy(), /there is a copy already/);
+    await assert.rejects(restoreAsCopy(), /a copy already exists/);
     await verifyAndDeleteCopy(id);
     assert.equal(await readAllData(), modifiedData);
   });
@@ -183,7 +183,7 @@ export function registerStoreBackupTests(
   test("a restore that fails verification keeps applications locked out of all servers, including rebooted and new ones, until reopened", async () => {
     await assert.rejects(
       withCorruptingLoader(() => restore(id)),
-      /comes back with (an)?other [^]*stay locked out/,
+      /differs from the backup[^]*stay locked out/,
     );
     const writer = machine(requireNodeWithRole("writer", await nodes()));
     writer.powerOff();

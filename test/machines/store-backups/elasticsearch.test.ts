@@ -69,5 +69,5 @@ test("a backup reports indices that cannot be rebuilt from their documents, and 
   await store().waitForWriter();
   await requestOk("GET /partial,none");
   await requestOk("POST /orders/_close");
-  await assert.rejects(restore(parseBackupId(said)), /orders is in its way[^]*Nothing was changed/);
+  await assert.rejects(restore(parseBackupId(said)), /would replace orders[^]*Nothing was changed/);
 });

@@ -98,7 +98,7 @@ test("restoring as a copy fails and leaves no keys if one key is large enough to
   const id = parseBackupId(await takeBackup());
   await assert.rejects(
     runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`),
-    /would hold the writer up/,
+    /would block the Redis writer/,
   );
   assert.equal(await python(`print(r.delete("large"), r.keys("restored-*"))`), "1 []");
 });
@@ -112,7 +112,7 @@ test("a restore is refused if the backup does not fit in memory twice, and a cop
     );
   await limit(await python(`r.setrange("large", 100 << 20, "x"); print(r.info("memory")["used_memory"] * 6 // 5)`));
   await runBackupCommand(writer, `read ${id}`);
-  await assert.rejects(runBackupCommand(writer, `beside ${id}`), /0 can be restored here/);
+  await assert.rejects(runBackupCommand(writer, `beside ${id}`), /only 0 MiB are available/);
   await limit("1mb");
   await assert.rejects(restore(id), /larger stores.redis.flavor\nNothing was changed/);
 });

@@ -87,7 +87,7 @@ test("a replica logs the start and the end of a partition from the load balancer
   assertNoFailover(async (_, other) => {
     const waitForLog = await watchMonitorLog(other);
     await partitionFrom(other);
-    await waitForLog(/this machine does not/);
+    await waitForLog(/but its peers can/);
     await healPartitions();
     await waitForLog(/reaches the load balancer again/);
   }));

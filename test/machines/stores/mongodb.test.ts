@@ -84,7 +84,10 @@ storeFaults(store, "the writer", () => store().waitForWriter()).testTwoDatacente
 test("after one of two nodes is lost, the other can be promoted, and the lost node can rejoin later", async () => {
   const [last, lost] = store().servers;
   // Earlier documentation told operators to run this command, so it must keep working.
-  assert.match((await last!.run("/opt/ha-cluster/mongodb.py promote")).stderr, /may have more: nothing was changed/);
+  assert.match(
+    (await last!.run("/opt/ha-cluster/mongodb.py promote")).stderr,
+    /may have more recent data\. Nothing was changed/,
+  );
   lost!.powerOff();
   assert.match(assertDone(await store().promote(0, 1)).stdout, /this server is the writer/);
   await store().waitForWriter([last!]);

@@ -16,7 +16,7 @@ $socket->flush;
 my $body = "";
 while (index($body, "\r\n\r\n") < 0) {
     alarm(10);
-    sysread($socket, $body, 65536, length $body) or give_up("its answer on port $port was cut");
+    sysread($socket, $body, 65536, length $body) or give_up("the connection to port $port closed before the response was complete");
     give_up("no HTTP answer on port $port") if length $body > 100_000;
 }
 (my $head, $body) = split(/\r\n\r\n/, $body, 2);
@@ -27,7 +27,7 @@ if ($status != 200) {
     $body =~ s/[^ -~]+/ /g;
     give_up($body);
 }
-my ($path) = $head =~ /^Release: (\S+)\r?$/m or give_up("no release in its answer on port $port");
+my ($path) = $head =~ /^Release: (\S+)\r?$/m or give_up("the response from port $port names no release");
 my ($told) = $head =~ /^Told: (\S*)\r?$/m;
 if ($here ne "" && ($path eq $here || ($told // "") ne $here)) { print "$here\n"; exit 0 }
 open(my $out, "+>", $file) or give_up("$file: $!");
@@ -41,6 +41,6 @@ alarm(0);
 $out->flush or give_up("$file: $!");
 my $last = "";
 seek($out, $size - length $end, 0) and read($out, $last, length $end) if $size >= length $end;
-give_up("its release $path did not come whole, only $size bytes of it") if $last ne $end;
+give_up("incomplete transfer of $path: received only $size bytes") if $last ne $end;
 truncate($out, $size - length $end) && close($out) or give_up("$file: $!");
 print "$path\n";

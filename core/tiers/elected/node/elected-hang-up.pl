@@ -16,6 +16,6 @@ while (is_current()) {
         delete $missed{$peer};
         # It lists those that it has ended, which are none where the kernel lacks CONFIG_INET_DIAG_DESTROY; Debian's has it.
         my @ended = `ss --kill -Htn 'dst $peer and ( sport = $ENV{PORT} or dport = $ENV{PORT} )' 2>/dev/null`;
-        print "<4>$peer is silent: " . @ended . " connections with it were ended\n";
+        print "<4>$peer stopped answering pings: closed " . @ended . " connections to it\n";
     }
 }

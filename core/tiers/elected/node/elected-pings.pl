@@ -8,7 +8,7 @@ my $MOST = 1000;  # packets of a round
 my ($REPLY, $REQUEST) = (0, 8);
 my $ASKS = "ha-cluster asks?";
 
-socket(my $icmp, AF_INET, SOCK_RAW, IPPROTO_ICMP) or die "no raw socket: $!\n";
+socket(my $icmp, AF_INET, SOCK_RAW, IPPROTO_ICMP) or die "cannot open a raw socket: $!\n";
 
 # RFC 792; the checksum is RFC 1071's.
 sub ping {

@@ -14,7 +14,7 @@ my @OTHERS = split(/,/, $ENV{OTHERS});
 
 # haproxy comes from its machine's own address, which has the same hardware address as the VIP.
 sub holder {
-    open(my $table, "<", "/proc/net/arp") or die "no ARP table: $!\n";
+    open(my $table, "<", "/proc/net/arp") or die "cannot read the ARP table: $!\n";
     my %hardware = map { $_->[2] eq "0x0" ? () : @$_[0, 3] } map { [split] } <$table>;
     return $hardware{ $ENV{VIP} } ? grep { $hardware{$_} eq $hardware{ $ENV{VIP} } } @BALANCERS : ();
 }
@@ -28,11 +28,11 @@ while (is_current()) {
         my ($its) = grep { $told->{"$peer $REACHED $_"} } @BALANCERS;
         ($named{$peer}, $missed{$peer}) = ($its, $missed{$peer} + 1) if $its;
         next if !$answers->{ $named{$peer} };
-        print "reaches the load balancer again, $named{$peer}\n" if $cut;
+        print "this server reaches the load balancer again ($named{$peer})\n" if $cut;
         ($cut, $missed{$peer}) = (0, 0);
     }
     next if !@OTHERS || grep { $missed{$_} * $ROUND < ($cut ? $AGAIN : 0) + $ENV{PATIENCE} } @OTHERS;
-    print "<4>the others reach the load balancer that has $ENV{VIP}, $named{ $OTHERS[0] }, and this machine does not\n" if !$cut++;
+    print "<4>this server cannot reach the load balancer $named{ $OTHERS[0] }, which holds $ENV{VIP}, but its peers can\n" if !$cut++;
     system(@ARGV);
     %missed = ();
 }

@@ -52,7 +52,7 @@ def ask(method, path, body=None, seconds=600):
     except urllib.error.HTTPError as error:
         sys.exit(f"{method} {path}: {error.read(300).decode(errors='replace')}")
     if said.get("timed_out") or said.get("_shards", {}).get("failed"):
-        sys.exit(f"{method} {path}: not all shards answer")
+        sys.exit(f"{method} {path}: some shards failed or timed out. Find the cause with: ha-cluster verify")
     return said
 
 
@@ -164,9 +164,9 @@ def read():
     for index, its in dumped():
         applying = [each for each in templates if any(fnmatchcase(index["name"], pattern) for pattern in each["index_patterns"])]
         if "data_stream" in max(applying, key=lambda each: each.get("priority", 0), default={}):
-            sys.exit(f"a template makes a data stream of {index['name']} now: delete that template")
+            sys.exit(f"cannot restore the index {index['name']}, because it matches a data stream template. Delete that template")
         for name in staying & {index["name"], *index["aliases"]}:
-            sys.exit(f"{name} is in its way, and can't be backed up as it is now: open it, or delete it")
+            sys.exit(f"the restore would replace {name}, which cannot be backed up first. Open it if it is a closed index, or delete it")
         for _ in its:
             pass
 
@@ -174,7 +174,7 @@ def read():
 def dismiss():
     """What was begun goes on without its client."""
     ask("POST", "_tasks/_cancel?nodes=_local&actions=*reindex,*byquery")
-    wait_for(lambda: not ask("GET", "_tasks?nodes=_local&actions=indices:data/write/*")["nodes"], "writes do not end")
+    wait_for(lambda: not ask("GET", "_tasks?nodes=_local&actions=indices:data/write/*")["nodes"], "Elasticsearch is still running write tasks after 60 s. Run the restore again when they have finished")
 
 
 def drop(_):
@@ -199,7 +199,7 @@ def need_room():
     for node in ask("GET", "_nodes/stats/fs")["nodes"].values():
         disk = node["fs"]["total"]
         if disk["available_in_bytes"] < min(disk["total_in_bytes"] / 10, 200 << 30):
-            sys.exit(f"{node['name']} has no room for a copy: write a larger stores.elasticsearch.flavor")
+            sys.exit(f"{node['name']} has no room for a copy on its disk. Set a larger stores.elasticsearch.flavor")
 
 
 def load():

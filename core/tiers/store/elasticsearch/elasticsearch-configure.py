@@ -111,7 +111,7 @@ def passwords():
         write_logins(probe)
         while not lets_in(probe):
             if time.monotonic() > deadline:
-                sys.exit(f"Elasticsearch has not read its users after {RELOAD_SECONDS} s: journalctl -u elasticsearch")
+                sys.exit(f"Elasticsearch did not reload its users within {RELOAD_SECONDS} s. See: journalctl -u elasticsearch")
             time.sleep(0.3)
 
 

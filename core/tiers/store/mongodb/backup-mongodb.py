@@ -87,18 +87,18 @@ def documents(client, collection, **how):
 
 
 def applied(address):
-    return mongodb.hello(address).get("lastWrite", {}).get("opTime", {}).get("ts") or sys.exit(f"{address} does not answer")
+    return mongodb.hello(address).get("lastWrite", {}).get("opTime", {}).get("ts") or sys.exit(f"MongoDB at {address} is not responding. Find the cause with: ha-cluster verify")
 
 
 def one_moment(client):
     """After all that was acknowledged, and with the collections that there were."""
     written = applied(find_writer())
-    wait_for(lambda: applied(NODE) >= written, "this server does not get what the writer has")
+    wait_for(lambda: applied(NODE) >= written, "this MongoDB server did not catch up with the writer. Check replication with: ha-cluster verify")
     for _ in range(10):
         collections, moment = catalog(client), applied(NODE)
         if catalog(client) == collections:
             return collections, moment
-    sys.exit("collections or indexes come and go without a pause")
+    sys.exit("cannot take a consistent snapshot, because collections or indexes keep changing. Try again when those changes have finished")
 
 
 def dump(_):

@@ -48,7 +48,7 @@ def as_peer(address, seconds=20):
                 raise
             yield client
             return
-    raise PyMongoError(f"{address} knows no key of this server")
+    raise PyMongoError(f"{address} rejects every key in this server's keyfile")
 
 
 def writer():
@@ -62,7 +62,7 @@ def on_writer(does):
         try:
             address = writer()
             if address is None:
-                raise PyMongoError("it has no writer")
+                raise PyMongoError("the replica set has no writer")
             with as_peer(address) as client:
                 return does(client)
         except PyMongoError:
@@ -76,17 +76,17 @@ def lacks(address):
     if not said:
         print("MongoDB does not answer")
     elif "setName" not in said:
-        print("it is no member of the replica set")
+        print("the server is not a member of the replica set")
     elif not (said["isWritablePrimary"] or said["secondary"]):
-        print("it does not have the data yet")
+        print("the server has not finished syncing yet")
     elif "primary" not in said:
-        print("it knows of no writer")
+        print("the server sees no writer")
     elif said["secondary"]:
         first = hello(said["primary"].split(":")[0])
         if not first.get("isWritablePrimary") or host(address) not in first["hosts"]:
-            print(f"it does not follow a writer ({said['primary']})")
+            print(f"the server follows {said['primary']}, which is unreachable, is no longer the writer, or does not list it as a member")
         elif (behind := (last_write(first) - last_write(said)).total_seconds()) > BEHIND_SECONDS:
-            print(f"it is {behind:.0f} s behind the writer")
+            print(f"the server is {behind:.0f} s behind the writer")
 
 
 def last_write(said):
@@ -212,13 +212,13 @@ def hand_over():
 
 def promote():
     if answering := [each for each in PEERS if hello(each)]:
-        sys.exit(f"MongoDB answers at {answering[0]}, and may have more: nothing was changed")
+        sys.exit(f"Cannot promote this server: {answering[0]} still answers and may have more recent data. Nothing was changed.")
     said = hello(NODE)
     if not (said.get("secondary") or said.get("isWritablePrimary")):
-        sys.exit("this server does not run, or never had the data: nothing was changed")
+        sys.exit("Cannot promote this server: MongoDB is not running here, or never had the data. Nothing was changed.")
     with as_peer(NODE) as client:
         reconfigure(client, lambda config: only(config, [NODE]), force=True)
-    on_writer(lambda client: print("this server is the writer, and has the only copy until another one has joined it"))
+    on_writer(lambda client: print("this server is the writer now, and holds the only copy of the data until another server joins"))
 
 
 if __name__ == "__main__":

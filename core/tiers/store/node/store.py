@@ -20,7 +20,7 @@ NODE, PEERS = FACTS["NODE"], FACTS["PEERS"].split()
 IN_SCRATCH = bool(os.environ.get("IN_SCRATCH"))
 BESIDE = os.environ.get("BESIDE", "")
 LAST_LINE = f"{os.environ.get('LAST_LINE')}\n".encode()
-NOT_WHOLE = "its dump ends before its end"
+NOT_WHOLE = "the dump is truncated or corrupt. Choose another backup"
 
 
 def peer_password():
@@ -37,7 +37,7 @@ def wait_for(holds, otherwise, seconds=60):
 
 def name_copy(name, is_there):
     if is_there:
-        sys.exit(f"there is a copy already ({name}), which is not whole if its restore was cut: delete it first")
+        sys.exit(f"a copy already exists ({name}), and is incomplete if its restore was interrupted. Delete it first")
     print(name)
 
 
@@ -69,7 +69,7 @@ class Sum:
         for document in documents:
             found.add(document)
         if vars(found) != vars(self):
-            sys.exit(f"{name} comes back with other documents than the backup has: {found.count} for {self.count}")
+            sys.exit(f"the restored content of {name} differs from the backup ({found.count} documents, expected {self.count}). Run the restore again, or choose another backup")
         print(f"{self.count:12} documents  {self.sum:016x}  {name}")
 
 

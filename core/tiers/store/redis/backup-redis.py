@@ -80,7 +80,7 @@ def catch_up(address):
         return connect(of).info("replication")["master_repl_offset"]
 
     written = offset(find_writer())
-    wait_for(lambda: offset(address) >= written, f"{address} does not get what the writer has")
+    wait_for(lambda: offset(address) >= written, f"the Redis replica {address} did not catch up with the writer. Check replication with: ha-cluster verify")
 
 
 def need_memory(needed):
@@ -88,7 +88,7 @@ def need_memory(needed):
     memory = connect().info("memory")
     most = max(memory["maxmemory"] * 0.8 - (memory["used_memory"] if BESIDE else 0), 0)
     if int(needed) > most:
-        sys.exit(f"it takes {int(needed) >> 20} MiB of memory, and {int(most) >> 20} can be restored here: write a larger stores.redis.flavor")
+        sys.exit(f"the restore needs {int(needed) >> 20} MiB of memory, but only {int(most) >> 20} MiB are available. Set a larger stores.redis.flavor")
 
 
 def dismiss():
@@ -124,7 +124,7 @@ def drop(_):
     client.flushall(asynchronous=True)
     for name in set(libraries(client)) - set(libraries(client, OURS)):
         client.execute_command("FUNCTION", "DELETE", name)
-    wait_for(lambda: client.info("memory")["lazyfree_pending_objects"] == 0, "Redis does not free its memory", 600)
+    wait_for(lambda: client.info("memory")["lazyfree_pending_objects"] == 0, "Redis did not free the memory of the deleted keys within 10 minutes. Run the restore again", 600)
 
 
 def serialized(client, keys):
@@ -159,11 +159,11 @@ def copy(source, target, keys):
     if refused := [each for each in answers if isinstance(each, Exception)]:
         raise refused[0]
     if replicas == 0:
-        sys.exit("no replica takes what is restored")
+        sys.exit("no Redis replica acknowledged the restored keys within 60 s. Check replication with: ha-cluster verify")
     for (key, (value, end)), (found, ends) in zip(wanted.items(), serialized(target, [PREFIX + key for key in wanted])):
         same = ends == end and (found == value or contents(target, PREFIX + key) == contents(source, key))
         if not same and not 0 < end <= time.time() * 1000:
-            sys.exit("a key comes back with another value or end than the backup has")
+            sys.exit("the value or expiry time of a restored key differs from the backup. Run the restore again, or choose another backup")
 
 
 def portions(source, keys):
@@ -173,7 +173,7 @@ def portions(source, keys):
         sizes.memory_usage(key)
     for key, its in zip(keys, (each or 0 for each in sizes.execute())):
         if BESIDE and its > PORTION_BYTES:
-            sys.exit(f"a key of {its >> 20} MiB would hold the writer up: restore it into another stack")
+            sys.exit(f"copying a key of {its >> 20} MiB would block the Redis writer. Restore this backup into another stack")
         if portion and size + its > PORTION_BYTES:
             yield portion, size
             portion, size = [], 0
