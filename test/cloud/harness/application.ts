@@ -17,10 +17,10 @@ import { cluster, lab, runCli } from "./support";
 const VARIABLE_PREFIXES = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
 
 /** Returns a function that runs shell commands on an application server, with its database and store variables. */
-export function appShellIn(datacenter: string): (script: string) => Promise<string> {
+export function appShellIn(datacenter: string, group = "app"): (script: string) => Promise<string> {
   const printVariables = `grep -zE '^(${VARIABLE_PREFIXES})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
   return async (script) =>
-    (await lab.sshOrThrow(`test-app-${datacenter}-1`, `export $(${printVariables})\n${script}`)).trim();
+    (await lab.sshOrThrow(`test-${group}-${datacenter}-1`, `export $(${printVariables})\n${script}`)).trim();
 }
 
 /**
