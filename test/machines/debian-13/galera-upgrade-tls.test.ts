@@ -1,0 +1,3 @@
+import { testGaleraUpgrade } from "./testGaleraUpgrade";
+
+testGaleraUpgrade("used");
