@@ -70,6 +70,6 @@ test("the next run retries the failed group, and can change ports together with 
   await assertGroupResponds("api", "new");
   await assertGroupResponds("app", `two own ${INTERNAL_VIP}:3307`);
   assert.match(await lab.sshOrThrow("test-lb-dc1", "cat /etc/haproxy/haproxy.cfg"), /:9000 /);
-  assert.equal(await lab.sshOrThrow("test-app-dc1-1", "cat /run/app-workers/total"), "48");
+  assert.equal(await lab.sshOrThrow("test-app-dc1-1", "cat /run/app-workers/total"), "48\n");
   assert.doesNotMatch(await up(), /\d+ (updated|created|deleted)/);
 });
