@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Deployed } from "../../core/diff/deployed";
 import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues";
 import { findProjectFolder, PACKAGE_ROOT } from "../project";
+import { addPassphraseFile, explainPassphraseError } from "./passphrase";
 import { readState } from "./readState";
 import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
 
@@ -15,17 +16,17 @@ export interface StackOptions {
   configFile?: string;
   /** A folder to store the Pulumi state in. Default: the user's Pulumi backend. */
   state?: string;
-  /** The secrets passphrase. Default: taken from the user's environment. */
+  /** The secrets passphrase. Default: taken from the user's environment, or else from the stack's passphrase file. */
   passphrase?: string;
-  /** Additional environment variables, such as OS_CLIENT_CONFIG_FILE. */
-  environment?: Record<string, string>;
+  /** Additional environment variables, such as OS_CLIENT_CONFIG_FILE. An undefined value unsets one. */
+  environment?: NodeJS.ProcessEnv;
 }
 
 /**
  * The timeout of `pulumi up`. It is long because killing Pulumi leaves a stack lock and untracked cloud resources, and
  * the user can press Ctrl-C anyway.
  */
-const PULUMI_UP_TIMEOUT_MS = 24 * 3_600_000;
+export const PULUMI_UP_TIMEOUT_MS = 24 * 3_600_000;
 
 /** A Pulumi stack, operated through the Pulumi CLI. */
 export class Stack {
@@ -48,7 +49,7 @@ export class Stack {
   static async openExisting(options: Omit<StackOptions, "name"> & { name?: string }): Promise<Stack> {
     const env = await buildPulumiEnvironment(options);
     const name = options.name ?? (await readSelectedStack(options.checkout ?? findProjectFolder(), env));
-    return new Stack({ ...options, name }, env);
+    return new Stack({ ...options, name }, addPassphraseFile(name, env));
   }
 
   /** Runs a Pulumi command in the stack's environment. A non-zero exit code is returned, not thrown. */
@@ -100,7 +101,11 @@ export class Stack {
 
   /** Runs a Pulumi command and returns stdout. Throws on failure. */
   runOrThrow(args: readonly string[], options: ExecOptions = {}): Promise<string> {
-    return execOrThrow("pulumi", [...args, "--non-interactive"], { ...this.execOptions, ...options });
+    return execOrThrow("pulumi", [...args, "--non-interactive"], { ...this.execOptions, ...options }).catch(
+      (error: unknown) => {
+        throw explainPassphraseError(error, this.options.name, this.env);
+      },
+    );
   }
 
   private get execOptions(): ExecOptions {
@@ -129,7 +134,7 @@ async function readSelectedStack(cwd: string, env: NodeJS.ProcessEnv): Promise<s
 }
 
 /** Builds the environment for Pulumi: the variables from toolchain/env.sh, plus the stack's own settings. */
-async function buildPulumiEnvironment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
+export async function buildPulumiEnvironment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
   const shell = ['eval "$("$0")" && env -0', join(PACKAGE_ROOT, "toolchain", "env.sh")];
   const { code, stdout } = await exec("bash", ["-c", ...shell]);
   if (code !== 0)
