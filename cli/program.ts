@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
 import { Command } from "commander";
+import { PACKAGE_VERSION } from "../clients/project";
 import { printAndReturnExitCode, runCommand } from "./runCommand";
 import { type Subcommand, UsageError } from "./subcommand";
 
@@ -38,10 +39,9 @@ export const SUBCOMMANDS: Record<string, string> = {
  * @param namesToLoad the subcommands to load. The others get only their summary, which keeps start-up quick.
  */
 export function createProgram(namesToLoad: readonly string[]): Command {
-  const { version } = requireModule("ha-cluster/package.json") as { version: string };
   const program = new Command("ha-cluster")
     .description("Set up and operate highly available keepalived/haproxy clusters. Deploy changes with `pulumi up`.")
-    .version(version, "-V, --version", "show the version")
+    .version(PACKAGE_VERSION, "-V, --version", "show the version")
     .helpOption("-h, --help", "show this help")
     .helpCommand("help [command]", "Show the help of a command")
     .enablePositionalOptions()

@@ -1,6 +1,7 @@
 import { hostname, userInfo } from "node:os";
 import type { MissingGitHistory } from "../core/diff/checkOverwrite";
 import { exec } from "./exec";
+import { PACKAGE_VERSION } from "./project";
 import type { RunAuthor } from "../core/diff/deployed";
 
 /**
@@ -31,6 +32,7 @@ export async function readDeploymentAuthor(folder: string, file: string): Promis
     at: `${new Date().toISOString().slice(0, 19)}Z`,
     ...(commit !== undefined && { commit, tree, committed: Number(committed), changed: changes !== "" }),
     ...(text !== undefined && { file: text }),
+    version: PACKAGE_VERSION,
   };
 }
 

@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, extname, join } from "node:path";
 
 /** The root of ha-cluster's own files: the checkout, or the compiled tree of the installed package. */
@@ -6,6 +7,8 @@ export const PACKAGE_ROOT = join(__dirname, "..");
 
 /** Whether ha-cluster runs from its compiled npm package instead of the TypeScript sources. */
 export const IS_INSTALLED_PACKAGE = extname(__filename) === ".js";
+
+export const PACKAGE_VERSION = (createRequire(__filename)("ha-cluster/package.json") as { version: string }).version;
 
 /** For `node --require`, to run a TypeScript file of the checkout. */
 export const TYPESCRIPT_LOADER = join(PACKAGE_ROOT, "program", "startup", "typescript.js");

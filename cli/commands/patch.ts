@@ -15,11 +15,11 @@ import {
 import { createPatchActions, queryServerUpdateStatus } from "../../operations/patch/actions";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
 import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
-import { formatPatchPlan } from "../../operations/patch/formatPlan";
+import { formatPatchPlan, formatPatchPlanJson } from "../../operations/patch/formatPlan";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
-import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
@@ -28,6 +28,7 @@ interface PatchOptions extends StackSelection {
   reboot: RebootPolicy;
   dryRun?: boolean;
   list?: boolean;
+  json?: boolean;
   yes?: boolean;
 }
 
@@ -47,6 +48,7 @@ Each server is drained, updated and, if needed, rebooted. The whole cluster must
       )
       .option("--dry-run", "show the plan and exit")
       .option("--list", "list every package update")
+      .addOption(jsonOption("the plan of --dry-run"))
       .addOption(yesOption())
       // Server names may follow other options, as in `--only lb-dc1 --yes lb-dc2`.
       .allowExcessArguments(),
@@ -62,6 +64,7 @@ Each server is drained, updated and, if needed, rebooted. The whole cluster must
 async function runPatchSubcommand(options: PatchOptions, args: string[]): Promise<number> {
   if (args.length > 0 && options.only === undefined)
     throw new UsageError(`unexpected argument "${args[0]!}". To select servers, write: --only ${args.join(" ")}`);
+  if (options.json && !options.dryRun) throw new UsageError("--json needs --dry-run");
   const names = [...(options.only ?? []), ...args].flatMap((list) => list.split(",")).filter(Boolean);
   const stack = await openSelectedStack(options);
   const stackName = stack.options.name;
@@ -124,6 +127,7 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   if (errors.length > 0)
     return printAndReturnExitCode(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
   const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as ServerUpdateStatus }));
+  if (options.json) return printAndReturnExitCode(formatPatchPlanJson(planned, active, options.reboot), 0);
   console.log(`stack ${stackName}: all ${deployed.machines.length} servers are healthy\n`);
   console.log(formatPatchPlan(planned, active, options.reboot, options.list === true));
   if (options.dryRun || !planned.some(({ facts }) => needsPatching(facts, options.reboot))) return 0;

@@ -54,7 +54,7 @@ async function printStatus(options: StatusOptions): Promise<number> {
     const status = { ...inspected, alerts };
     console.log(
       options.json
-        ? JSON.stringify({ version: 1, stack: name, ...status }, undefined, 2)
+        ? JSON.stringify({ version: 1, stack: name, lastUp: deployed.last, ...status }, undefined, 2)
         : formatStatus(name, status, new Date()),
     );
     if (options.html) {

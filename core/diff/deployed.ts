@@ -230,6 +230,8 @@ export interface RunAuthor {
   changed?: boolean;
   /** The Git blob ID of the stack file. */
   file?: string;
+  /** The version of ha-cluster. Older releases did not record it. */
+  version?: string;
 }
 
 /**

@@ -31,6 +31,30 @@ export function formatPatchPlan(
   ].join("\n");
 }
 
+/** The output of `ha-cluster patch --dry-run --json`. */
+export interface PatchPlanJson {
+  version: 1;
+  /** The servers that need patching, in order. */
+  servers: ({ name: string } & Pick<ServerUpdateStatus, "updates" | "rebootReasons">)[];
+  /** The plan as `patch` prints it. */
+  summary: string;
+}
+
+export function formatPatchPlanJson(
+  servers: readonly PlannedPatch[],
+  active: string | undefined,
+  rebootPolicy: RebootPolicy,
+): string {
+  const plan: PatchPlanJson = {
+    version: 1,
+    servers: servers
+      .filter(({ facts }) => needsPatching(facts, rebootPolicy))
+      .map(({ name, facts: { updates, rebootReasons } }) => ({ name, updates, rebootReasons })),
+    summary: formatPatchPlan(servers, active, rebootPolicy, false),
+  };
+  return JSON.stringify(plan, undefined, 2);
+}
+
 function formatServerPlan(
   { name, facts }: PlannedPatch,
   position: number,
