@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, extname, join } from "node:path";
+import { dirname, extname, join, resolve } from "node:path";
 
 /** The root of ha-cluster's own files: the checkout, or the compiled tree of the installed package. */
 export const PACKAGE_ROOT = join(__dirname, "..");
@@ -19,11 +19,17 @@ export const TYPESCRIPT_LOADER = join(PACKAGE_ROOT, "program", "startup", "types
  */
 export function findProjectFolder(): string {
   if (!IS_INSTALLED_PACKAGE) return PACKAGE_ROOT;
-  for (let folder = process.cwd(); ; folder = dirname(folder)) {
+  const folder = findEnclosingProject(".");
+  if (folder !== undefined) return folder;
+  throw new Error(
+    `No Pulumi.yaml in ${process.cwd()} or its parent folders. Change to your project's folder, or create a project with: ha-cluster init`,
+  );
+}
+
+/** Returns the closest folder with a Pulumi.yaml, from `start` upward. */
+export function findEnclosingProject(start: string): string | undefined {
+  for (let folder = resolve(start); ; folder = dirname(folder)) {
     if (existsSync(join(folder, "Pulumi.yaml"))) return folder;
-    if (folder === dirname(folder))
-      throw new Error(
-        `No Pulumi.yaml in ${process.cwd()} or its parent folders. Change to your project's folder, or create a project with: ha-cluster init`,
-      );
+    if (folder === dirname(folder)) return undefined;
   }
 }

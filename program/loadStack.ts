@@ -7,8 +7,9 @@ import { interruptedRunMessage } from "../core/diff/checkDiff";
 import { assignDbMigrationServers } from "../core/diff/releases";
 import { withSecretVersions } from "../core/diff/rootSecret";
 import { deployedLayout } from "../core/diff/deployedLayout";
-import { readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
-import { readStackFile } from "../core/config/readStackFile";
+import { getStackFilePath, readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
+import { readProjectFile, readStackFile } from "../core/config/readStackFile";
+import { omitInapplicableDefaults } from "../core/config/omitInapplicableDefaults";
 import { findUnencryptedSecrets } from "../core/config/unencryptedSecrets";
 import { checkUnencryptedSecrets, readPulumiConfig } from "./readPulumiConfig";
 import type { DeployedFrontNetwork, Secrets, Spec } from "../core/config/spec";
@@ -51,7 +52,8 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const name = pulumi.getStack();
   const folder = process.cwd();
   const usesStackFile = givenConfig === undefined;
-  const config = givenConfig ?? readPulumiConfig();
+  const project = readProjectFile(folder);
+  const config = givenConfig ?? omitInapplicableDefaults(readPulumiConfig(), project);
   const nodeFiles = readServerScripts();
   const deployed = await readDeployedState(name);
 
@@ -76,13 +78,14 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   };
 
   const otherStacks = planTenants(usesStackFile ? readOtherStackFiles(folder, name) : []);
-  const thisStack = { file: `Pulumi.${name}.yaml`, cloud: options.cloudName, spec, plan };
+  const thisStack = { file: getStackFilePath(name, project), cloud: options.cloudName, spec, plan };
   const conflicts = checkTenantConflicts(thisStack, otherStacks.tenants, addressesInUse(deployed));
-  const stored = usesStackFile ? readStackFile(join(folder, thisStack.file)).raw : {};
+  const stored = usesStackFile ? readStackFile(join(folder, thisStack.file), project).raw : {};
   const exposures = [...checkSshExposure(config, plan), ...findUnencryptedSecrets(stored, config)];
   failOnProblems([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? exposures : [])]);
   failOnProblems(checkRenderedFiles(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
   logWarnings([
+    ...(usesStackFile ? project.problems : []),
     ...loaded.warnings,
     ...releaseCheck.warnings,
     ...exposures,

@@ -1,7 +1,7 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { parse } from "yaml";
-import { readStackFile } from "../../core/config/readStackFile";
+import { readProjectFile, readStackFile } from "../../core/config/readStackFile";
+import { getStackFilePath } from "../../core/config/stackFiles";
 import { formatProblems } from "../../core/config/problems";
 import type { DeployedLayout } from "../../core/config/slots";
 import { deployedLayout } from "../../core/diff/deployedLayout";
@@ -169,10 +169,12 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
 
 function loadStackFile(
   stackName: string,
-  file = join(findProjectFolder(), `Pulumi.${stackName}.yaml`),
+  configFile?: string,
   deployed?: DeployedLayout,
 ): Pick<DrillContext, "plan" | "provider"> {
-  const { raw, problems: readProblems } = readStackFile(file);
+  const project = readProjectFile(findProjectFolder());
+  const file = configFile ?? join(findProjectFolder(), getStackFilePath(stackName, project));
+  const { raw, cloud, region, problems: readProblems } = readStackFile(file, project);
   if (Object.hasOwn(raw, "ownConfig"))
     throw new Error(
       "Cannot run a drill on a stack with `ownConfig`. To test a failover, stop keepalived on the master.",
@@ -180,8 +182,7 @@ function loadStackFile(
   const { plan, problems } =
     readProblems.length > 0 ? { problems: readProblems } : validateAndPlan(raw, stackName, new Date(), deployed);
   if (!plan) throw new Error(formatProblems(problems, file));
-  const { config } = parse(readFileSync(file, "utf8")) as { config?: Record<string, unknown> };
-  return { plan, provider: { cloud: config?.["openstack:cloud"], region: config?.["openstack:region"] } };
+  return { plan, provider: { cloud, region } };
 }
 
 /** Returns a client for the local lab cloud if `cloud` names it. The installed package does not include the lab. */

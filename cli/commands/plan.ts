@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { computeClusterChange } from "../../core/diff/change";
 import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access";
@@ -15,14 +15,14 @@ import { describeCertificateChanges } from "../../core/diff/secretChanges";
 import { assignDbMigrationServers } from "../../core/diff/releases";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions";
 import { summarizeDiff } from "../../core/diff/summarizeDiff";
-import { readStackFile } from "../../core/config/readStackFile";
-import { hasYamlExtension, readOtherStackFiles, parseStackName } from "../../core/config/stackFiles";
+import { readProjectFile, readStackFile } from "../../core/config/readStackFile";
+import { getStackFilePath, hasYamlExtension, readOtherStackFiles, parseStackName } from "../../core/config/stackFiles";
 import { UNKNOWN_DEPLOYMENT } from "../../core/config/slots";
 import { formatProblem, formatProblems, type Problem } from "../../core/config/problems";
 import { findUnencryptedSecrets } from "../../core/config/unencryptedSecrets";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { interruptSignal } from "../../clients/interruption";
-import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
+import { findEnclosingProject, findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import { describePlan } from "../../core/plan/describe";
 import { checkTenantConflicts, NO_DEPLOYED_ADDRESSES } from "../../core/plan/lint/tenants";
@@ -68,7 +68,12 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const file = await findStackFile(argument ?? options.stack);
   const stack = parseStackName(basename(file)) ?? "dev";
 
-  const { raw, cloud, problems: readProblems } = readStackFile(file);
+  // A draft outside any project gets the current project's defaults, as with `pulumi preview --config-file`.
+  const projectFolder = findEnclosingProject(dirname(file)) ?? findEnclosingProject(".") ?? dirname(file);
+  const project = readProjectFile(projectFolder);
+  const folder =
+    resolve(projectFolder, project.stackConfigDir) === resolve(dirname(file)) ? projectFolder : dirname(file);
+  const { raw, cloud, problems: readProblems } = readStackFile(file, project);
   if (readProblems.length > 0) return printProblems(readProblems, file);
   const deployed = options.fileOnly ? "--file-only was given" : await tryReadDeployedState(stack);
   interruptSignal.throwIfAborted();
@@ -79,14 +84,14 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     secrets,
     problems,
     warnings,
-  } = validateAndPlan(raw, stack, new Date(), knownSlots, dirname(file));
+  } = validateAndPlan(raw, stack, new Date(), knownSlots, folder);
   if (!basePlan) return printProblems(problems, file);
   const emptyState = { servers: [], releases: {}, uploadedReleases: {}, bundles: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
-  const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
+  const releaseInfo = await readReleases(spec, basePlan, folder, state);
   const plan = assignDbMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
-  const otherStacks = planTenants(options.fileOnly ? [] : readOtherStackFiles(dirname(file), stack));
+  const otherStacks = planTenants(options.fileOnly ? [] : readOtherStackFiles(folder, stack));
   const inUse = typeof deployed === "string" ? NO_DEPLOYED_ADDRESSES : addressesInUse(deployed);
   const conflicts = checkTenantConflicts(tenant, otherStacks.tenants, inUse);
   const exposures = [...checkSshExposure(raw, plan), ...findUnencryptedSecrets(raw)];
@@ -142,7 +147,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   }
   if (changes && !options.json) console.log(`# ${changes.join("\n# ")}`);
   if (options.pin) {
-    writeFileSync(file, pinSlots(parseDocument(readFileSync(file, "utf8")), spec).toString({ lineWidth: 0 }));
+    writeFileSync(file, pinSlots(parseDocument(readFileSync(file, "utf8")), spec, raw).toString({ lineWidth: 0 }));
     console.error(`Wrote every server's address slot to ${file}.`);
     return 0;
   }
@@ -159,7 +164,8 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
 async function findStackFile(stackOrFile: string | undefined): Promise<string> {
   if (stackOrFile !== undefined && hasYamlExtension(stackOrFile)) return stackOrFile;
   const stack = stackOrFile ?? (IS_INSTALLED_PACKAGE ? (await Stack.openExisting({})).options.name : "dev");
-  return relative(process.cwd(), join(findProjectFolder(), `Pulumi.${stack}.yaml`));
+  const folder = findProjectFolder();
+  return relative(process.cwd(), join(folder, getStackFilePath(stack, readProjectFile(folder))));
 }
 
 function printProblems(problems: Problem[], file: string): number {

@@ -4,6 +4,7 @@ import { checkFirstIpv6Ports } from "../../core/diff/checks/hosts";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { Fleet } from "../../clients/ssh/fleet";
 import { awaitUnlessInterrupted } from "../../clients/interruption";
+import { readStackConfig } from "../../clients/pulumi/readStackConfig";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import { runCloudPreflight } from "../../operations/preflight/cloud";
@@ -43,7 +44,7 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
   const stack = await openSelectedStack(options);
   const { name } = stack.options;
   const { spec, plan, secrets, problems, warnings } = validateAndPlan(
-    await stack.config(),
+    await readStackConfig(stack),
     name,
     new Date(),
     undefined,

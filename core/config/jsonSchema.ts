@@ -23,7 +23,7 @@ function describeInPlainText(schema: z.ZodType): string | undefined {
  * `ha-cluster plan` checks the rest.
  */
 export function buildStackFileSchema(): object {
-  const { properties = {}, required = [] } = z.toJSONSchema(stackFileSchema, {
+  const { properties = {} } = z.toJSONSchema(stackFileSchema, {
     target: "draft-7",
     io: "input",
     unrepresentable: "any",
@@ -48,7 +48,8 @@ export function buildStackFileSchema(): object {
       config: {
         type: "object",
         properties: namespaced,
-        required: required.map((key) => PULUMI_CONFIG_PREFIX + key),
+        // Any other key can come from Pulumi.yaml.
+        required: [`${PULUMI_CONFIG_PREFIX}rootSecret`],
         // Keys of other namespaces, such as `openstack:cloud`, are allowed.
         patternProperties: { [`^(?!${PULUMI_CONFIG_PREFIX})`]: true },
         additionalProperties: false,

@@ -1,10 +1,19 @@
-import { closeSync, openSync, readSync } from "node:fs";
+import { closeSync, existsSync, openSync, readSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode, visit } from "yaml";
 import { EncryptedSecret } from "../base/encrypted";
-import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "./engineValues";
+import { PULUMI_CONFIG_PREFIX, selectOwnKeys } from "./engineValues";
 import { checkDocumentLimits, checkTextLimits, STACK_FILE_LIMITS, FILE_TOO_LARGE_PROBLEM } from "./limits";
+import { omitInapplicableDefaults } from "./omitInapplicableDefaults";
 import type { Problem } from "./problems";
 import { type AmbiguousYamlValue, findAmbiguousValues } from "./ambiguousYaml";
+import {
+  addNamespace,
+  applyProjectDefaults,
+  checkProjectDefaults,
+  NO_PROJECT_FILE,
+  type ProjectFile,
+} from "./projectDefaults";
 import { checkWhitespace } from "./whitespace";
 
 /**
@@ -36,6 +45,10 @@ export interface ParsedStackFile {
   raw: Record<string, unknown>;
   /** The value of `openstack:cloud`. */
   cloud?: string;
+  /** The value of `openstack:region`. */
+  region?: string;
+  /** Present if the secrets are encrypted with a passphrase. */
+  encryptionSalt?: string;
   /** Values that Pulumi parses differently from this parser. Each is also listed in `problems`. */
   ambiguousValues: AmbiguousYamlValue[];
   problems: Problem[];
@@ -43,11 +56,71 @@ export interface ParsedStackFile {
   exceedsLimit?: true;
 }
 
+/** A stack file or Pulumi.yaml, whose syntax has been checked. */
+interface ConfigDocument {
+  document: Document;
+  config: Record<string, unknown>;
+}
+
 /**
- * Reads `Pulumi.<stack>.yaml` without running Pulumi, in the form that `validate` expects. Each `{secure: …}` value
- * becomes an {@link EncryptedSecret} placeholder.
+ * Reads `Pulumi.<stack>.yaml` with the project's defaults, without running Pulumi, in the form that `validate` expects.
+ * Each `{secure: …}` value becomes an {@link EncryptedSecret} placeholder.
  */
-export function readStackFile(path: string): ParsedStackFile {
+export function readStackFile(path: string, project = readProjectFile(dirname(path))): ParsedStackFile {
+  return resolveStackConfig(readConfigDocument(path), project);
+}
+
+export function parseStackFile(text: string): ParsedStackFile {
+  return resolveStackConfig(parseConfigDocument(text), NO_PROJECT_FILE);
+}
+
+/** Reads the Pulumi.yaml in a folder, if it has one. */
+export function readProjectFile(folder: string): ProjectFile {
+  const path = join(folder, "Pulumi.yaml");
+  if (!existsSync(path)) return NO_PROJECT_FILE;
+  const addFileName = (problem: Problem): Problem => ({
+    ...problem,
+    path: `(Pulumi.yaml, ${problem.path.replace(/^\((.*)\)$/, "$1")})`,
+  });
+  const parsed = readConfigDocument(path);
+  if ("problems" in parsed) return { ...NO_PROJECT_FILE, problems: parsed.problems.map(addFileName) };
+  const { document, config } = parsed;
+  const { name = NO_PROJECT_FILE.name, stackConfigDir = "" } = pickStrings({
+    name: document.get("name"),
+    stackConfigDir: document.get("stackConfigDir"),
+  });
+  const ambiguities = findAmbiguousConfigValues(document, name, true).map(({ problem }) => problem);
+  return {
+    name,
+    stackConfigDir,
+    config,
+    problems: [...checkProjectDefaults(config, name), ...ambiguities].map(addFileName),
+  };
+}
+
+function resolveStackConfig(parsed: ConfigDocument | ParsedStackFile, project: ProjectFile): ParsedStackFile {
+  if ("problems" in parsed) return parsed;
+  const config = applyProjectDefaults(parsed.config, project);
+  const ambiguousValues = findAmbiguousConfigValues(parsed.document, project.name);
+  return {
+    raw: omitInapplicableDefaults(selectOwnKeys(config), project),
+    ...pickStrings({
+      cloud: config["openstack:cloud"],
+      region: config["openstack:region"],
+      encryptionSalt: parsed.document.get("encryptionsalt"),
+    }),
+    ambiguousValues,
+    problems: [...project.problems, ...ambiguousValues.map(({ problem }) => problem)],
+  };
+}
+
+function pickStrings<Key extends string>(values: Record<Key, unknown>): Partial<Record<Key, string>> {
+  const entries = Object.entries(values).filter(([, value]) => typeof value === "string");
+  return Object.fromEntries(entries) as Partial<Record<Key, string>>;
+}
+
+/** Returns the document, or an empty stack file with the problems that make it unreadable. */
+function readConfigDocument(path: string): ConfigDocument | ParsedStackFile {
   let content: Buffer;
   try {
     content = readAtMost(path, STACK_FILE_LIMITS.bytes + 1);
@@ -59,7 +132,7 @@ export function readStackFile(path: string): ParsedStackFile {
   }
   return content.length > STACK_FILE_LIMITS.bytes
     ? limitExceededResult(FILE_TOO_LARGE_PROBLEM)
-    : parseStackFile(content.toString());
+    : parseConfigDocument(content.toString());
 }
 
 /** Reads at most `bytes` bytes of a file. The file may be a pipe, whose size cannot be checked in advance. */
@@ -78,7 +151,7 @@ function readAtMost(path: string, bytes: number): Buffer {
   }
 }
 
-export function parseStackFile(text: string): ParsedStackFile {
+function parseConfigDocument(text: string): ConfigDocument | ParsedStackFile {
   const textExcess = checkTextLimits(text);
   if (textExcess) return limitExceededResult(textExcess);
   const whitespace = checkWhitespace(text);
@@ -111,17 +184,7 @@ export function parseStackFile(text: string): ParsedStackFile {
       "add `config:`, followed by the indented `ha-cluster:…` keys",
     );
   }
-  const ownEntries = Object.entries(config).filter(([key]) => key.startsWith(PULUMI_CONFIG_PREFIX));
-  const cloud: unknown = (config as Record<string, unknown>)["openstack:cloud"];
-  const ambiguousValues = findAmbiguousConfigValues(document);
-  return {
-    raw: Object.fromEntries(
-      ownEntries.map(([key, value]) => [key.slice(PULUMI_CONFIG_PREFIX.length), convertLikePulumi(value)]),
-    ),
-    ...(typeof cloud === "string" && { cloud }),
-    ambiguousValues,
-    problems: ambiguousValues.map(({ problem }) => problem),
-  };
+  return { document, config: config as Record<string, unknown> };
 }
 
 const EMPTY_STACK_FILE = { raw: {}, ambiguousValues: [] };
@@ -146,13 +209,18 @@ function findDuplicateKeys(document: Document): YamlSyntaxError[] {
   return duplicates;
 }
 
-function findAmbiguousConfigValues(document: Document): AmbiguousYamlValue[] {
+function findAmbiguousConfigValues(
+  document: Document,
+  projectName: string,
+  isProjectFile = false,
+): AmbiguousYamlValue[] {
   const config = document.get("config");
   if (!isMap(config)) return [];
   return config.items.flatMap(({ key, value }) => {
-    const name = isScalar(key) ? String(key.value) : "";
+    const name = isScalar(key) ? addNamespace(String(key.value), projectName) : "";
+    const node = isProjectFile && isMap(value) ? (value.get("default", true) ?? value.get("value", true)) : value;
     return name.startsWith(PULUMI_CONFIG_PREFIX)
-      ? [...findAmbiguousValues(value, [name.slice(PULUMI_CONFIG_PREFIX.length)])]
+      ? [...findAmbiguousValues(node, name.slice(PULUMI_CONFIG_PREFIX.length).split("."))]
       : [];
   });
 }
@@ -203,13 +271,4 @@ function replaceSecureValues(value: unknown, ancestors: unknown[]): unknown {
   if (entries.length === 1 && entries[0]![0] === "secure" && typeof entries[0]![1] === "string")
     return new EncryptedSecret();
   return Object.fromEntries(entries.map(([key, item]) => [key, replaceSecureValues(item, ancestorsOfChildren)]));
-}
-
-/**
- * Converts a top-level value as Pulumi does: a scalar becomes a string, even if it looks like a number (seen with
- * 3.259.0).
- */
-function convertLikePulumi(value: unknown): unknown {
-  if (value === null) return "";
-  return typeof value === "object" ? value : parseConfigValue(`${value as string | number | boolean}`);
 }

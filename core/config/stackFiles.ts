@@ -1,9 +1,10 @@
 import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import { type ParsedStackFile, readStackFile } from "./readStackFile";
+import { basename, join } from "node:path";
+import { type ParsedStackFile, readProjectFile, readStackFile } from "./readStackFile";
+import type { ProjectFile } from "./projectDefaults";
 import type { Problem } from "./problems";
 
-/** A parsed stack file, with its base name and its stack name. */
+/** A parsed stack file, with its path in the project and its stack name. */
 export interface NamedStackFile extends ParsedStackFile {
   file: string;
   stack: string;
@@ -25,14 +26,28 @@ export function parseStackName(file: string): string | undefined {
  */
 export function readOtherStackFiles(folder: string, stack: string): NamedStackFile[] {
   if (!existsSync(join(folder, "Pulumi.yaml"))) return [];
-  // Pulumi only uses the stack files that have the extension of the project file.
-  return readdirSync(folder)
-    .filter((file) => file.endsWith(".yaml"))
-    .sort()
-    .flatMap((file) => {
-      const name = parseStackName(file);
-      return name === undefined || name === stack ? [] : [{ file, stack: name, ...readStackFile(join(folder, file)) }];
+  const project = readProjectFile(folder);
+  return listStackNames(folder, project)
+    .filter((name) => name !== stack)
+    .map((name) => {
+      const file = getStackFilePath(name, project);
+      return { file, stack: name, ...readStackFile(join(folder, file), project) };
     });
+}
+
+/** Lists the stacks that have a stack file in a project, sorted by name. */
+export function listStackNames(folder: string, { stackConfigDir }: ProjectFile): string[] {
+  const stackFolder = join(folder, stackConfigDir);
+  // Pulumi only uses the stack files that have the extension of the project file.
+  return (existsSync(stackFolder) ? readdirSync(stackFolder) : [])
+    .filter((file) => file.endsWith(".yaml"))
+    .flatMap((file) => parseStackName(file) ?? [])
+    .sort();
+}
+
+/** The path of a stack's file, relative to the project folder. */
+export function getStackFilePath(stack: string, { stackConfigDir }: ProjectFile): string {
+  return join(stackConfigDir, `Pulumi.${basename(stack)}.yaml`);
 }
 
 /**
@@ -43,9 +58,10 @@ export function readOtherStackFiles(folder: string, stack: string): NamedStackFi
  * only if it matches.
  */
 export function checkAmbiguousValues(folder: string, stack: string, config: Record<string, unknown>): Problem[] {
-  const file = join(folder, `Pulumi.${stack}.yaml`);
+  const project = readProjectFile(folder);
+  const file = join(folder, getStackFilePath(stack, project));
   if (!existsSync(file)) return [];
-  const { ambiguousValues, problems, exceedsLimit } = readStackFile(file);
+  const { ambiguousValues, problems, exceedsLimit } = readStackFile(file, project);
   if (exceedsLimit) return problems;
   return ambiguousValues.flatMap(({ path, pulumiValue, problem }) => {
     const found = path.reduce<unknown>(

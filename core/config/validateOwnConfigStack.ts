@@ -15,6 +15,13 @@ import { MAX_DATACENTERS, type Secrets, type Spec } from "./spec";
 /** The top-level keys of a stack with `ownConfig`. The other keys describe files that ha-cluster would generate. */
 const APPLICABLE_KEYS = ["customer", "machines", "ownConfig", "vips", "external", "interfaces", "rootSecret"];
 
+export const GENERATED_CONFIG_KEYS = [
+  ...Object.keys(stackFileSchema.shape).flatMap((key) => (APPLICABLE_KEYS.includes(key) ? [] : [[key]])),
+  ["external", "ipv4"],
+  ["external", "vipRanges"],
+  ["interfaces", "internal"],
+];
+
 /** Validates a stack whose load balancers run the operator's own haproxy.cfg and keepalived.conf. */
 export function validateOwnConfigStack(
   raw: Record<string, unknown>,
@@ -43,10 +50,7 @@ export function validateOwnConfigStack(
 
 function* checkInapplicableKeys(raw: object, { machines, vips }: PartialStackFile): Generator<Problem> {
   const paths = [
-    ...Object.keys(stackFileSchema.shape).flatMap((key) => (APPLICABLE_KEYS.includes(key) ? [] : [[key]])),
-    ["external", "ipv4"],
-    ["external", "vipRanges"],
-    ["interfaces", "internal"],
+    ...GENERATED_CONFIG_KEYS,
     ...sortedKeys(machines?.loadBalancers).map((name) => ["machines", "loadBalancers", name, "internal"]),
     ...sortedKeys(vips).flatMap((name) => ["primary", "advertised", "slot"].map((key) => ["vips", name, key])),
   ];

@@ -6,6 +6,7 @@ import type { Fleet } from "../../clients/ssh/fleet";
 import type { Stack } from "../../clients/pulumi/stack";
 import { requireDatabaseCluster } from "../../core/tiers/database/cluster";
 import { databaseCredentialsOf } from "../../core/tiers/database/engines";
+import { readStackConfig } from "../../clients/pulumi/readStackConfig";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import { rootSecretFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions";
@@ -63,7 +64,12 @@ export async function readSecretVersionsFromServers(
   const machines = all.machines.filter(({ name }) => all.sshAccess.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
   const deployedState = parseDeployedState(resources);
-  const loaded = validateAndPlan(await stack.config(), stack.options.name, new Date(), deployedLayout(deployedState));
+  const loaded = validateAndPlan(
+    await readStackConfig(stack),
+    stack.options.name,
+    new Date(),
+    deployedLayout(deployedState),
+  );
   if (!loaded.plan) return { lockedOut: false };
 
   const plan = withSecretVersions(loaded.plan, loaded.secrets, deployedState);

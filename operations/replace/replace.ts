@@ -1,6 +1,8 @@
 import { RUN_ENV_VARIABLES } from "../../core/base/switches";
 import { readDeploymentAuthor } from "../../clients/git";
 import type { ExecOptions } from "../../clients/exec";
+import { readProjectFile } from "../../core/config/readStackFile";
+import { getStackFilePath } from "../../core/config/stackFiles";
 import { findProjectFolder } from "../../clients/project";
 import type { Stack } from "../../clients/pulumi/stack";
 import { parseStackLocks } from "../recover/lock";
@@ -217,14 +219,17 @@ export async function previewReplacement(
     ...(last && wasLastRunInterrupted(deployed)
       ? [`pulumi up ${last.number} did not finish; the replacement will complete it`]
       : []),
-    ...(last &&
-    wasLastRunInterrupted(deployed) &&
-    !isSameRevision(await readDeploymentAuthor(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
+    ...(last && wasLastRunInterrupted(deployed) && !isSameRevision(await readCurrentAuthor(stack), last.by)
       ? [
           "the stack file or the program may have changed since that run, and those changes will be deployed too; see pulumi preview --diff",
         ]
       : []),
   ];
+}
+
+function readCurrentAuthor({ options }: Stack): Promise<RunAuthor> {
+  const folder = findProjectFolder();
+  return readDeploymentAuthor(folder, getStackFilePath(options.name, readProjectFile(folder)));
 }
 
 /** Whether two `pulumi up` runs use the same stack file and commit, with no uncommitted changes. */

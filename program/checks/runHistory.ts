@@ -2,6 +2,8 @@ import { formatRunNote } from "../../core/diff/author";
 import type { RunAuthor, Deployed } from "../../core/diff/deployed";
 import { checkOverwrite } from "../../core/diff/checkOverwrite";
 import type { Problem } from "../../core/config/problems";
+import { readProjectFile } from "../../core/config/readStackFile";
+import { getStackFilePath } from "../../core/config/stackFiles";
 import { exec } from "../../clients/exec";
 import { readDeploymentAuthor, findMissingHistory } from "../../clients/git";
 import type { CloudSession } from "../../clients/openstack/session";
@@ -33,7 +35,8 @@ export async function checkRunHistory(
   overwriteRun: string | undefined,
   openSession: () => Promise<CloudSession>,
 ): Promise<DeploymentHistoryCheck> {
-  const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
+  const folder = process.cwd();
+  const file = getStackFilePath(stack, readProjectFile(folder));
   const ids = servers.filter(isTiedToDatacenter).map(({ machine }) => machine);
   const [author, notes] = await Promise.all([
     readDeploymentAuthor(folder, file),

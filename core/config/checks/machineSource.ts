@@ -6,7 +6,7 @@ import { APP_OPTION_KEYS } from "../../tiers/app/options";
 const MACHINE_SOURCES = ["existing", "openstack"];
 
 /** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. */
-const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
+export const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
   ["clusterName"],
   ["database"],
   ["backup"],

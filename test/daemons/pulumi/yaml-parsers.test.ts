@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { parseStackFile } from "../../../core/config/readStackFile";
+import { parseStackFile, readProjectFile, readStackFile } from "../../../core/config/readStackFile";
 import { Stack } from "../../../clients/pulumi/stack";
 import { scaledRunCount, fc } from "../../support/randomCases";
 import { temporaryFolder } from "../../support/folder";
@@ -81,3 +81,37 @@ test(
     );
   },
 );
+
+test("the defaults in Pulumi.yaml apply as they do in Pulumi", async () => {
+  const project = `name: ha-cluster
+runtime: nodejs
+stackConfigDir: customers
+config:
+  openstack:cloud: shared
+  number: 12
+  overridden: default
+  ha-cluster:list: [a, 1]
+  typed: { type: boolean, default: false }
+  ha-cluster:inherited: { value: { a: "1" } }
+  ha-cluster:inherited.b: "2"
+  hidden: { value: { a: 1 } }
+  nested.own: default
+  nested.empty: default
+  nested.fraction: { value: 0.5 }
+  nested.flag: "true"
+  nested.mode: "0644"
+  nested.list[1]: b
+  new["a.b"].c: [1]
+`;
+  const path = join(folder.path, "customers", "Pulumi.readers.yaml");
+  mkdirSync(join(folder.path, "customers"));
+  writeFileSync(join(folder.path, "Pulumi.yaml"), project);
+  writeFileSync(
+    path,
+    "config:\n  overridden: own\n  hidden: { b: 2 }\n  ha-cluster:nested: { own: 1, empty: '', list: [a] }",
+  );
+  const { raw, cloud, problems } = readStackFile(path, readProjectFile(folder.path));
+  assert.deepEqual([cloud, problems, raw["inherited"]], ["shared", [], { a: "1", b: 2 }]);
+  const inProject = await Stack.openExisting({ ...stack.options, checkout: folder.path, configFile: undefined });
+  assert.deepEqual(raw, await inProject.config());
+});

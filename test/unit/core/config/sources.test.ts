@@ -42,7 +42,7 @@ config:
   });
 
   test("without configuration is empty, and validate reports the missing keys", () => {
-    for (const text of ["", "encryptionsalt: v1:abc\n", "config:\n"])
+    for (const text of ["", "secretsprovider: passphrase\n", "config:\n"])
       assert.deepEqual(parseStackFile(text), { raw: {}, ambiguousValues: [], problems: [] });
   });
 

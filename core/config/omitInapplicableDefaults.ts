@@ -1,0 +1,33 @@
+import { isDeepStrictEqual } from "node:util";
+import { OPENSTACK_ONLY_KEYS } from "./checks/machineSource";
+import { selectOwnKeys } from "./engineValues";
+import { applyProjectDefaults, type ProjectFile } from "./projectDefaults";
+import type { KeyPathSegment } from "./schema/messages";
+import { GENERATED_CONFIG_KEYS } from "./validateOwnConfigStack";
+
+type Section = Record<KeyPathSegment, unknown>;
+
+/**
+ * Removes the project's defaults that a stack of existing hosts would refuse, such as `image`. Pulumi gives them to
+ * every stack, and a stack file cannot unset them.
+ */
+export function omitInapplicableDefaults(raw: Section, project: ProjectFile): Section {
+  if (getAtPath(raw, ["machines", "source"]) !== "existing") return raw;
+  const defaults = selectOwnKeys(applyProjectDefaults({}, project));
+  return [...OPENSTACK_ONLY_KEYS, ...("ownConfig" in raw ? GENERATED_CONFIG_KEYS : [])]
+    .filter(
+      (path) =>
+        getAtPath(raw, path) !== undefined && isDeepStrictEqual(getAtPath(raw, path), getAtPath(defaults, path)),
+    )
+    .reduce(omitPath, raw);
+}
+
+function getAtPath(section: Section, path: KeyPathSegment[]): unknown {
+  return path.reduce<unknown>((parent, key) => (parent as Section | undefined)?.[key], section);
+}
+
+function omitPath(section: Section, [key = "", ...rest]: KeyPathSegment[]): Section {
+  const { [key]: value = {}, ...others } = section;
+  const remaining = rest.length === 0 ? {} : omitPath(value as Section, rest);
+  return Object.keys(remaining).length === 0 ? others : { ...others, [key]: remaining };
+}
