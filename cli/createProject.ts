@@ -1,18 +1,20 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { isMap, isScalar, parse, parseDocument, stringify, type YAMLMap } from "yaml";
-import { readStackFile } from "../core/config/readStackFile";
+import { listProjectDefaults, type ProjectFile } from "../core/config/projectDefaults";
+import { readProjectFile, readStackFile } from "../core/config/readStackFile";
+import { getStackFilePath } from "../core/config/stackFiles";
 import { formatProblems } from "../core/config/problems";
 import { PACKAGE_ROOT } from "../clients/project";
+import { findPassphraseVariable, getPassphrasePath } from "../clients/pulumi/passphrase";
 import { Stack } from "../clients/pulumi/stack";
 import { SUBCOMMANDS } from "./program";
 import { errorMessage } from "./runCommand";
 import type { OwnConfigStack } from "../operations/adopt/generateOwnConfigStack";
 
 const ROOT_SECRET_KEY = "ha-cluster:rootSecret";
-const SCHEMA_COMMENT = "# yaml-language-server: $schema=node_modules/ha-cluster/dist/stack.schema.json";
+const SCHEMA_PATH = "node_modules/ha-cluster/dist/stack.schema.json";
 
 export interface CreateProjectOptions {
   folder: string;
@@ -24,20 +26,23 @@ export interface CreateProjectOptions {
   /** The stack file, configuration files and secrets of existing load balancers, to use instead of the template. */
   adopted?: OwnConfigStack;
   backendUrl?: string;
+  /** Whether to ignore an exported passphrase. */
+  newPassphrase?: boolean;
 }
 
 export interface NewProject {
   createdFiles: string[];
   stackFile: string;
-  /** The folder of the Pulumi state. Undefined if a backend URL was given. */
+  /** The folder of the Pulumi state. Undefined if a backend URL was given, or the project already existed. */
   stateFolder?: string;
   /** The file that holds the Pulumi passphrase. Undefined if the environment already provides a passphrase. */
   passphraseFile?: string;
+  isPassphraseNew: boolean;
   /** The configuration paths of the secrets in `sourceFile` that the new stack could not decrypt. */
   removedSecrets: string[];
 }
 
-/** Creates the files and the stack of a new Pulumi project. If that fails, it removes what it has created. */
+/** Creates a stack, and the Pulumi project unless the folder has one. If that fails, it removes what it has created. */
 export async function createProject({
   folder,
   stackName,
@@ -45,35 +50,45 @@ export async function createProject({
   generatedText,
   adopted,
   backendUrl,
+  newPassphrase,
 }: CreateProjectOptions): Promise<NewProject> {
-  const { PULUMI_BACKEND_URL, PULUMI_CONFIG_PASSPHRASE, PULUMI_CONFIG_PASSPHRASE_FILE } = process.env;
-  const hasPassphrase = PULUMI_CONFIG_PASSPHRASE !== undefined || Boolean(PULUMI_CONFIG_PASSPHRASE_FILE);
-  const passphraseFile = hasPassphrase ? undefined : join(homedir(), `.ha-cluster-${stackName}`);
-  const stateFolder = backendUrl || PULUMI_BACKEND_URL ? undefined : join(folder, "state");
-  const stackFile = `Pulumi.${stackName}.yaml`;
+  const isNewProject = !existsSync(join(folder, "Pulumi.yaml"));
+  const project = readProjectFile(folder);
+  const hasPassphrase = !newPassphrase && findPassphraseVariable(process.env) !== undefined;
+  const passphraseFile = hasPassphrase ? undefined : getPassphrasePath(stackName, process.env);
+  const isPassphraseNew = passphraseFile !== undefined && !existsSync(passphraseFile);
+  const stateFolder = !isNewProject || backendUrl || process.env.PULUMI_BACKEND_URL ? undefined : join(folder, "state");
+  const stackFile = getStackFilePath(stackName, project);
   const { text, removedSecrets } =
-    generatedText !== undefined
-      ? { text: `${SCHEMA_COMMENT}\n${generatedText}`, removedSecrets: [] }
-      : renderStackFile(sourceFile ?? templatePath("stack.yaml"), hasPassphrase);
+    sourceFile === undefined
+      ? { text: generatedText ?? renderTemplate(project), removedSecrets: [] }
+      : copyStackFile(sourceFile, hasPassphrase);
+  const schemaComment = `# yaml-language-server: $schema=${relative(dirname(stackFile), SCHEMA_PATH)}`;
   const files: Record<string, string> = {
-    "Pulumi.yaml": renderProjectFile(stateFolder === undefined ? backendUrl : `file://${stateFolder}`),
+    ...(isNewProject && {
+      "Pulumi.yaml": renderProjectFile(stateFolder === undefined ? backendUrl : `file://${stateFolder}`),
+      "main.js": readFileSync(templatePath("main.js"), "utf8"),
+    }),
     // The JSON Schema requires keys that a stack with `ownConfig` omits, so its stack file does not refer to it.
-    [stackFile]: adopted?.text ?? text,
+    [stackFile]: adopted?.text ?? `${schemaComment}\n${text}`,
     ...adopted?.files,
-    "main.js": readFileSync(templatePath("main.js"), "utf8"),
   };
   const existing = Object.keys(files).filter((name) => existsSync(join(folder, name)));
   if (existing.length > 0)
     throw new Error(
-      `Cannot create a project in ${folder}: it already contains ${existing.join(", ")}. Use an empty folder. To add a stack to an existing project, run: pulumi stack init NAME`,
+      `Cannot create stack ${stackName}: ${folder} already contains ${existing.join(", ")}. ${isNewProject ? "Use an empty folder." : "Choose another name with --stack."}`,
     );
-  if (!existsSync(join(folder, ".gitignore"))) files[".gitignore"] = "/node_modules/\n/state/\n";
+  if (isNewProject && !existsSync(join(folder, ".gitignore"))) files[".gitignore"] = "/node_modules/\n/state/\n";
   const manifestPath = join(folder, "package.json");
   const hasManifest = existsSync(manifestPath);
-  const manifest = withNpmScripts(hasManifest ? readFileSync(manifestPath, "utf8") : '{ "private": true }');
-  const environment = passphraseFile === undefined ? undefined : { PULUMI_CONFIG_PASSPHRASE_FILE: passphraseFile };
+  const manifest =
+    isNewProject && withNpmScripts(hasManifest ? readFileSync(manifestPath, "utf8") : '{ "private": true }');
+  const environment = hasPassphrase
+    ? {}
+    : { PULUMI_CONFIG_PASSPHRASE: undefined, PULUMI_CONFIG_PASSPHRASE_FILE: passphraseFile };
   const stack = await Stack.openExisting({ name: stackName, checkout: folder, environment });
 
+  let isStackCreated = false;
   const createdPaths: string[] = [];
   const createFile = (path: string, content: string, mode?: number): void => {
     const newFolder = mkdirSync(dirname(path), { recursive: true });
@@ -83,13 +98,13 @@ export async function createProject({
   };
   try {
     for (const [name, content] of Object.entries(files)) createFile(join(folder, name), content);
-    if (passphraseFile !== undefined && !existsSync(passphraseFile))
-      createFile(passphraseFile, `${randomBytes(24).toString("base64")}\n`, 0o600);
+    if (isPassphraseNew) createFile(passphraseFile, `${randomBytes(24).toString("base64")}\n`, 0o600);
     if (stateFolder !== undefined && !existsSync(stateFolder)) {
       mkdirSync(stateFolder, { mode: 0o700 });
       createdPaths.push(stateFolder);
     }
     await stack.runOrThrow(["stack", "init", stackName]);
+    isStackCreated = true;
     // Pass the new `rootSecret` on standard input, to keep it out of the process list.
     const input = `v2.${randomBytes(33).toString("base64")}`;
     await stack.runOrThrow(["config", "set", "--secret", ROOT_SECRET_KEY, "--stack", stackName], { input });
@@ -98,14 +113,16 @@ export async function createProject({
         input: value,
       });
   } catch (error) {
+    // Without `gracefulShutdownMessage`, this also runs after Ctrl-C.
+    if (isStackCreated) await stack.pulumi(["stack", "rm", "--yes", stackName], { gracefulShutdownMessage: undefined });
     for (const path of createdPaths) rmSync(path, { recursive: true, force: true });
     throw new Error(`Cannot create stack ${stackName}. The new files were removed again.\n${errorMessage(error)}`, {
       cause: error,
     });
   }
-  writeFileSync(manifestPath, manifest);
-  const createdFiles = [...Object.keys(files), ...(hasManifest ? [] : ["package.json"])];
-  return { createdFiles, stackFile, stateFolder, passphraseFile, removedSecrets };
+  if (manifest) writeFileSync(manifestPath, manifest);
+  const createdFiles = [...Object.keys(files), ...(hasManifest || !manifest ? [] : ["package.json"])];
+  return { createdFiles, stackFile, stateFolder, passphraseFile, isPassphraseNew, removedSecrets };
 }
 
 function templatePath(name: string): string {
@@ -118,8 +135,16 @@ function renderProjectFile(backendUrl: string | undefined): string {
   return stringify({ ...project, ...(backendUrl && { backend: { url: backendUrl } }) }, { lineWidth: 0 });
 }
 
+/** Renders the example stack file, without the values that would override the project's defaults. */
+function renderTemplate(project: ProjectFile): string {
+  const document = parseDocument(readFileSync(templatePath("stack.yaml"), "utf8"));
+  const config = document.get("config") as YAMLMap;
+  for (const { path } of listProjectDefaults(project)) if (config.hasIn(path)) config.deleteIn(path);
+  return document.toString({ lineWidth: 0 });
+}
+
 /** Copies a stack file without `rootSecret`, and without other secrets if the new stack cannot decrypt them. */
-function renderStackFile(sourceFile: string, hasPassphrase: boolean): { text: string; removedSecrets: string[] } {
+function copyStackFile(sourceFile: string, hasPassphrase: boolean): { text: string; removedSecrets: string[] } {
   const { problems } = readStackFile(sourceFile);
   if (problems.length > 0) throw new Error(formatProblems(problems, sourceFile));
   const document = parseDocument(readFileSync(sourceFile, "utf8").replace(/^# yaml-language-server:.*\n/m, ""));
@@ -131,7 +156,7 @@ function renderStackFile(sourceFile: string, hasPassphrase: boolean): { text: st
   const canDecrypt = document.has("encryptedkey") || (document.has("encryptionsalt") && hasPassphrase);
   if (!canDecrypt) document.delete("encryptionsalt");
   const removedSecrets = canDecrypt ? [] : removeSecrets(config);
-  return { text: `${SCHEMA_COMMENT}\n${document.toString({ lineWidth: 0 })}`, removedSecrets };
+  return { text: document.toString({ lineWidth: 0 }), removedSecrets };
 }
 
 /** Removes every `{ secure: … }` value from a map, and returns their paths. */

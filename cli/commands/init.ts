@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, delimiter, join, relative } from "node:path";
 import { parseStackName } from "../../core/config/stackFiles";
 import { PACKAGE_ROOT } from "../../clients/project";
+import { findPassphraseVariable } from "../../clients/pulumi/passphrase";
 import { createProject, type NewProject } from "../createProject";
 import { type CloudChoices, DEFAULT_PRIVATE_RANGE, generateStackFile } from "../generateStackFile";
 import { stackOption } from "../options";
@@ -15,6 +16,7 @@ interface InitOptions extends CloudChoices {
   stack?: string;
   from?: string;
   backend?: string;
+  newPassphrase?: boolean;
   fromHosts?: string[];
   sshKey?: string;
   sshConfig?: string;
@@ -25,11 +27,12 @@ export const subcommand: Subcommand<InitOptions> = {
   define: (command) =>
     command
       .description(
-        `Create a Pulumi project in the current folder, with a commented stack file, a stack and a generated root secret. Overwrites nothing; an existing package.json only gains npm scripts.
+        `Create a stack with a commented stack file and a generated root secret. It joins the Pulumi project in the current folder, or a new one. Overwrites nothing; an existing package.json only gains npm scripts.
 
-Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE. If neither is set, the passphrase is read from ~/.ha-cluster-<stack>, which is generated if it does not exist.`,
+Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE. If neither is set, the passphrase is read from ~/.ha-cluster-<stack>, which is generated if it does not exist. The other commands find that file by themselves.`,
       )
       .addOption(stackOption("the name of the new stack (default: the name in the --from file name, or dev)"))
+      .option("--new-passphrase", "ignore an exported passphrase, and give the stack its own")
       .option(
         "--from <file>",
         "start from a copy of this stack file. Its other secrets are kept if its passphrase is set; the root secret is always new",
@@ -73,16 +76,18 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
         `with --cloud: the range for the cluster's two private networks (default: ${DEFAULT_PRIVATE_RANGE})`,
       )
       .option("--accept-shared-zone", "with --cloud: accept a cloud with fewer than three availability zones"),
-  exitCodes: { 0: "the project was created", 1: "the project could not be created", 2: "invalid usage" },
+  exitCodes: { 0: "the stack was created", 1: "the stack could not be created", 2: "invalid usage" },
   errorExitCode: 1,
   run: runInitSubcommand,
 };
 
 async function runInitSubcommand(options: InitOptions): Promise<number> {
-  const { stack, from, backend, fromHosts, sshKey, sshConfig, files, ...choices } = options;
+  const { stack, from, backend, newPassphrase, fromHosts, sshKey, sshConfig, files, ...choices } = options;
   const stackName = stack ?? parseStackName(basename(from ?? "")) ?? "dev";
   if (!/^\w[\w.-]*$/.test(stackName))
     throw new UsageError(`invalid stack name "${stackName}". Use letters, digits, hyphens, underscores and periods.`);
+  if (backend !== undefined && existsSync("Pulumi.yaml"))
+    throw new UsageError("this folder already has a project, whose stacks share one backend. Leave out --backend.");
   if (backend !== undefined && process.env.PULUMI_BACKEND_URL)
     throw new UsageError("PULUMI_BACKEND_URL would override --backend. Unset the variable, or leave out the option.");
   if (Object.keys(choices).length > 0 && (choices.cloud === undefined || !choices.sshFrom || from !== undefined))
@@ -98,6 +103,7 @@ async function runInitSubcommand(options: InitOptions): Promise<number> {
     generatedText: generated?.text,
     adopted,
     backendUrl: backend,
+    newPassphrase,
   });
   for (const warning of (generated ?? adopted)?.warnings ?? []) console.error(`Warning: ${warning.trim()}`);
   return printAndReturnExitCode(describeProject(stackName, project, from === undefined && !generated && !adopted), 0);
@@ -115,7 +121,14 @@ async function readHosts(stackName: string, options: InitOptions): Promise<OwnCo
   const hosts = files
     ? fromHosts.map((host, index) => readLoadBalancerFromFolder(host, files[index]!, `lb${index + 1}`))
     : await Promise.all(fromHosts.map((host) => readLoadBalancerOverSsh(host, sshKey, sshConfig)));
-  return generateOwnConfigStack(stackName, hosts, readFileSync(sshKey, "utf8"));
+  const folder = existsSync("Pulumi.yaml") ? `load-balancers-${stackName}` : undefined;
+  return generateOwnConfigStack(stackName, hosts, readFileSync(sshKey, "utf8"), folder);
+}
+
+function describePassphrase({ passphraseFile, isPassphraseNew }: NewProject): string {
+  return passphraseFile === undefined
+    ? `The stack reuses the passphrase from ${findPassphraseVariable(process.env)!}. To give a stack its own, create it with --new-passphrase.`
+    : `The passphrase is in ${passphraseFile}${isPassphraseNew ? "" : ", which already existed"}. Keep a copy: the secrets cannot be decrypted without it.`;
 }
 
 function describeProject(stackName: string, project: NewProject, hasExampleValues: boolean): string {
@@ -125,7 +138,9 @@ function describeProject(stackName: string, project: NewProject, hasExampleValue
   const steps = [
     !existsSync(join("node_modules", "ha-cluster")) && "npm install TARBALL_OR_GIT_URL  # the ha-cluster package",
     !isPulumiOnPath && `eval "$(${quoteIfNeeded(toolchainScript)})"  # in every new shell`,
-    passphraseFile && `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteIfNeeded(passphraseFile)}  # in every new shell`,
+    passphraseFile && process.env.PULUMI_CONFIG_PASSPHRASE !== undefined && "unset PULUMI_CONFIG_PASSPHRASE",
+    passphraseFile &&
+      `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteIfNeeded(passphraseFile)}  # for pulumi, in every new shell`,
     hasExampleValues && `\${EDITOR:-vi} ${stackFile}  # enter your cloud, zones and addresses`,
     ...removedSecrets.map((path) => `pulumi config set --secret --path ${quoteIfNeeded(path)} < FILE`),
     "npx ha-cluster plan",
@@ -133,9 +148,8 @@ function describeProject(stackName: string, project: NewProject, hasExampleValue
     "npx ha-cluster status",
   ];
   return [
-    `Created stack ${stackName} with a new root secret, and these files: ${createdFiles.join(", ")}`,
-    passphraseFile &&
-      `The passphrase is in ${passphraseFile}. Keep a copy: the secrets cannot be decrypted without it.`,
+    `Created and selected stack ${stackName} with a new root secret, and these files: ${createdFiles.join(", ")}`,
+    describePassphrase(project),
     stateFolder && `The Pulumi state is stored in ${stateFolder}. Include that folder in your backups.`,
     removedSecrets.length > 0 && "Some secrets could not be copied without their passphrase. Set them as shown below.",
     "\nNext steps:",

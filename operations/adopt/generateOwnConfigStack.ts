@@ -14,8 +14,6 @@ import { collectOwnFiles } from "./collectOwnFiles";
 import { listPossibleSecrets } from "./extractSecrets";
 import type { FoundLoadBalancer } from "./readLoadBalancer";
 
-const FOLDER = "load-balancers";
-
 /** A well-formed host key that no host has. `ha-cluster plan` accepts it, and every login fails. */
 const PLACEHOLDER_HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
@@ -34,6 +32,7 @@ export function generateOwnConfigStack(
   stackName: string,
   found: readonly FoundLoadBalancer[],
   privateKey: string,
+  folder = "load-balancers",
 ): OwnConfigStack {
   // A rollout changes the first host last, so the host that is normally the VRRP master comes first.
   const hosts = found
@@ -41,7 +40,7 @@ export function generateOwnConfigStack(
     .sort((a, b) => b.vips[0]!.priority - a.vips[0]!.priority);
   const allVips = hosts.flatMap((host) => host.vips);
   const vips = allVips.filter((vip) => vip === allVips.find(({ address }) => address === vip.address));
-  const { files, secrets } = collectOwnFiles(hosts, FOLDER);
+  const { files, secrets } = collectOwnFiles(hosts, folder);
   const device = vips[0]!.interface;
   const config = {
     machines: {
@@ -50,7 +49,7 @@ export function generateOwnConfigStack(
     },
     interfaces: { external: device },
     vips: Object.fromEntries(vips.map(({ address }, index) => [`vip${index + 1}`, { ipv4: address }])),
-    ownConfig: { folder: FOLDER },
+    ownConfig: { folder },
   };
   const withSecrets = { ...config, machines: { ...config.machines, privateKey }, rootSecret: new EncryptedSecret() };
   const { problems } = validate(withSecrets, stackName);
@@ -59,14 +58,14 @@ export function generateOwnConfigStack(
     .filter(({ path }) => path === HAPROXY_CONFIG_PATH)
     .flatMap(({ source, text }) => [...warnIpv4OnlyRules(parseHaproxy(splitConfigLines(source, text)), [], files)]);
   return {
-    text: renderStackFile(config, vips),
+    text: renderStackFile(config, vips, folder),
     files: Object.fromEntries(files.map(({ source, text }) => [source, text])),
     secrets: {
       "machines.privateKey": privateKey,
       ...Object.fromEntries(Object.entries(secrets).map(([name, value]) => [`ownConfig.secrets.${name}`, value])),
     },
     warnings: [
-      `Secrets moved into the stack file: ${Object.keys(secrets).join(", ") || "none"}. Check ${FOLDER}/ for others before you commit it.`,
+      `Secrets moved into the stack file: ${Object.keys(secrets).join(", ") || "none"}. Check ${folder}/ for others before you commit it.`,
       ...files
         .flatMap(({ source, text }) => listPossibleSecrets(splitConfigLines(source, text)))
         .map(
@@ -158,10 +157,10 @@ function listHostWarnings({ hostname, facts }: FoundLoadBalancer, ownDevice: str
   ].filter((warning) => typeof warning === "string");
 }
 
-function renderStackFile(config: Record<string, object>, vips: readonly OwnVip[]): string {
+function renderStackFile(config: Record<string, object>, vips: readonly OwnVip[], folder: string): string {
   const entries = Object.entries(config).map(([key, value]) => [PULUMI_CONFIG_PREFIX + key, value] as const);
   const document = new Document({ config: Object.fromEntries(entries) });
-  document.commentBefore = ` HAProxy and keepalived run the files in ${FOLDER}/. To add IPv6, see docs/own-config.md.`;
+  document.commentBefore = ` HAProxy and keepalived run the files in ${folder}/. To add IPv6, see docs/own-config.md.`;
   for (const [index, vip] of vips.entries()) {
     const node = document.getIn(["config", `${PULUMI_CONFIG_PREFIX}vips`, `vip${index + 1}`]) as YAMLMap;
     node.commentBefore = ` In keepalived.conf: ${vip.instance} on ${vip.interface}, virtual_router_id ${vip.routerId}, advert_int ${vip.advertInterval}`;

@@ -85,7 +85,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
     assert.match(files[0]!, /"ha-cluster": "file:/);
     const { code, stderr } = await runInstalled(project, ["init", "--stack", "acme"], env);
     assert.equal(code, 1);
-    assert.match(stderr, /already contains Pulumi\.yaml, Pulumi\.acme\.yaml, main\.js/);
+    assert.match(stderr, /already contains Pulumi\.acme\.yaml\. Choose another name/);
     assert.deepEqual(read(), files);
   });
 
@@ -105,8 +105,9 @@ describe("the package, installed from the `npm pack` tarball", () => {
     const wrong = await init("copy", "wrong");
     assert.deepEqual([wrong.code, readdirSync(wrong.cwd)], [1, []], wrong.stderr);
 
-    const { cwd, variables, stderr, code } = await init("copy", "lab");
+    const { cwd, variables, stdout, stderr, code } = await init("copy", "lab");
     assert.equal(code, 0, stderr);
+    assert.match(stdout, /reuses the passphrase from PULUMI_CONFIG_PASSPHRASE\. .*--new-passphrase/);
     const get = (key: string) => execOrThrow("pulumi", ["config", "get", "--path", key], { cwd, env: variables });
     assert.match(await get("certificates.www.privateKey"), /PRIVATE KEY/);
     assert.match(await get("rootSecret"), /^v2\./);
@@ -162,6 +163,14 @@ describe("the package, installed from the `npm pack` tarball", () => {
       shipped.filter((path) => !existsSync(join(installed, "dist", path))),
       [],
     );
+  });
+
+  test("init adds a stack with its own passphrase, which commands find unless another one is exported", async () => {
+    assert.match(await succeed("init", "--stack", "beta", "--new-passphrase"), /these files: Pulumi\.beta\.yaml\n/);
+    const preflight = async (file?: string) =>
+      (await runInstalled(project, ["preflight", "--json"], { ...env, PULUMI_CONFIG_PASSPHRASE_FILE: file })).stderr;
+    assert.match(await preflight(passphraseFile), /PULUMI_CONFIG_PASSPHRASE_FILE is not for stack beta/);
+    assert.match(await preflight(), /stack beta creates its servers in OpenStack/);
   });
 
   test("the type declarations accept a correct program and reject a misspelled output", async () => {
