@@ -10,7 +10,7 @@ const requireModule = createRequire(__filename);
 
 /** The subcommands with their summaries, in the order of the help. Each is a file in cli/commands/. */
 export const SUBCOMMANDS: Record<string, string> = {
-  init: "Create a Pulumi project for a new cluster in the current folder",
+  init: "Create a stack for a new cluster, in a new or existing project",
   plan: "Validate a stack file and show what it would change",
   preflight: "Check the hosts or the cloud before the first deployment",
   status: "Show the state of the running cluster on one screen",
@@ -30,6 +30,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   "import-files": "Copy a local folder into a shared folder",
   recover: "Recover from an interrupted run or a lost database quorum",
   drill: "Cause a failover on purpose and measure it",
+  fleet: "Check or change all stacks of the project",
   demo: "Build a demo cluster in a cloud on this machine",
 };
 

@@ -21,6 +21,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 11 },
   imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 12 },
   operations: { description: "`verify`, `patch`, `replace` and several operators", minutes: 17 },
+  fleet: { description: "Three customers in one project, from the installed package", minutes: 4 },
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 23 },
   servers: { description: "Changing flavors, zones and datacenters", minutes: 21 },
   security: { description: "Rotating secrets, SSH access, database TLS and hostile traffic", minutes: 29 },

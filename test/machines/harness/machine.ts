@@ -201,7 +201,7 @@ export class Machine {
   }
 
   /** Use only before boot. Files of a running machine must be written from inside it. */
-  private write(path: string, text: string, mode = 0o644): void {
+  write(path: string, text: string, mode = 0o644): void {
     mkdirSync(dirname(join(this.root, path)), { recursive: true });
     writeFileSync(join(this.root, path), text, { mode });
   }
