@@ -2,6 +2,7 @@ import { checkChange } from "./program/checkChange";
 import { type ClusterOutputs, declareCluster } from "./program/declareCluster";
 import { declareRoutedCluster } from "./program/declareRoutedCluster";
 import { loadStack } from "./program/loadStack";
+import { lockCluster } from "./program/lockCluster";
 import { readRunOptions } from "./program/options";
 import { prepareCloud } from "./program/prepareCloud";
 
@@ -13,7 +14,7 @@ import { prepareCloud } from "./program/prepareCloud";
 export = async (config?: Record<string, unknown>): Promise<ClusterOutputs> => {
   const options = readRunOptions(process.env);
   const stack = await loadStack(options, config);
-  const diff = await checkChange(stack, options);
+  const diff = await lockCluster(stack, options, checkChange(stack, options));
   const prepared = await prepareCloud(stack, diff, options);
   if (stack.plan.external.routed) return declareRoutedCluster(stack, prepared, options);
   return declareCluster(stack, prepared, options);

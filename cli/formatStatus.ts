@@ -1,3 +1,4 @@
+import { describeLockHolder } from "../clients/lock/lockHolder";
 import { formatColumns } from "../core/base/columns";
 import { formatUtcMinute } from "../core/base/formatUtcMinute";
 import type { StatusSection } from "../operations/status/page/renderStatusPage";
@@ -16,6 +17,7 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
   const sections = [...formatStatusSection("Server problems", problems), ...listStatusSections(status, now)];
   return [
     `Stack ${stackName}`,
+    ...(status.operation ? [`Locked by ${describeLockHolder(status.operation)}`] : []),
     ...(status.alerts ? [formatAlerts(status.alerts)] : []),
     ...sections.map(({ title, rows, notes = [] }) =>
       [title, ...(rows.length === 0 ? [] : formatColumns(rows)), ...notes].join("\n  "),

@@ -4,6 +4,7 @@ import { detectDeployedDatabaseEngine } from "../core/tiers/database/engines";
 import { readDeployedCluster, openSshToDeployedServers } from "../clients/pulumi/deployed";
 import { openSelectedStack, type StackSelection } from "./options";
 import { notDeployedMessage } from "./runCommand";
+import { type OperationWords, withOperationLock } from "./withOperationLock";
 
 /** The servers that take and restore backups. */
 export interface BackupServers {
@@ -16,28 +17,36 @@ export interface BackupServers {
   findNodes: (store: string | undefined) => Promise<BackupNodes>;
 }
 
-/** Connects to the backup servers and runs `action`. Work that has started on a server continues after a signal. */
+/**
+ * Connects to the backup servers and runs `action`. Work that has started on a server continues after a signal.
+ *
+ * @param operation given if `action` needs the operation lock
+ */
 export async function withBackupServers(
   selection: StackSelection,
   action: (servers: BackupServers) => Promise<number>,
+  operation?: OperationWords,
 ): Promise<number> {
   const stack = await openSelectedStack(selection);
   const stackName = stack.options.name;
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stackName));
   const fleet = openSshToDeployedServers(deployed, { ownSession: true });
-  try {
+  const run = async (): Promise<number> => {
     const databaseNodes = await awaitUnlessInterrupted(queryBackupNodes(fleet, deployed.machines));
     const engine = detectDeployedDatabaseEngine(deployed.machines.flatMap(({ files }) => files))!.name;
     const findNodes = async (store: string | undefined) =>
       store === undefined ? databaseNodes : awaitUnlessInterrupted(queryBackupNodes(fleet, deployed.machines, store));
-    return await action({
+    return action({
       stackName,
       databaseNodes,
       engine,
       stores: listStoresWithBackups(deployed.machines),
       findNodes,
     });
+  };
+  try {
+    return await (operation ? withOperationLock(stack, deployed, operation, run) : run());
   } finally {
     await fleet.close();
   }

@@ -9,6 +9,7 @@ export interface RunOptions {
   /** True for `pulumi preview` and `ha-cluster recover`: this program changes nothing and connects to no server. */
   isReadOnly: boolean;
   isTargetedRun: boolean;
+  isLockHeld: boolean;
   lostServers: string[];
   serversToReplace: string[];
   rebuiltServers: string[];
@@ -40,6 +41,7 @@ export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
     isRecoveryRun,
     isReadOnly: isPreview || isRecoveryRun,
     isTargetedRun: isOn("targetedRun"),
+    isLockHeld: isOn("lockHeld"),
     lostServers: list("lostServers"),
     serversToReplace: list("serversToReplace"),
     rebuiltServers: list("rebuiltServers"),

@@ -23,6 +23,7 @@ import { listDrillTargets, listDrillVips } from "../../operations/drill/targets"
 import { resolveCloudAccess } from "../../clients/openstack/session";
 import { findDataServiceUnderTest, mayLoseWrites } from "../../operations/drill/writes";
 import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
+import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import { Stack } from "../../clients/pulumi/stack";
 import type { TrafficOptions } from "../../operations/traffic/traffic";
 import { validateAndPlan } from "../../core/plan/load";
@@ -31,6 +32,7 @@ import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, createMinimumNumberParser, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface DrillOptions extends StackSelection {
   fault: string;
@@ -96,7 +98,9 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   const folder = createPrivateFolder("drill");
   const fleet = await Fleet.open(stack);
   try {
-    return await runDrill({ stackName, plan, lab, provider, fleet, certificateFolder: folder }, options);
+    return await withOperationLock(stack, await readDeployedCluster(stack), ["drill", options.fault], () =>
+      runDrill({ stackName, plan, lab, provider, fleet, certificateFolder: folder }, options),
+    );
   } finally {
     await fleet.close();
     rmSync(folder, { recursive: true, force: true });

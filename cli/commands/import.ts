@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { findImportTarget, importDump, unblockApplicationsAfterImport } from "../../operations/backup/importDump";
 import { checkDumpFile } from "../../operations/backup/readDump";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
@@ -8,6 +8,7 @@ import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface ImportCommandOptions extends StackSelection {
   database: string;
@@ -44,22 +45,25 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     const deployed = await readDeployedCluster(stack);
     if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
     const fleet = openSshToDeployedServers(deployed, { ownSession: true });
-    try {
-      const target = await awaitUnlessInterrupted(findImportTarget(fleet, deployed.machines, database));
-      if (file === undefined) return printAndReturnExitCode(await unblockApplicationsAfterImport(target), 0);
-      await importDump(file, target, {
-        replace,
-        skipEndCheck,
-        print: (text) => console.log(text),
-        confirm: async (warning) => {
-          console.log(`Stack ${stack.options.name}: ${warning}`);
-          return yes || confirm();
-        },
-        signal: interruptSignal,
-      });
-      return 0;
-    } finally {
-      await fleet.close();
-    }
+    return withOperationLock(
+      stack,
+      deployed,
+      ["import", file ? basename(file) : "--reopen", `--database ${database}`],
+      async () => {
+        const target = await awaitUnlessInterrupted(findImportTarget(fleet, deployed.machines, database));
+        if (file === undefined) return printAndReturnExitCode(await unblockApplicationsAfterImport(target), 0);
+        await importDump(file, target, {
+          replace,
+          skipEndCheck,
+          print: (text) => console.log(text),
+          confirm: async (warning) => {
+            console.log(`Stack ${stack.options.name}: ${warning}`);
+            return yes || confirm();
+          },
+          signal: interruptSignal,
+        });
+        return 0;
+      },
+    ).finally(() => fleet.close());
   },
 };

@@ -22,6 +22,7 @@ import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface PatchOptions extends StackSelection {
   only?: string[];
@@ -54,7 +55,7 @@ Each server is drained, updated and, if needed, rebooted. The whole cluster must
       .allowExcessArguments(),
   exitCodes: {
     0: "success, or nothing to do",
-    1: "the cluster is unhealthy, an update failed, or you cancelled",
+    1: "the cluster is unhealthy or locked, an update failed, or you cancelled",
     2: "invalid usage, or a server could not be inspected",
   },
   errorExitCode: 2,
@@ -75,7 +76,8 @@ async function runPatchSubcommand(options: PatchOptions, args: string[]): Promis
   if (typeof servers === "string") return printAndReturnExitCode(servers, 2);
   const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   try {
-    return await patchServers({ stackName, deployed, servers, fleet }, options);
+    const patch = () => patchServers({ stackName, deployed, servers, fleet }, options);
+    return await (options.dryRun ? patch() : withOperationLock(stack, deployed, ["patch", ...names], patch));
   } finally {
     await fleet.close();
   }

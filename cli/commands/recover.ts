@@ -3,13 +3,14 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { adviseAfterRecovery } from "../../operations/recover/adviseAfterRecovery";
 import { recoverDatabase, RecoveryRefusedError } from "../../operations/recover/database";
 import { recoverStackState } from "../../operations/recover/run";
-import { readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { Nova } from "../../clients/openstack/nova";
 import { openCloudSessionForStack } from "../../clients/openstack/session";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface RecoverOptions extends StackSelection {
   unlock?: boolean;
@@ -45,7 +46,11 @@ export const subcommand: Subcommand<RecoverOptions> = {
     if (target === "run" && options.lost) throw new UsageError("--lost applies only to `recover database`");
     if (target === "database" && options.unlock) throw new UsageError("--unlock applies only to `recover run`");
     const stack = await openSelectedStack(options);
-    return target === "run" ? recoverPulumiState(stack, options) : recoverDatabaseQuorum(stack, options);
+    if (target === "run") return recoverPulumiState(stack, options);
+    const deployed = await readDeployedCluster(stack);
+    return withOperationLock(stack, deployed, ["recover", "database"], () =>
+      recoverDatabaseQuorum(stack, deployed, options),
+    );
   },
 };
 
@@ -65,8 +70,11 @@ async function recoverPulumiState(stack: Stack, { unlock = false }: RecoverOptio
   );
 }
 
-async function recoverDatabaseQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
-  const deployed = await readDeployedCluster(stack);
+async function recoverDatabaseQuorum(
+  stack: Stack,
+  deployed: DeployedCluster,
+  { lost = [], yes = false }: RecoverOptions,
+): Promise<number> {
   const fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const readServerStatus = async (id: string, name: string) =>
     new Nova(await openCloudSessionForStack(stack, deployed)).findServerStatus(id, name);

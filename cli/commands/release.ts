@@ -17,6 +17,7 @@ import { addStackOptions, jsonOption, openSelectedStack } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../withDeployKey";
+import { withOperationLock } from "../withOperationLock";
 
 interface ReleaseOptions extends DeployKeySelection {
   to?: string;
@@ -58,7 +59,8 @@ function runWithDeployKey({ to, json, ...selection }: ReleaseOptions): Promise<n
 }
 
 async function runWithStack(options: ReleaseOptions): Promise<number> {
-  const deployed = await readDeployedCluster(await openSelectedStack(options));
+  const stack = await openSelectedStack(options);
+  const deployed = await readDeployedCluster(stack);
   const appServers = deployed.machines.filter(({ role }) => role === "app-server");
   const groups = [...new Set(appServers.map(getAppGroupName))];
   const groupList = groups.join(", ") || "none";
@@ -68,7 +70,7 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
   if (options.to !== undefined && group === undefined)
     return printAndReturnExitCode(`--to needs --group. The stack's groups: ${groupList}`, 2);
   const fleet = openSshToDeployedServers(deployed);
-  try {
+  const listOrSwitch = async (): Promise<number> => {
     const selected = appServers.filter((server) => group === undefined || getAppGroupName(server) === group);
     const results = await awaitUnlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
     const errors = results.filter((result) => typeof result === "string");
@@ -81,6 +83,10 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
       if (code !== 0) throw new DeployStepError(`${name}: ${output}`);
       return output;
     });
+  };
+  try {
+    if (options.to === undefined) return await listOrSwitch();
+    return await withOperationLock(stack, deployed, ["release", options.to], listOrSwitch);
   } finally {
     await fleet.close();
   }

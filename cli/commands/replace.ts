@@ -7,12 +7,14 @@ import {
   previewReplacement,
   recreateServer,
 } from "../../operations/replace/replace";
-import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
-import { runVerification } from "../../operations/verify/verify";
+import type { Stack } from "../../clients/pulumi/stack";
+import { type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import { runVerification, type VerifyResult } from "../../operations/verify/verify";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, createHiddenFlagAlias, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface ReplaceOptions extends StackSelection {
   skipDecommission?: boolean;
@@ -43,10 +45,21 @@ Refused if the remaining servers can't keep the service up: the other database n
 };
 
 async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise<number> {
-  const { skipDecommission = false, newVolume = false } = options;
   const stack = await openSelectedStack(options);
   const before = await runVerification(stack);
   const target = findReplacementTarget(name!, before.deployed);
+  return withOperationLock(stack, before.deployed, ["replace", target.name], () =>
+    replaceIfSafe(stack, target, before, options),
+  );
+}
+
+async function replaceIfSafe(
+  stack: Stack,
+  target: DeployedMachine,
+  before: VerifyResult,
+  options: ReplaceOptions,
+): Promise<number> {
+  const { skipDecommission = false, newVolume = false } = options;
   const refusal = checkReplacementSafety(target, before, { skipDecommission, newVolume });
   if (refusal !== undefined) return printAndReturnExitCode(`Nothing was changed: ${refusal}`, 1);
   try {

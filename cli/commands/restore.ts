@@ -62,8 +62,18 @@ export const subcommand: Subcommand<RestoreOptions> = {
   run: async (options) => {
     validateRestoreOptions(options);
     const time = options.at === undefined ? undefined : parseRestoreTimeOption(options.at);
-    return withBackupServers(options, (servers) =>
-      options.reopen ? unblockApplicationsAfterRestore(servers, options) : restoreBackup(servers, options, time),
+    return withBackupServers(
+      options,
+      (servers) =>
+        options.reopen ? unblockApplicationsAfterRestore(servers, options) : restoreBackup(servers, options, time),
+      [
+        "restore",
+        options.from,
+        options.at,
+        options.database,
+        options.asCopy && "--as-copy",
+        options.reopen && "--reopen",
+      ],
     );
   },
 };

@@ -22,6 +22,7 @@ import {
 } from "../options";
 import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface ServerOptions extends StackSelection {
   seconds: number;
@@ -85,7 +86,9 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
     if (action === "ready") return (await returnToRotation(servers, seconds, actions)) ? 0 : 1;
     const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: toShellWord(getOperatorName()) };
     const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));
-    return (await drainServers(records, { seconds, force }, actions)) ? 0 : 1;
+    return await withOperationLock(stack, deployed, ["server", "drain", ...servers], async () =>
+      (await drainServers(records, { seconds, force }, actions)) ? 0 : 1,
+    );
   } finally {
     await fleet.close();
   }

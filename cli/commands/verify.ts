@@ -9,6 +9,7 @@ import {
 import { runVerification } from "../../operations/verify/verify";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withOperationLock } from "../withOperationLock";
 
 interface VerifyOptions extends StackSelection {
   json?: boolean;
@@ -56,14 +57,18 @@ async function verifyCluster(options: VerifyOptions): Promise<number> {
   if (hasRepairableFindings(first) && !json) printResult(first);
   const printProgress = (text: string): void => console.error(text);
   const echo = (text: string) => process.stderr.write(text);
-  const { last, failed } = await repairUntilVerified(first, {
-    verify: () => runTimedVerification(stack),
-    repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, log: printProgress, echo }),
-    log: printProgress,
-  });
-  printResult(last);
-  const { findings } = last.verifyResult;
-  return failed ? getVerifyExitCode(findings) || 1 : getVerifyExitCode(findings, strict);
+  const repair = async (): Promise<number> => {
+    const { last, failed } = await repairUntilVerified(first, {
+      verify: () => runTimedVerification(stack),
+      repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, log: printProgress, echo }),
+      log: printProgress,
+    });
+    printResult(last);
+    const { findings } = last.verifyResult;
+    return failed ? getVerifyExitCode(findings) || 1 : getVerifyExitCode(findings, strict);
+  };
+  if (!hasRepairableFindings(first)) return repair();
+  return withOperationLock(stack, first.verifyResult.deployed, ["verify", "--repair"], repair);
 }
 
 async function runTimedVerification(stack: Stack): Promise<TimedVerification> {

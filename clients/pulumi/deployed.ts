@@ -3,6 +3,7 @@ import type { FloatingIps } from "../../core/config/spec";
 import { FLOATING_IP_TYPE, parseFloatingIps } from "../../core/diff/parseFloatingIps";
 import type { RolloutRecord } from "../../core/diff/rollout";
 import { type ClusterOutputs, Fleet, type FleetOptions } from "../ssh/fleet";
+import type { SshServer } from "../ssh/sshPool";
 import type { Stack } from "./stack";
 import { buildRecordByRole, type Role } from "../../core/plan/servers";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
@@ -103,6 +104,8 @@ export interface DeployedCluster {
   /** The last `pulumi up` and whether it finished. Undefined if an older ha-cluster recorded no author. */
   last?: { number: number; by: RunAuthor; ended: boolean };
   sshAccess: SshAccess;
+  /** The servers that have been deployed to, with their recorded connections. */
+  sshServers?: SshServer[];
   cloud: {
     /** Whether the stack has any OpenStack resources. */
     used: boolean;
@@ -174,6 +177,9 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
     ...(rollout?.by && { last: { number: rollout.number, by: rollout.by, ended } }),
     floatingIps: parseFloatingIps(live),
     sshAccess: buildSshAccess(connections),
+    sshServers: machines
+      .filter(({ name }) => connections.has(name))
+      .map(({ name, role }) => ({ name, role, connection: connections.get(name)! })),
     cloud: {
       used: usesCloud,
       provider: ofType("pulumi:providers:openstack")[0]?.inputs ?? {},

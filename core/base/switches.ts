@@ -26,6 +26,8 @@ export const RUN_ENV_VARIABLES = {
    * may have created.
    */
   recoveryRun: "HA_CLUSTER_RECOVERS",
+  /** Set by a command that holds the operation lock for the `pulumi up` that it starts. */
+  lockHeld: "HA_CLUSTER_LOCK_HELD",
 } as const;
 
 /** Former names of the environment variables, which are still accepted. The current name wins if both are set. */

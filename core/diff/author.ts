@@ -26,8 +26,13 @@ export function assignConfigAuthors(
   );
 }
 
-function formatAuthorAndCommit({ who, commit, changed }: RunAuthor): string {
-  return toShellWord(commit === undefined ? who : `${who}:${commit.slice(0, 10)}${changed === true ? "+" : ""}`);
+function formatAuthorAndCommit(by: RunAuthor): string {
+  return toShellWord([by.who, formatShortCommit(by)].filter(Boolean).join(":"));
+}
+
+/** Abbreviates a run's commit, with `+` for uncommitted changes. */
+export function formatShortCommit({ commit, changed }: RunAuthor): string | undefined {
+  return commit && `${commit.slice(0, 10)}${changed === true ? "+" : ""}`;
 }
 
 /** Replaces every character that is not safe in an unquoted shell argument. */

@@ -4,6 +4,8 @@ import { quoteForShell } from "../../core/base/shell";
 import { runSshSession, ServerUnreachableError } from "../../clients/ssh/sshSession";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { AppServerAccess } from "./appServerAccess";
+import { getOperatorName } from "../../clients/git";
+import { toShellWord } from "../../core/diff/author";
 
 const EXEC_SCRIPT = `${SERVER_SCRIPTS_DIR}/exec-over-ssh.sh`;
 const OUTDATED_SCRIPTS_MESSAGE = "The scripts on this server are too old for ha-cluster exec. Run: pulumi up";
@@ -18,7 +20,7 @@ export async function execInApp({ servers, sshAccess, jumpHosts }: AppServerAcce
   const command = [
     `[ -e ${EXEC_SCRIPT} ] || { echo '${OUTDATED_SCRIPTS_MESSAGE}' >&2; exit ${SSH_FAILURE_EXIT_CODE}; };`,
     // The parent of the login shell is the sshd process of this connection.
-    `exec sudo -n ${EXEC_SCRIPT} "$PPID"`,
+    `exec sudo -n env OPERATOR=${toShellWord(getOperatorName())} ${EXEC_SCRIPT} "$PPID"`,
     ...(args.length > 0 ? args : ["bash"]).map(quoteForShell),
   ];
   // A remote terminal would merge stderr into stdout, and alter redirected data.

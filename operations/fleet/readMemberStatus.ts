@@ -6,7 +6,6 @@ import type { FleetMember } from "./fleetMember";
 /** The output of `ha-cluster status --json`. */
 export type StatusJson = ClusterStatus & {
   lastUp?: DeployedCluster["last"];
-  operation?: { command: string; who: string; since: string };
 };
 
 export interface MemberStatus extends StackOutcome {

@@ -1,5 +1,6 @@
 import { buildShowDatabaseWriterCommand } from "../../clients/haproxyStats";
 import { checkAcmeCertificates } from "../verify/checks/acme";
+import { type LockHolder, parseLockHolder } from "../../clients/lock/lockHolder";
 import { holdsVip } from "../../clients/vipHolders";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
@@ -20,6 +21,8 @@ export interface ClusterStatus {
   /** Absent without `monitoring.alerts`. */
   alerts?: AlertStatus;
   servers: ClusterServerStatus[];
+  /** The operation that holds the lock, if any. */
+  operation?: Omit<LockHolder, "id">;
   /** Each VIP with the reachable load balancers that hold it. There should be exactly one. */
   vips: { address: string; floatingIp?: string; holders: string[] }[];
   /** The load balancer that `backends` and the database writer were read from: the active one, if it is reachable. */
@@ -101,8 +104,12 @@ export function summarizeStatus(
   const findLook = (name: string): InspectedServer | undefined =>
     inspections.find(({ machine }) => machine.name === name);
   const writer = findDatabaseWriter(backends, getDatabaseBackendName({ machines }), recordedWriter);
+  const holder = inspections
+    .map(({ facts }) => parseLockHolder(facts.runtimeStatusFiles.get("operation")))
+    .find(Boolean);
   return {
     servers: listServerStatuses(machines, inspections),
+    ...(holder && { operation: { command: holder.command, who: holder.who, since: holder.since } }),
     vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
       address,
       ...(address in floatingIps && { floatingIp: floatingIps[address] }),

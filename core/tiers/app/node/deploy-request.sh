@@ -35,7 +35,7 @@ run_app_command() {
         set -- "$@" "${argument%.}"
     done
     logger -t ha-deploy -- "$deployer: exec $*"
-    exec "$HERE/exec-over-ssh.sh" "$sshd_pid" "$@"
+    exec env OPERATOR="$deployer" "$HERE/exec-over-ssh.sh" "$sshd_pid" "$@"
 }
 
 print_app_logs() {

@@ -19,19 +19,39 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=role-app-server.sh # sourced through roles.sh
 . "$HERE/roles.sh"
 . "$HERE/deploy-upload.sh"
+. "$HERE/record-operation.sh"
 
 LOCK_HOLDER_FILE=$RUN/deployer
+OPERATION_LOCK=$RUN/operation # see operation-lock.pl
 LOCK_WAIT_SECONDS=1800 # enough for another deployment's build and migration
 
+wait_for_operation() {
+    ! flock -sn "$OPERATION_LOCK" true || return 0
+    log "waiting for $(awk '{ print "the", ($5 == "up" ? "pulumi up" : $5), "that", $4, "started at", substr($3, 12, 8), "UTC" }' "$OPERATION_LOCK")"
+    flock -sw $LOCK_WAIT_SECONDS "$OPERATION_LOCK" true || fail "the cluster is still locked after $LOCK_WAIT_SECONDS s. Try again when the operator has finished."
+}
+
 wait_for_server_lock() {
-    exec 9>"$STATE/lock"
     if ! flock -w 1 9; then
         log "waiting for $(cat "$LOCK_HOLDER_FILE" 2>/dev/null || echo "another change to finish")"
         flock -w $LOCK_WAIT_SECONDS 9 || fail "the server is still locked after $LOCK_WAIT_SECONDS s. Stop the other deployment, then try again."
     fi
-    export SERVER_LOCK_HELD=yes
+}
+
+# A deployment and an operation each take their own lock before they look at the other's, so they never both start.
+lock_for_deployment() {
     mkdir -p "$RUN"
-    echo "the deployment that $deployer started at $(date -u +%T) UTC" >"$LOCK_HOLDER_FILE"
+    (umask 077 && : >>"$OPERATION_LOCK")
+    exec 9>"$STATE/lock"
+    while :; do
+        wait_for_operation
+        wait_for_server_lock
+        echo "the deployment that $deployer started at $(date -u +%T) UTC" >"$LOCK_HOLDER_FILE"
+        ! flock -sn "$OPERATION_LOCK" true || break
+        rm -f "$LOCK_HOLDER_FILE"
+        flock -u 9
+    done
+    export SERVER_LOCK_HELD=yes
     trap 'rm -f "$LOCK_HOLDER_FILE"' EXIT
 }
 
@@ -77,7 +97,7 @@ run_session_step() {
 }
 
 deployer=$1
-wait_for_server_lock
+lock_for_deployment
 log '==> 0'
 while read -r step name detail; do
     # Collect the output, so that no command fails by writing to a closed connection.
@@ -85,6 +105,13 @@ while read -r step name detail; do
     output=$(set -e && run_session_step "$step" "$name" "$detail" </dev/null 2>&1)
     status=$?
     set -e
+    case $step/$status in
+    deploy/0) record_operation ok "$deployer" deploy "$name" ;;
+    switch/0) record_operation ok "$deployer" release "$name" ;;
+    */0) ;;
+    switch/*) record_operation failed "$deployer" release "$name" ;;
+    *) record_operation failed "$deployer" deploy "$name" ;;
+    esac
     log "$output"
     log "==> $status"
 done

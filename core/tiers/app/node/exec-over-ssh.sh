@@ -7,9 +7,12 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/run-as-app.sh"
 . "$HERE/connection-urls.sh"
+. "$HERE/record-operation.sh"
 
 sshd_pid=$1 unit=app-exec-$$.service
 shift
+# Only the program is recorded, because its arguments may be confidential.
+record_operation started "${OPERATOR:-${SUDO_USER:-root}}" exec "${1%% *}"
 
 # A failed first deployment is rolled back completely, but leaves its release and a copy of its settings.
 folder=/srv/app/current defaults=

@@ -1,0 +1,50 @@
+import { awaitUnlessInterrupted } from "../../clients/interruption";
+import { describeLockHolder, parseLockHolder } from "../../clients/lock/lockHolder";
+import { LOCK_SCRIPT } from "../../clients/lock/lockSession";
+import { readDeployedCluster } from "../../clients/pulumi/deployed";
+import { SshPool } from "../../clients/ssh/sshPool";
+import { CANCELLED_MESSAGE, confirm } from "../confirm";
+import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { notDeployedMessage, printAndReturnExitCode } from "../runCommand";
+import type { Subcommand } from "../subcommand";
+
+export const subcommand: Subcommand<StackSelection & { yes?: boolean }> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Break the lock of an operation that hangs, and tell that operation to stop. Work that is running on a server continues, but other operations no longer wait for it.
+
+A killed operation releases its lock by itself. For Pulumi's lock on the state, use \`ha-cluster recover run\`.`,
+      )
+      .addOption(yesOption()),
+  exitCodes: {
+    0: "the reachable servers are unlocked",
+    1: "you cancelled",
+    2: "invalid usage, or no server is reachable",
+  },
+  errorExitCode: 2,
+  run: async (options) => {
+    const stack = await openSelectedStack(options);
+    const { name } = stack.options;
+    const { sshServers = [] } = await readDeployedCluster(stack);
+    if (sshServers.length === 0) throw new Error(notDeployedMessage(name));
+    const pool = new SshPool(sshServers);
+    const runScript = async (action: string) => {
+      const result = await awaitUnlessInterrupted(pool.runOnAll(`perl - ${action}`, LOCK_SCRIPT));
+      if (result.outputs.size > 0) return result;
+      throw new Error(`No server is reachable:\n${result.errors.join("\n")}\nRun: ha-cluster verify --stack ${name}`);
+    };
+    try {
+      const holder = [...(await runScript("show")).outputs.values()].map(parseLockHolder).find(Boolean);
+      console.log(
+        holder ? `This stops ${describeLockHolder(holder)}.` : `No operation holds the lock on stack ${name}.`,
+      );
+      console.log("The next operation will not wait for servers that are still being changed.");
+      if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
+      for (const error of (await runScript("break")).errors) console.error(`Skipped ${error}`);
+      return printAndReturnExitCode(`Stack ${name} is unlocked. Check it with: ha-cluster verify --stack ${name}`, 0);
+    } finally {
+      pool.close();
+    }
+  },
+};

@@ -1,0 +1,165 @@
+import { createPrivateKey } from "node:crypto";
+import { once } from "node:events";
+import { connect } from "node:net";
+import type { Duplex } from "node:stream";
+import { text } from "node:stream/consumers";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
+import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
+import type { RecordedSshConnection } from "../pulumi/sshAccess";
+import { parseSshTimeout } from "./fleet";
+
+export interface SshServer {
+  name: string;
+  role: string;
+  connection: RecordedSshConnection;
+}
+
+/**
+ * SSH connections inside this process. Unlike a `Fleet`, they put no key on disk, end when the process is killed, and
+ * do not keep it alive, so wait for them with {@link keepProcessAlive}.
+ */
+export class SshPool {
+  private readonly clients = new Map<string, Promise<Client>>();
+  private readonly sockets = new Set<Duplex>();
+  private readonly timeoutSeconds = parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]);
+  private isClosed = false;
+
+  /** @param servers their load balancers stand in for a jump host that is down */
+  constructor(private readonly servers: readonly SshServer[]) {}
+
+  /** Starts a command as root. `disconnect` drops a connection that has stopped responding. */
+  async start(
+    connection: RecordedSshConnection,
+    command: string,
+  ): Promise<{ channel: ClientChannel; disconnect: () => void }> {
+    const client = await this.getClient(connection);
+    const disconnect = (): void => void client.emit("error", new Error("no response"));
+    const opened = new Promise<ClientChannel>((resolve, reject) => {
+      const sudo = connection.user === "root" ? "" : "sudo -n ";
+      client.exec(sudo + command, (error, channel) => (error ? reject(error) : resolve(channel)));
+    });
+    try {
+      const channel = await limitTime(opened, 3 * this.timeoutSeconds);
+      // A lost connection is reported when the channel closes.
+      channel.on("error", () => undefined);
+      return { channel, disconnect };
+    } catch (error) {
+      disconnect();
+      throw error;
+    }
+  }
+
+  /** Runs a short command as root on every server. Returns the output of each, and a message for each failure. */
+  async runOnAll(command: string, input = ""): Promise<{ outputs: Map<string, string>; errors: string[] }> {
+    const outputs = new Map<string, string>();
+    const errors: string[] = [];
+    const runs = this.servers.map(async ({ name, connection }) => {
+      try {
+        const { channel } = await this.start(connection, command);
+        let output = "";
+        channel.setEncoding("utf8").on("data", (chunk: string) => (output += chunk));
+        channel.end(input);
+        const closed = new Promise((resolve) => channel.on("close", resolve));
+        const [code, stderr] = await limitTime(Promise.all([closed, text(channel.stderr)]), 6 * this.timeoutSeconds);
+        if (code !== 0) throw new Error(stderr.trim() || "the connection was closed");
+        outputs.set(name, output);
+      } catch (error) {
+        errors.push(`${name}: ${(error as Error).message}`);
+      }
+    });
+    await keepProcessAlive(Promise.all(runs));
+    return { outputs, errors: errors.sort() };
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private getClient(connection: RecordedSshConnection): Promise<Client> {
+    const key = `${connection.user}@${connection.host}:${connection.port ?? 22}`;
+    const known = this.clients.get(key);
+    if (known) return known;
+    const client = this.logIn(connection);
+    const forget = (): void => {
+      if (this.clients.get(key) === client) this.clients.delete(key);
+    };
+    void client.then((ready) => ready.on("close", forget).on("error", forget), forget);
+    this.clients.set(key, client);
+    return client;
+  }
+
+  private async logIn(connection: RecordedSshConnection): Promise<Client> {
+    const sock = await this.openSocket(connection);
+    const client = new (await import("ssh2")).Client().on("error", () => sock.destroy());
+    const [type, key = ""] = connection.hostKey.trim().split(/\s+/);
+    const serverHostKey = type === "ssh-rsa" ? ["rsa-sha2-512", "rsa-sha2-256", type] : [type];
+    try {
+      client.connect({
+        sock,
+        username: connection.user,
+        privateKey: convertPrivateKey(connection.privateKey),
+        algorithms: { serverHostKey: serverHostKey as ServerHostKeyAlgorithm[] },
+        hostVerifier: (presented: Buffer) => presented.equals(Buffer.from(key, "base64")),
+        // The library's timer would keep the process alive.
+        readyTimeout: 0,
+      });
+      await limitTime(once(client, "ready"), 3 * this.timeoutSeconds);
+      return client;
+    } catch (error) {
+      sock.destroy();
+      throw error;
+    }
+  }
+
+  private async openSocket({ host, port = 22, proxy }: RecordedSshConnection): Promise<Duplex> {
+    if (this.isClosed) throw new Error("the connection was closed");
+    if (proxy) {
+      const jump = await this.getJumpClient(proxy);
+      return limitTime(promisify(jump.forwardOut.bind(jump))("", 0, host, port), this.timeoutSeconds);
+    }
+    const socket = connect({ host, port, noDelay: true }).unref();
+    this.sockets.add(socket.on("close", () => this.sockets.delete(socket)));
+    await limitTime(once(socket, "connect"), this.timeoutSeconds).catch((error: unknown) => {
+      socket.destroy();
+      throw error;
+    });
+    return socket;
+  }
+
+  private getJumpClient(usual: RecordedSshConnection): Promise<Client> {
+    const others = this.servers.filter(
+      ({ role, connection }) => role === "load-balancer" && !connection.proxy && connection.host !== usual.host,
+    );
+    return this.getClient(usual).catch(() =>
+      Promise.any(others.map(({ connection }) => this.getClient(connection))).catch(() => {
+        throw new Error("no jump host is reachable");
+      }),
+    );
+  }
+}
+
+/** ssh2 cannot read PKCS #8. */
+function convertPrivateKey(original: string): string {
+  const pem = toOpenSshPrivateKey(original);
+  if (!pem.includes("BEGIN PRIVATE KEY")) return pem;
+  const key = createPrivateKey(pem);
+  return key.export({ format: "pem", type: key.asymmetricKeyType === "rsa" ? "pkcs1" : "sec1" }).toString();
+}
+
+/** Rejects if `work` takes too long. The timer does not keep the process alive. */
+export function limitTime<T>(work: Promise<T>, seconds: number): Promise<T> {
+  const timeout = sleep(seconds * 1000, undefined, { ref: false }).then(async () => {
+    // If this process was busy, the response may be waiting to be read.
+    await setImmediate();
+    throw new Error(`no response within ${seconds} s`);
+  });
+  return Promise.race([work, timeout]);
+}
+
+export function keepProcessAlive<T>(work: Promise<T>): Promise<T> {
+  const timer = setInterval(() => undefined, 60_000);
+  return work.finally(() => clearInterval(timer));
+}

@@ -1,0 +1,98 @@
+import * as pulumi from "@pulumi/pulumi";
+import * as runtimeState from "@pulumi/pulumi/runtime/state";
+import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock";
+import type { RecordedSshConnection } from "../clients/pulumi/sshAccess";
+import { formatShortCommit } from "../core/diff/author";
+import { fileInBundle } from "../core/diff/files";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../core/diff/logins";
+import { listServers, requireExistingHost } from "../core/plan/plan";
+import { DerivedSecrets } from "../core/secrets/derive";
+import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys";
+import type { ValidatedClusterChange } from "./checkChange";
+import type { LoadedStack } from "./loadStack";
+import type { RunOptions } from "./options";
+
+/**
+ * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last push.
+ * The lock is not a resource, because that would show as a change in every preview.
+ */
+export async function lockCluster(
+  stack: LoadedStack,
+  options: RunOptions,
+  checks: Promise<ValidatedClusterChange>,
+): Promise<ValidatedClusterChange> {
+  if (options.isReadOnly || options.isLockHeld) return checks;
+  let servers: LockServer[];
+  try {
+    servers = stack.plan.source === "existing" ? listExistingHosts(stack) : listCloudServers(stack, options);
+  } catch (error) {
+    // The deployed keys cannot be derived from a wrong root secret, which the checks explain better.
+    await checks;
+    throw error;
+  }
+  if (servers.length === 0) return checks;
+  const lock = new OperationLock(servers, {
+    stack: stack.name,
+    command: "up",
+    warn: (text) => void pulumi.log.warn(text),
+    onLost: (message) => void pulumi.log.error(message).finally(() => process.exit(1)),
+  });
+  try {
+    const [diff] = await Promise.all([checks, lock.acquire()]);
+    lock.start(formatShortCommit(diff.history.author) ?? "");
+    process.once("exit", () => void (hasRunFailed() ? lock.finish("failed", false) : lock.finish("ok", true)));
+    return diff;
+  } catch (error) {
+    lock.close();
+    throw error instanceof ClusterLockedError ? new pulumi.RunError(error.message) : error;
+  }
+}
+
+/** If a step fails or the engine dies, the program exits with 0, and only an internal flag of the SDK shows it. */
+function hasRunFailed(): boolean {
+  const { getStore } = runtimeState as unknown as { getStore: () => { terminated?: boolean } };
+  return Boolean(process.exitCode) || getStore().terminated === true;
+}
+
+function listExistingHosts({ plan, secrets, deployed }: LoadedStack): LockServer[] {
+  const privateKey = secrets.sshPrivateKey ?? "";
+  return listServers(plan)
+    .filter(({ id }) => id in deployed.bundles)
+    .map((node) => {
+      const { login, jump } = requireExistingHost(node);
+      const connection = { ...login, privateKey, ...(jump && { proxy: { ...jump, privateKey } }) };
+      return { name: node.hostname, role: node.role, connection, isOptional: node.role !== "load-balancer" };
+    });
+}
+
+/** Every command locks the load balancers, except that a deploy key can reach only its group's servers. */
+export function listCloudServers(
+  { plan, secrets, deployed }: Pick<LoadedStack, "plan" | "secrets" | "deployed">,
+  { lostServers }: Pick<RunOptions, "lostServers">,
+): LockServer[] {
+  const keys = DerivedSecrets.of(secrets, plan);
+  const connectTo = (id: string, host: string, login = formatSshUserAndKeyVersions(plan)): RecordedSshConnection => {
+    const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(login);
+    return { host, user, hostKey: keys.hostKey(id, hostKeys).publicKey, privateKey: keys.clientKey(sshKey).pkcs8 };
+  };
+  const servers = deployed.servers.filter(({ id, pushed }) => pushed && !lostServers.includes(id));
+  const balancers = servers.flatMap(({ id, hostname: name, role, sshAddress, user }) => {
+    if (role !== "load-balancer" || sshAddress === undefined) return [];
+    const planned = plan.external.routed ? undefined : plan.loadBalancers.find((node) => node.id === id);
+    const plannedConnection = connectTo(id, planned?.external.ipv4 ?? sshAddress);
+    return [{ name, role, connection: connectTo(id, sshAddress, user), plannedConnection }];
+  });
+  const [jump] = balancers;
+  const others = servers.flatMap(({ id, hostname: name, role, addresses, user }) => {
+    const [address] = addresses.internal ?? [];
+    if (role === "load-balancer" || address === undefined || !jump) return [];
+    return {
+      name,
+      role,
+      connection: { ...connectTo(id, address, user), proxy: jump.connection },
+      plannedConnection: { ...connectTo(id, address), proxy: jump.plannedConnection },
+      isOptional: fileInBundle(deployed.bundles[id] ?? "", DEPLOY_SETTINGS_FILE) === "",
+    };
+  });
+  return [...balancers, ...others];
+}
