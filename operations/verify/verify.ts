@@ -91,13 +91,15 @@ export interface VerifyResult {
 
 /** Inspects the cluster and compares it with the deployed state. */
 export async function runVerification(stack: Stack): Promise<VerifyResult> {
+  // The preview takes longest, so it starts first.
+  const preview = resolveToValueOrError(readPendingChanges(stack));
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) {
     throw new Error(`Stack ${stack.options.name} has no machines yet. Run pulumi up to create the cluster`);
   }
   const fleet = openSshToDeployedServers(deployed);
   try {
-    const observations = await observeCluster(stack, fleet, deployed);
+    const observations = await observeCluster(stack, fleet, deployed, preview);
     // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.
     interruptSignal.throwIfAborted();
     return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
@@ -106,10 +108,15 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
   }
 }
 
-async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedCluster): Promise<ClusterObservations> {
+async function observeCluster(
+  stack: Stack,
+  fleet: Fleet,
+  deployed: DeployedCluster,
+  preview: Promise<PreviewStep[] | Error>,
+): Promise<ClusterObservations> {
   const { machines, urls = [], cloud } = deployed;
   const provisioned = machines.filter(({ commands }) => Object.keys(commands).length > 0);
-  // Probe the URLs first. Two Pulumi previews and an SSH login per server can load this machine enough to cause false
+  // Probe the URLs first. A second Pulumi run and an SSH login per server can load this machine enough to cause false
   // timeouts.
   const direct = await Promise.all(urls.map((url) => probeUrl(url, findSniName(url, deployed))));
   const vipPorts = await probeVipPorts(fleet, machines);
@@ -123,9 +130,9 @@ async function observeCluster(stack: Stack, fleet: Fleet, deployed: DeployedClus
         return backup === undefined ? answer : probeUrlFromBalancer(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
-    resolveToValueOrError(readDrift(stack)),
+    cloud.used ? resolveToValueOrError(readDrift(stack)) : [],
     cloud.used ? queryCloudResources(stack, deployed) : {},
-    resolveToValueOrError(readPendingChanges(stack)),
+    preview,
   ]);
   // The load of the Pulumi previews can make SSH time out. Retry now that they have finished, before reporting a server
   // as unreachable.
