@@ -12,7 +12,7 @@ code { font: .82rem ui-monospace, monospace; }
 .notice header, figcaption { display: flex; flex-wrap: wrap; gap: 0 .6rem; align-items: baseline; }
 .notice .tag { margin-right: auto; color: var(--level); border-color: var(--level); } .notice ul { margin: 0 0 .2rem; padding-left: 1.1rem; }
 .notice code { color: var(--faint); user-select: all; } .notice code::before { content: "$ "; }
-.panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(15rem, 100%), 1fr)); gap: .8rem; }
+.panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(17rem, 100%), 1fr)); gap: .8rem; }
 .panel { border: 1px solid var(--line); border-radius: .6rem; padding: .7rem .8rem; margin: 0; font-size: .88rem; break-inside: avoid; }
 .panel ul { list-style: none; margin: 0; padding: 0; }
 .server { display: flex; gap: .6rem; align-items: center; margin-top: .4rem; padding: .45rem .7rem; border-radius: .4rem; background: var(--box); line-height: 1.35; }
