@@ -17,6 +17,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   alerts: "List, silence or test alerts",
   verify: "Compare the running cluster with what was deployed",
   history: "List who changed the cluster, and when",
+  prometheus: "Print the scrape configuration or the alert rules for your own Prometheus",
   ssh: "Open a shell on a server, or run a command there",
   exec: "Run a command or console in the application's environment",
   logs: "Show or follow the application's logs from all servers of a group",

@@ -22,6 +22,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 12 },
   fleet: { description: "Three customers in one project, from the installed package", minutes: 4 },
   operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 19 },
+  monitoring: { description: "The alert rules, and alerts for real faults", minutes: 20 },
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 23 },
   servers: { description: "Changing flavors, zones and datacenters", minutes: 21 },
   security: { description: "Rotating secrets, SSH access, database TLS and hostile traffic", minutes: 29 },

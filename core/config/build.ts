@@ -145,7 +145,11 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
         key: stripKeyComment(line),
       })),
     },
-    monitoring: { from: normalizeAndSortCidrs(file.monitoring.from) },
+    monitoring: {
+      from: normalizeAndSortCidrs(file.monitoring.from),
+      ...(file.monitoring.exposeServers && { exposeServers: true }),
+      ...(file.monitoring.alerts && { hasAlerts: true }),
+    },
     interfaces: file.interfaces,
     mayReplace: [...file.mayReplace].sort(),
     mayDelete: [...file.mayDelete].sort(),
@@ -170,6 +174,7 @@ export function buildSecrets(file: StackFile): Secrets {
   return {
     ...(users.length > 0 && { userPasswords: Object.fromEntries(users) }),
     ...buildHttpUsers(file),
+    ...buildAlertReceivers(file),
     root: plaintextOrPlaceholder(file.rootSecret),
     ...(file.ownConfig && {
       ownConfig: Object.fromEntries(
@@ -204,6 +209,14 @@ export function buildSecrets(file: StackFile): Secrets {
       },
     }),
   };
+}
+
+function buildAlertReceivers({ monitoring: { alerts } }: StackFile): Pick<Secrets, "alerts"> {
+  if (!alerts) return {};
+  const read = (secret?: string | EncryptedSecret): string | undefined =>
+    secret && plaintextOrPlaceholder(secret).trim();
+  const email = alerts.email && { ...alerts.email, password: read(alerts.email.password) };
+  return { alerts: { email, webhook: read(alerts.webhook), heartbeat: read(alerts.heartbeat) } };
 }
 
 function buildHttpUsers({ services }: StackFile): Pick<Secrets, "httpUsers"> {

@@ -7,6 +7,7 @@ import type { DatabaseAccess } from "../tiers/database/users/users";
 import type { StorageSpec } from "../tiers/storage/storage";
 import type { BackendOptions, HaproxySettings } from "./schema/haproxy";
 import type { AppOptions } from "../tiers/app/options";
+import type { AlertReceivers, MonitoringSpec } from "../tiers/monitoring/monitoring";
 
 /** A validated stack configuration, with all defaults filled in and all addresses in canonical form. */
 export interface Spec {
@@ -60,8 +61,7 @@ export interface Spec {
   storage?: StorageSpec;
   vrrp: Vrrp;
   ssh: { user: string; allowedFrom: string[]; authorizedKeys: AuthorizedKey[] };
-  /** Networks that may read HAProxy's metrics on the load balancers' external addresses. */
-  monitoring: { from: string[] };
+  monitoring: MonitoringSpec;
   interfaces: { external: string; internal: string; server: string };
   /** IDs of servers that may be recreated, one at a time, to change their image or zone. */
   mayReplace: string[];
@@ -409,6 +409,7 @@ export interface Secrets {
   /** The VRRPv2 password, at most 8 characters. Undefined if it is derived from the root secret. */
   vrrpPassword?: string;
   backup?: BackupSecrets;
+  alerts?: AlertReceivers;
   /** The values of the `<secret:NAME>` placeholders in the operator's own files, by name. */
   ownConfig?: Record<string, string>;
   /** The passwords of `database.users`, by user name. Undefined if there are no users. */

@@ -15,6 +15,9 @@ const SECRET_KEYS: [pattern: string, noun: string, advice: string][] = [
   ["backup.privateKey", "private key", "using a new key that replaces the old one on the backup host"],
   ["backup.password", "password", "using a new password unless backups already exist"],
   ["backup.s3.secretAccessKey", "secret access key", "using a new access key"],
+  ["monitoring.alerts.email.password", "password", "using a new password"],
+  ["monitoring.alerts.webhook", "URL", "using a new URL"],
+  ["monitoring.alerts.heartbeat", "URL", "using a new URL"],
   ["vrrp.password", "password", "keeping the same password, which VRRP sends unencrypted anyway"],
 ];
 

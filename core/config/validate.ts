@@ -25,6 +25,7 @@ import type { Secrets, Spec } from "./spec";
 import { checkStorage } from "./checks/storage";
 import { checkHaproxyOptions } from "./checks/haproxy";
 import { validateOwnConfigStack } from "./validateOwnConfigStack";
+import { checkMonitoring } from "./checks/monitoring";
 
 export type ValidationResult =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };
@@ -95,6 +96,7 @@ function* runAllChecks(
   yield* checkBackup(draft);
   yield* checkStores(draft);
   yield* checkStorage(draft);
+  yield* checkMonitoring(draft, raw);
   yield* checkMachineSource(draft, raw);
   yield* checkExistingHosts(draft, external, internal);
   yield* checkVrrp(draft);

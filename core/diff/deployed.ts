@@ -250,6 +250,8 @@ export interface SecretFingerprints {
   users?: Record<string, string>;
   /** One fingerprint of all users and passwords for HTTP basic authentication. Absent if there are none. */
   httpUsers?: string;
+  /** One fingerprint of all of `monitoring.alerts`. */
+  alerts?: string;
   /** Fingerprints of the applications' secret environment variables, by application group and variable name. */
   environments: Record<string, Record<string, string>>;
 }

@@ -12,6 +12,7 @@ import { STORE_SETTING_CHANGE_EFFECTS } from "../tiers/store/schema";
 import { DATABASE_ACCESS_CHANGE_EFFECTS } from "../tiers/database/users/schema";
 import { STORAGE_SETTING_CHANGE_EFFECTS } from "../tiers/storage/schema";
 import { HAPROXY_OPTION_CHANGE_EFFECTS } from "./haproxyEffects";
+import { MONITORING_CHANGE_EFFECTS } from "../tiers/monitoring/schema";
 
 /** The effect of changing each stack key on a running cluster. `<name>` is any name that the operator chooses. */
 export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
@@ -395,6 +396,7 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
     effect: "handover",
     details: "HAProxy starts or stops listening for monitoring requests on the load balancers' external addresses",
   },
+  ...MONITORING_CHANGE_EFFECTS,
   "interfaces.external": {
     effect: "refused",
     details:

@@ -34,6 +34,7 @@ export function fingerprintSecrets(
       ),
     }),
     ...(secrets.httpUsers && { httpUsers: fingerprint(JSON.stringify(secrets.httpUsers)) }),
+    ...(secrets.alerts && { alerts: fingerprint(JSON.stringify(secrets.alerts)) }),
     environments: Object.fromEntries(
       appServers.map(({ group }) => [group, Object.fromEntries(fingerprintGroup(group))]),
     ),
@@ -76,6 +77,9 @@ export function describeSecretChanges(
     ...(samePassword ? [] : [`vrrp.password: changed; ${LOAD_BALANCER_UPDATE_NOTICE}`]),
     ...(secrets.httpUsers && !isUnchanged(JSON.stringify(secrets.httpUsers), before.httpUsers)
       ? [`services: the users or passwords of basicAuth or stats changed; ${LOAD_BALANCER_UPDATE_NOTICE}`]
+      : []),
+    ...(secrets.alerts && !isUnchanged(JSON.stringify(secrets.alerts), before.alerts)
+      ? ["monitoring.alerts: the receivers changed; test them afterwards with `ha-cluster alerts test`"]
       : []),
     ...listBackupSecrets(backup)
       .filter(([key, value]) => before.backup && !isUnchanged(value, before.backup[key]))

@@ -40,7 +40,7 @@ const RESTART_RULES: Partial<Record<Role, { path: (path: string) => boolean; mes
     message: "the database restarts once the other nodes are synced; clients of the writer must reconnect",
   },
   witness: {
-    path: (path) => path.endsWith(".service"),
+    path: (path) => path.endsWith(".service") && !/\/(prometheus|ha-cluster-metrics)-/.test(path),
     message: "the witness restarts once both databases are healthy",
   },
   "app-server": {

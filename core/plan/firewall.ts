@@ -18,6 +18,7 @@ import type {
 import { getStoreDefinition } from "../tiers/store/stores";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
 import { STORAGE_PORTS } from "../tiers/storage/storage";
+import { MONITORING_PORTS, needsNodeExporters } from "../tiers/monitoring/monitoring";
 
 /** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
 export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | "storage" | `store-${string}`;
@@ -136,6 +137,18 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   };
   for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
   if (servers.storage) flows.storage = storageFlows(servers.storage);
+  if (needsNodeExporters(spec.monitoring))
+    for (const [zone, rules] of Object.entries(flows))
+      if (zone !== "lb-external") rules.push(tcp(MONITORING_PORTS.node, balancers, "node exporter"));
+  if (spec.monitoring.hasAlerts) {
+    const gossip = tcp(MONITORING_PORTS.gossip, balancers, "Alertmanager gossip");
+    flows["lb-internal"].push(
+      tcp(MONITORING_PORTS.alertmanager, balancers, "Alertmanager"),
+      gossip,
+      { ...gossip, protocol: "udp" },
+      tcp(MONITORING_PORTS.blackbox, balancers, "blackbox exporter"),
+    );
+  }
   const gateway: FirewallRule = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
   const reserved = database && planRestrictedPorts(database);
   const cloudFlows = { ...flows, "lb-internal": [gateway] };

@@ -44,6 +44,8 @@ export interface MetricsListener {
   port: number;
   external: string[];
   from: string[];
+  /** The servers whose node exporters the networks in `from` may read through this listener. */
+  servers?: { hostname: string; internal: string }[];
 }
 
 export interface Frontend {

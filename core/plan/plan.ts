@@ -39,6 +39,7 @@ import { getStoreDefinition } from "../tiers/store/stores";
 import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/slots";
 import type { OwnConfigPlan } from "./ownConfig/planOwnConfig";
+import { needsNodeExporters } from "../tiers/monitoring/monitoring";
 
 /**
  * The complete design of a cluster: its servers, addresses, routing and firewall rules. The same validated stack file
@@ -79,6 +80,8 @@ interface BasePlan {
   vips: Spec["vips"];
   certificates: Spec["certificates"];
   acmeCertificates?: Spec["acmeCertificates"];
+  /** Set only if the servers run node exporters. */
+  monitoring?: Spec["monitoring"];
   /** Versions that the load balancers' packages must have, sorted by name. */
   packages: { name: string; version: string }[];
   /** The load balancers in rollout order: lowest VRRP priority first, so that the usual master is changed last. */
@@ -209,11 +212,16 @@ export function createPlan(spec: Spec): Plan {
     vips: spec.vips,
     certificates: spec.certificates,
     ...(spec.acmeCertificates && { acmeCertificates: spec.acmeCertificates }),
+    ...(needsNodeExporters(spec.monitoring) && { monitoring: spec.monitoring }),
     packages: Object.entries(spec.loadBalancers.packages)
       .map(([name, version]) => ({ name, version }))
       .sort((a, b) => (a.name < b.name ? -1 : 1)),
     loadBalancers: balancers.map((node) => {
       const haproxy = planHaproxy(spec, node, servers, database);
+      if (spec.monitoring.exposeServers)
+        haproxy.metrics.servers = [balancers, databases, witness ?? [], stores, storage?.servers ?? [], apps]
+          .flat()
+          .map(({ hostname, internal }) => ({ hostname, internal }));
       return {
         ...node,
         syncGroup: planVrrp(spec, node, balancers),

@@ -88,6 +88,8 @@ import { renderSharedFolderFiles } from "./app/sharedFolders";
 import { renderStorageSecretFiles, renderStorageServerFiles } from "./storage/files";
 import { renderBackendFiles } from "./backendOptions";
 import { renderOwnConfigFiles, renderOwnSecretFiles } from "./ownConfig";
+import { renderMonitoringFiles } from "./monitoring";
+import { MONITORING_PORTS } from "../tiers/monitoring/monitoring";
 
 const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
 
@@ -98,6 +100,10 @@ const CONNTRACK_DROP_IN = file(
 
 /** Renders all files that ha-cluster installs on a server, except secrets. */
 export function renderServerFiles(plan: Plan, node: PlannedServer, samples: SampleAppFiles): ConfigFile[] {
+  return [...renderRoleFiles(plan, node, samples), ...renderMonitoringFiles(plan, node)];
+}
+
+function renderRoleFiles(plan: Plan, node: PlannedServer, samples: SampleAppFiles): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
       return renderLoadBalancerFiles(plan, node);
@@ -290,11 +296,19 @@ const SYSCTLS_BY_ROLE: Partial<Record<InternalServer["role"], string>> = {
 /** Renders the network, firewall and other system files of a server behind the load balancers. */
 export function renderInternalServerFiles(plan: Plan, node: InternalServer, extras?: NftablesOptions): ConfigFile[] {
   const stanzas = internalServerInterfaceStanzas(plan, node);
+  // The input rules would let an application reach the node exporter of its own server.
+  const exporter = plan.monitoring &&
+    node.role === "app-server" && {
+      reserved: { addresses: [node.internal], ports: [MONITORING_PORTS.node], users: ["root"] },
+    };
   return [
     ...renderBootNetworkFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderInterfaceAddressList(stanzas)),
     file(SYSCTL_FILE, SYSCTLS_BY_ROLE[node.role] ?? BASE_SYSCTLS),
-    file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[firewallZoneOf(node)]! }], extras)),
+    file(
+      "/etc/nftables.conf",
+      renderNftables([{ flows: plan.firewall.flows[firewallZoneOf(node)]! }], { ...exporter, ...extras }),
+    ),
     CONNTRACK_DROP_IN,
     ...renderOperatorSshKeyFiles(plan),
     SSHD_LIMITS_FILE,

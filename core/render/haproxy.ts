@@ -30,6 +30,7 @@ import {
 } from "./backendOptions";
 import { HOST_HEADER_EXPRESSION, quoteWord, renderExtraLines, renderLines, withExtraLines } from "./haproxySyntax";
 import { renderPathCondition, renderPathNormalization } from "./pathNormalization";
+import { formatNodeMetricsPath, MONITORING_PORTS, NODE_METRICS_BACKEND } from "../tiers/monitoring/monitoring";
 
 /** Renders haproxy.cfg for the haproxy version of the server. */
 export function renderHaproxy(haproxy: HaproxyPlan): string {
@@ -460,18 +461,20 @@ function renderTcpCheckStep({ send, expect, binary }: StoreProtocolCheck["steps"
  * Renders the Prometheus metrics frontend. haproxy itself checks the source of external requests too, because
  * ha-cluster does not manage the firewall of existing hosts.
  */
-function renderMetricsFrontend({ release, metrics: { address, port, external, from } }: HaproxyPlan): string {
+function renderMetricsFrontend({ release, metrics: { address, port, external, from, servers } }: HaproxyPlan): string {
   const acls = new HaproxyAclBuilder();
   const allowed = acls.anyOf("src", from);
   const externalBinds =
     external.length === 0
-      ? ""
+      ? servers
+        ? acls.declarations
+        : ""
       : `${external.map((each) => renderBind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
 `;
   const unmatchedAction = release.supportsHttpRequestReturn ? "return status 404" : "deny";
   const rules = release.prometheus
     ? `    http-request use-service prometheus-exporter if { path /metrics }
-    http-request ${unmatchedAction}
+    http-request ${unmatchedAction}${servers ? ` unless ${allowed}\n${renderNodeMetricsBackend(servers)}` : ""}
 `
     : `    stats enable
     stats uri /
@@ -480,4 +483,22 @@ function renderMetricsFrontend({ release, metrics: { address, port, external, fr
     mode http
     bind ${address}:${port}
 ${externalBinds}${rules}`;
+}
+
+/** Ends the metrics frontend with a route to the node exporters. 0.0.0.0 stands for the address that `set-dst` selects. */
+function renderNodeMetricsBackend(servers: NonNullable<HaproxyPlan["metrics"]["servers"]>): string {
+  const routes = servers.map(
+    ({ hostname, internal }) =>
+      `    http-request set-var(txn.server) ipv4(${internal}) if { path ${formatNodeMetricsPath(hostname)} }\n`,
+  );
+  return `    default_backend ${NODE_METRICS_BACKEND}
+
+backend ${NODE_METRICS_BACKEND}
+    mode http
+    option httpclose
+    retries 0
+${routes.join("")}    http-request return status 404 unless { var(txn.server) -m found }
+    http-request set-dst var(txn.server)
+    http-request set-path /metrics
+    server exporter 0.0.0.0:${MONITORING_PORTS.node} maxconn 100`;
 }

@@ -22,6 +22,7 @@ import { storesSchema } from "../../tiers/store/schema";
 import { storageSchema } from "../../tiers/storage/schema";
 import { haproxySchema } from "./haproxy";
 import { ownConfigSchema } from "./ownConfig";
+import { MONITORING_SCHEMA_FIELDS } from "../../tiers/monitoring/schema";
 
 /*
  * The schema of a stack file: keys, types, numeric ranges and constant defaults. Rules that involve several keys or
@@ -457,6 +458,7 @@ const monitoring = z
         description:
           "A list of the IPv4 and IPv6 networks that may read [HAProxy's metrics](monitor.md) on port 8404 of the load balancers' external addresses. On existing hosts, HAProxy enforces the list, and you must open the port in your own firewall",
       }),
+    ...MONITORING_SCHEMA_FIELDS,
   })
   .register(fieldDescriptions, { what: "a map of monitoring settings", example: "{ from: [203.0.113.9] }" })
   .prefault({});

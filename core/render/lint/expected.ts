@@ -2,6 +2,7 @@ import { type FirewallRule, firewallZoneOf } from "../../plan/firewall";
 import { type Bind, metricsBinds } from "../../plan/haproxy";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { VirtualAddress } from "../../plan/vrrp";
+import { MONITORING_PORTS, NODE_METRICS_BACKEND } from "../../tiers/monitoring/monitoring";
 
 /*
  * Lists a server's planned settings as sentences, which are compared with the sentences parsed from its rendered files.
@@ -30,6 +31,15 @@ export function listExpectedHaproxySettings(node: PlannedServer): string[] {
       ]);
     }),
     ...prefixEachSetting("frontend metrics", ["has mode http", ...metricsBinds(metrics).map(describeBind)]),
+    ...(metrics.servers
+      ? [
+          `frontend metrics routes to ${NODE_METRICS_BACKEND}`,
+          ...prefixEachSetting(`backend ${NODE_METRICS_BACKEND}`, [
+            "has mode http",
+            `never checks exporter at 0.0.0.0:${MONITORING_PORTS.node}`,
+          ]),
+        ]
+      : []),
     ...backends.flatMap(({ name, mode, servers, check }) =>
       prefixEachSetting(`backend ${name}`, [
         `has mode ${mode}`,

@@ -35,6 +35,13 @@ append_failover_history() {
     } >"$HISTORY.new" && mv "$HISTORY.new" "$HISTORY"
 }
 
+# Marks an unplanned takeover for write-metrics.sh. Before a planned one, the old master announces that it drains.
+record_failover() {
+    [ "$state" = MASTER ] && [ -d /run/ha-cluster-metrics ] || return 0
+    flock -u 9
+    nft list set inet ha_cluster_relay draining | grep -q elements || touch /run/ha-cluster-metrics/failover
+}
+
 exit_as_outdated() {
     logger -t ha-cluster -p daemon.notice "keepalived: ignoring the outdated state $state of $kind $name"
     exit 0
@@ -62,5 +69,6 @@ if [ "$kind" = GROUP ]; then
     echo "$state" >"$group.new"
     mv "$group.new" "$group"
     append_failover_history 2>/dev/null || :
+    record_failover 2>/dev/null || :
 fi
 logger -t ha-cluster -p daemon.notice "keepalived: $kind $name is now $state"

@@ -10,7 +10,7 @@ POLICY_RC_SIGNATURE='# put here by ha-cluster while it installs packages'
 
 list_missing_packages() {
     local needed installed package
-    needed=$(call_role_hook packages && boot_network_packages)
+    needed=$(call_role_hook packages && boot_network_packages && monitoring_packages)
     [ -n "$needed" ] || return 0
     # shellcheck disable=SC2086 # one word per package
     installed=$(dpkg-query -W -f='${Package} ${db:Status-Status}\n' $needed 2>/dev/null) || : # fails on unknown names

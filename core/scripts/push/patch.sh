@@ -2,6 +2,7 @@
 # Updates this server's packages and reboots it. `ha-cluster patch` runs this script on one server at a time.
 #
 #   patch.sh ROLE look          Prints pending updates and reboot reasons, one per line. Changes only apt's lists.
+#   patch.sh ROLE look cached   Does the same without updating apt's lists.
 #   patch.sh ROLE run REBOOT    Leaves service, updates, then returns to service directly or by rebooting. REBOOT is
 #                               needed, always or never. The script continues if the SSH connection drops.
 #   patch.sh ROLE serves        Checks the server's health, and prints the problem if there is one.
@@ -125,7 +126,7 @@ ROLE=$1 BUNDLE=secrets ROLLING_BACK='' OUT_OF_SERVICE='' RUN_START_TIME=$(uptime
 is_known_role || usage
 case $2 in
 look)
-    updates_print_pending
+    updates_print_pending "${3-}"
     exit 0
     ;;
 serves)

@@ -55,6 +55,8 @@ is_known_role() { command -v "$(role_hook_name apply_config)" >/dev/null; }
 . "$HERE/running.sh"
 . "$HERE/originals.sh"
 . "$HERE/leaving.sh"
+# shellcheck source=core/tiers/monitoring/node/monitoring-push.sh
+. "$HERE/monitoring-push.sh"
 # Only the script of the server's own role is installed.
 for role_script in "$HERE"/role-*.sh; do
     # shellcheck source=/dev/null

@@ -9,6 +9,7 @@ list_unapplied_files() {
     list_unapplied_network_files
     list_unapplied_units
     call_role_hook unapplied_files
+    monitoring_unapplied_files
 }
 
 list_unapplied_network_files() {
@@ -76,6 +77,7 @@ list_unapplied_units() {
 update_running_daemons() {
     apply_ssh_login_config
     call_role_hook apply_config
+    monitoring_apply_config
 }
 
 is_unit_running_and_enabled() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }

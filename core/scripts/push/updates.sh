@@ -39,7 +39,7 @@ updates_print_pending() {
     trap 'rm -rf "$UPDATES_TEMP_DIR"' EXIT
     APT_LOG=$UPDATES_TEMP_DIR/apt.log APT_PINS_FILE=$UPDATES_TEMP_DIR/preferences
     : >"$APT_LOG"
-    updates_refresh_apt_lists || fail_with_package_log upgrade
+    [ "${1-}" = cached ] || updates_refresh_apt_lists || fail_with_package_log upgrade
     updates_write_apt_pins
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |

@@ -119,5 +119,6 @@ validate_bundle() {
     validate_nftables
     validate_ssh_login_config
     call_role_hook validate_config
+    monitoring_validate_config
     validate_units
 }

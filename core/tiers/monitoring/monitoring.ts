@@ -1,9 +1,9 @@
-/** The folder of all monitoring files on a server, except secrets and systemd units. */
-export const MONITORING_DIR = "/etc/ha-cluster/monitoring";
+/** The folder of the monitoring configuration. The daemons could not read it in /etc/ha-cluster, which is private. */
+export const MONITORING_DIR = "/etc/prometheus/ha-cluster";
 
 export const PROMETHEUS_CONFIG_FILE = `${MONITORING_DIR}/prometheus.yml`;
 
-/** Prometheus, Alertmanager's API and the blackbox exporter listen only on 127.0.0.1. */
+/** Prometheus listens on 127.0.0.1, the others on the internal address, and Alertmanager's API on both. */
 export const MONITORING_PORTS = { prometheus: 9090, alertmanager: 9093, gossip: 9094, node: 9100, blackbox: 9115 };
 
 /** The values of the `job` label. */
@@ -24,3 +24,37 @@ export const TEST_ALERT = "TestAlert";
 export function hasAlerts(files: readonly { path: string }[]): boolean {
   return files.some(({ path }) => path === PROMETHEUS_CONFIG_FILE);
 }
+
+/** The HAProxy backend that forwards an external Prometheus to the node exporters. haproxy-state.sh knows this name. */
+export const NODE_METRICS_BACKEND = "metrics.servers";
+
+export const formatNodeMetricsPath = (hostname: string): string => `/servers/${hostname}/metrics`;
+
+export interface MonitoringSpec {
+  /** Networks that may read metrics on the load balancers' external addresses. */
+  from: string[];
+  /** Whether those networks may also read the servers' metrics. */
+  exposeServers?: true;
+  /** The receivers are in {@link AlertReceivers}, because they contain secrets. */
+  hasAlerts?: true;
+}
+
+export interface AlertReceivers {
+  email?: { to: string[]; from: string; host: string; port: number; tls: boolean; user?: string; password?: string };
+  webhook?: string;
+  heartbeat?: string;
+}
+
+export function needsNodeExporters(monitoring: MonitoringSpec): boolean {
+  return monitoring.hasAlerts ?? monitoring.exposeServers ?? false;
+}
+
+/** The units that run continuously. monitoring-push.sh has the same list. */
+export const MONITORING_UNITS = [
+  "ha-cluster-metrics-health.timer",
+  "ha-cluster-metrics-slow.timer",
+  "prometheus-node-exporter.service",
+  "prometheus-blackbox-exporter.service",
+  "prometheus-alertmanager.service",
+  "prometheus.service",
+];

@@ -13,6 +13,7 @@ import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
 import { PROXY_UNIT } from "../../../core/tiers/app/proxy/proxyFiles";
 import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage";
+import { MONITORING_UNITS } from "../../../core/tiers/monitoring/monitoring";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
@@ -102,8 +103,9 @@ const TIME_TOLERANCE_SECONDS = 0.1;
 
 /** Lists every daemon that may run on the server, including those that run only if a certain file is deployed. */
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
-  const workersAndTimers = files.flatMap(({ path }): Daemon[] => {
-    const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service|app-job-[^/]+\.timer)$/.exec(path) ?? [];
+  const optionalDaemons = files.flatMap(({ path }): Daemon[] => {
+    const [, appUnit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service|app-job-[^/]+\.timer)$/.exec(path) ?? [];
+    const unit = appUnit ?? MONITORING_UNITS.find((name) => path === `${SYSTEMD_UNIT_FOLDER}/${name}`);
     return unit === undefined
       ? []
       : [{ unit, runMode: "always", configPaths: NO_CONFIG_FILES_PATTERN, configLoadedAtStartOf: "unit" }];
@@ -113,7 +115,7 @@ export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "r
     role === "app-server"
       ? [getApplicationDaemon(files)]
       : (tier?.daemons ?? [detectWitnessDaemon(files) ?? []].flat());
-  return [...roleDaemons, ...DAEMONS_BY_ROLE[role], ...workersAndTimers];
+  return [...roleDaemons, ...DAEMONS_BY_ROLE[role], ...optionalDaemons];
 }
 
 /** Checks that each daemon is running, is enabled at boot, and has loaded the current version of its files. */

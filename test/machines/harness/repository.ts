@@ -16,7 +16,7 @@ for package in ${packages.join(" ")}; do
             mkdir -p ".$path" # ifup fails if one of its empty directories is missing
         fi
     done
-    for script in preinst postinst prerm postrm conffiles; do
+    for script in preinst postinst prerm postrm conffiles config templates; do
         if [ -e "/var/lib/dpkg/info/$package.$script" ]; then cp "/var/lib/dpkg/info/$package.$script" "DEBIAN/$script"; fi
     done
     dpkg-query -s "$package" | sed '/^Status:/d; /^Conffiles:/,/^[A-Z]/ { /^Conffiles:/d; /^ /d; }' >DEBIAN/control

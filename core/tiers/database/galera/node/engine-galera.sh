@@ -127,7 +127,10 @@ galera_unapplied_files() {
     ! is_managed_file "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
-galera_health_problem() { is_status_service_ok || echo "MariaDB is $(mariadb_state), and not synced: $GALERA_STATUS_RESPONSE"; }
+# Quotes only the first line of the response's body, because the rest is meant for the other nodes.
+galera_health_problem() {
+    is_status_service_ok || echo "MariaDB is $(mariadb_state), and not synced: $(echo "$GALERA_STATUS_RESPONSE" | sed '/^HTTP/d; /[[:alpha:]]/!d; q')"
+}
 
 galera_leave_service() {
     # Check even if MariaDB is stopped: this server may have the newest data, and its disk may be about to be deleted.

@@ -1,0 +1,61 @@
+import { readDeployedCluster } from "../../clients/pulumi/deployed";
+import type { ClusterSummary } from "../../core/plan/describe";
+import { renderPrometheusYaml } from "../../core/render/monitoring";
+import { MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring";
+import { buildRuleGroup } from "../../core/tiers/monitoring/rules";
+import { buildExternalScrapeConfigs } from "../../core/tiers/monitoring/scrapeConfigs";
+import { describeScrapeTargets } from "../../operations/monitoring/describeScrapeTargets";
+import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
+import { notDeployedMessage } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+import { deployedLayout } from "../../core/diff/deployedLayout";
+
+interface PrometheusOptions extends StackSelection {
+  rules?: boolean;
+  blackbox: string;
+}
+
+export const subcommand: Subcommand<PrometheusOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "Print the `scrape_configs` with which your own Prometheus monitors this cluster. Its address must be in `monitoring.from`.",
+      )
+      .option("--rules", "print the alert rules instead, which are the same for all clusters")
+      .option(
+        "--blackbox <host:port>",
+        "your blackbox exporter, which probes the VIPs",
+        `127.0.0.1:${MONITORING_PORTS.blackbox}`,
+      ),
+  exitCodes: {
+    0: "the configuration was printed",
+    1: "the stack could not be read, or exposes no metrics",
+    2: "invalid usage",
+  },
+  errorExitCode: 1,
+  run: async (options) => {
+    const config = options.rules
+      ? { groups: [buildRuleGroup()] }
+      : { scrape_configs: await readScrapeConfigs(options) };
+    process.stdout.write(renderPrometheusYaml(config));
+    return 0;
+  },
+};
+
+async function readScrapeConfigs(options: PrometheusOptions): Promise<object[]> {
+  if (!/^[^\s/]+:\d+$/.test(options.blackbox))
+    throw new UsageError("--blackbox needs a host and a port, such as blackbox:9115");
+  const stack = await openSelectedStack(options);
+  const [outputs, deployed] = await Promise.all([stack.outputs<ClusterSummary>(), readDeployedCluster(stack)]);
+  if (!deployed.urls) throw new Error(notDeployedMessage(stack.options.name));
+  const customer =
+    ((await stack.config()).customer as string | undefined) ??
+    deployedLayout(await stack.deployed()).customer ??
+    stack.options.name;
+  const cluster = describeScrapeTargets(customer, outputs, deployed);
+  if (cluster.servers.length === 0 && deployed.cloud.used)
+    console.error(
+      "This covers only HAProxy and the VIPs. To scrape the servers too, set `monitoring.exposeServers: true`.",
+    );
+  return buildExternalScrapeConfigs(cluster, options.blackbox);
+}

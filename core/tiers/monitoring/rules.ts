@@ -1,0 +1,314 @@
+import { SCRAPE_JOBS as JOBS } from "./monitoring";
+
+/*
+ * Every expression keeps the `customer` label, so that one Prometheus can watch many clusters, and drops the labels of
+ * the load balancer that saw the fault. Consequences of a fault are left out with `unless`. Unlike Alertmanager's
+ * inhibition, that needs no set-up elsewhere, and restarts their delay when the cause ends.
+ */
+
+export interface AlertRule {
+  expr: string;
+  /** Longer than a healthy rollout keeps the condition true. */
+  for: string;
+  severity: "critical" | "warning";
+  /** In `summary` and `command`, `<name>` stands for the value of that label. */
+  summary: string;
+  command: string;
+}
+
+const byServer = (expr: string, ...labels: string[]): string =>
+  `max by (${["customer", "datacenter", "server", ...labels].join(", ")}) (${expr})`;
+
+const SERVER_UP = "ha_cluster:server_up";
+const SERVER_NEW = "ha_cluster:server_new";
+const DATACENTER_DOWN = "ha_cluster:datacenter_down";
+const HEALTHY = "ha_cluster:healthy";
+const FAILOVER_AGE = "ha_cluster:failover_age_seconds";
+const DISK_FREE = "ha_cluster:disk_free_ratio";
+
+const RECORDING_RULES: Record<string, string> = {
+  [SERVER_UP]: byServer(`up{job="${JOBS.node}"}`, "role"),
+  // The load balancers learn of a server before it is set up. It has an hour to answer for the first time.
+  [SERVER_NEW]: `${SERVER_UP} and max_over_time(${SERVER_UP}[3h]) == 0 unless count_over_time(${SERVER_UP}[2h] offset 1h)`,
+  [DATACENTER_DOWN]: `count by (customer, datacenter) (${SERVER_UP} unless ${SERVER_NEW}) > 1 unless on (customer, datacenter) ${SERVER_UP} == 1`,
+  [HEALTHY]: byServer("ha_cluster_healthy", "role"),
+  [FAILOVER_AGE]: `time() - ${byServer("ha_cluster_failover_timestamp_seconds")}`,
+  // As in df, blocks that are reserved for root don't count.
+  [DISK_FREE]: byServer(
+    `node_filesystem_avail_bytes{job="${JOBS.node}"} / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes)`,
+    "mountpoint",
+  ),
+};
+
+const UNLESS_SERVER_ALERTS = `unless on (customer, server) (${SERVER_UP} == 0 or ${HEALTHY} == 0)`;
+const HAPROXY = `job="${JOBS.haproxy}",proxy!~"metrics([.]servers)?"`;
+const WRITER_BACKENDS = '"database|.+[.]writer"';
+const VIP_HOLDERS = `sum by (customer, vip) (${byServer("ha_cluster_vip_held", "vip")})`;
+const CLOCK_OFFSET = byServer(`node_time_seconds{job="${JOBS.node}"} - timestamp(node_time_seconds)`);
+
+/** Selects backends without a healthy server, unless they are still being built. HAProxy before 2.4 has no `state`. */
+const selectDownBackends = (matcher: string): string =>
+  `max by (customer, proxy) (haproxy_backend_status{${HAPROXY},${matcher},state=~"UP|"}) == 0 and on (customer, proxy) (haproxy_server_status{${HAPROXY}} unless on (customer, server) ${SERVER_NEW})`;
+
+const selectResponseRate = (matcher: string): string =>
+  `sum by (customer, proxy) (rate(haproxy_backend_http_responses_total{${HAPROXY}${matcher}}[2m]))`;
+
+const byName = (expr: string): string => `max by (customer, name) (${expr})`;
+
+/** A template that prints a check's message. As a label of the alert, a changing message would restart its delay. */
+function quoteProblem(check: string, key: "server" | "name"): string {
+  const server = key === "name" ? ' on {{ . | first | label "server" }}' : "";
+  return `{{ with printf "ha_cluster_problem{check='${check}',customer='%s',${key}='%s'}" $labels.customer $labels.${key} | query }}${server}: {{ . | first | label "text" }}{{ end }}`;
+}
+
+const VERIFY = "ha-cluster verify";
+const SHOW_DISK_USAGE = "ha-cluster ssh <server> sudo du -xh -d 3 -t 100M <mountpoint>";
+
+const AVAILABILITY_RULES: Record<string, AlertRule> = {
+  DatacenterDown: {
+    expr: DATACENTER_DOWN,
+    for: "3m",
+    severity: "critical",
+    summary: "None of the {{ $value }} servers in <datacenter> answers",
+    command: "ha-cluster status",
+  },
+  ServerDown: {
+    expr: `${SERVER_UP} == 0 unless ${SERVER_NEW} unless on (customer, datacenter) ${DATACENTER_DOWN}`,
+    for: "10m",
+    severity: "critical",
+    summary: "<server> is down, or its node exporter doesn't answer",
+    command: VERIFY,
+  },
+  ServerUnhealthy: {
+    expr: `${HEALTHY}{role=~"load-balancer|app-server"} == 0`,
+    for: "5m",
+    severity: "warning",
+    summary: `<server> is unhealthy${quoteProblem("health", "server")}`,
+    command: VERIFY,
+  },
+  ReplicaDown: {
+    expr: `${HEALTHY}{role=~"database|witness|store"} == 0`,
+    for: "5m",
+    severity: "critical",
+    summary: `<server> is not a working member of its cluster${quoteProblem("health", "server")}`,
+    command: VERIFY,
+  },
+  StorageNotRedundant: {
+    expr: `${HEALTHY}{role="storage"} == 0`,
+    for: "10m",
+    severity: "critical",
+    summary: `The shared storage is degraded on <server>${quoteProblem("health", "server")}`,
+    command: VERIFY,
+  },
+  HaproxyDown: {
+    expr: `${byServer(`label_replace(up{job="${JOBS.haproxy}"}, "server", "$1", "instance", "(.*)")`)} == 0 ${UNLESS_SERVER_ALERTS}`,
+    for: "5m",
+    severity: "critical",
+    summary: "HAProxy on <server> doesn't answer",
+    command: VERIFY,
+  },
+  BackendServerDown: {
+    // A writer backend shows healthy replicas as DOWN.
+    expr: `max by (customer, server, proxy) (haproxy_server_status{${HAPROXY},proxy!~".+[.]writer",state="DOWN"} == 1 or haproxy_server_status{${HAPROXY},state=""} == 0) ${UNLESS_SERVER_ALERTS}`,
+    for: "5m",
+    severity: "warning",
+    summary: "<server> fails the health check of <proxy>",
+    command: VERIFY,
+  },
+  BackendDown: {
+    expr: selectDownBackends(`proxy!~${WRITER_BACKENDS}`),
+    for: "2m",
+    severity: "critical",
+    summary: "No server of <proxy> passes its health check",
+    command: VERIFY,
+  },
+  NoWriter: {
+    expr: selectDownBackends(`proxy=~${WRITER_BACKENDS}`),
+    for: "2m",
+    severity: "critical",
+    summary: "No server of <proxy> accepts writes. Find the cause before you restart anything",
+    command: VERIFY,
+  },
+};
+
+const VIP_RULES: Record<string, AlertRule> = {
+  VipUnreachable: {
+    // The holder of a VIP can always reach it.
+    expr: `max by (customer, vip, family) (probe_success{job="${JOBS.vip}"} unless on (customer, server, vip) (ha_cluster_vip_held == 1 and on (customer, server, vip) probe_success == 1)) == 0`,
+    for: "3m",
+    severity: "critical",
+    summary: "The <family> VIP <vip> accepts no connections",
+    command: VERIFY,
+  },
+  VipNotHeld: {
+    // A load balancer that sends no metrics may be the holder.
+    expr: `${VIP_HOLDERS} == 0 unless on (customer) ${SERVER_UP}{role="load-balancer"} == 0`,
+    for: "3m",
+    severity: "critical",
+    summary: "No load balancer holds the VIP <vip>",
+    command: VERIFY,
+  },
+  VipHeldTwice: {
+    expr: `${VIP_HOLDERS} > 1`,
+    for: "3m",
+    severity: "critical",
+    summary: "{{ $value }} load balancers hold the VIP <vip>, so VRRP is not passing between them",
+    command: "ha-cluster status",
+  },
+  Failover: {
+    // A Prometheus that was down at the time stays silent, because it missed DatacenterDown. Of two standbys that take
+    // over at once, only the one that keeps the VIPs counts.
+    expr: `min_over_time(${FAILOVER_AGE}[15m]) < 150 and on (customer, server) ha_cluster_vip_held == 1 unless on (customer) (${DATACENTER_DOWN} or max_over_time(ALERTS{alertname="DatacenterDown",alertstate="firing"}[20m]))`,
+    for: "2m",
+    severity: "warning",
+    summary: "<server> took over the VIPs, because the active load balancer failed",
+    command: VERIFY,
+  },
+};
+
+const CAPACITY_RULES: Record<string, AlertRule> = {
+  HighErrorRate: {
+    expr: `(${selectResponseRate(',code="5xx"')} > 0.05) / ${selectResponseRate("")} > 0.05`,
+    for: "5m",
+    severity: "critical",
+    summary: "{{ $value | humanizePercentage }} of the requests to <proxy> fail with a 5xx status",
+    command: "ha-cluster logs --since 15m",
+  },
+  RequestsQueued: {
+    expr: `${byServer(`ha_cluster_queued_requests or label_replace(haproxy_backend_current_queue{${HAPROXY}}, "server", "$1", "instance", "(.*)")`)} > 0`,
+    for: "5m",
+    severity: "warning",
+    summary: "{{ $value }} requests wait on <server>, because the application can't keep up",
+    command: "ha-cluster logs --since 15m",
+  },
+  DiskAlmostFull: {
+    expr: `${DISK_FREE} < 0.1 or ${byServer(`node_filesystem_files_free{job="${JOBS.node}"} / node_filesystem_files`, "mountpoint")} < 0.1`,
+    for: "5m",
+    severity: "critical",
+    summary: "<mountpoint> on <server> has {{ $value | humanizePercentage }} of its space or inodes left",
+    command: SHOW_DISK_USAGE,
+  },
+  DiskFillingUp: {
+    // The delay is longer than the range, so a single jump, such as a new release, is not reported.
+    expr: `${DISK_FREE} < 0.4 and predict_linear(${DISK_FREE}[20m], 12 * 3600) < 0`,
+    for: "30m",
+    severity: "warning",
+    summary: "<mountpoint> on <server> has {{ $value | humanizePercentage }} left, and will be full within 12 hours",
+    command: SHOW_DISK_USAGE,
+  },
+  OutOfMemory: {
+    expr: `${byServer(`increase(node_vmstat_oom_kill{job="${JOBS.node}"}[15m])`)} > 0`,
+    for: "1m",
+    severity: "warning",
+    summary: "The kernel of <server> killed a process for lack of memory",
+    command: "ha-cluster ssh <server> sudo journalctl -k -g oom",
+  },
+  ClockDrift: {
+    // Relative to the median, because Prometheus's own clock may be the wrong one.
+    expr: `abs(${CLOCK_OFFSET} - on (customer) group_left quantile by (customer) (0.5, ${CLOCK_OFFSET})) > 2`,
+    for: "10m",
+    severity: "warning",
+    summary: "The clock of <server> is {{ $value | humanizeDuration }} apart from the other servers",
+    command: "ha-cluster ssh <server> timedatectl",
+  },
+};
+
+const MAINTENANCE_RULES: Record<string, AlertRule> = {
+  BackupFailing: {
+    expr: `${byName("ha_cluster_backup_failing")} == 1`,
+    for: "15m",
+    severity: "warning",
+    summary: `Backups of <name> fail${quoteProblem("backup", "name")}`,
+    command: "ha-cluster backup now",
+  },
+  BackupStale: {
+    expr: `${byName("ha_cluster_backup_due_timestamp_seconds")} < time()`,
+    for: "2h",
+    severity: "critical",
+    summary: "The backup of <name> is more than two hours overdue",
+    command: "ha-cluster backup now",
+  },
+  RecoveryGap: {
+    expr: `${byName("ha_cluster_recovery_gap")} == 1`,
+    for: "1m",
+    severity: "warning",
+    summary: `Point-in-time recovery of <name> has a gap${quoteProblem("gap", "name")}`,
+    command: "ha-cluster backup now",
+  },
+  TestRestoreFailed: {
+    expr: `${byName("ha_cluster_test_restore_failed_timestamp_seconds")} > ${byName("max_over_time(ha_cluster_test_restore_passed_timestamp_seconds[1d])")}`,
+    for: "1m",
+    severity: "critical",
+    summary: `The test restore of <name> failed${quoteProblem("test-restore", "name")}`,
+    command: "ha-cluster backup check",
+  },
+  // Only the server that ran a job knows of the run, so the ranges remember servers that have gone since.
+  JobFailed: {
+    expr: `max by (customer, group, name) (ha_cluster_job_failed_timestamp_seconds > time() - 86400) >= max by (customer, group, name) (max_over_time(ha_cluster_job_ended_timestamp_seconds[25h]))`,
+    for: "2m",
+    severity: "warning",
+    summary: `The last run of the job <name> failed${quoteProblem("job", "name")}`,
+    command: "ha-cluster logs --group <group> --since yesterday",
+  },
+  JobMissed: {
+    // A run that is still going skips the next ones, which is tolerated for six hours.
+    expr: `time() - max by (customer, group, name) (max_over_time(ha_cluster_job_due_timestamp_seconds[25h])) > 6 * 3600 * max by (customer, group, name) (ha_cluster_job_running) + 120`,
+    for: "10m",
+    severity: "warning",
+    summary: "No server of <group> has started the job <name>, which was due {{ $value | humanizeDuration }} ago",
+    command: "ha-cluster logs --group <group> --since yesterday",
+  },
+  CertificateRenewalFailing: {
+    expr: `${byName("ha_cluster_certificate_renewal_failing")} == 1`,
+    for: "1h",
+    severity: "warning",
+    summary: `The certificate <name> is not being issued or renewed${quoteProblem("renewal", "name")}`,
+    command: VERIFY,
+  },
+  CertificateExpiring: {
+    // ACME renews with a third of the lifetime left.
+    expr: "min by (customer, name) (ha_cluster_certificate_expiry_timestamp_seconds - time() < clamp_max(ha_cluster_certificate_lifetime_seconds / 4, 30 * 86400))",
+    for: "15m",
+    severity: "critical",
+    summary:
+      "The certificate <name> {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}",
+    command: "ha-cluster status",
+  },
+  SecurityUpdatesPending: {
+    expr: `time() - (${byServer("ha_cluster_security_updates_since_timestamp_seconds")} != 0) > 7 * 86400`,
+    for: "15m",
+    severity: "warning",
+    summary: "<server> has had security updates pending for more than a week",
+    command: "ha-cluster patch",
+  },
+  MetricsStale: {
+    expr: `${byServer(`${SERVER_UP} == 1 unless on (customer, server) (node_time_seconds - ignoring (collector) ha_cluster_collected_timestamp_seconds{collector="health"} < 300 and node_time_seconds - ignoring (collector) ha_cluster_collected_timestamp_seconds{collector="slow"} < 1800)`)} or ${byServer(`up{job=~"${JOBS.vip}|${JOBS.alertmanager}"} == 0`)} unless on (customer, server) ${SERVER_UP} == 0`,
+    for: "10m",
+    severity: "warning",
+    summary: "A monitoring service or timer on <server> has stopped reporting, so faults can go unnoticed",
+    command: VERIFY,
+  },
+  NotificationsFailing: {
+    // The delay is longer than the range, so a single failure is not reported.
+    expr: `sum by (customer, integration) (increase(alertmanager_notifications_failed_total{job="${JOBS.alertmanager}"}[10m])) > 0`,
+    for: "15m",
+    severity: "warning",
+    summary: "The load balancers can't deliver <integration> notifications",
+    command: "ha-cluster alerts test",
+  },
+};
+
+export const ALERT_RULES = { ...AVAILABILITY_RULES, ...VIP_RULES, ...CAPACITY_RULES, ...MAINTENANCE_RULES };
+
+/** Builds the group of a Prometheus rule file. It is the same for every cluster. */
+export function buildRuleGroup(): { name: string; interval: string; rules: { expr: string }[] } {
+  const expandLabels = (text: string): string => text.replaceAll(/<(\w+)>/g, "{{ $$labels.$1 }}");
+  const records = Object.entries(RECORDING_RULES).map(([record, expr]) => ({ record, expr }));
+  const alerts = Object.entries(ALERT_RULES).map(([alert, { severity, summary, command, ...condition }]) => ({
+    alert,
+    ...condition,
+    labels: { severity },
+    annotations: { summary: expandLabels(summary), command: expandLabels(command) },
+  }));
+  return { name: "ha-cluster", interval: "30s", rules: [...records, ...alerts] };
+}

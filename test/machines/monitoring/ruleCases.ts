@@ -1,0 +1,254 @@
+/** Series in promtool's notation, without the `customer` label. A value `a+b` starts at a and grows by b each minute. */
+export type Series = Record<string, string>;
+
+export interface RuleCase {
+  /** The only alert that may fire. */
+  alert: string;
+  /** The minute at which it must be firing. Faults begin at minute 2. */
+  minute: number;
+  /** The faulty values of all series that match each pattern. */
+  fault: Series;
+  labels: Record<string, string>;
+  summary: string;
+}
+
+const SERVERS = {
+  lb1: "load-balancer",
+  lb2: "load-balancer",
+  db1: "database",
+  db2: "database",
+  app1: "app-server",
+  storage1: "storage",
+};
+const DAY = 86_400;
+const LONG_AGO = `${-100 * DAY}`;
+
+function describeServer(name: string, role: string): Series {
+  const target = `instance="${name}",datacenter="dc${name.at(-1)!}",role="${role}"`;
+  const ofJob = (job: string, series: Series): [string, string][] =>
+    Object.entries(series).map(([key, value]) => {
+      const [metric, labels = ""] = key.split(" ");
+      return [
+        `${metric!}{job="ha-cluster-${job}",${target},${job === "haproxy" ? "" : `server="${name}",`}${labels}}`,
+        value,
+      ];
+    });
+  const common = ofJob("node", {
+    up: "1",
+    ha_cluster_healthy: "1",
+    node_time_seconds: "0+60",
+    node_vmstat_oom_kill: "3",
+    'node_filesystem_size_bytes mountpoint="/"': "1000",
+    'node_filesystem_free_bytes mountpoint="/"': "390",
+    'node_filesystem_avail_bytes mountpoint="/"': "390",
+    'node_filesystem_files mountpoint="/"': "100",
+    'node_filesystem_files_free mountpoint="/"': "80",
+    'ha_cluster_collected_timestamp_seconds collector="health"': "0+60",
+    'ha_cluster_collected_timestamp_seconds collector="slow"': "-600+60",
+    ha_cluster_security_updates_since_timestamp_seconds: name === "db1" ? `${-DAY}` : "0",
+    'ha_cluster_problem check="health",text="broken"': "_",
+    ...(role === "database" && {
+      'ha_cluster_backup_failing name="database"': "0",
+      'ha_cluster_problem check="backup",name="database",text="refused"': "_",
+      'ha_cluster_recovery_gap name="database"': "0",
+      'ha_cluster_backup_due_timestamp_seconds name="database"': `${DAY}`,
+      // A test failed on db1, and a later one passed on db2.
+      'ha_cluster_test_restore_failed_timestamp_seconds name="database"': name === "db1" ? "-200" : LONG_AGO,
+      'ha_cluster_test_restore_passed_timestamp_seconds name="database"': name === "db2" ? "-100" : LONG_AGO,
+    }),
+    ...(role === "app-server" && {
+      ha_cluster_queued_requests: "0",
+      'ha_cluster_job_running group="app",name="mail"': "0",
+      'ha_cluster_job_due_timestamp_seconds group="app",name="mail"': "60+60",
+      'ha_cluster_job_ended_timestamp_seconds group="app",name="mail"': "0+60",
+      'ha_cluster_job_failed_timestamp_seconds group="app",name="mail"': "-60",
+    }),
+  });
+  if (role !== "load-balancer") return Object.fromEntries(common);
+  return Object.fromEntries([
+    ...common,
+    ...ofJob("node", {
+      'ha_cluster_vip_held vip="2001:db8::1"': name === "lb2" ? "1" : "0",
+      ha_cluster_failover_timestamp_seconds: LONG_AGO,
+      'ha_cluster_certificate_renewal_failing name="www"': "0",
+      'ha_cluster_certificate_lifetime_seconds name="www"': `${45 * DAY}`,
+      'ha_cluster_certificate_expiry_timestamp_seconds name="www"': `${15 * DAY}`,
+    }),
+    ...ofJob("vip", { up: "1", 'probe_success vip="2001:db8::1",family="IPv6"': "1" }),
+    ...ofJob("alertmanager", { 'alertmanager_notifications_failed_total integration="email"': "1" }),
+    ...ofJob("haproxy", {
+      up: "1",
+      'haproxy_server_status proxy="web",server="app1",state="DOWN"': "0",
+      'haproxy_server_status proxy="database.writer",server="db1",state="DOWN"': "1",
+      'haproxy_server_status proxy="database.readers",server="db2",state="DOWN"': "0",
+      'haproxy_backend_status proxy="web",state="UP"': "1",
+      'haproxy_backend_status proxy="database.writer",state="UP"': "1",
+      'haproxy_backend_current_queue proxy="web"': "0",
+      'haproxy_backend_http_responses_total proxy="web",code="2xx"': "0+600",
+      'haproxy_backend_http_responses_total proxy="web",code="5xx"': "0+6",
+    }),
+  ]);
+}
+
+export const HEALTHY_CLUSTER: Series = Object.fromEntries(
+  Object.entries(SERVERS).flatMap(([name, role]) => Object.entries(describeServer(name, role))),
+);
+
+const on = (server: keyof typeof SERVERS) => ({ server, datacenter: `dc${server.at(-1)!}` });
+const withRole = (server: keyof typeof SERVERS) => ({ ...on(server), role: SERVERS[server] });
+const unhealthy = (server: string): Series => ({ [`healthy.*${server}`]: "0", [`problem.*${server}.*health`]: "1" });
+const [VIP, DATABASE, JOB] = [{ vip: "2001:db8::1" }, { name: "database" }, { group: "app", name: "mail" }];
+const DB2_FAILS_CHECK = { 'server_status.*lb1.*server="db2"': "1" };
+const TAKEOVER = { "held.*lb1": "1", "failover.*lb1": "120" };
+const ROOT_DISK = { ...on("db1"), mountpoint: "/" };
+
+const CASES: [string, number, Series, RuleCase["labels"], string][] = [
+  [
+    "DatacenterDown",
+    16,
+    { "^up.*dc2": "0", dc2: "_", ...TAKEOVER, ...DB2_FAILS_CHECK },
+    { datacenter: "dc2" },
+    "None of the 2 servers in dc2 answers",
+  ],
+  [
+    "ServerDown",
+    13,
+    { "^up.*db2": "0", 'instance="db2"': "_", ...DB2_FAILS_CHECK },
+    withRole("db2"),
+    "db2 is down, or its node exporter doesn't answer",
+  ],
+  ["ServerUnhealthy", 8, unhealthy("app1"), withRole("app1"), "app1 is unhealthy: broken"],
+  [
+    "ReplicaDown",
+    8,
+    { ...unhealthy("db2"), ...DB2_FAILS_CHECK },
+    withRole("db2"),
+    "db2 is not a working member of its cluster: broken",
+  ],
+  [
+    "StorageNotRedundant",
+    13,
+    unhealthy("storage1"),
+    withRole("storage1"),
+    "The shared storage is degraded on storage1: broken",
+  ],
+  ["HaproxyDown", 8, { "^up.*haproxy.*lb1": "0" }, on("lb1"), "HAProxy on lb1 doesn't answer"],
+  [
+    "BackendServerDown",
+    8,
+    DB2_FAILS_CHECK,
+    { server: "db2", proxy: "database.readers" },
+    "db2 fails the health check of database.readers",
+  ],
+  ["BackendDown", 5, { "backend_status.*web": "0" }, { proxy: "web" }, "No server of web passes its health check"],
+  [
+    "NoWriter",
+    5,
+    { "backend_status.*writer": "0" },
+    { proxy: "database.writer" },
+    "No server of database.writer accepts writes. Find the cause before you restart anything",
+  ],
+  [
+    "VipUnreachable",
+    6,
+    { "probe_success.*lb1": "0" },
+    { ...VIP, family: "IPv6" },
+    "The IPv6 VIP 2001:db8::1 accepts no connections",
+  ],
+  ["VipNotHeld", 6, { vip_held: "0" }, VIP, "No load balancer holds the VIP 2001:db8::1"],
+  [
+    "VipHeldTwice",
+    6,
+    { vip_held: "1" },
+    VIP,
+    "2 load balancers hold the VIP 2001:db8::1, so VRRP is not passing between them",
+  ],
+  [
+    "Failover",
+    5,
+    { ...TAKEOVER, "held.*lb2": "0" },
+    on("lb1"),
+    "lb1 took over the VIPs, because the active load balancer failed",
+  ],
+  ["HighErrorRate", 9, { "5xx": "200+200" }, { proxy: "web" }, "25% of the requests to web fail with a 5xx status"],
+  [
+    "RequestsQueued",
+    8,
+    { queued_requests: "10+5" },
+    on("app1"),
+    "40 requests wait on app1, because the application can't keep up",
+  ],
+  [
+    "RequestsQueued",
+    8,
+    { "current_queue.*lb2": "7" },
+    on("lb2"),
+    "7 requests wait on lb2, because the application can't keep up",
+  ],
+  ["DiskAlmostFull", 40, { "(avail|free)_bytes.*db1": "50" }, ROOT_DISK, "/ on db1 has 5% of its space or inodes left"],
+  ["DiskAlmostFull", 8, { "files_free.*db1": "2" }, ROOT_DISK, "/ on db1 has 2% of its space or inodes left"],
+  [
+    "DiskFillingUp",
+    42,
+    { "(avail|free)_bytes.*db1": "380-2" },
+    ROOT_DISK,
+    "/ on db1 has 30% left, and will be full within 12 hours",
+  ],
+  ["OutOfMemory", 4, { "oom_kill.*app1": "4" }, on("app1"), "The kernel of app1 killed a process for lack of memory"],
+  ["ClockDrift", 13, { "node_time.*db1": "125+60" }, on("db1"), "The clock of db1 is 5s apart from the other servers"],
+  [
+    "BackupFailing",
+    18,
+    { backup_failing: "1", "problem.*db1.*backup": "1" },
+    DATABASE,
+    "Backups of database fail on db1: refused",
+  ],
+  ["BackupStale", 123, { backup_due: "0" }, DATABASE, "The backup of database is more than two hours overdue"],
+  ["RecoveryGap", 4, { "recovery_gap.*db1": "1" }, DATABASE, "Point-in-time recovery of database has a gap"],
+  ["TestRestoreFailed", 4, { "restore_failed.*db1": "100" }, DATABASE, "The test restore of database failed"],
+  ["JobFailed", 5, { job_failed: "120+60" }, JOB, "The last run of the job mail failed"],
+  ["JobMissed", 16, { job_due: "120" }, JOB, "No server of app has started the job mail, which was due 14m 0s ago"],
+  [
+    "CertificateRenewalFailing",
+    63,
+    { "renewal_failing.*lb2": "1" },
+    { name: "www" },
+    "The certificate www is not being issued or renewed",
+  ],
+  [
+    "CertificateExpiring",
+    20,
+    { expiry: `${10 * DAY + 1200}` },
+    { name: "www" },
+    "The certificate www expires in 10d 0h 0m 0s",
+  ],
+  [
+    "SecurityUpdatesPending",
+    18,
+    { "updates_since.*db1": `${-8 * DAY}` },
+    on("db1"),
+    "db1 has had security updates pending for more than a week",
+  ],
+  [
+    "MetricsStale",
+    18,
+    { "collected.*db1.*health": "60" },
+    on("db1"),
+    "A monitoring service or timer on db1 has stopped reporting, so faults can go unnoticed",
+  ],
+  [
+    "NotificationsFailing",
+    18,
+    { "notifications_failed.*lb1": "2+1" },
+    { integration: "email" },
+    "The load balancers can't deliver email notifications",
+  ],
+];
+
+export const RULE_CASES = CASES.map(([alert, minute, fault, labels, summary]): RuleCase => ({
+  alert,
+  minute,
+  fault,
+  labels,
+  summary,
+}));
