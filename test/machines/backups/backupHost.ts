@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { Machine } from "../harness/machine";
 import type { ShellResult } from "../harness/shell";
 import type { Site } from "../harness/site";
+import { createFastResticKey } from "./createFastResticKey";
 
 export const BACKUP_HOST_ADDRESS = "198.51.100.240";
 export const REPOSITORY = "/home/acme/backups";
@@ -46,6 +47,14 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
     return this.backupHost.run(
       `RESTIC_PASSWORD="${PASSWORD}" runuser -u acme -- restic --no-cache -r ${REPOSITORY} ${args}`,
       input,
+    );
+  }
+
+  /** Replaces the repository's key file; see {@link createFastResticKey}. */
+  async useFastKey(): Promise<void> {
+    const key = createFastResticKey((await this.restic("--quiet --no-lock cat masterkey")).stdout, PASSWORD);
+    await this.backupHost.output(
+      `cd ${REPOSITORY}/keys && rm * && echo '${key}' >new && chown acme new && mv new $(sha256sum new | cut -c 1-64)`,
     );
   }
 
