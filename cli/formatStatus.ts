@@ -10,6 +10,7 @@ import {
   type StorageStatus,
 } from "../operations/status/status";
 import { formatAlerts } from "./formatAlerts";
+import { describeRecoveryGap } from "../operations/backup/recoveryGaps";
 
 /** Formats the output of `ha-cluster status`. */
 export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
@@ -60,6 +61,10 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
           "Last backup",
           backups.map((backup) => [backup.name, describeBackup(backup, now)]),
         ),
+    formatStatusSection(
+      "Gaps in point-in-time recovery",
+      backups.flatMap(({ name, recoveryGaps = [] }) => recoveryGaps.map((gap) => [name, describeRecoveryGap(gap)])),
+    ),
     formatStatusSection(
       "Last successful test restore",
       backups.flatMap(({ name, testedAt }) =>

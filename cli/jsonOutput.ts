@@ -1,6 +1,7 @@
 import type { ServerReleases } from "../core/tiers/app/runningRelease";
 import { type BackupSnapshot, getBackupStoreName } from "../operations/backup/list";
-import { listRecoveryWindows, type TransactionLogChain } from "../operations/backup/pointInTime";
+import type { BackupNodes } from "../operations/backup/nodes";
+import { listRecoveryGaps, listRecoveryWindows, type TransactionLogChain } from "../operations/backup/pointInTime";
 import {
   countOpenConnections,
   describeUnreachableBalancers,
@@ -19,6 +20,7 @@ function formatJson(fields: object): string {
 export function formatBackupsJson(
   backups: readonly BackupSnapshot[],
   logChains: readonly TransactionLogChain[],
+  nodes?: BackupNodes,
 ): string {
   return formatJson({
     backups: backups.map((backup) => ({
@@ -37,6 +39,7 @@ export function formatBackupsJson(
       from: new Date(from * 1000),
       until: new Date(until * 1000),
     })),
+    recoveryGaps: listRecoveryGaps(logChains, nodes),
   });
 }
 

@@ -8,7 +8,12 @@ import {
   formatBackupTable,
   formatUtc,
 } from "../../operations/backup/list";
-import { parseLogChains, formatLogReplayArguments, describeRecoveryWindows } from "../../operations/backup/pointInTime";
+import {
+  parseLogChains,
+  formatLogReplayArguments,
+  describeRecoveryGaps,
+  describeRecoveryWindows,
+} from "../../operations/backup/pointInTime";
 import {
   scopeNodesToDatabase,
   runBackupCommand,
@@ -56,10 +61,14 @@ async function runBackupSubcommand(options: BackupOptions, [action, id]: string[
       return runAllAndReportErrors(targets, async (store) => runBackupScript(await findNodes(store), "now"));
     const entries = await awaitUnlessInterrupted(fetchSnapshotsJson(databaseNodes));
     const [snapshots, logChains] = [parseBackups(entries), parseLogChains(entries)];
-    if (options.json) return printAndReturnExitCode(formatBackupsJson(snapshots, logChains), 0);
+    if (options.json) return printAndReturnExitCode(formatBackupsJson(snapshots, logChains, databaseNodes), 0);
     if (action === "list")
       return printAndReturnExitCode(
-        [formatBackupTable(snapshots), ...describeRecoveryWindows(logChains)].join("\n"),
+        [
+          formatBackupTable(snapshots),
+          ...describeRecoveryWindows(logChains),
+          ...describeRecoveryGaps(logChains, databaseNodes),
+        ].join("\n"),
         0,
       );
     const checkBackup = async (backupId: string): Promise<void> => {

@@ -132,7 +132,7 @@ async function restoreAllDatabases(
   const { name } = chooseBootstrapNode(databaseNodes, discard);
   console.log(`ALL databases and database accounts of stack ${stackName} will be replaced with those of cluster ${source.cluster} from ${formatUtc(source.time)}. To restore only one database, add --database.
 The current data ${discard ? "will be LOST" : "is backed up first"}. The accounts in the stack file keep their current passwords and privileges.
-All database servers restart, and applications are locked out until the data is copied from ${name} to the other servers.`);
+All database servers restart, and applications are locked out until the data is copied from ${name} to a second server.`);
   if (!yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
   await restorePhysicalBackup(databaseNodes, source, {
     skipTestRestore,

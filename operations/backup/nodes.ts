@@ -14,7 +14,8 @@ export const STORAGE_BACKUP_NAME = "storage";
 export interface BackupNode {
   name: string;
   /**
-   * The node's status flags, printed by `backup.sh part`: `writer` (accepts writes), `taker` (takes the backups) and
+   * The node's status flags, printed by `backup.sh part`: `writer` (accepts writes), `taker` (takes the backups),
+   * `gap-since TIME` (its log chain broke) and
    * `shut` (application connections are blocked; `shut NAME` for an additional database).
    */
   flags: string[];

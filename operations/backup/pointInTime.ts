@@ -1,6 +1,7 @@
 import { readShellConstant } from "../../core/base/shell";
 import { type ResticSnapshot, fetchSnapshotsJson, parseResticSnapshots, formatUtc } from "./list";
 import { runBackupCommand, type BackupNodes, chooseScratchNode, describeBackupFailure } from "./nodes";
+import { createRecoveryGap, describeRecoveryGap, type RecoveryGap } from "./recoveryGaps";
 
 /**
  * A base backup and the unbroken sequence of transaction log segments that follows it. Times are seconds since the
@@ -10,7 +11,8 @@ export interface TransactionLogChain extends Pick<ResticSnapshot, "cluster" | "d
   base: string;
   from: number;
   until: number;
-  parts: { id: string; until: number }[];
+  /** Each segment also contains its predecessors from the number `first` on. Numbers start at 1. */
+  parts: { id: string; until: number; first: number }[];
 }
 
 export async function listLogChains(nodes: BackupNodes): Promise<TransactionLogChain[]> {
@@ -28,7 +30,7 @@ export function parseLogChains(json: string): TransactionLogChain[] {
       const sent = new Map(all.filter(({ tags }) => tags.base === base).map((each) => [Number(each.tags.part), each]));
       const parts: TransactionLogChain["parts"] = [];
       for (let next = sent.get(1); next; next = sent.get(parts.length + 1))
-        parts.push({ id: next.id, until: Number(next.tags.until) });
+        parts.push({ id: next.id, until: Number(next.tags.until), first: Number(next.tags.first ?? next.tags.part) });
       const [from, until] = [Number(sent.get(1)?.tags.from), Number(parts.at(-1)?.until)];
       return from <= until ? [{ base, cluster, data, from, until, parts, ...(isPhysical && { isPhysical }) }] : [];
     })
@@ -56,6 +58,24 @@ export function describeRecoveryWindows(chains: readonly TransactionLogChain[]):
   );
 }
 
+/** Lists the periods between the recovery windows of each data set, and after the last if a node reports it as broken. */
+export function listRecoveryGaps(
+  chains: readonly TransactionLogChain[],
+  nodes?: BackupNodes,
+): (RecoveryGap & { cluster: string; dataId: string })[] {
+  return listRecoveryWindows(chains).flatMap(({ cluster, data, until }, index, windows) => {
+    const next = windows.slice(index + 1).find((window) => window.data === data);
+    const isBroken = nodes?.reachable.some(({ flags }) => flags.includes(`gap-since ${until}`));
+    return next || isBroken ? [{ cluster, dataId: data, ...createRecoveryGap(until, next?.from) }] : [];
+  });
+}
+
+export function describeRecoveryGaps(chains: readonly TransactionLogChain[], nodes: BackupNodes): string[] {
+  return listRecoveryGaps(chains, nodes).map(
+    (gap) => `GAP: no log ${describeRecoveryGap(gap)} of cluster ${gap.cluster} (data ${gap.dataId})`,
+  );
+}
+
 const formatEpochSeconds = (targetTime: number): string => formatUtc(new Date(targetTime * 1000));
 
 /** Finds the newest base backup whose transaction log covers `targetTime`, which minimizes the replay. */
@@ -73,7 +93,14 @@ export function formatLogReplayArguments(chain: TransactionLogChain, targetTime:
 
 /** Returns the IDs of the log segments that a replay up to `targetTime` needs. */
 export function listLogPartsUntil({ parts }: TransactionLogChain, targetTime: number): string[] {
-  return parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1).map(({ id }) => id);
+  const ids: string[] = [];
+  let number = parts.findIndex(({ until }) => until >= targetTime) + 1;
+  while (number > 0) {
+    const { id, first } = parts[number - 1]!;
+    ids.unshift(id);
+    number = Math.min(first, number) - 1;
+  }
+  return ids;
 }
 
 /**

@@ -43,7 +43,7 @@ export async function restorePhysicalBackup(
     log(`${skipTestRestore ? "reading" : "loading"} backup ${source.id} on ${first.name}`);
     await runStep(first, `${skipTestRestore ? "read" : "stage"} ${formatSourceArguments(source)}`, log);
     signal.throwIfAborted();
-    if (!discard) safetyId = await lockOutAndBackUp(nodes, retryCommand, log);
+    if (!discard) safetyId = await backUpAndLockOut(nodes, retryCommand, { log, signal });
   } catch (error) {
     await first.run("physical unstage");
     if (error === signal.reason) throw error;
@@ -87,12 +87,23 @@ export async function restorePhysicalBackup(
     }
     isRolledBack = true;
   }
-  problems.push(...(await joinNodes(others, log)));
+  // Commits are safe once a second node has the data, so the others copy it while applications run.
+  const waiting = [...others];
+  while (waiting.length > 0) {
+    const joinProblems = await joinNode(waiting.shift()!, log);
+    problems.push(...joinProblems);
+    if (joinProblems.length === 0) break;
+  }
 
   // If an earlier restore was unfinished, the safety backup contains its partly loaded data.
   const staysLocked = isRolledBack && first.flags.some((flag) => flag.startsWith("shut"));
   const opened = staysLocked ? undefined : await first.run("physical open");
   if (opened && opened.code !== 0) problems.push(`Cannot end the lockout: ${opened.stderr.trim()}`);
+  if (opened?.code === 0 && waiting.length > 0)
+    log("the lockout has ended. If this command is interrupted now, run: ha-cluster verify --repair");
+  for (const node of waiting) problems.push(...(await joinNode(node, log)));
+  // If this fails, the backup timer starts the base backup.
+  if (opened?.code === 0) await Promise.all(nodes.reachable.map((node) => node.run("physical archive")));
   const data = isRolledBack ? "The restore was rolled back to the previous data." : "All databases were restored.";
   const access =
     opened?.code === 0
@@ -129,15 +140,35 @@ export async function extractDatabaseDump(
   );
 }
 
-/** Locks applications out of all databases, and returns the ID of the safety backup. A failure ends the lockout. */
-async function lockOutAndBackUp(nodes: BackupNodes, retryCommand: string, log: Log): Promise<string> {
+/**
+ * Takes the safety backup, locks applications out of all databases, and saves what they wrote in between. A failure ends
+ * the lockout.
+ *
+ * @returns the ID of the safety backup
+ */
+async function backUpAndLockOut(
+  nodes: BackupNodes,
+  retryCommand: string,
+  { log, signal }: Omit<RestoreSettings, "discard">,
+): Promise<string> {
+  const discardHint = `If the current data cannot be backed up and you can afford to lose it, run: ${retryCommand} --discard`;
+  const backupNode = chooseScratchNode(nodes);
+  const save = async () => parseNewSnapshotId(await runStep(backupNode, "save", log));
+  log(`backing up the current data on ${backupNode.name}`);
+  const id = await save().catch((error: unknown) => {
+    throw new Error(`${(error as Error).message}\n${discardHint}`, { cause: error });
+  });
+  signal.throwIfAborted();
   const writer = requireNodeWithRole("writer", nodes);
   const names = (await runBackupCommand(writer, "physical databases")).split(" ");
   const databases = names.map((name) => scopeNodesToDatabase(name, nodes));
   try {
-    log("locking out applications, and backing up the current data");
+    log("locking out applications, and saving their latest writes");
     for (const database of databases) await lockOutApplications(database);
-    return parseNewSnapshotId(await runStep(writer, "save", log));
+    const completed = await backupNode.run(`physical complete ${id}`);
+    if (completed.code === 0) return id;
+    log(`${completed.stderr.trim()} Taking a second backup, which uploads only the changes.`);
+    return await save();
   } catch (error) {
     let access = "Applications can connect again.";
     for (const database of databases)
@@ -146,10 +177,7 @@ async function lockOutAndBackUp(nodes: BackupNodes, retryCommand: string, log: L
         (await requireNodeWithRole("writer", database).run("resume")).code !== 0
       )
         access = "Applications stay locked out until you restore again or run `ha-cluster restore --reopen`.";
-    throw new Error(
-      `${(error as Error).message}\nIf the current data cannot be backed up and you can afford to lose it, run: ${retryCommand} --discard\n${access}`,
-      { cause: error },
-    );
+    throw new Error(`${(error as Error).message}\n${discardHint}\n${access}`, { cause: error });
   }
 }
 
@@ -171,18 +199,16 @@ async function replaceData(
   await runBackupCommandOnAll(others, "physical erase");
 }
 
-/** Returns an error message for each node that failed to join. */
-async function joinNodes(nodes: readonly BackupNode[], log: Log): Promise<string[]> {
-  const problems: string[] = [];
-  for (const node of nodes) {
-    log(`copying the data to ${node.name}`);
-    await runStep(node, "join", log).catch((error: unknown) => {
-      problems.push(
-        `${(error as Error).message}\n${node.name} has not rejoined the cluster. Fix the cause, then run: ha-cluster verify --repair`,
-      );
-    });
-  }
-  return problems;
+/** Returns the error messages, which are empty if the node has joined. */
+async function joinNode(node: BackupNode, log: Log): Promise<string[]> {
+  log(`copying the data to ${node.name}`);
+  return runStep(node, "join", log).then(
+    () => [],
+    (error: unknown) => [
+      (error as Error).message,
+      `${node.name} has not rejoined the cluster. Fix the cause, then run: ha-cluster verify --repair`,
+    ],
+  );
 }
 
 async function runStep(node: BackupNode, args: string, log: Log): Promise<string> {

@@ -64,6 +64,8 @@ function listProblems(status: StatusJson): string[] {
       [...(daysLeft < 0 ? [`expired on ${expires}`] : []), ...problems].map((text) => `certificate ${name}: ${text}`),
     ),
     ...backups.map(({ name, error }) => error && `backup of ${name}: ${error}`),
+    backups.some(({ recoveryGaps }) => recoveryGaps?.some(({ until }) => until === null)) &&
+      "point-in-time recovery has an open gap",
     alerts?.error && `alerts: ${alerts.error}`,
   ].filter((problem) => typeof problem === "string");
 }

@@ -15,6 +15,7 @@ import { checkNfsMount, checkStorage } from "../verify/checks/storage";
 import { formatDrbdState, readStorageSetting, summarizeStorageCluster } from "../verify/storageCluster";
 import type { AlertStatus } from "../alerts/readAlerts";
 import { type ClusterServerStatus, listServerStatuses } from "./listServerStatuses";
+import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps";
 
 /** The output of `ha-cluster status --json`, documented in docs/status.md. */
 export interface ClusterStatus {
@@ -70,6 +71,8 @@ export interface BackupStatus {
   takenAt: string | null;
   /** When the last successful test restore started. Null if there was none, and absent if no server reports it. */
   testedAt?: string | null;
+  /** Only on the entry `database`, although they apply to all databases. Absent if there are none. */
+  recoveryGaps?: RecoveryGap[];
   error?: string;
 }
 
@@ -229,8 +232,10 @@ function listBackups(inspectedServers: readonly InspectedServer[]): BackupStatus
     }
   }
   const tested = getLastTestRestores(inspectedServers);
+  const recoveryGaps = parseRecoveryGaps(inspectedServers.map(({ facts }) => facts.backup));
   return [...backups.values()].map((backup) => ({
     ...backup,
+    ...(backup.name === "database" && recoveryGaps.length > 0 && { recoveryGaps }),
     ...(backup.name in tested && { testedAt: tested[backup.name] }),
   }));
 }

@@ -46,6 +46,35 @@ ${renderSystemdSandbox({ RestrictNamespaces: "net" })}`,
   ),
 ];
 
+/** Watches the transaction log between and during backups. A run may fail while the database restarts. */
+const LOG_WATCH_UNITS = [
+  file(
+    "/etc/systemd/system/ha-cluster-backup-logs.timer",
+    `[Unit]
+Description=Check of the transaction log archive
+
+[Timer]
+OnCalendar=minutely
+
+[Install]
+WantedBy=timers.target
+`,
+  ),
+  file(
+    "/etc/systemd/system/ha-cluster-backup-logs.service",
+    `[Unit]
+Description=Check of the transaction log archive
+
+[Service]
+Type=oneshot
+ExecStart=-${SERVER_SCRIPTS_DIR}/backup.sh watch
+TimeoutStartSec=6h
+SyslogLevel=notice
+LogLevelMax=notice
+${renderSystemdSandbox()}`,
+  ),
+];
+
 /**
  * Renders a server's backup settings and units.
  *
@@ -80,6 +109,7 @@ ${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${backup.method === "
     ...(ssh ? [file(`${BACKUP_SETTINGS_FILE}-host-key`, `backup ${ssh.hostKey}\n`)] : []),
     ...(s3?.caCertificate ? [file(`${BACKUP_SETTINGS_FILE}-ca.pem`, s3.caCertificate)] : []),
     ...BACKUP_UNITS,
+    ...(backup.logDays > 0 ? LOG_WATCH_UNITS : []),
   ];
 }
 

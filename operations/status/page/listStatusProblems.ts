@@ -24,6 +24,9 @@ export function listStatusProblems(status: ClusterStatus, tiles: readonly Server
       [...(daysLeft < 0 ? [`expired on ${expires}`] : []), ...problems].map((text) => `Certificate ${name}: ${text}`),
     ),
     ...status.backups.flatMap(({ name, error }) => (error === undefined ? [] : `Backup of ${name}: ${error}`)),
+    ...status.backups.flatMap(({ recoveryGaps = [] }) =>
+      recoveryGaps.some(({ until }) => until === null) ? "Point-in-time recovery has an open gap" : [],
+    ),
     ...(status.alerts?.error === undefined ? [] : [status.alerts.error]),
   ];
 }

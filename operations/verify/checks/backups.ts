@@ -1,4 +1,5 @@
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
+import { describeRecoveryGap, parseRecoveryGaps } from "../../backup/recoveryGaps";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { InspectedServer } from "./vrrp";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
@@ -6,7 +7,7 @@ import { findStoreOfServer } from "../../../core/tiers/store/stores";
 /** How many hours a backup may be overdue before it is reported, which leaves time to finish or retry it. */
 const BACKUP_GRACE_HOURS = 2;
 
-/** Warn if the last transaction log upload is older than this. Uploads run every ten minutes, except during backups. */
+/** Warn if the last transaction log upload is older than this. Uploads run every ten minutes. */
 const MAX_TRANSACTION_LOG_AGE_MINUTES = 60;
 
 const BACKUP_NOW_COMMAND = "ha-cluster backup now";
@@ -38,7 +39,26 @@ function checkDatabaseOrStoreBackups(withBackups: readonly InspectedServer[]): F
         .flatMap((key) => checkBackupAge(inspected, key)),
     ),
     ...first("log").flatMap(checkTransactionLogUploadAge),
+    ...checkRecoveryGaps(withBackups),
   ];
+}
+
+/** A closed gap is only a warning, because nothing can repair it. */
+function checkRecoveryGaps(servers: readonly InspectedServer[]): Finding[] {
+  return parseRecoveryGaps(servers.map(({ facts }) => facts.backup)).map((gap) => {
+    const isOpen = gap.until === null;
+    return {
+      check: "backups",
+      where: servers.find(({ facts }) => facts.backup.has(isOpen ? "gap-since" : "gaps"))!.machine.name,
+      what: "recovery gap",
+      severity: isOpen ? "drift" : "warning",
+      expected: "an unbroken transaction log",
+      found: `no log ${describeRecoveryGap(gap)}`,
+      hint: isOpen
+        ? `the next base backup ends the gap; unless one is running, run ${BACKUP_NOW_COMMAND}`
+        : "restore --at cannot reach this period; the warning expires after `backup.logDays`",
+    };
+  });
 }
 
 function checkNodeBackups({ machine: { name: where }, facts: { backup } }: InspectedServer): Finding[] {

@@ -197,7 +197,14 @@ describe("backups of a running cluster", () => {
     const query = "SET wsrep_sync_wait = 1; SHOW DATABASES LIKE 'blog%'; SELECT id FROM blog.posts ORDER BY id";
     for (const name of cluster.databases)
       assert.equal((await lab.sshOrThrow(name, `mariadb -Ne "${query}"`)).trim(), "blog\n1\n2\n4", name);
-    await new Verifier(stack).waitUntilClean();
+    await until(
+      "a base backup to close the gap that the restore has left",
+      () => new Verifier(stack).findings(),
+      ({ found }) => found.map(({ severity, what }) => `${severity}: ${what}`).join() === "warning: recovery gap",
+      { seconds: 120 },
+    );
+    assert.match(await haCluster("status"), /Gaps in point-in-time recovery.*\n +database +from /);
+    assert.match(await haCluster("backup", "list"), /^GAP: no log from /m);
   });
 
   test("disabling backups removes their files and timer without a failed request", async (t) => {

@@ -1,3 +1,5 @@
+import { execOrThrow } from "../../../clients/exec";
+import { ROOT } from "../../../clients/lab/paths";
 import { type BackupSnapshot, listBackups } from "../../../operations/backup/list";
 import {
   scopeNodesToDatabase,
@@ -16,9 +18,14 @@ import { TestDatabaseCluster } from "../harness/rendered-databases";
 import type { ShellResult } from "../harness/shell";
 import type { Site } from "../harness/site";
 import { type Dialect, DIALECTS } from "./dialects";
-import { BackupHostFixture, PASSWORD } from "./backupHost";
+import { BackupHostFixture, PASSWORD, REPOSITORY } from "./backupHost";
 
 const ALL_SERVERS = [0, 1, 2];
+
+export const LOG_CHAIN_FILE = "/var/lib/ha-cluster/backup/chain";
+
+/** The last release whose log chains ended at each restart. */
+const EARLIER_RELEASE = "65dddb98";
 
 /** A database cluster together with its backup host. */
 export class BackupSite extends BackupHostFixture {
@@ -74,12 +81,13 @@ export class BackupSite extends BackupHostFixture {
         stdout += result.stdout;
       }
     await this.stopTimers();
+    if (new RegExp(`new repository at .*:${REPOSITORY}$`, "m").test(stdout)) await this.useFastKey();
     return { code: 0, stdout, stderr: "", text: stdout };
   }
 
   /** Prevents the timers from starting a backup in the middle of a test. */
   async stopTimers(): Promise<void> {
-    for (const server of this.cluster.servers) await server.run("systemctl stop 'ha-cluster-backup.*'");
+    for (const server of this.cluster.servers) await server.run("systemctl stop 'ha-cluster-backup*'");
   }
 
   /** Queries the nodes as the CLI does. */
@@ -122,6 +130,27 @@ export class BackupSite extends BackupHostFixture {
   async runScheduledBackups(servers = this.cluster.servers): Promise<string> {
     const start = "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed";
     return (await Promise.all(servers.map((server) => server.output(start)))).join("");
+  }
+
+  async waitForRunningBackups(servers = this.databaseServers): Promise<void> {
+    for (const server of servers) {
+      const listJobs = () => server.output("systemctl list-jobs --no-legend ha-cluster-backup.service");
+      await until("the backup to end", listJobs, (jobs) => jobs === "", { seconds: 180, intervalMs: 1000 });
+    }
+  }
+
+  /** Makes the server's log chain, if it has one, look a day older. */
+  async makeBaseBackupDue(server: Machine): Promise<void> {
+    await server.output(`perl -i -lape '$F[2] -= 86400; $_ = "@F"' ${LOG_CHAIN_FILE}`);
+  }
+
+  /** Runs the backup.sh of an earlier release. */
+  async runEarlierRelease(node: Pick<BackupNode, "name">, args: string): Promise<string> {
+    const pack = `git archive ${EARLIER_RELEASE} core/scripts/push core/tiers/backup core/tiers/database | base64`;
+    const script = `mkdir -p /opt/earlier && cd /opt/earlier && base64 -d | tar -x --transform 's|.*/||' --wildcards '*.sh' '*.pl' &&
+chmod +x * && ./backup.sh ${args}`;
+    return assertDone(await this.machine(node).run(script, await execOrThrow("sh", ["-c", pack], { cwd: ROOT })))
+      .stdout;
   }
 
   /** Runs SQL as the application's user. @returns the client's output, including errors */

@@ -11,7 +11,7 @@ import { assertDone } from "../harness/databases";
 import { bootInternalBalancer } from "../harness/internalBalancer";
 import { PASSWORD } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
-import { BackupSite, daysAgo, parseBackupId, passwordOf } from "./backupSite";
+import { BackupSite, daysAgo, LOG_CHAIN_FILE, parseBackupId, passwordOf } from "./backupSite";
 import { PHYSICAL_FIXTURES } from "./physicalFixtures";
 
 const LOGIN_ERROR = /denied|locked|authentication failed|not permitted to log in/;
@@ -38,10 +38,20 @@ export function registerPhysicalBackupSuite(engine: string): void {
   const select = (nodes: BackupNodes, selection: RestoreSelection) =>
     selectRestoreSource(nodes, engine, selection, () => undefined);
 
-  async function restore(selection: RestoreSelection, { skipTestRestore = false, discard = false } = {}) {
+  async function restore(
+    selection: RestoreSelection,
+    { skipTestRestore = false, discard = false } = {},
+    afterStep?: (args: string) => Promise<void>,
+  ) {
     const nodes = await (discard ? backupSite.queryNodes() : backupSite.nodes());
     const settings = { skipTestRestore, discard, log: () => undefined, signal: new AbortController().signal };
-    await restorePhysicalBackup(nodes, await select(nodes, selection), settings);
+    const reachable = nodes.reachable.map((node) => ({
+      ...node,
+      run: (args: string) => node.run(args).finally(() => afterStep?.(args)),
+    }));
+    await restorePhysicalBackup({ ...nodes, reachable }, await select(nodes, selection), settings).finally(() =>
+      backupSite.waitForRunningBackups(),
+    );
     await backupSite.waitUntilServing();
   }
 
@@ -61,6 +71,7 @@ export function registerPhysicalBackupSuite(engine: string): void {
     const { cluster } = backupSite;
     cluster.balancer = await bootInternalBalancer(site, cluster.planned, cluster.plan.internal.vip, "database");
     await backupSite.bootstrapWithoutTimers();
+    await backupSite.useFastKey();
     await backupSite.waitUntilServing();
   });
   after(() => site.close());
@@ -94,19 +105,24 @@ export function registerPhysicalBackupSuite(engine: string): void {
 
   test("point-in-time recovery restores all databases on every node, and the dataset ID stays the same", async () => {
     const datasetId = await runOnBackupNode("data");
+    // The backup and the first part of the log are from an earlier release.
+    await backupSite.machine(await findNode("taker")).output(`rm ${LOG_CHAIN_FILE}`);
+    await backupSite.runEarlierRelease(await findNode("taker"), "due");
     await addPost(2);
     const time = await waitForNextSecond();
-    await addPost(3);
     await runAsAdmin(fixture.damage);
-    await restore({ time });
+    await restore({ time }, {}, async (step) => {
+      // Applications run during the safety backup, and again before the last node has the data.
+      if (step === "physical save") await addPost(3);
+      if (step === "physical open") await until("the database to serve", readPosts, (posts) => posts === "1\n2");
+    });
     await assertOriginalData();
     assert.equal(await readPosts(), "1\n2");
     assert.equal(await runOnBackupNode("data"), datasetId);
   });
 
-  test("a single database is restored from the safety backup, and from the new transaction log", async () => {
+  test("a single database is restored from the safety backup with its last write, and from the log chain that the restore started", async () => {
     const from = (await backupSite.snapshots()).findLast(({ why }) => why === "restore")!.id;
-    assert.equal(await backupSite.runScheduledBackups(), "");
     await addPost(4);
     const time = await waitForNextSecond();
     for (const [selection, posts] of [
@@ -122,9 +138,11 @@ export function registerPhysicalBackupSuite(engine: string): void {
 
   test("a restore that fails after deleting the data is rolled back", async () => {
     const from = (await backupSite.snapshots()).find(({ why }) => why === "")!.id;
-    await addPost(5);
+    const writeAfterSafetyBackup = async (step: string) => {
+      if (step === "physical save") await addPost(5);
+    };
     await assert.rejects(
-      restore({ from }, { skipTestRestore: true }),
+      restore({ from }, { skipTestRestore: true }, writeAfterSafetyBackup),
       /Cannot load [^]*rolled back .* can connect again/,
     );
     await backupSite.waitUntilServing();

@@ -12,20 +12,17 @@ import { databaseFaults } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { Site } from "../harness/site";
 import { REPOSITORY } from "./backupHost";
-import { daysAgo, BackupSite } from "./backupSite";
+import { daysAgo, BackupSite, LOG_CHAIN_FILE, parseBackupId } from "./backupSite";
 import { waitForNextSecond } from "../../support/nextSecond";
-
-const LOG_CHAIN_FILE = "/var/lib/ha-cluster/backup/chain";
-
-/** For each engine, a command that makes the next part of the log chain unavailable. */
-const LOSE_LOG_COMMANDS: Record<string, string> = {
-  galera: "mariadb -e 'FLUSH LOCAL BINARY LOGS' && rm $(ls /var/lib/mysql/ha-cluster-log.0* | tail -n 2 | head -n 1)",
-  // WAL segments are numbered from 1, so segment 0 never exists.
-  postgresql: `sed -i 's/ [0-9]*$/ 0/' ${LOG_CHAIN_FILE}`,
-};
+import { registerLogContinuityTests } from "./logContinuity";
+import { LOG_FIXTURES } from "./logFixtures";
 
 /** Tests enabling log archiving on a running cluster, and point-in-time recovery. The tests build on each other. */
 export function registerPointInTimeTests(engine: string): void {
+  // The engines share the code that handles chains in the repository, so one of them tests it.
+  const testSharedCode = (title: string, run: () => Promise<void>): void => {
+    if (engine === "postgresql") test(title, run);
+  };
   let site: Site;
   let backupSite: BackupSite;
   let recoveryPoint: { second: number; everything: string };
@@ -58,17 +55,20 @@ export function registerPointInTimeTests(engine: string): void {
     const lost = await countLostWrites(t, engine, backupSite.cluster.runAsClient, async () => {
       assertDone(await backupSite.push());
       await backupSite.waitUntilServing();
-      assert.equal(await backupSite.runScheduledBackups(), "");
+      await backupSite.runEarlierRelease(await findBackupNode(), "due");
     });
     assert.equal(lost, 0);
     assert.equal((await listChains()).length, 1);
     assert.match(await runBackupCommand(await findBackupNode(), "look"), /^log \d{10}$/m);
   });
 
-  test("the second before an accidental DELETE is restored exactly, even if the timer has not uploaded that log yet", async (t) => {
+  test("the second before an accidental DELETE is restored exactly, from an earlier release's chain and a log that is not uploaded yet", async (t) => {
     const { schema, selectAll } = backupSite.dialect;
     assert.equal(await backupSite.query(schema), "");
+    const dumpId = parseBackupId(await backupSite.runEarlierRelease(await findBackupNode(), "now"));
+    assert.match(await runBackupCommand(await findBackupNode(), `try ${dumpId}`), /3000 rows .*orders/);
     assert.equal(await backupSite.runScheduledBackups(), "");
+    assert.equal((await listChains()).length, 1);
     assert.equal(await backupSite.query("UPDATE orders SET words = 'the last' WHERE id = 7"), "");
     if (engine === "galera") {
       assert.match(await backupSite.query("SET timestamp = 2000000000"), /denied/);
@@ -104,20 +104,23 @@ export function registerPointInTimeTests(engine: string): void {
     assert.equal(await postsAt(second), "1");
   });
 
-  test("a time outside the log is refused with the available periods, and a corrupted log is refused", async () => {
-    const { from } = (await listChains())[0]!;
-    await assert.rejects(createBackupAt(from - 1), /No log covers .*\nany time from/);
-    const second = await waitForNextSecond();
-    await backupSite.backupHost.output("touch /run/before");
-    await runBackupCommand(await findBackupNode(), "send");
-    const flip = (packs: string) =>
-      backupSite.backupHost.output(
-        `perl -e 'for (@ARGV) { open F, "+<", $_; seek F, 30, 0; read F, $b, 1; seek F, 30, 0; print F $b ^ "\\1" }' ${packs}`,
-      );
-    const packs = await backupSite.backupHost.output(`find ${REPOSITORY}/data -type f -newer /run/before | xargs`);
-    await flip(packs);
-    await assert.rejects(createBackupAt(second), /Cannot read logs.tar of snapshot \w+/).finally(() => flip(packs));
-  });
+  testSharedCode(
+    "a time outside the log is refused with the available periods, and a corrupted log is refused",
+    async () => {
+      const { from } = (await listChains())[0]!;
+      await assert.rejects(createBackupAt(from - 1), /No log covers .*\nany time from/);
+      const second = await waitForNextSecond();
+      await backupSite.backupHost.output("touch /run/before");
+      await runBackupCommand(await findBackupNode(), "send");
+      const flip = (packs: string) =>
+        backupSite.backupHost.output(
+          `perl -e 'for (@ARGV) { open F, "+<", $_; seek F, 30, 0; read F, $b, 1; seek F, 30, 0; print F $b ^ "\\1" }' ${packs}`,
+        );
+      const packs = await backupSite.backupHost.output(`find ${REPOSITORY}/data -type f -newer /run/before | xargs`);
+      await flip(packs);
+      await assert.rejects(createBackupAt(second), /Cannot read logs.tar of snapshot \w+/).finally(() => flip(packs));
+    },
+  );
 
   test("the next day's base backup leaves no gap, and expired logs are removed while backups are kept", async () => {
     const { data } = (await listChains())[0]!;
@@ -136,9 +139,7 @@ export function registerPointInTimeTests(engine: string): void {
       await backupSite.createFakeBackup("x", data, daysAgo(4)),
     ];
     const node = await findBackupNode();
-    await backupSite
-      .machine(node)
-      .output(`awk '{ $3 -= 86400; print }' ${LOG_CHAIN_FILE} >/run/chain && cp /run/chain ${LOG_CHAIN_FILE}`);
+    await backupSite.makeBaseBackupDue(backupSite.machine(node));
     await runBackupCommand(node, "now");
     const all = await listChains();
     assert.deepEqual([all.length, describeRecoveryWindows(all).length], [2, 1]);
@@ -149,16 +150,9 @@ export function registerPointInTimeTests(engine: string): void {
     );
   });
 
-  test("a new log chain starts if a log file is lost before its upload", async () => {
-    await insertPost(4);
-    const missed = await waitForNextSecond();
-    await backupSite.machine(await findBackupNode()).output(LOSE_LOG_COMMANDS[engine]!);
-    assert.equal(await backupSite.runScheduledBackups(), "");
-    assert.equal(describeRecoveryWindows(await listChains()).length, 2);
-    await assert.rejects(createBackupAt(missed), /No log covers/);
-  });
+  registerLogContinuityTests(engine, () => backupSite);
 
-  test("a new log chain starts if the repository has lost a log part", async () => {
+  testSharedCode("a new log chain starts if the repository has lost a log part", async () => {
     for (let parts = 1; parts < 3; parts++) assert.equal(await backupSite.runScheduledBackups(), "");
     const { base, parts } = (await listChains()).at(-1)!;
     assertDone(await backupSite.restic(`forget ${parts[1]!.id}`));
@@ -166,47 +160,49 @@ export function registerPointInTimeTests(engine: string): void {
     assert.notEqual((await listChains()).at(-1)!.base, base);
   });
 
-  test("a base backup is postponed after two failures, even while the previous chain continues", async () => {
+  testSharedCode("a base backup is postponed after two failures, even while the previous chain continues", async () => {
     const machine = backupSite.machine(await findBackupNode());
-    await machine.output(`cd $(dirname ${LOG_CHAIN_FILE})
-awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf '\\n\\n' >bases`);
+    await backupSite.makeBaseBackupDue(machine);
+    await machine.output(`printf '\\n\\n' >$(dirname ${LOG_CHAIN_FILE})/bases`);
     assert.match(await backupSite.runScheduledBackups(), /two base backups in a row failed/);
     await machine.output(`rm $(dirname ${LOG_CHAIN_FILE})/bases`);
   });
 
-  test("restoring a database that is not in the stack file is refused before any lockout", async () => {
+  testSharedCode("restoring a database that is not in the stack file is refused before any lockout", async () => {
     const { id } = (await backupSite.snapshots())[0]!;
     await assert.rejects(backupSite.restore(id, { database: "shop" }), /has no database shop.*\nNothing was changed/);
   });
 
-  for (const [index, name] of ["the writer loses its power", "all lose their power"].entries())
-    test(`${name}: no write is lost, and log archiving continues`, async (t) => {
-      assert.equal(await lostBy(t, common[name]!), 0);
-      await backupSite.stopTimers();
-      assert.equal(await backupSite.runScheduledBackups(), "");
-      await insertPost(5 + index);
-      assert.equal(await postsAt(await waitForNextSecond()), ["1 2 3 4 5", "1 2 3 4 5 6"][index]);
-    });
-
-  test("after all servers are lost, a rebuilt cluster recovers to a point in time from the old cluster's log", async () => {
-    backupSite.cluster.password = "ThePasswordOfAnotherRootSecret";
-    await backupSite.cluster.bootstrapOnNewMachines();
+  test("when all servers lose power, no write is lost, and log archiving continues", async (t) => {
+    assert.equal(await lostBy(t, common["all lose their power"]!), 0);
     await backupSite.stopTimers();
-    await backupSite.waitUntilServing();
-    await assert.rejects(createBackupAt(recoveryPoint.second), /add --from/);
-    const { data } = (await backupSite.snapshots()).find(({ why }) => why === "moment")!;
-    await backupSite.restore(
-      await createPointInTimeBackup(await backupSite.nodes(), recoveryPoint.second, data, () => undefined),
-    );
-    assert.equal(await backupSite.query(backupSite.dialect.selectAll), recoveryPoint.everything);
+    assert.equal(await backupSite.runScheduledBackups(), "");
+    await insertPost(4);
+    assert.equal(await postsAt(await waitForNextSecond()), "1 2 3 4");
   });
 
-  if (engine === "galera")
-    test("removing `logDays` deletes the binary logs", async () => {
-      const logs = () => backupSite.cluster.servers[0]!.output("ls /var/lib/mysql | grep ha-cluster-log || :");
-      assert.notEqual(await logs(), "");
-      await backupSite.configureBackup();
-      assertDone(await backupSite.push([0]));
-      assert.equal(await logs(), "");
-    });
+  test("removing `logDays` releases the retained log", async () => {
+    const server = backupSite.machine(await findBackupNode());
+    const listRetained = () => server.output(LOG_FIXTURES[engine]!.listRetained);
+    assert.notEqual(await listRetained(), "");
+    await backupSite.configureBackup();
+    assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(server)]));
+    assert.equal(await listRetained(), "");
+  });
+
+  testSharedCode(
+    "after all servers are lost, a rebuilt cluster recovers to a point in time from the old cluster's log",
+    async () => {
+      backupSite.cluster.password = "ThePasswordOfAnotherRootSecret";
+      await backupSite.cluster.bootstrapOnNewMachines();
+      await backupSite.stopTimers();
+      await backupSite.waitUntilServing();
+      await assert.rejects(createBackupAt(recoveryPoint.second), /add --from/);
+      const { data } = (await backupSite.snapshots()).find(({ why }) => why === "moment")!;
+      await backupSite.restore(
+        await createPointInTimeBackup(await backupSite.nodes(), recoveryPoint.second, data, () => undefined),
+      );
+      assert.equal(await backupSite.query(backupSite.dialect.selectAll), recoveryPoint.everything);
+    },
+  );
 }

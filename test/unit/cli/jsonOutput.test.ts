@@ -20,6 +20,7 @@ test("backup list --json has ISO times, no database for a store, and merged reco
       { ...common, engine: "redis", database: null, method: "dump", reason: "schedule" },
       { ...common, engine: "galera", database: null, method: "physical", reason: "schedule" },
     ],
+    recoveryGaps: [],
     recoveryWindows: [
       { cluster: "acme", dataId: "d1", from: "1970-01-01T00:01:00.000Z", until: "1970-01-01T00:03:00.000Z" },
     ],

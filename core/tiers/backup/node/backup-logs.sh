@@ -1,8 +1,9 @@
 #!/bin/sh
-# Point-in-time recovery. Sourced by backup.sh.
+# Archives the transaction log for point-in-time recovery. Sourced by backup.sh.
 #
 # A log chain is a base backup of the whole server, followed by the server's transaction log in numbered parts. Each
-# node has its own log, which a restart may replace. A chain therefore covers one node from one start to the next.
+# node has its own log, so a chain stays on the node that started it, through restarts and changes of role. A new backup
+# node starts its own chain, and the previous one keeps uploading until the two overlap.
 # With `backup.method: physical`, the base backup is an ordinary physical backup.
 #
 # logs-ENGINE.sh defines these hooks, as functions named ENGINE_HOOK:
@@ -10,8 +11,14 @@
 #   purge_logs             frees that disk space
 #   server_run_id          prints an ID that changes whenever the database server restarts
 #   log_position           prints the first log position needed by a base backup that starts now
+#   retain_logs POSITION   keeps the log from there on, within a limit that protects the disk
+#   release_logs           undoes retain_logs
+#   log_kib_since POSITION prints the size of the log from there on
+#   has_log                whether the server writes a log that can be replayed
 #   stream_base_backup     prints a base backup
-#   flush_transaction_log  prints "TIME POSITION": this node's log up to POSITION has every commit from before TIME
+#   flush_transaction_log  prints "TIME POSITION FINGERPRINT": the log up to POSITION has every commit from before TIME
+#   log_continues POSITION FINGERPRINT
+#                          whether this is still the same log, and not one that a full copy or a rewind has replaced
 #   has_transaction_logs FROM TO
 #                          whether all log files between these positions still exist
 #   archive_logs FROM TO   prints those files as a tar archive
@@ -19,9 +26,16 @@
 #   replay_logs TIME       replays SCRATCH/logs up to the Unix time TIME, and leaves the scratch instance running
 set -eu
 
-# The state of transaction log archiving: "RUN_ID BASE FROM PART POSITION". FROM is the earliest time that the base
-# backup BASE can be recovered to. PART and POSITION are the number and the start of the next log part to upload.
+# This node's chain: "FINGERPRINT@PLACE BASE FROM PART POSITION [FIRST_PART FIRST_POSITION]". FROM is the earliest time that
+# the base backup BASE can be recovered to, and the file's modification time is the latest. PART and POSITION are the
+# number and the start of the next part. The last upload included everything since FIRST_PART. Before the first upload,
+# and in files of earlier releases, FINGERPRINT is the server's run ID.
 LOG_CHAIN_FILE=$STATE/backup/chain
+LOG_HOLD_FILE=/run/ha-cluster-log-hold         # "PID POSITION": the log that a running backup needs
+TAKEOVER_CHECKS_FILE=/run/ha-cluster-takeover # one byte for each minute as the backup node without a chain
+LOG_OVERDUE_SECONDS=630 # the backup timer has missed an upload, usually because its service is still running
+LOG_BACKLOG_KIB=262144  # this much log is uploaded without waiting for the backup timer
+LOG_REPEAT_KIB=131072   # up to this size, a part includes its predecessors
 BASE_ATTEMPTS_FILE=$STATE/backup/bases # counts base backup attempts (a byte each) until a second log part is uploaded
 
 logs_are_archived() { [ -n "$(backup_setting LOG_DAYS)" ]; }
@@ -32,24 +46,140 @@ logs_disk_usage_per_dump_size() { if logs_are_archived; then call_backup_hook lo
 # their disks would fill up at the same time.
 logs_purge_if_disk_low() { ! logs_are_archived || [ "$(restore_free_disk_kib)" -ge $((RESERVED_DISK_KIB * 4)) ] || call_backup_hook purge_logs || :; }
 
-save_log_chain() { echo "$*" >"$LOG_CHAIN_FILE.new" && mv "$LOG_CHAIN_FILE.new" "$LOG_CHAIN_FILE"; }
+# with_log_lock COMMAND…: uploads have their own lock and temporary files, so that they continue during a backup.
+# shellcheck disable=SC2034 # used by upload_backup_snapshot
+with_log_lock() {
+    local WORK="$STATE/backup/log-work" DUMP_RETRY_MARKER DUMP_WARNINGS
+    DUMP_RETRY_MARKER=$WORK/retry DUMP_WARNINGS=$WORK/warnings
+    mkdir -p "$WORK"
+    (
+        flock -w 3600 6 || fail "An upload of the transaction log has been running on $(uname -n) for an hour. See: journalctl -u 'ha-cluster-backup*'"
+        "$@"
+    ) 6>"$WORK/lock"
+}
 
-# upload_transaction_logs: uploads the next part of this node's transaction log. Removes LOG_CHAIN_FILE if the log cannot continue
-# from the current base backup.
-upload_transaction_logs() {
-    local run base from part position time_and_position
+# save_log_chain UNTIL FIELD…
+save_log_chain() {
+    local recoverable_until="$1"
+    shift
+    echo "$*" >"$LOG_CHAIN_FILE.new"
+    touch -d "@$recoverable_until" "$LOG_CHAIN_FILE.new"
+    sync "$LOG_CHAIN_FILE.new"
+    mv "$LOG_CHAIN_FILE.new" "$LOG_CHAIN_FILE"
+}
+
+log_chain_field() { cut -d ' ' -f "$1" "$LOG_CHAIN_FILE"; }
+
+abandon_log_chain() {
     [ -s "$LOG_CHAIN_FILE" ] || return 0
-    read -r run base from part position <"$LOG_CHAIN_FILE"
-    time_and_position=$(call_backup_hook flush_transaction_log 2>"$WORK/words") || fail "Cannot upload the transaction log: $(backup_summarize_error <"$WORK/words")"
-    if [ "$run" != "$(current_database_run_id)" ] || ! call_backup_hook has_transaction_logs "$position" "${time_and_position#* }"; then
-        rm "$LOG_CHAIN_FILE"
+    [ "$(log_chain_field 4)" -eq 1 ] || stat -c %Y "$LOG_CHAIN_FILE" >"$BROKEN_CHAIN_END_FILE"
+    rm "$LOG_CHAIN_FILE"
+}
+
+# logs_update_retention: keeps the log that the chain or a running backup still needs, and no more.
+logs_update_retention() {
+    local oldest pid position
+    oldest=$({
+        [ ! -s "$LOG_CHAIN_FILE" ] || ! logs_are_archived || log_chain_field 5
+        if [ -s $LOG_HOLD_FILE ] && read -r pid position <$LOG_HOLD_FILE && [ -e "/proc/$pid" ]; then echo "$position"; fi
+    } | sort -n | head -n 1)
+    if [ -n "$oldest" ]; then call_backup_hook retain_logs "$oldest"; else call_backup_hook release_logs; fi
+}
+
+# with_logs_held COMMAND…: keeps the log from HELD_LOG_POSITION on while the command takes a backup.
+with_logs_held() {
+    if ! call_backup_hook has_log; then
+        "$@"
         return
     fi
-    upload_backup_snapshot logs.tar "ha-cluster-logs,why=logs,base=$base,part=$part,from=$from,until=${time_and_position% *}" call_backup_hook archive_logs "$position" "${time_and_position#* }" ||
-        fail "Cannot upload the transaction log: $UPLOAD_ERROR"
-    save_log_chain "$run" "$base" "$from" $((part + 1)) "${time_and_position#* }"
+    HELD_LOG_POSITION=$(call_backup_hook log_position)
+    echo "$$ $HELD_LOG_POSITION" >$LOG_HOLD_FILE
+    with_log_lock logs_update_retention
+    "$@"
+    rm $LOG_HOLD_FILE
+    with_log_lock logs_update_retention
+}
+
+# logs_release_abandoned_hold: cleans up after a failed backup. With log archiving, `watch` does that.
+logs_release_abandoned_hold() {
+    if [ -e $LOG_HOLD_FILE ] && rm $LOG_HOLD_FILE && ! logs_are_archived; then call_backup_hook release_logs || :; fi
+}
+
+can_log_chain_continue() {
+    local source position
+    read -r source _ _ _ position _ <"$LOG_CHAIN_FILE"
+    [ "${source#*@}" = "$(backup_setting PLACE)" ] || return 1
+    call_backup_hook log_continues "$position" "${source%@*}" || [ "$source" = "$(current_database_run_id)" ]
+}
+
+# upload_transaction_logs: uploads the next part of this node's chain, or abandons a chain that cannot continue.
+#
+# A small part repeats its predecessors, which restic deduplicates. A replay can then skip them, instead of starting restic
+# once for every ten minutes.
+upload_transaction_logs() {
+    local base from part position first_part first_position flushed flushed_at end fingerprint
+    [ -s "$LOG_CHAIN_FILE" ] || return 0
+    [ -n "$DATASET_ID" ] || backup_require_dataset_id
+    read -r _ base from part position first_part first_position <"$LOG_CHAIN_FILE"
+    flushed=$(call_backup_hook flush_transaction_log 2>"$WORK/words") || fail "Cannot upload the transaction log: $(backup_summarize_error <"$WORK/words")"
+    read -r flushed_at end fingerprint <<END
+$flushed
+END
+    if ! can_log_chain_continue || ! call_backup_hook has_transaction_logs "$position" "$end"; then
+        log "transaction log: the log on $(uname -n) no longer continues from its last upload; a new base backup is needed"
+        abandon_log_chain
+        return
+    fi
+    if [ -z "$first_part" ] || ! call_backup_hook has_transaction_logs "$first_position" "$end" ||
+        [ "$(call_backup_hook log_kib_since "$first_position")" -gt $LOG_REPEAT_KIB ]; then
+        first_part=$part first_position=$position
+    fi
+    upload_backup_snapshot logs.tar "ha-cluster-logs,why=logs,base=$base,part=$part,first=$first_part,from=$from,until=$flushed_at" \
+        call_backup_hook archive_logs "$first_position" "$end" || fail "Cannot upload the transaction log: $UPLOAD_ERROR"
+    save_log_chain "$flushed_at" "$fingerprint@$(backup_setting PLACE)" "$base" "$from" $((part + 1)) "$end" "$first_part" "$first_position"
+    rm -f "$BROKEN_CHAIN_END_FILE"
     [ "$part" -eq 1 ] || [ "$from" -lt "$(backup_last_due_time)" ] || rm -f "$BASE_ATTEMPTS_FILE"
-    log "transaction log: uploaded up to $(logs_format_utc "${time_and_position% *}") UTC"
+    log "transaction log: uploaded up to $(logs_format_utc "$flushed_at") UTC"
+}
+
+is_log_upload_urgent() {
+    [ $(($(date +%s) - $(stat -c %Y "$LOG_CHAIN_FILE"))) -ge $LOG_OVERDUE_SECONDS ] || ! can_log_chain_continue ||
+        [ "$(call_backup_hook log_kib_since "$(log_chain_field 5)")" -ge $LOG_BACKLOG_KIB ]
+}
+
+logs_request_base_backup() { systemctl start --no-block ha-cluster-backup.service; }
+
+# logs_watch: implements `watch`.
+logs_watch() {
+    logs_update_retention
+    if [ -s "$LOG_CHAIN_FILE" ]; then
+        rm -f $TAKEOVER_CHECKS_FILE
+        ! is_log_upload_urgent || upload_transaction_logs
+        [ -s "$LOG_CHAIN_FILE" ] || logs_request_base_backup
+    elif [ "$(find_backup_node)" = "$NODE" ]; then
+        # A backup node that only restarts is back before the third check, and continues its own chain.
+        echo >>$TAKEOVER_CHECKS_FILE
+        [ "$(wc -c <$TAKEOVER_CHECKS_FILE)" -ne 3 ] || logs_request_base_backup
+    else
+        rm -f $TAKEOVER_CHECKS_FILE
+    fi
+}
+
+# logs_hand_over_chain: on a node that is not the backup node, continues the chain until it overlaps a newer one. The
+# listing also keeps restic's cache warm, so that `status` need not download a week of snapshots.
+logs_hand_over_chain() {
+    local newest_start
+    backup_require_dataset_id
+    list_dataset_backups 300 >"$WORK/listing"
+    upload_transaction_logs
+    gaps_forget_closed <"$WORK/listing"
+    newest_start=$(gaps_list_chains <"$WORK/listing" | tail -n 1 | cut -d ' ' -f 1)
+    [ ! -s "$LOG_CHAIN_FILE" ] || [ "${newest_start:-0}" -le "$(log_chain_field 3)" ] || rm -f "$LOG_CHAIN_FILE" "$BASE_ATTEMPTS_FILE"
+}
+
+logs_stop_archiving() {
+    rm -f "$LOG_CHAIN_FILE" "$BROKEN_CHAIN_END_FILE"
+    call_backup_hook release_logs
 }
 
 current_database_run_id() { echo "$(call_backup_hook server_run_id)@$(backup_setting PLACE)"; }
@@ -58,39 +188,47 @@ current_database_run_id() { echo "$(call_backup_hook server_run_id)@$(backup_set
 # backup or a log part, since later parts would be useless.
 end_broken_log_chain() {
     local base part stored_parts
+    [ -s "$LOG_CHAIN_FILE" ] || return 0
     read -r _ base _ part _ <"$LOG_CHAIN_FILE"
-    list_backup_snapshots_json 300 --tag "base=$base" >"$WORK/parts"
-    stored_parts=$(grep -o '"part=[0-9]*"' "$WORK/parts" | tr -cd '0-9\n' | sort -u | awk -v next_part="$part" '$1 < next_part + 0' | wc -l)
-    if [ "$stored_parts" -eq $((part - 1)) ] && grep -q "$base\$" "$WORK/listing"; then return; fi
+    list_dataset_backups 300 >"$WORK/listing"
+    stored_parts=$(awk -v base="$base" -v next_part="$part" '$4 == base "" && $5 < next_part + 0 { print $5 }' "$WORK/listing" | sort -u | wc -l)
+    if [ "$stored_parts" -eq $((part - 1)) ] && grep -q " $base\$" "$WORK/listing"; then return; fi
     log "transaction log: base backup $base or a later log part is missing from the repository; starting a new chain"
-    rm "$LOG_CHAIN_FILE"
+    abandon_log_chain
 }
 
 # archive_logs_and_base_backup REASON: uploads the transaction log. Also takes a new base backup once per backup interval, which limits
-# the length of a replay. Needs the output of list_dataset_backups in WORK/listing.
+# the length of a replay.
 archive_logs_and_base_backup() {
-    local new_run start_position
     logs_are_archived || return 0
     backup_remove_stale_locks || :
-    [ ! -s "$LOG_CHAIN_FILE" ] || end_broken_log_chain
-    upload_transaction_logs
-    [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(cut -d ' ' -f 3 "$LOG_CHAIN_FILE")" -lt "$(backup_last_due_time)" ] || return 0
+    with_log_lock end_broken_log_chain
+    with_log_lock upload_transaction_logs
+    [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(log_chain_field 3)" -lt "$(backup_last_due_time)" ] || return 0
     [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"Point-in-time recovery\"). To retry now, run: ha-cluster backup now"
     echo >>"$BASE_ATTEMPTS_FILE"
-    new_run=$(current_database_run_id)
-    start_position=$(call_backup_hook log_position)
+    with_logs_held take_base_backup "$1"
+}
+
+take_base_backup() {
+    local run
+    run=$(current_database_run_id)
     if is_backup_method_physical; then
         take_physical_backup "$1"
     elif ! upload_backup_snapshot base "ha-cluster-logs,why=base" call_backup_hook stream_base_backup; then
         backup_prune_partial_uploads
         fail "Cannot take the base backup for point-in-time recovery: $UPLOAD_ERROR"
     fi
-    set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$start_position"
     log "transaction log: base backup $SNAPSHOT taken on $(uname -n)"
+    with_log_lock start_log_chain "$run" "$SNAPSHOT" $(($(date +%s) + 1))
+}
+
+# start_log_chain RUN_ID BASE FROM
+start_log_chain() {
     # Extend the previous base backup's logs up to the new one's start time, so that every moment is recoverable.
     sleep 1
     upload_transaction_logs
-    save_log_chain "$@"
+    save_log_chain "$3" "$@" 1 "$HELD_LOG_POSITION"
     upload_transaction_logs
     [ -e "$LOG_CHAIN_FILE" ] || fail "Cannot upload the transaction log: the database purged it or restarted during the base backup. To retry, run: ha-cluster backup now"
 }
@@ -103,37 +241,3 @@ logs_prune_expired() {
 }
 
 logs_format_utc() { date -u -d "@$1" '+%F %T'; }
-
-# replay_transaction_logs TIME BASE PART…: recovers a temporary database instance to the Unix time TIME.
-replay_transaction_logs() {
-    local began unix_time base
-    began=$(uptime_centiseconds) unix_time=$1 base=$2
-    shift 2
-    if is_physical_backup "$base"; then
-        physical_load_into_scratch "$base" "$unix_time" "$@"
-    else
-        restore_select_scratch_instance
-        logs_download_parts "$@"
-        restore_pipe_snapshot_file "$base" base call_backup_hook restore_base_backup
-        call_backup_hook replay_logs "$unix_time" >"$WORK/words" 2>&1 || fail "Cannot replay the transaction log: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
-    fi
-    log "transaction log: base backup $base and $# part(s) replayed up to $(logs_format_utc "$unix_time") UTC, in a scratch instance on $(uname -n), in $(seconds_since "$began") s"
-}
-
-# logs_download_parts PART…: unpacks these parts of the transaction log into SCRATCH/logs.
-logs_download_parts() {
-    local part
-    mkdir "$SCRATCH/logs"
-    for part in "$@"; do restore_pipe_snapshot_file "$part" logs.tar tar -x --no-same-owner -C "$SCRATCH/logs"; done
-}
-
-# create_past_backup_from_logs CLUSTER DATASET_ID TIME BASE PART…: creates the backup that the cluster would have taken at TIME.
-create_past_backup_from_logs() {
-    # shellcheck disable=SC2034 # used by upload_backup_snapshot
-    CLUSTER=$1 DATASET_ID=$2 SNAPSHOT_TIME=$(logs_format_utc "$3")
-    shift 2
-    replay_transaction_logs "$@"
-    call_backup_hook has_database "$DATABASE" || fail "Database $DATABASE did not exist at the requested time. Choose another time."
-    ! is_locked_out || fail "Database $DATABASE was being restored at the requested time. Choose a time before or after that restore."
-    take_backup moment
-}

@@ -5,11 +5,13 @@
 # SOURCE is "ID" for a backup, or "ID TIME PART…" for a backup whose transaction log is replayed up to the Unix time TIME.
 #   stage SOURCE     on one node: builds a data directory from the backup, while the live database keeps running
 #   read SOURCE      instead of `stage`: only checks the database version, and reads the backup and the log
-#   save             during a lockout: backs up the current data
+#   save             on one node: takes the safety backup, while the live database keeps running
+#   complete ID      on that node, during the lockout: adds the log since `save` to that backup. Fails if there is no log
 #   stop             on every node: stops the database
 #   install SOURCE   on the first node: replaces the data, and bootstraps the cluster with applications locked out
 #   erase, join      on the other nodes: delete the data, and then copy it from the first node
-#   open             on the first node: ends the lockout
+#   open             on the first node: ends the lockout, once one other node has joined
+#   archive          on every node: starts a new log chain in the background
 # Other commands:
 #   databases        prints the names of the declared databases
 #   unstage          deletes the result of `stage`
@@ -29,6 +31,7 @@ set -eu
 
 STAGED_SOURCE_FILE=$STAGED_RESTORE_DIR/source # the SOURCE of the staged data; written once that data is complete
 SAVED_DATASET_ID_FILE=$STATE/backup/dataset-id # keeps the dataset ID available while the database is stopped
+SAFETY_BACKUP_FILE=$STATE/backup/safety # "ID RUN_ID POSITION": the last safety backup, and where its log starts
 
 # take_physical_backup REASON: backs up all databases, and sets SNAPSHOT. REASON is schedule, operator or restore.
 take_physical_backup() {
@@ -69,14 +72,48 @@ run_load_hook() {
     (call_backup_hook "$@") >"$WORK/words" 2>&1 </dev/null || fail "Cannot load backup $id: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
 }
 
+take_safety_backup() {
+    local run
+    backup_require_dataset_id
+    run=$(call_backup_hook server_run_id)
+    with_logs_held take_physical_backup restore
+    echo "$SNAPSHOT $run ${HELD_LOG_POSITION-}" >"$SAFETY_BACKUP_FILE"
+}
+
+# complete_safety_backup ID: the log is tagged like a backup, so that the two expire together.
+complete_safety_backup() {
+    local id run position flushed
+    read -r id run position <"$SAFETY_BACKUP_FILE"
+    backup_require_dataset_id
+    [ -n "$position" ] || fail "The database keeps no transaction log, because \`backup.logDays\` is 0."
+    [ "$id $run" = "$1 $(call_backup_hook server_run_id)" ] || fail "The database has restarted since backup $1."
+    sleep 1 # a replay stops before a whole second, which must follow the last commit
+    flushed=$(call_backup_hook flush_transaction_log)
+    # shellcheck disable=SC2086 # splits into the time, the position and the fingerprint
+    set -- $flushed
+    call_backup_hook has_transaction_logs "$position" "$2" || fail "The database has deleted the transaction log since backup $id."
+    upload_backup_snapshot logs.tar "ha-cluster,why=logs,completes=$id,until=$1" call_backup_hook archive_logs "$position" "$2" ||
+        fail "Cannot upload the transaction log: $UPLOAD_ERROR"
+}
+
+# find_completing_log ID: prints "TIME PART" if complete_safety_backup has added a log to the backup.
+find_completing_log() {
+    list_backup_snapshots_json 300 --tag "completes=$1" >"$WORK/completing" 2>"$WORK/restic" || fail "Cannot read backup $1: $(backup_summarize_error <"$WORK/restic")"
+    sed -n 's/.*"until=\([0-9]*\)".*"short_id":"\([0-9a-f]*\)".*/\1 \2/p' "$WORK/completing"
+}
+
 # physical_load_into_scratch SOURCE: leaves the scratch instance running with the backup's data.
 physical_load_into_scratch() {
-    local id="$1" unix_time="${2-}"
+    local id="$1" unix_time completing_log=''
+    [ $# -gt 1 ] || completing_log=$(find_completing_log "$id")
+    # shellcheck disable=SC2086 # splits into the time and the part
+    set -- "$@" $completing_log
+    unix_time=${2-}
     restore_select_scratch_instance
     mkdir "$SCRATCH/data"
     if [ -n "$unix_time" ]; then
         shift 2
-        logs_download_parts "$@"
+        replay_download_parts "$@"
     fi
     restore_pipe_snapshot_file "$id" "$PHYSICAL_FILE" call_backup_hook physical_unpack
     run_load_hook "$id" physical_prepare
@@ -123,13 +160,20 @@ read_backup() {
     version=$(list_backup_snapshots_json 300 "$1" | sed -n 's/.*"version=\([0-9.]*\)".*/\1/p')
     [ -z "$version" ] || physical_require_version "$version"
     restore_pipe_snapshot_file "$1" "$PHYSICAL_FILE" true
+    # shellcheck disable=SC2046 # splits into the time and the part
+    [ $# -gt 1 ] || set -- "$1" $(find_completing_log "$1")
     [ $# -gt 1 ] || return 0
     shift 2
     for part in "$@"; do restore_pipe_snapshot_file "$part" logs.tar true; done
 }
 
-install_backup() {
+erase_data() {
     call_backup_hook physical_erase
+    with_log_lock abandon_log_chain
+}
+
+install_backup() {
+    erase_data
     [ "$(cat "$STAGED_SOURCE_FILE" 2>/dev/null)" = "$*" ] || stage_backup "$@"
     rm "$STAGED_SOURCE_FILE"
     call_backup_hook physical_bootstrap "$STAGED_RESTORE_DIR/data"
@@ -156,9 +200,16 @@ take_control_of_database() {
     RUN_START_TIME=$(uptime_centiseconds) INCOMING=$WORK DATABASE_SECRET=/etc/ha-cluster/secrets/database
 }
 
+# stop_backup_services PATTERN: a restore does not wait for scheduled work, which the timers repeat anyway.
+stop_backup_services() {
+    systemctl stop "$1"
+    systemctl reset-failed "$1" 2>/dev/null || :
+}
+
 run_physical_command() {
     local command="$1"
     shift
+    [ "$command" != save ] || stop_backup_services ha-cluster-backup.service
     case $command in stage | read | save | install | extract) require_backup_lock ;; esac
     case $command in stop | install | erase | join) take_control_of_database ;; esac
     case $command in
@@ -166,17 +217,20 @@ run_physical_command() {
     stage) stage_backup "$@" ;;
     unstage) rm -rf "$STAGED_RESTORE_DIR" ;;
     read) read_backup "$@" ;;
-    save)
-        backup_require_dataset_id
-        take_physical_backup restore
-        ;;
+    save) take_safety_backup ;;
+    complete) with_log_lock complete_safety_backup "$1" ;;
     stop)
-        systemctl stop ha-cluster-backup.service
+        stop_backup_services 'ha-cluster-backup*.service'
         save_dataset_id
         call_backup_hook physical_stop
         ;;
     install) install_backup "$@" ;;
-    erase | join) call_backup_hook "physical_$command" ;;
+    erase) erase_data ;;
+    join) call_backup_hook physical_join ;;
+    archive)
+        rm -f "$BASE_ATTEMPTS_FILE"
+        ! logs_are_archived || logs_request_base_backup
+        ;;
     open) for_each_database reopen_database ;;
     extract) extract_database "$@" ;;
     *) fail "Unknown physical backup command: $command" ;;

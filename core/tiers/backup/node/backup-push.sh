@@ -49,7 +49,20 @@ repository_add_password() (
     log "backups: added the new password to the repository; the previous password remains valid"
 )
 
+apply_log_timer() {
+    if is_managed_file "/etc/systemd/system/$LOG_TIMER"; then
+        update_running_unit "$LOG_TIMER"
+    elif file_changed "/etc/systemd/system/$LOG_TIMER"; then
+        update_running_unit "$LOG_TIMER"
+        systemctl stop 'ha-cluster-backup*.service'
+        systemctl reset-failed 'ha-cluster-backup*'
+        "$HERE/backup.sh" --engine "$(detect_database_engine)" stop-archiving ||
+            log "backups: WARNING: the database may still keep its log for backups. Once it runs, run: $HERE/backup.sh --engine $(detect_database_engine) stop-archiving"
+    fi
+}
+
 apply_backup_settings() {
+    apply_log_timer
     if ! is_managed_file "$BACKUP_SETTINGS"; then
         file_changed "$BACKUP_SETTINGS" || return 0
         systemctl stop 'ha-cluster-backup.*'
@@ -64,4 +77,9 @@ apply_backup_settings() {
     fi
 }
 
-backup_unapplied_files() { ! is_managed_file "$BACKUP_SETTINGS" || is_unit_running_and_enabled "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }
+backup_unapplied_files() {
+    local timer
+    for timer in "$BACKUP_TIMER" "$LOG_TIMER"; do
+        ! is_managed_file "/etc/systemd/system/$timer" || is_unit_running_and_enabled "$timer" || echo "/etc/systemd/system/$timer"
+    done
+}

@@ -10,7 +10,7 @@ BACKUP_S3_CA=/etc/ha-cluster/backup-ca.pem
 # The restic password file. The form PASSWORD=… makes log redaction hide the whole password rather than each word.
 BACKUP_PASSWORD=/etc/ha-cluster/secrets/backup-password
 # shellcheck disable=SC2034 # used by the scripts that source this file
-BACKUP_TIMER=ha-cluster-backup.timer
+BACKUP_TIMER=ha-cluster-backup.timer LOG_TIMER=ha-cluster-backup-logs.timer
 
 RESTIC_CACHE_OPTION=--no-cache # a cache would hide that the repository has lost data
 REPOSITORY_STALL_SECONDS=300   # how long a running backup waits for a repository that has stopped responding
@@ -56,7 +56,7 @@ repository_exec_restic() {
     else
         set -- --repo "sftp:backup:$(backup_setting FOLDER)" --option "sftp.command=$(backup_ssh_command) -s sftp" "$@"
     fi
-    TZ=UTC exec timeout -k 5 "$seconds" restic "$RESTIC_CACHE_OPTION" --password-command "cut -d = -f 2- $BACKUP_PASSWORD" "$@" 7>&- 8>&- 9>&-
+    TZ=UTC exec timeout -k 5 "$seconds" restic "$RESTIC_CACHE_OPTION" --password-command "cut -d = -f 2- $BACKUP_PASSWORD" "$@" 6>&- 7>&- 8>&- 9>&-
 }
 
 repository_run_restic() { (repository_exec_restic "$@"); }

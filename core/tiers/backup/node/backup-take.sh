@@ -39,10 +39,16 @@ list_backup_snapshots_json() (
 )
 
 # list_dataset_backups SECONDS: prints "TIME /FILE ID" for each snapshot of this dataset, except those taken by restores.
+# For a part of a log chain, the line continues with "BASE PART FROM UNTIL".
 list_dataset_backups() (
     # shellcheck disable=SC2046 # the options must be split into arguments
     listed=$(list_backup_snapshots_json "$1" $(printf " --tag data=$DATASET_ID,why=%s" schedule operator base logs)) || exit 1
-    printf '%s\n' "$listed" | grep -oE '"(time|paths|short_id)":\[?"[^"]*"' | cut -d '"' -f 4 | paste -d ' ' - - -
+    printf '%s\n' "$listed" | LC_ALL=C grep -oE '"(time|paths|short_id)":\[?"[^"]*"|"(base|part|from|until)=[0-9a-f]+"' | awk -F '["=]' '
+        { field[$2] = $3 ~ /^:/ ? $4 : $3 }
+        $2 == "short_id" {
+            print field["time"], field["paths"], $4 ("base" in field ? " " field["base"] " " field["part"] " " field["from"] " " field["until"] : "")
+            split("", field)
+        }'
 )
 
 # backup_newest_time FILE <listing: prints the Unix time at which the newest backup of FILE started, or 0 if there is
@@ -205,7 +211,7 @@ take_all_backups() {
         if ! is_backup_method_physical; then
             run_step take_backup "$1"
         elif [ ! -e "$WORK/physical-attempted" ]; then # the base backup of a new log chain also counts
-            run_step take_physical_backup "$1"
+            run_step with_logs_held take_physical_backup "$1"
         fi
     done
     # Don't prune during a restore, which may be reading the oldest backup.

@@ -5,13 +5,15 @@
 # Usage: backup.sh [--engine NAME] [--database DB] COMMAND
 #
 #   part     prints the flags that apply to this node: "writer", "taker" (it is the backup node, which takes the
-#            backups) and "shut [DB]" (a restore has locked applications out)
+#            backups), "shut [DB]" (a restore has locked applications out) and "gap-since TIME" (its log chain broke)
 #   look     prints the backup status as "KEY VALUE" lines for operations/verify/checks/backups.ts
 #   data     prints the dataset ID, which distinguishes this cluster's data from that of other clusters
 #   list     prints restic's JSON for all backups in the repository, including those of other clusters
 #   due      on the backup node: uploads the transaction log, and runs the backups and test restores that are due
 #   now      uploads the transaction log and backs up every database, regardless of the schedule
 #   send     uploads the transaction log, if this node has a log chain; see backup-logs.sh
+#   watch    runs every minute: uploads the log if it is large or overdue, and starts a base backup if a chain is missing
+#   stop-archiving           forgets the log chain, and lets the database delete its log
 #   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME
 #   physical COMMAND…        the steps of a physical restore, on database servers; see backup-physical.sh
 #
@@ -31,7 +33,8 @@
 #                Exit code 4: it failed, and put the previous data back
 #   import COMMAND…        the server side of `ha-cluster import`, on database servers; see import.sh
 #
-# With --engine, the commands part, import, shut, disconnect, open and resume also work in a stack without backups.
+# With --engine, the commands part, import, shut, disconnect, open, resume and stop-archiving also work in a stack
+# without backups.
 #
 # A store is treated as one database with the store's name, and so is the shared storage. backup-ENGINE.sh defines the
 # following, mostly by sourcing backup-sql.sh or backup-store.sh:
@@ -74,6 +77,8 @@ WORK=$STATE/backup/work # temporary files, such as `words` (a command's error ou
 . "$HERE/backup-restore.sh"
 . "$HERE/backup-test.sh"
 . "$HERE/backup-logs.sh"
+. "$HERE/backup-gaps.sh"
+. "$HERE/backup-replay.sh"
 . "$HERE/backup-physical.sh"
 
 LAST_FAILURE=$STATE/backup/failed             # the error of the last scheduled backup, if it failed
@@ -105,14 +110,18 @@ run_step() {
     [ $code -eq 0 ] || BACKUP_STEP_FAILED=yes
 }
 
-# acquire_backup_lock SECONDS: allows one backup operation per server at a time. Also lowers this process's priority, so
-# that the database comes first when CPU or memory is short.
+# The database comes first when CPU or memory is short.
+lower_priority() {
+    echo 1000 >/proc/self/oom_score_adj
+    renice -n 10 $$ >/dev/null
+}
+
+# acquire_backup_lock SECONDS: allows one backup operation per server at a time.
 acquire_backup_lock() {
     mkdir -p "${WORK%/*}"
     exec 8>"${WORK%/*}/lock"
     flock -w "$1" 8 || return 1
-    echo 1000 >/proc/self/oom_score_adj
-    renice -n 10 $$ >/dev/null
+    lower_priority
     remove_temporary_data
     trap remove_temporary_data EXIT
     trap 'exit 143' INT TERM
@@ -124,6 +133,7 @@ require_backup_lock() { acquire_backup_lock 60 || fail "Another backup, check or
 remove_temporary_data() {
     restore_remove_scratch_instance
     rm -rf "$WORK"
+    logs_release_abandoned_hold
 }
 
 # find_backup_node: prints the node that takes the backups: the last healthy non-writer, or else the writer.
@@ -146,13 +156,17 @@ print_node_backup_roles() {
     ! is_writer || echo writer
     [ "$(find_backup_node)" != "$NODE" ] || echo taker
     list_locked_databases | sed "s/^/shut /; s/ $DEFAULT_DATABASE\$//"
+    gaps_print_open
 }
 
 list_locked_databases() (for database in $(list_databases); do select_database "$database" && { ! is_locked_out || echo "$database"; }; done)
 
 print_backup_status() {
-    local timer_state database output
-    if timer_state=$(systemctl is-active "$BACKUP_TIMER"); then timer_state=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
+    local timer timer_state database output
+    for timer in "$BACKUP_TIMER" $(! logs_are_archived || echo "$LOG_TIMER"); do
+        if timer_state=$(systemctl is-active "$timer"); then timer_state=$(systemctl is-enabled "$timer") || :; fi
+        [ "$timer_state" = enabled ] || break
+    done
     echo "timer $timer_state"
     echo "hours $(backup_setting EVERY_HOURS)"
     [ ! -e "$LAST_FAILURE" ] || echo "failed $(backup_summarize_error <"$LAST_FAILURE")"
@@ -170,7 +184,10 @@ print_backup_status() {
             select_database "$database"
             echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$output" | backup_newest_time "$(scheduled_backup_file)")"
         done
-        ! logs_are_archived || echo "log $(printf '%s\n' "$output" | backup_newest_time logs.tar)"
+        logs_are_archived || return 0
+        echo "log $(printf '%s\n' "$output" | backup_newest_time logs.tar)"
+        printf '%s\n' "$output" | gaps_print_closed
+        printf '%s\n' "$output" | gaps_forget_closed
     else
         echo "trouble $(printf '%s\n' "$output" | backup_summarize_error)"
     fi
@@ -196,7 +213,10 @@ fi
 
 case "${1-} $#" in
 'part 1') print_node_backup_roles ;;
-'look 1') print_backup_status ;;
+'look 1')
+    print_backup_status
+    gaps_print_open
+    ;;
 'list 1')
     repository_is_reachable || fail "$(backup_destination): $REPOSITORY_ERROR"
     list_backup_snapshots_json 300 --tag ha-cluster --tag ha-cluster-logs
@@ -204,13 +224,15 @@ case "${1-} $#" in
 'data 1') backup_require_dataset_id && echo "$DATASET_ID" ;;
 'due 1')
     run_step sync_client_lockout
+    # A backup that was killed has not released the log.
+    if is_backup_method_physical && ! logs_are_archived; then run_step with_log_lock logs_update_retention; fi
     BACKUP_STEP_FAILED=
     restore_remove_abandoned_data
     logs_purge_if_disk_low
     if [ "$(find_backup_node)" != "$NODE" ]; then
         rm -f "$LAST_FAILURE"
-        # Keep restic's cache warm, so that `verify` need not wait for thousands of new log snapshots.
-        ! logs_are_archived || list_backup_snapshots_json 300 >/dev/null 2>&1 || :
+        lower_priority
+        ! logs_are_archived || run_step with_log_lock logs_hand_over_chain
         exit 0
     fi
     acquire_backup_lock 0 || exit 0
@@ -223,17 +245,17 @@ case "${1-} $#" in
     repository_ensure_exists || fail "Cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     take_all_backups operator
     ;;
-'send 1')
-    logs_are_archived && [ -e "$LOG_CHAIN_FILE" ] || exit 0
-    require_backup_lock
-    backup_require_dataset_id
-    upload_transaction_logs
+'send 1' | 'watch 1')
+    logs_are_archived || exit 0
+    lower_priority
+    if [ "$1" = send ]; then with_log_lock upload_transaction_logs; else with_log_lock logs_watch; fi
     ;;
+'stop-archiving 1') with_log_lock logs_stop_archiving ;;
 'replay '* | 'moment '*)
     require_backup_lock
     subcommand=$1
     shift
-    if [ "$subcommand" = replay ]; then replay_transaction_logs "$@"; else create_past_backup_from_logs "$@"; fi
+    if [ "$subcommand" = replay ]; then replay_transaction_logs "$@"; else replay_into_backup "$@"; fi
     ;;
 'try 2' | 'read 2')
     require_declared_database

@@ -7,6 +7,7 @@ import {
   findLogChainForTime,
   parseLogChains,
   formatLogReplayArguments,
+  describeRecoveryGaps,
   describeRecoveryWindows,
 } from "../../../../operations/backup/pointInTime";
 import { scopeNodesToDatabase, type BackupNodes } from "../../../../operations/backup/nodes";
@@ -68,6 +69,30 @@ test("merges adjacent and overlapping recovery windows of the same data set", ()
       "any time from 12 to 50 (data theirs)",
       "any time from 32 to 40 (data ours)",
     ],
+  );
+});
+
+test("a replay skips the log segments that a later one contains", () => {
+  const parts = [1, 1, 1, 4, 4].map((first, at) =>
+    createSnapshot(`a${at + 1}`, 11 + at, { why: "logs", base: "a", part: at + 1, first, from: 10, until: 11 + at }),
+  );
+  const [chain] = parseChains(createLogChain("a", 10, []), parts);
+  assert.deepEqual(
+    [12, 14, 15].map((second) => formatLogReplayArguments(chain!, second)),
+    ["12 a a2", "14 a a3 a4", "15 a a3 a5"],
+  );
+});
+
+test("lists the gaps between the windows of a data set, and an open gap that a node reports", () => {
+  const all = parseChains(
+    createLogChain("a", 10, [20]),
+    createLogChain("b", 30, [40]),
+    createLogChain("c", 15, [35], { data: "theirs" }),
+  );
+  const nodes = { reachable: [{ name: "db", flags: ["gap-since 40"], run: () => assert.fail() }], errors: [] };
+  assert.deepEqual(
+    describeRecoveryGaps(all, nodes).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
+    ["GAP: no log from 20 to 30 (data ours)", "GAP: no log since 40 (data ours)"],
   );
 });
 

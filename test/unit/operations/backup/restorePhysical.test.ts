@@ -16,7 +16,7 @@ const OUTPUTS: Record<string, string> = { databases: "app blog", save: "backup 5
 /** @param exitCodes the exit code of each "SERVER COMMAND" that fails */
 function createNodes(exitCodes: Record<string, number> = {}, flags = ["writer"], errors: string[] = []) {
   const steps: string[] = [];
-  const reachable = ["db1", "db2"].map((name) => ({
+  const reachable = ["db1", "db2", "db3"].map((name) => ({
     name,
     flags: name === "db1" ? flags : [],
     run: (args: string) => {
@@ -39,30 +39,41 @@ async function restore({ nodes, steps }: ReturnType<typeof createNodes>, discard
 }
 
 describe("a physical restore", () => {
-  test("loads the backup before the lockout, and erases the other nodes only once the first one runs", async () => {
+  test("loads and saves before the lockout, erases the other nodes once the first one runs, and reopens with two nodes", async () => {
     assert.match(
       await restore(createNodes()),
-      /^db1 stage x, .*db1 shut, .*blog shut, .*db1 save, .*db2 stop, db1 install x, db2 erase, db2 join, db1 open\ndone/,
+      /^db1 stage x, db1 save, .*db1 shut, .*blog shut, .*db1 complete 5afe5afe, db1 send, .*db1 install x, db2 erase, db3 erase, db2 join, db1 open, db3 join, .*db3 archive\ndone/,
     );
   });
 
   test("is refused if a server is unreachable, or if there is no writer to take the safety backup", async () => {
     assert.match(await restore(createNodes({}, ["writer"], ["db3 is down"])), /^\n.*\n.*needs all database servers/);
     assert.match(await restore(createNodes({}, [])), /^\n.*add --discard/);
-    assert.match(await restore(createNodes({}, []), true), /db1 open\ndone/);
+    assert.match(await restore(createNodes({}, []), true), /db1 open.*\ndone/);
   });
 
-  test("reopens every database if the safety backup fails", async () => {
+  test("locks nobody out if the safety backup fails", async () => {
+    assert.match(await restore(createNodes({ "db1 save": 1 })), /^db1 stage x, db1 save, db1 unstage\n[^]*--discard/);
+  });
+
+  test("takes a second safety backup if the first cannot be completed from the log", async () => {
+    assert.match(await restore(createNodes({ "db1 complete 5afe5afe": 1 })), /complete 5afe5afe, db1 save, .*\ndone/);
+  });
+
+  test("reopens every database if the lockout fails", async () => {
     assert.match(
-      await restore(createNodes({ "db1 save": 1 })),
-      /db1 save, db1 resume, db1 --database blog resume, db1 unstage\n[^]*can connect again/,
+      await restore(createNodes({ "db2 disconnect": 1 })),
+      /db1 resume, db1 --database blog resume, db1 unstage\n[^]*can connect again/,
     );
   });
 
   test("is rolled back after a failure, and keeps the lockout of an earlier restore", async () => {
     const failure = { "db1 install x": 1 };
-    assert.match(await restore(createNodes(failure)), /install 5afe5afe, .*db1 open\n[^]*rolled back/);
-    assert.match(await restore(createNodes(failure, ["writer", "shut blog"])), /db2 join\n[^]*stay locked out/);
+    assert.match(await restore(createNodes(failure)), /install 5afe5afe, .*db1 open[^]*rolled back/);
+    assert.match(
+      await restore(createNodes(failure, ["writer", "shut blog"])),
+      /db2 join, db3 join\n[^]*stay locked out/,
+    );
     assert.match(
       await restore(createNodes({ ...failure, "db1 install 5afe5afe": 1 })),
       /install 5afe5afe\n[^]*rollback also failed[^]*--from 5afe5afe --discard/,
@@ -75,11 +86,17 @@ describe("a physical restore", () => {
   });
 
   test("deletes no data if a server cannot be stopped", async () => {
-    assert.match(await restore(createNodes({ "db2 stop": 1 })), /send(, db1 stop, db2 stop){2}\n[^]*data is unchanged/);
+    assert.match(
+      await restore(createNodes({ "db2 stop": 1 })),
+      /send(, db1 stop, db2 stop, db3 stop){2}\n[^]*data is unchanged/,
+    );
   });
 
   test("reports a node that cannot join, but lets applications connect", async () => {
-    assert.match(await restore(createNodes({ "db2 join": 1 })), /db1 open\n[^]*db2 has not rejoined[^]*were restored/);
+    assert.match(
+      await restore(createNodes({ "db2 join": 1 })),
+      /db3 join, db1 open[^]*db2 has not rejoined[^]*were restored/,
+    );
   });
 });
 

@@ -69,6 +69,16 @@ test("a log upload may be an hour late, and counts as drift after three hours", 
   ]);
 });
 
+test("a closed recovery gap is one warning, and an open one is drift even if the repository is unreachable", () => {
+  assert.deepEqual(found({ gaps: "60-120" }, true), [
+    "backups | recovery gap | warning | no log from 1970-01-01 00:01:00 UTC to 1970-01-01 00:02:00 UTC | by hand",
+  ]);
+  assert.equal(
+    found({ "gap-since": 60, trouble: "away" })[0],
+    "backups | recovery gap | drift | no log since 1970-01-01 00:01:00 UTC | by hand",
+  );
+});
+
 test("store backups are checked separately from database backups, and reported once", () => {
   const cluster = createDeployedCluster();
   const machine = cluster.machines.find(({ role }) => role === "database")!;

@@ -3,9 +3,18 @@
 # A log position is the number of a binary log file.
 set -eu
 
+BINARY_LOG_PREFIX=/var/lib/mysql/ha-cluster-log
+
 galera_log_to_dump_size_ratio() { echo 1; }
 
 galera_purge_logs() { galera_admin_query 'PURGE BINARY LOGS BEFORE NOW()'; }
+
+galera_has_log() { logs_are_archived; }
+
+# MariaDB keeps its binary log for binlog_expire_logs_seconds, whatever its size.
+galera_retain_logs() { :; }
+
+galera_release_logs() { :; }
 
 galera_server_run_id() { unit_property mariadb InvocationID; }
 
@@ -19,10 +28,27 @@ galera_stream_base_backup() {
 
 galera_flush_transaction_log() (
     unix_time=$(date +%s)
-    galera_wait_for_replication && galera_admin_query 'FLUSH LOCAL BINARY LOGS' && position=$(galera_log_position) && echo "$unix_time $position"
+    galera_wait_for_replication && galera_admin_query 'FLUSH LOCAL BINARY LOGS' && position=$(galera_log_position) &&
+        echo "$unix_time $position $(galera_log_fingerprint "$position")"
 )
 
-galera_log_files() { seq -f "$(galera_admin_query 'SELECT @@log_bin_basename').%06.0f" "$1" $(($2 - 1)); }
+galera_log_file() { printf '%s.%06d\n' $BINARY_LOG_PREFIX "$1"; }
+
+galera_log_files() { seq -f "$BINARY_LOG_PREFIX.%06.0f" "$1" $(($2 - 1)); }
+
+galera_log_files_since() { printf '%s\n' "$BINARY_LOG_PREFIX".[0-9]* | awk -F . -v first="$1" 'NF == 2 && $2 + 0 >= first'; }
+
+galera_log_kib_since() { galera_log_files_since "$1" | xargs -r du -k | awk '{ kib += $1 } END { printf "%d\n", kib }'; }
+
+# Prints the file's inode and the time of its first event. A full state transfer deletes the log, and may reuse its numbers.
+galera_log_fingerprint() { echo "$(stat -c %i "$(galera_log_file "$1")")-$(od -An -j 4 -N 4 -t u4 "$(galera_log_file "$1")" | tr -d ' ')"; }
+
+# An incremental state transfer logs the writes that the node has missed. After a crash, however, it starts from InnoDB's
+# position, which need not be the end of the log. A crash leaves the "in use" flag set in the header of its log file.
+galera_log_continues() {
+    [ "$(galera_log_fingerprint "$1" 2>/dev/null)" = "$2" ] &&
+        ! galera_log_files_since "$1" | sed '$d' | xargs -r -n 1 od -An -j 21 -N 1 -t u1 | grep '[13579]$' >/dev/null
+}
 
 galera_has_transaction_logs() { [ "$1" -lt "$2" ] && galera_log_files "$@" | xargs ls >/dev/null 2>&1; }
 

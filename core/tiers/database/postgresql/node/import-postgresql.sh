@@ -27,7 +27,7 @@ SELECT format('even read-only users can run %s with its owner''s rights. To prev
 SQL
 }
 
-# WAL is recycled beyond max_slot_wal_keep_size, which is 2 GiB by default.
+# WAL is recycled beyond max_slot_wal_keep_size, which is 2 GiB by default, or shrinks with the free disk space.
 postgresql_import_log_kib() { echo $(($1 < 2097152 ? $1 : 2097152)); }
 
 # Prints SQL that creates `database.extensions`, each in the schema where the dump expects it.

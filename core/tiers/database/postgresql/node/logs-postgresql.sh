@@ -1,12 +1,20 @@
 #!/bin/sh
 # The point-in-time recovery hooks for PostgreSQL; see backup-logs.sh. Sourced by backup-sql.sh.
 # A log position is the number of a WAL segment.
-#
-# archive_command is not used, because it would fill the disk while the backup host is down. Segments are instead
-# uploaded while wal_keep_size retains them.
 set -eu
 
-pg_wal_segment_number_sql() { echo "floor(($1 - '0/1') / 16777216)"; }
+. "$HERE/postgresql-slot.sh"
+
+PG_SEGMENT_BYTES=16777216
+
+pg_wal_segment_number_sql() { echo "floor(($1 - '0/1') / $PG_SEGMENT_BYTES)"; }
+
+# pg_last_wal_byte: prints the offset of the last byte that this node has written or replayed.
+pg_last_wal_byte() { postgresql_admin_query "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/1'"; }
+
+postgresql_has_log() { :; }
+
+postgresql_log_kib_since() (last=$(pg_last_wal_byte) && echo $(((last - $1 * PG_SEGMENT_BYTES) / 1024)))
 
 postgresql_log_to_dump_size_ratio() { echo 0; }
 
@@ -24,9 +32,17 @@ postgresql_stream_base_backup() {
 # commit.
 postgresql_flush_transaction_log() (
     unix_time=$(echo "SELECT floor(extract(epoch FROM now())) FROM pg_logical_emit_message(true, 'ha-cluster', '')" | pg_sql "$(postgresql_find_writer)" 30) &&
-        postgresql_wait_for_replication &&
-        postgresql_admin_query "SELECT '$unix_time ' || $(pg_wal_segment_number_sql 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END')"
+        postgresql_wait_for_replication && last=$(pg_last_wal_byte) && segment=$((last / PG_SEGMENT_BYTES)) &&
+        echo "$unix_time $segment $(pg_wal_fingerprint "$segment" $((last % PG_SEGMENT_BYTES + 1)))"
 )
+
+# pg_wal_fingerprint SEGMENT BYTES: prints "BYTES-CHECKSUM" for the start of the segment on its newest timeline. A promotion
+# copies those bytes to the new timeline, unless that forks before them.
+pg_wal_fingerprint() {
+    echo "$2-$(head -c "$2" "$PG_DATA/pg_wal/$(pg_list_wal_files "$1" "$1" | grep -v history | tail -n 1)" | cksum | cut -d ' ' -f 1)"
+}
+
+postgresql_log_continues() { [ "$(pg_wal_fingerprint "$1" "${2%-*}" 2>/dev/null)" = "$2" ]; }
 
 # pg_list_wal_files FROM TO: lists these WAL segments on all timelines, and the timeline history files.
 pg_list_wal_files() (

@@ -40,7 +40,7 @@ postgresql_physical_erase() {
 postgresql_physical_bootstrap() {
     wait_for 30 clear_patroni_state 2>"$WORK/words" || fail "Cannot reset Patroni's state in etcd: $(backup_summarize_error <"$WORK/words")"
     mv -T "$1" "$PG_DATA"
-    postgresql_physical_join
+    pg_start_patroni
     setting "$DATABASE_SECRET" DATABASE_PASSWORD | pg_accept alone
     sql_sync_all_users_or_warn
 }
@@ -54,9 +54,15 @@ clear_patroni_state() (
 )
 
 # Waits without a time limit for as long as the node makes progress.
-postgresql_physical_join() {
+pg_start_patroni() {
     systemctl start --no-block patroni
     PG_JOIN_SECONDS=9999999 pg_wait_until_healthy
+}
+
+# Commits survive a failover only once Patroni has made a standby synchronous.
+postgresql_physical_join() {
+    pg_start_patroni
+    wait_for 60 patroni_find_node sync >/dev/null || fail "Patroni has not chosen a synchronous standby. See journalctl -u patroni on the writer."
 }
 
 # Uses pg_run_user_admin_sql, which does not block if no standby has joined.
