@@ -7,11 +7,13 @@ import { assertDone } from "../../test/machines/harness/databases";
 import { Site } from "../../test/machines/harness/site";
 import { describeBenchmarkEnvironment } from "../facts";
 import { computeMinMedianMax, formatMarkdownTable } from "../report";
+import { measureLogArchive } from "./logArchive";
 
-const USAGE = `npm run bench:backups -- [--sizes MIB,…] [--runs N] [galera|postgresql]…
+const USAGE = `npm run bench:backups -- [--sizes MIB,…] [--runs N] [--logs N] [galera|postgresql]…
 Compares a physical backup, and its load onto one node, with the vendor's tools piped to and from restic. Needs root.
   --sizes MIB,…  the amounts of table data (default: 512,2048)
-  --runs N       runs of each case; the table shows medians (default: 3)`;
+  --runs N       runs of each case; the table shows medians (default: 3)
+  --logs N       instead, measure the status with a week of log uploads, and the replay of a day in N uploads (144 in production)`;
 
 const TIMEOUT_SECONDS = 3600;
 const LOAD_DIR = "/var/lib/bench-load";
@@ -86,16 +88,21 @@ function formatComparison(ours: Measurement[], bare: Measurement[]): string[] {
   });
 }
 
-async function measureEngine(site: Site, name: string, sizes: number[], runs: number): Promise<string[][]> {
-  const engine = ENGINES[name]!;
+async function buildSingleServer(site: Site, name: string, logDays: number): Promise<BackupSite> {
   const backupSite = new BackupSite(site, name);
-  Object.assign(backupSite.cluster.keys, engine.databaseKeys);
+  Object.assign(backupSite.cluster.keys, ENGINES[name]!.databaseKeys);
   await backupSite.bootBackupHost(site);
-  await backupSite.configureBackup({ method: "physical" });
+  await backupSite.configureBackup({ method: "physical", logDays });
   // The node bootstraps only if its peers are reachable and run no database, so the backup host takes their addresses.
   for (const peer of [1, 2])
     await backupSite.backupHost.output(`ip addr add ${backupSite.cluster.address(peer)}/26 dev eth0`);
   await backupSite.bootstrapWithoutTimers([0]);
+  return backupSite;
+}
+
+async function measureEngine(backupSite: BackupSite, sizes: number[], runs: number): Promise<string[][]> {
+  const name = backupSite.cluster.engine;
+  const engine = ENGINES[name]!;
   const server = backupSite.cluster.servers[0]!;
   assertDone(await server.run("cat >/root/measure.py", readFileSync(join(__dirname, "measure.py"), "utf8")));
   const rows: string[][] = [];
@@ -140,13 +147,14 @@ async function main(): Promise<number> {
     options: {
       sizes: { type: "string", default: "512,2048" },
       runs: { type: "string", default: "3" },
+      logs: { type: "string" },
       help: { type: "boolean", short: "h" },
     },
   });
   const sizes = [...new Set(values.sizes.split(",").map(Number))].sort((a, b) => a - b);
   const runs = Number(values.runs);
   const isValid =
-    [runs, ...sizes].every((each) => Number.isInteger(each) && each > 0) &&
+    [runs, Number(values.logs ?? 1), ...sizes].every((each) => Number.isInteger(each) && each > 0) &&
     positionals.every((each) => each in ENGINES);
   if (values.help || !isValid) {
     console.log(USAGE);
@@ -155,10 +163,15 @@ async function main(): Promise<number> {
   console.log(formatMarkdownTable(["", "value"], Object.entries(await describeBenchmarkEnvironment())));
   for (const name of positionals.length > 0 ? positionals : Object.keys(ENGINES)) {
     const site = Site.open();
-    const rows = await measureEngine(site, name, sizes, runs).finally(() => site.close());
-    console.log(
-      `\n${formatMarkdownTable(["ha-cluster / bare tools", "MiB", "seconds", "CPU seconds", "peak MiB"], rows)}`,
-    );
+    const rows = await buildSingleServer(site, name, values.logs ? 7 : 0)
+      .then((backupSite) =>
+        values.logs ? measureLogArchive(backupSite, Number(values.logs), runs) : measureEngine(backupSite, sizes, runs),
+      )
+      .finally(() => site.close());
+    const header = values.logs
+      ? ["long / new log chain", "seconds"]
+      : ["ha-cluster / bare tools", "MiB", "seconds", "CPU seconds", "peak MiB"];
+    console.log(`\n${formatMarkdownTable(header, rows)}`);
   }
   return 0;
 }
