@@ -92,6 +92,7 @@ export function registerLogContinuityTests(engine: string, site: () => BackupSit
   test("one chain recovers exactly around a settings change, a switchover and `patch`", async () => {
     await write("CREATE TABLE ticks (name VARCHAR(20) PRIMARY KEY)");
     const [uploader, { base }] = [await findServer("taker"), (await listChains()).at(-1)!];
+    await uploader.output(WATCH_COMMAND);
     const times = new Map<string, number>();
     const patch = async (server: Machine) => {
       await server.output("rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*");

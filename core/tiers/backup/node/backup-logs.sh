@@ -143,6 +143,8 @@ END
 }
 
 is_log_upload_urgent() {
+    # The chain of an earlier release survives a restart only after an upload has recorded its fingerprint.
+    [ -n "$(log_chain_field 6)" ] || return 0
     [ $(($(date +%s) - $(stat -c %Y "$LOG_CHAIN_FILE"))) -ge $LOG_OVERDUE_SECONDS ] || ! can_log_chain_continue ||
         [ "$(call_backup_hook log_kib_since "$(log_chain_field 5)")" -ge $LOG_BACKLOG_KIB ]
 }
