@@ -110,8 +110,6 @@ export function registerPhysicalBackupSuite(engine: string): void {
     await backupSite.runEarlierRelease(await findNode("taker"), "due");
     await addPost(2);
     const time = await waitForNextSecond();
-    // PostgreSQL replays up to the first commit after the time, and DROP DATABASE acts before its own commit.
-    assert.equal(await queryBlog("UPDATE posts SET id = id"), "");
     await runAsAdmin(fixture.damage);
     await restore({ time }, {}, async (step) => {
       // Applications run during the safety backup, and again before the last node has the data.

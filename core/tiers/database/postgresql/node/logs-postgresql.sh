@@ -63,10 +63,34 @@ postgresql_archive_logs() {
 
 postgresql_restore_base_backup() { mkdir "$SCRATCH/data" && tar -x --no-same-owner -C "$SCRATCH/data"; }
 
+# pg_dump_restored_wal OPTION…: runs pg_waldump on each timeline in SCRATCH/logs. It always fails where the log ends.
+pg_dump_restored_wal() {
+    find "$SCRATCH/logs" -type f ! -name '*.*' -printf '%f\n' | LC_ALL=C sort | uniq -w 8 | while read -r first_segment; do
+        last_segment=$(find "$SCRATCH/logs" -name "$(printf %.8s "$first_segment")*" ! -name '*.*' -printf '%f\n' | LC_ALL=C sort | tail -n 1)
+        TZ=UTC "$(pg_bin_dir)/pg_waldump" --path "$SCRATCH/logs" "$@" "$first_segment" "$last_segment" 2>/dev/null || :
+    done
+}
+
+# pg_find_early_drop TIME: prints the LSN of a DROP DATABASE that lies between the commits before and after TIME.
+# Recovery to a time stops only at the later commit, but the drop takes effect at once, by updating pg_database in place.
+pg_find_early_drop() {
+    pg_dump_restored_wal --rmgr Database | grep -q 'desc: DROP' || return 0
+    pg_dump_restored_wal --rmgr Heap --rmgr Transaction | awk -v time="$1" '
+        /desc: INPLACE.* rel 1664\/0\// && match($0, /lsn: [^,]+/) { lsn = substr($0, RSTART + 5, RLENGTH - 5) }
+        /desc: (COMMIT|ABORT)/ && match($0, /[0-9]+-[0-9]+-[0-9]+ [0-9:.]+/) {
+            if (substr($0, RSTART, RLENGTH) >= time) { print lsn; exit }
+            lsn = ""
+        }'
+}
+
 postgresql_replay_logs() {
+    local drop_lsn recovery_target
+    drop_lsn=$(pg_find_early_drop "$(logs_format_utc "$1")")
+    recovery_target="time=$(logs_format_utc "$1")+00"
+    [ -z "$drop_lsn" ] || recovery_target=lsn=$drop_lsn
     touch "$SCRATCH/data/recovery.signal" &&
         postgresql_recover_scratch_instance -c "restore_command=cp $SCRATCH/logs/%f %p" \
-            -c "recovery_target_time=$(logs_format_utc "$1")+00" -c recovery_target_inclusive=off -c recovery_target_action=promote
+            -c "recovery_target_$recovery_target" -c recovery_target_inclusive=off -c recovery_target_action=promote
 }
 
 # postgresql_recover_scratch_instance OPTION…: starts the base backup in SCRATCH/data, and waits until recovery ends.
