@@ -49,6 +49,7 @@ repository_add_password() (
     log "backups: added the new password to the repository; the previous password remains valid"
 )
 
+# apply_log_timer ENGINE
 apply_log_timer() {
     if is_managed_file "/etc/systemd/system/$LOG_TIMER"; then
         update_running_unit "$LOG_TIMER"
@@ -56,13 +57,12 @@ apply_log_timer() {
         update_running_unit "$LOG_TIMER"
         systemctl stop 'ha-cluster-backup*.service'
         systemctl reset-failed 'ha-cluster-backup*'
-        "$HERE/backup.sh" --engine "$(detect_database_engine)" stop-archiving ||
-            log "backups: WARNING: the database may still keep its log for backups. Once it runs, run: $HERE/backup.sh --engine $(detect_database_engine) stop-archiving"
+        "$HERE/backup.sh" --engine "$1" stop-archiving ||
+            log "backups: WARNING: the database may still keep its log for backups. Once it runs, run: $HERE/backup.sh --engine $1 stop-archiving"
     fi
 }
 
 apply_backup_settings() {
-    apply_log_timer
     if ! is_managed_file "$BACKUP_SETTINGS"; then
         file_changed "$BACKUP_SETTINGS" || return 0
         systemctl stop 'ha-cluster-backup.*'
