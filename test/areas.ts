@@ -3,7 +3,7 @@
  * in test/machines and test/cloud.
  *
  * `minutes` is an estimate for two idle cores, warm caches and the default rates. It counts 150 s for a cluster
- * build and 15 to 60 s for an `up`, with two machine files at a time. Split an area that exceeds 45 minutes, or 90 with
+ * build and 15 to 60 s for an `up`, with three machine files at a time. Split an area that exceeds 45 minutes, or 90 with
  * emulated servers.
  */
 export const AREAS: Record<string, { description: string; minutes: number }> = {

@@ -127,7 +127,7 @@ function integrationStages(build: string): Suite {
     [
       // `destroy` mostly waits for the OpenStack provider's fixed delays.
       { parts: [clusterPart("destroy", "upgrade")] },
-      { parts: machines.filter((part) => !isHandover(part)), concurrency: 5 },
+      { parts: machines.filter((part) => !isHandover(part)), concurrency: 3 },
     ],
     // These slow each other down, and use longer timers than the other machine tests for that reason.
     [{ parts: fileParts("machines: engines/", "machines/engines"), concurrency: 3 }],
