@@ -95,7 +95,7 @@ async function sendSignal(state: string, stack: string, { once, signal, whom }: 
     listChildPids([engine], "pulumi-resource-openstack"),
     listChildPids([engine], "pulumi-resource-command"),
     listChildPids([engine], "pulumi-language-nodejs"),
-    listChildPids([process.pid], "cli/main.ts replace"),
+    listChildPids([process.pid], "cli/bin.js replace"),
   ]);
   languageHostPids.push(...language);
   const program = language.length > 0 ? await listChildPids(language) : [];
