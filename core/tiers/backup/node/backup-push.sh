@@ -49,8 +49,8 @@ repository_add_password() (
     log "backups: added the new password to the repository; the previous password remains valid"
 )
 
-# apply_log_timer ENGINE
-apply_log_timer() {
+# apply_backup_log_timer ENGINE
+apply_backup_log_timer() {
     if is_managed_file "/etc/systemd/system/$LOG_TIMER"; then
         update_running_unit "$LOG_TIMER"
     elif file_changed "/etc/systemd/system/$LOG_TIMER"; then

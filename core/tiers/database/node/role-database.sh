@@ -67,7 +67,7 @@ database_apply_config() {
     call_engine_hook apply_config
     apply_database_users "$(detect_database_engine)"
     [ -n "$ROLLING_BACK" ] || call_engine_hook prepare_databases
-    apply_log_timer "$(detect_database_engine)"
+    apply_backup_log_timer "$(detect_database_engine)"
     apply_backup_settings
 }
 

@@ -65,6 +65,7 @@ postgresql_restore_base_backup() { mkdir "$SCRATCH/data" && tar -x --no-same-own
 
 # pg_dump_restored_wal OPTION…: runs pg_waldump on each timeline in SCRATCH/logs. It always fails where the log ends.
 pg_dump_restored_wal() {
+    local first_segment last_segment
     find "$SCRATCH/logs" -type f ! -name '*.*' -printf '%f\n' | LC_ALL=C sort | uniq -w 8 | while read -r first_segment; do
         last_segment=$(find "$SCRATCH/logs" -name "$(printf %.8s "$first_segment")*" ! -name '*.*' -printf '%f\n' | LC_ALL=C sort | tail -n 1)
         TZ=UTC "$(pg_bin_dir)/pg_waldump" --path "$SCRATCH/logs" "$@" "$first_segment" "$last_segment" 2>/dev/null || :
