@@ -16,6 +16,8 @@ export class BackupHostFixture {
 
   async bootBackupHost(site: Site): Promise<void> {
     this.backupHost = await site.boot("keeper", ["internal"]);
+    // The default key exchange, sntrup761, would use a fifth of a backup test's CPU time.
+    await this.backupHost.output("echo KexAlgorithms curve25519-sha256 >/etc/ssh/sshd_config.d/fast.conf");
     await this.backupHost
       .output(`ip addr add ${BACKUP_HOST_ADDRESS}/26 dev eth0 && useradd -m -p '*' acme && ssh-keygen -A && systemctl stop ssh && systemctl reset-failed && systemctl start ssh &&
 ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ssh`);
