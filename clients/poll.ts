@@ -5,9 +5,10 @@ export async function until<T>(
   what: string,
   poll: () => Promise<T>,
   isAccepted: (result: T) => boolean,
-  { seconds = 30, intervalMs = 200 }: { seconds?: number; intervalMs?: number } = {},
+  { seconds = 30, intervalMs }: { seconds?: number; intervalMs?: number } = {},
 ): Promise<T> {
-  const deadline = Date.now() + seconds * 1000;
+  const start = Date.now();
+  const deadline = start + seconds * 1000;
   for (;;) {
     let last: unknown;
     try {
@@ -21,7 +22,9 @@ export async function until<T>(
       const lastResult = last instanceof Error ? last.message : JSON.stringify(last, mapAndSetJsonReplacer);
       throw new Error(`waited ${seconds} s for ${what}; last seen: ${lastResult}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, intervalMs));
+    // By default, a long wait polls less often, which leaves the CPU to whatever it waits for.
+    const pause = intervalMs ?? Math.min(1000, 200 + (Date.now() - start) / 30);
+    await new Promise((resolve) => setTimeout(resolve, pause));
   }
 }
 

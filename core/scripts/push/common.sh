@@ -42,8 +42,8 @@ seconds_since() {
 # wait_for SECONDS COMMAND…: polls until COMMAND succeeds. Returns 1 on timeout. Returns 2 as soon as COMMAND returns 2,
 # which signals a permanent failure.
 wait_for() {
-    local deadline exit_code
-    deadline=$(($(uptime_centiseconds) + $1 * 100))
+    local wait_limit wait_start waited exit_code
+    wait_limit=$1 wait_start=$(uptime_centiseconds)
     shift
     while :; do
         exit_code=0
@@ -51,14 +51,16 @@ wait_for() {
         case $exit_code in
         0 | 2) return "$exit_code" ;;
         esac
-        [ "$(uptime_centiseconds)" -lt "$deadline" ] || return 1
-        sleep 0.1
+        waited=$((($(uptime_centiseconds) - wait_start) / 100))
+        [ $waited -lt "$wait_limit" ] || return 1
+        # Frequent polls would take CPU time from a daemon that starts slowly.
+        if [ $waited -ge 1 ] && [ "$wait_limit" -ge 30 ]; then sleep 0.4; else sleep 0.1; fi
     done
 }
 
 # setting FILE KEY: prints the unquoted value of a KEY=VALUE line, or nothing if the key is absent.
 setting() {
-    sed -n "s/^$2=//p" "$1" | sed -n '$ { s/^"\(.*\)"$/\1/; s/^'"'"'\(.*\)'"'"'$/\1/; p; }'
+    sed -n -e "/^$2=/h; \$!d; x; s/^$2=//; T" -e 's/^"\(.*\)"$/\1/' -e "s/^'\(.*\)'\$/\1/; p" "$1" || :
 }
 
 # journal_cursor: prints the current position in the systemd journal.
