@@ -5,3 +5,10 @@
 for (const name of Object.keys(process.env)) {
   if (/^(OS|PULUMI)_/.test(name)) Reflect.deleteProperty(process.env, name);
 }
+
+// Node.js parses these certificates at every start, which takes a quarter of a second for a complete bundle. Only npm
+// needs them.
+if (process.env.SSL_CERT_FILE && process.env.NODE_EXTRA_CA_CERTS === process.env.SSL_CERT_FILE) {
+  process.env.npm_config_cafile ??= process.env.SSL_CERT_FILE;
+  delete process.env.NODE_EXTRA_CA_CERTS;
+}

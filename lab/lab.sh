@@ -16,10 +16,12 @@ if ! [ -x "$python" ]; then
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends python3 >/dev/null
 fi
 
-if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
+if ! "$python" -S -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
   echo "lab: $python is $("$python" -V); the lab cloud needs Python 3.11 or newer (Debian 12 has it)." >&2
   exit 1
 fi
 
+# Tests run this script hundreds of times, so let Python cache its bytecode.
+unset PYTHONDONTWRITEBYTECODE
 export PYTHONPATH=$here PYTHONWARNINGS=ignore
 exec "$python" -m cloudlab "$@"

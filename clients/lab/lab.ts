@@ -55,7 +55,8 @@ export class Lab {
 
   /** Runs a command in the network namespace that simulates clients on the internet. */
   runInClientNamespace(...command: string[]): Promise<ExecResult> {
-    return exec(LAB_SCRIPT, ["client", ...command], { timeout: 120_000 });
+    // The same as `lab.sh client`, without starting Python for each request.
+    return exec("nsenter", ["--net=/run/netns/ha-lab-client", ...command], { timeout: 120_000 });
   }
 
   setServerPower(machine: string, state: "on" | "off" | "reset"): Promise<string> {
