@@ -79,7 +79,8 @@ function buildPlotQueries(window: string) {
     // A share of all modes, because the idle rate alone drops beside a gap, which would look like a peak.
     cpu: `100 * max by (role) (1 - ${cpuRate("idle")} / ${cpuRate(".+")})`,
     memory: "100 * max by (role) (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)",
-    disk: "100 * max by (role) (1 - node_filesystem_avail_bytes / node_filesystem_size_bytes)",
+    // As in df and the alerts, blocks that are reserved for root don't count.
+    disk: "100 * max by (role) (1 - node_filesystem_avail_bytes / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes))",
   };
 }
 

@@ -20,7 +20,8 @@ export function buildRecordedDay(end: number): string {
     [`haproxy_backend_response_time_average_seconds{${standby}}`]: 9,
     [`node_memory_MemTotal_bytes{${node}}`]: 100,
     [`node_memory_MemAvailable_bytes{${node}}`]: 40,
-    [`node_filesystem_size_bytes{${node}}`]: 100,
+    [`node_filesystem_size_bytes{${node}}`]: 125,
+    [`node_filesystem_free_bytes{${node}}`]: 45,
     [`node_filesystem_avail_bytes{${node}}`]: 20,
   };
   const lines: string[] = [];
