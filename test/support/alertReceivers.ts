@@ -67,6 +67,11 @@ export class RecordingReceivers {
     return [...calls].map(([, body]) => (JSON.parse(body!) as { alerts: ReceivedAlert[] }).alerts);
   }
 
+  clear(): void {
+    this.output.mail = "";
+    this.output.webhook = "";
+  }
+
   stop(): void {
     for (const child of this.processes) child.kill();
   }

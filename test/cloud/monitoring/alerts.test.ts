@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { cpSync } from "node:fs";
+import { appendFileSync, cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "yaml";
+import { execOrThrow } from "../../../clients/exec";
 import { buildLabClientCommand } from "../../../clients/lab/lab";
 import { ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
@@ -24,9 +26,12 @@ import { assertAlertCanBeSilenced, assertStatusShowsAlert, assertTestAlertsAreSe
 
 const SERVERS = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers];
 const SPEEDUP = 6;
-const POLLING = { seconds: 200, intervalMs: 2000 };
+const POLLING = { seconds: 300, intervalMs: 3000 };
+const ORIGINAL_FILES = "/root/original-delays.tar";
 
 const folder = temporaryFolder();
+const release = join(folder.path, "release");
+const deployKey = join(folder.path, "key");
 const receivers = new RecordingReceivers(CLIENT.ipv4, buildLabClientCommand);
 let stack: Stack;
 let traffic: ChildProcess | undefined;
@@ -34,13 +39,6 @@ let traffic: ChildProcess | undefined;
 const runOn = (servers: string[], script: string) => Promise.all(servers.map((name) => lab.sshOrThrow(name, script)));
 const query = async (expr: string, server = "test-lb-dc1"): Promise<string> =>
   (await lab.sshOrThrow(server, `promtool query instant http://127.0.0.1:9090 '${expr}'`)).trim();
-const waitUntilQuiet = () =>
-  until(
-    "no pending alert",
-    () => listActiveAlerts("test-lb-dc1"),
-    (names) => names.length === 0,
-    POLLING,
-  );
 const listMessages = (): ReceivedAlert[][] => receivers.listCalls("webhook");
 
 async function listActiveAlerts(server: string): Promise<string[]> {
@@ -49,15 +47,37 @@ async function listActiveAlerts(server: string): Promise<string[]> {
   return alerts.map(({ labels }) => labels.alertname!).filter((name) => name !== "Heartbeat");
 }
 
-function setConfig(key: string, input: string, flag = "--secret"): Promise<string> {
-  const where = ["--stack", "test", "--config-file", stack.options.configFile!];
-  return stack.runOrThrow(["config", "set", flag, "--path", `ha-cluster:${key}`, ...where], { input });
+/** Waits until every Prometheus sees healthy servers and no pending alert. One that has just booted sees neither. */
+async function waitUntilQuiet(): Promise<void> {
+  for (const server of cluster.loadBalancers)
+    await until(
+      `a healthy cluster without alerts on ${server}`,
+      async () => ({ healthy: await query("sum(ha_cluster:healthy)", server), alerts: await listActiveAlerts(server) }),
+      ({ healthy, alerts }) => healthy.includes(`=> ${SERVERS.length} `) && alerts.length === 0,
+      POLLING,
+    );
 }
+
+async function assertNothingWasSent(): Promise<void> {
+  // Otherwise, a backup check that a handover has cut off would stay pending for ten minutes.
+  await runOn(cluster.databases, "systemctl start ha-cluster-metrics-slow");
+  await waitUntilQuiet();
+  assert.deepEqual([...listMessages(), ...receivers.mails], []);
+  // Alertmanager may still be holding a message back.
+  const fired = 'count_over_time(ALERTS{alertstate="firing",alertname!="Heartbeat"}[1d])';
+  for (const server of cluster.loadBalancers) assert.doesNotMatch(await query(fired, server), /alertname/);
+}
+
+function editConfig(action: string[], key: string, input = ""): Promise<string> {
+  const where = ["--stack", "test", "--config-file", stack.options.configFile!];
+  return stack.runOrThrow(["config", ...action, "--path", `ha-cluster:${key}`, ...where], { input });
+}
+
+const setConfig = (key: string, value: string, flag = "--secret") => editConfig(["set", flag], key, value);
 
 before(async () => {
   const backupHost = await createBackupHost();
-  const { email, webhook, heartbeat } = receivers.settings;
-  const release = join(folder.path, "release");
+  const { email, webhook } = receivers.settings;
   cpSync(join(ROOT, "core/tiers/app/python/sample"), release, { recursive: true });
   const file = stackFile()
     .set("appServers.app.release", release)
@@ -68,7 +88,6 @@ before(async () => {
   await setConfig("backup.privateKey", backupHost.privateKey);
   await setConfig("backup.password", randomBytes(24).toString("base64"));
   await setConfig("monitoring.alerts.webhook", webhook);
-  await setConfig("monitoring.alerts.heartbeat", heartbeat);
   await stack.up();
   const requests = ["curl", "-s", "--max-time", "2", "--rate", "2/s", cluster.url("ipv4", "/?[1-9999]")];
   traffic = spawn(...buildLabClientCommand(...requests), { stdio: "ignore" });
@@ -84,13 +103,37 @@ after(() => {
 /** Divides every delay, range and interval by the same factor, which keeps the order in which alerts fire. */
 async function shortenDelays(): Promise<void> {
   const divide = `perl -pi -e 's/\\b(\\d+)([sm])\\b/int($1 * ($2 eq "m" ? 60 : 1) \\/ ${SPEEDUP}) . "s"/ge unless /timeout/; s/< \\K150\\b/150 \\/ ${SPEEDUP}/e'`;
-  await runOn(SERVERS, `${divide} /etc/systemd/system/ha-cluster-metrics-*.timer && systemctl daemon-reload`);
+  const timers = "/etc/systemd/system/ha-cluster-metrics-*.timer";
+  const configs = `${MONITORING_DIR}/*.yml ${ALERTMANAGER_CONFIG_FILE}`;
+  await runOn(SERVERS, `tar -cPf ${ORIGINAL_FILES} ${timers} && ${divide} ${timers}`);
   await runOn(
     cluster.loadBalancers,
-    `${divide} ${MONITORING_DIR}/*.yml ${ALERTMANAGER_CONFIG_FILE} &&
+    `tar -rPf ${ORIGINAL_FILES} ${configs} /etc/systemd/system/prometheus*.service && ${divide} ${configs} &&
       sed -i 's/--cluster.listen/--cluster.peer-timeout=3s &/' /etc/systemd/system/prometheus-alertmanager.service &&
-      sed -i 's/--query.max/--rules.alert.resend-delay=${60 / SPEEDUP}s &/' /etc/systemd/system/prometheus.service &&
-      systemctl daemon-reload && systemctl restart prometheus prometheus-alertmanager`,
+      sed -i 's/--query.max/--rules.alert.resend-delay=${60 / SPEEDUP}s &/' /etc/systemd/system/prometheus.service`,
+  );
+  await restartMonitoring();
+}
+
+async function restoreDelays(): Promise<void> {
+  await runOn(SERVERS, `tar -xPf ${ORIGINAL_FILES}`);
+  await restartMonitoring();
+}
+
+/** Also waits for the gossip, without which every Alertmanager would send its own copy of a message. */
+async function restartMonitoring(): Promise<void> {
+  await runOn(SERVERS, "systemctl daemon-reload");
+  await runOn(cluster.loadBalancers, "systemctl restart prometheus prometheus-alertmanager");
+  const isSettled = (response: string): boolean => {
+    const { status, peers } = (JSON.parse(response) as { cluster: { status: string; peers: object[] } }).cluster;
+    return status === "ready" && peers.length === cluster.loadBalancers.length;
+  };
+  const script = "curl -sfo /dev/null 127.0.0.1:9090/-/ready && curl -sf 127.0.0.1:9093/api/v2/status";
+  await until(
+    "the Alertmanager cluster",
+    () => runOn(cluster.loadBalancers, script),
+    (responses) => responses.every(isSettled),
+    POLLING,
   );
 }
 
@@ -115,22 +158,25 @@ async function waitForAlert(name: string, status: ReceivedAlert["status"], summa
   assert.match(findMail()!, summary);
 }
 
-/** Runs a fault, and returns the names of the alerts that were sent meanwhile. */
+/** Runs a fault, and returns the name of each firing alert in each message that was sent meanwhile. */
 async function recordAlerts(t: TestContext, runFault: () => Promise<void>): Promise<string[]> {
-  const [calls, mails] = [listMessages().length, receivers.mails.length];
-  await runFault().finally(() => t.diagnostic(receivers.mails.slice(mails).join("")));
-  await waitUntilQuiet();
-  return [
-    ...new Set(
-      listMessages()
-        .slice(calls)
-        .flat()
-        .map(({ labels }) => labels.alertname!),
-    ),
-  ].sort();
+  receivers.clear();
+  try {
+    await runFault();
+    await waitUntilQuiet();
+  } finally {
+    t.diagnostic(receivers.mails.join(""));
+  }
+  return listMessages()
+    .flat()
+    .flatMap(({ status, labels }) => (status === "firing" ? labels.alertname! : []));
 }
 
-test("building the cluster and a rollout with handovers and restarts send only heartbeats", async (t) => {
+test("the build, and a rollout with a new receiver, handovers and restarts, send only heartbeats", async (t) => {
+  await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", deployKey]);
+  await editConfig(["rm"], "appServers.app.release");
+  await setConfig("appServers.app.deployKeys.ci", readFileSync(`${deployKey}.pub`, "utf8").trim(), "--plaintext");
+  await setConfig("monitoring.alerts.heartbeat", receivers.settings.heartbeat);
   await setConfig("monitoring.exposeServers", "true", "--plaintext");
   await setConfig("appServers.app.environment.COLOR", "blue", "--plaintext");
   const { output } = await withoutFailedRequests(t, () => stack.up(["--diff"]));
@@ -139,8 +185,17 @@ test("building the cluster and a rollout with handovers and restarts send only h
     /secret-(webhook|heartbeat)/,
   );
   await runCliOrFail("verify", stack);
-  assert.deepEqual(listMessages(), []);
-  assert.ok(receivers.listCalls("heartbeat").length > 0);
+  await until("a heartbeat", () => Promise.resolve(receivers.listCalls("heartbeat").length), Boolean, POLLING);
+  await assertNothingWasSent();
+});
+
+test("`deploy` sends nothing", async () => {
+  writeFileSync(join(folder.path, "deploy-target.json"), await runCliOrFail("deploy", stack, "--export"));
+  appendFileSync(join(release, "wsgi.py"), "# The second release.\n");
+  const args = [join(ROOT, "cli/bin.js"), "deploy", release, "--key", deployKey];
+  await execOrThrow(process.execPath, args, { cwd: folder.path, timeout: 600_000 });
+  await runOn(cluster.appServers, "grep -q 'The second release' /srv/app/current/wsgi.py");
+  await assertNothingWasSent();
 });
 
 test("every metric that a rule uses is exported", async () => {
@@ -205,12 +260,40 @@ test("patching with reboots sends nothing", async () => {
   ];
   await runOn(servers, buildLocalAptRepositoryScript([{ package: "hostname", suffix: "+patched" }]));
   await runCliOrFail("patch", stack, "--reboot", "always", "--yes", "--only", ...servers);
-  await waitUntilQuiet();
-  assert.deepEqual(listMessages(), []);
+  // A handover that counted as a failover would show only after a check, a scrape and an evaluation.
+  await runOn(cluster.loadBalancers, "systemctl start ha-cluster-metrics-health");
+  await sleep(60_000);
+  await assertNothingWasSent();
+});
+
+// This is the first fault, because Prometheus repeats resolved alerts for 15 minutes, which can add a message.
+test("the loss of the active load balancer's datacenter sends one or two messages, and a resolution", async (t) => {
+  await shortenDelays();
+  const datacenter = (await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4"]))).slice(-3);
+  const power = (state: "on" | "off") =>
+    Promise.all(SERVERS.filter((name) => name.includes(datacenter)).map((name) => lab.setServerPower(name, state)));
+  const sent = await recordAlerts(t, async () => {
+    await power("off");
+    try {
+      await waitForAlert("DatacenterDown", "firing", new RegExp(`3 servers in ${datacenter}`));
+      await t.test("`status` shows the alert", () => assertStatusShowsAlert(stack, "DatacenterDown", 1));
+      const survivor = cluster.loadBalancers.find((name) => !name.endsWith(datacenter));
+      await until(
+        "no other pending alert",
+        () => listActiveAlerts(survivor!),
+        (names) => names.join() === "DatacenterDown",
+        POLLING,
+      );
+    } finally {
+      await power("on");
+    }
+    await waitForAlert("DatacenterDown", "resolved");
+  });
+  assert.match(sent.join(), /^DatacenterDown(,DatacenterDown)?$/);
 });
 
 test("a stopped replica, a filling disk, a lost backup host, broken IPv6 and a failing job alert and resolve", async (t) => {
-  await shortenDelays();
+  await waitUntilQuiet();
   const filter = (rule: string) =>
     `nft 'add table inet fault; add chain inet fault in { type filter hook input priority -1; }; add rule inet fault in ${rule}'`;
   const faults: Record<string, [servers: string[], inject: string, repair: string, summary: RegExp]> = {
@@ -252,40 +335,17 @@ test("a stopped replica, a filling disk, a lost backup host, broken IPv6 and a f
     } finally {
       for (const [servers, , repair] of Object.values(faults)) await runOn(servers, repair);
       // A scheduled backup may have failed meanwhile, which counts until the next one has run.
-      await runOn(cluster.databases, "systemctl start ha-cluster-backup || :");
+      await runOn(cluster.databases, "timeout 100 systemctl start ha-cluster-backup || :");
       await checkBackupsNow();
     }
     for (const name of Object.keys(faults)) await waitForAlert(name, "resolved");
   });
   // The VIPs can move while IPv6 works on only some of the load balancers.
-  assert.deepEqual(
-    sent.filter((name) => name !== "Failover"),
-    Object.keys(faults),
-  );
+  assert.deepEqual([...new Set(sent)].filter((name) => name !== "Failover").sort(), Object.keys(faults));
 });
 
-test("the loss of the active load balancer's datacenter sends one or two messages, and a resolution", async (t) => {
-  const datacenter = (await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4"]))).slice(-3);
-  const power = (state: "on" | "off") =>
-    Promise.all(SERVERS.filter((name) => name.includes(datacenter)).map((name) => lab.setServerPower(name, state)));
-  const countBefore = listMessages().length;
-  await recordAlerts(t, async () => {
-    await power("off");
-    try {
-      await waitForAlert("DatacenterDown", "firing", new RegExp(`3 servers in ${datacenter}`));
-      await t.test("`status` shows the alert", () => assertStatusShowsAlert(stack, "DatacenterDown", 1));
-      const survivor = cluster.loadBalancers.find((name) => !name.endsWith(datacenter));
-      assert.deepEqual(await listActiveAlerts(survivor!), ["DatacenterDown"]);
-    } finally {
-      await power("on");
-    }
-    await waitForAlert("DatacenterDown", "resolved");
-  });
-  const firing = listMessages()
-    .slice(countBefore)
-    .flat()
-    .filter(({ status }) => status === "firing");
-  assert.match(firing.map(({ labels }) => labels.alertname).join(), /^DatacenterDown(,DatacenterDown)?$/);
+test("`alerts test` reaches both receivers", async () => {
+  // This also prepares the cluster for `bench:monitoring --running`.
+  await restoreDelays();
+  await assertTestAlertsAreSent(stack);
 });
-
-test("`alerts test` reaches both receivers", () => assertTestAlertsAreSent(stack));

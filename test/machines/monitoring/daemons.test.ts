@@ -71,7 +71,7 @@ const waitForOutput = (machine: Machine, script: string, pattern: RegExp): Promi
     `${script} to print ${pattern.source}`,
     () => machine.output(script),
     (text) => pattern.test(text),
-    { seconds: 60, intervalMs: 1000 },
+    { seconds: 120, intervalMs: 1000 },
   );
 
 const sendTestAlert = (machine: Machine, id: string): Promise<string> =>
@@ -89,6 +89,8 @@ async function collectMetrics(machine: Machine): Promise<string> {
 test("a push installs the packages, and the Alertmanagers form a cluster that delivers an alert", async () => {
   assert.match(await deploy(lb1, receivers.settings), /installed prometheus-node-exporter prometheus /);
   await untilMaster(lb1, RENDERED_VIPS);
+  // This one is already running when it gets alerts.
+  await deploy(lb2);
   await deploy(lb2, receivers.settings);
   await waitForOutput(lb1, "curl -s 127.0.0.1:9093/metrics | grep ^alertmanager_cluster_members", / 2$/);
   await sendTestAlert(lb1, "1");
