@@ -1,0 +1,197 @@
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { parseDocument } from "yaml";
+import { execOrThrow } from "../../../clients/exec";
+import { buildLabClientCommand } from "../../../clients/lab/lab";
+import { buildPulumiEnvironment } from "../../../clients/pulumi/stack";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
+import { waitForSteadyTraffic } from "../../../harness/rollout";
+import { StackFile } from "../../../harness/stackFile";
+import type { FleetRow } from "../../../operations/fleet/collectRows";
+import { groupFailures } from "../../../operations/traffic/summary";
+import { Traffic } from "../../../operations/traffic/traffic";
+import { installPackage, packTarball, runInstalled } from "../../daemons/pulumi/install";
+import { temporaryFolder } from "../../support/folder";
+import { createPair, HOSTS } from "../existing-hosts/pair";
+import { INTERNAL_VIP, lab, VIPS } from "../harness/support";
+
+const IPV6_NETWORK = { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" };
+const CLOUD_CUSTOMERS = ["bakery", "cinema"].map((name, index) => ({
+  name,
+  ipv4: `203.0.113.${233 + index}`,
+  ipv6: `2001:db8:46:${index + 1}ff::1`,
+  firstSubnet: `2001:db8:46:${index + 1}00::/64`,
+  loadBalancers: `203.0.113.2${index + 1}0-203.0.113.2${index + 1}2`,
+}));
+const CUSTOMERS = [{ name: "acme", ...VIPS.www }, ...CLOUD_CUSTOMERS];
+const SHARED_DEFAULTS = {
+  datacenters: { dc1: {}, dc2: {} },
+  quorumRisk: { acceptedBy: "Ann", on: "2026-01-01" },
+  internal: { cidr: "198.51.100.128/25", vip: INTERNAL_VIP },
+  "ssh.allowedFrom": ["0.0.0.0/0"],
+};
+const PER_SECOND = 5;
+
+describe("one project with two customers in the cloud and one on existing hosts", () => {
+  const folder = temporaryFolder();
+  const project = join(folder.path, "project");
+  const inHome = (name: string): string => join(folder.path, name);
+  const logs: string[] = [];
+  let env: NodeJS.ProcessEnv;
+  let traffic: Traffic | undefined;
+
+  async function runCli(exitCode: number, ...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await runInstalled(project, args, env);
+    assert.equal(code, exitCode, stdout + stderr);
+    return stdout;
+  }
+
+  async function assertResults(exitCode: number, args: string[], results: string[]): Promise<string> {
+    const json = await runCli(exitCode, "fleet", ...args, "--json");
+    const { stacks } = JSON.parse(json) as { stacks: FleetRow[] };
+    logs.push(...stacks.map(({ log }) => readFileSync(log, "utf8")));
+    assert.deepEqual(
+      stacks.map(({ result }) => result),
+      results,
+      json,
+    );
+    return json;
+  }
+
+  function editStack(name: string, values: Record<string, unknown>): void {
+    const path = join(project, `Pulumi.${name}.yaml`);
+    Object.entries(values)
+      .reduce((file, [key, value]) => file.set(key, value), StackFile.read(path))
+      .write(path);
+  }
+
+  function deploy(name: string): Promise<string> {
+    const options = { cwd: project, env: { ...env, PULUMI_CONFIG_PASSPHRASE_FILE: inHome(`.ha-cluster-${name}`) } };
+    return execOrThrow("pulumi", ["up", "--yes", "--skip-preview", "--non-interactive", "--stack", name], options);
+  }
+
+  async function createCloudStacks(): Promise<void> {
+    await installPackage(await packTarball(folder.path), project);
+    for (const { name, ipv4, loadBalancers } of CLOUD_CUSTOMERS) {
+      writeFileSync(inHome("base.yaml"), "config:\n  openstack:cloud: lab-test\n");
+      await runCli(0, "init", "--stack", name, "--from", inHome("base.yaml"));
+      editStack(name, {
+        external: {
+          ipv4: { cidr: "203.0.113.192/26", gateway: "203.0.113.193", loadBalancers: [loadBalancers] },
+          vipRanges: [ipv4],
+        },
+        vips: { www: { ipv4 } },
+        services: { web: { http: 80 } },
+        appServers: { app: { runtime: "python" } },
+      });
+    }
+    const document = parseDocument(readFileSync(join(project, "Pulumi.yaml"), "utf8"));
+    for (const [key, value] of Object.entries(SHARED_DEFAULTS))
+      document.setIn(["config", `ha-cluster:${key}`], { value });
+    writeFileSync(join(project, "Pulumi.yaml"), document.toString({ defaultStringType: "QUOTE_DOUBLE" }));
+  }
+
+  async function adoptPair(): Promise<void> {
+    await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", inHome("key")]);
+    await createPair(inHome("key.pub"));
+    writeFileSync(inHome("ssh_config"), `UserKnownHostsFile ${inHome("known_hosts")}\n`);
+    const keys = HOSTS.map(
+      async ({ name, ipv4 }) => `${ipv4} ${await lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")}`,
+    );
+    writeFileSync(inHome("known_hosts"), (await Promise.all(keys)).join("\n"));
+    const login = ["--ssh-key", inHome("key"), "--ssh-config", inHome("ssh_config")];
+    await runCli(0, "init", "--stack", "acme", ...login, "--from-hosts", ...HOSTS.map(({ ipv4 }) => `debian@${ipv4}`));
+    await deploy("acme");
+  }
+
+  before(async () => {
+    env = await buildPulumiEnvironment({
+      environment: { ...(await lab.environment()), HOME: folder.path, OS_CLOUD: undefined },
+    });
+    await createCloudStacks();
+    await Promise.all([adoptPair(), ...CLOUD_CUSTOMERS.map(({ name }) => deploy(name))]);
+    env.PULUMI_CONFIG_PASSPHRASE_FILE = inHome(".ha-cluster-bakery");
+  });
+  after(async () => {
+    await traffic?.stop();
+    await lab.deleteResources();
+    folder.remove();
+  });
+
+  test("fleet preview shows IPv6 for all three", async (t) => {
+    for (const { name, ipv4, ipv6, firstSubnet } of CLOUD_CUSTOMERS)
+      editStack(name, {
+        "external.ipv6": { ...IPV6_NETWORK, firstSubnet },
+        "external.vipRanges": [ipv4, ipv6.replace(/1$/, "/64")],
+        "vips.www.ipv6": ipv6,
+      });
+    editStack("acme", {
+      "external.ipv6": IPV6_NETWORK,
+      "ownConfig.ipv6Ports": [80, 443],
+      "vips.vip1.ipv6": VIPS.www.ipv6,
+    });
+    HOSTS.forEach(({ ipv6 }, index) =>
+      editStack("acme", { [`machines.loadBalancers.dc${index + 1}.external.ipv6`]: ipv6 }),
+    );
+    const output = await runCli(0, "fleet", "preview");
+    t.diagnostic(output);
+    for (const { name, ipv6 } of CUSTOMERS) assert.match(output, new RegExp(`^${name} +pending .* ${ipv6}$`, "m"));
+  });
+
+  test("a failed canary leaves the others untouched, and the same command then adds IPv6 with no failed request", async (t) => {
+    const targets = CUSTOMERS.map(({ name, ipv4 }) => ({ url: `http://${ipv4}/${name === "acme" ? "" : "healthz"}` }));
+    traffic = Traffic.start(targets, { perSecond: PER_SECOND, timeout: 5000, via: buildLabClientCommand });
+    await waitForSteadyTraffic(traffic, PER_SECOND);
+    const exportStates = () =>
+      Promise.all(
+        CLOUD_CUSTOMERS.map(({ name }) =>
+          execOrThrow("pulumi", ["stack", "export", "-s", name], { cwd: project, env }),
+        ),
+      );
+    const states = await exportStates();
+    editStack("acme", { "external.ipv6.gateway": "2001:db8:46::bad" });
+    assert.match(
+      await assertResults(1, ["up", "--yes"], ["failed", "untouched", "untouched"]),
+      /::bad does not answer/,
+    );
+    assert.deepEqual(await exportStates(), states);
+
+    editStack("acme", { "external.ipv6": IPV6_NETWORK });
+    await assertResults(0, ["up", "--yes"], ["done", "done", "done"]);
+    assert.deepEqual(groupFailures(await traffic.stop()), []);
+    t.diagnostic(`${traffic.attempts.length} requests`);
+    for (const { ipv6 } of CUSTOMERS)
+      assert.equal((await lab.runInClientNamespace("curl", "-gfs", "-m", "10", `http://[${ipv6}]/`)).code, 0, ipv6);
+  });
+
+  test("fleet status shows a customer whose servers are all off", async (t) => {
+    await Promise.all(HOSTS.map(({ name }) => lab.setServerPower(name, "off")));
+    const output = await runCli(1, "fleet", "status");
+    t.diagnostic(output);
+    assert.match(output, /^acme +UNREACHABLE .*\nbakery +healthy +yes +\d.*\ncinema +healthy /m);
+  });
+
+  test("a finished stack is skipped", async () => {
+    await assertResults(0, ["up", "--yes", "bakery"], ["unchanged"]);
+  });
+
+  test("fleet patch updates a cloud customer, and skips existing hosts", async () => {
+    const servers = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2", "app-dc1-1", "app-dc2-1"].map((id) => `bakery-${id}`);
+    const updates = [{ package: "hostname", suffix: "+patched" }];
+    const patched = servers.at(-1)!;
+    await Promise.all(
+      servers.map((name) => lab.sshOrThrow(name, buildLocalAptRepositoryScript(name === patched ? updates : []))),
+    );
+    await assertResults(0, ["patch", "--exclude", "cinema", "--reboot", "never", "--yes"], ["skipped", "done"]);
+    assert.match(await lab.sshOrThrow(patched, "dpkg-query -W hostname"), /\+patched/);
+  });
+
+  test("the passphrases differ, and are in no log", () => {
+    const passphrases = CUSTOMERS.map(({ name }) => readFileSync(inHome(`.ha-cluster-${name}`), "utf8").trim());
+    assert.equal(new Set(passphrases).size, CUSTOMERS.length);
+    assert.match(logs.join(), /pulumi up --yes/);
+    assert.ok(!passphrases.some((passphrase) => logs.join().includes(passphrase)));
+  });
+});
