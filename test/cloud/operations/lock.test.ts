@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import { getLabStackStateFolder, ROOT } from "../../../clients/lab/paths";
+import { until } from "../../../clients/poll";
+import type { Stack } from "../../../clients/pulumi/stack";
+import { temporaryFolder } from "../../support/folder";
+import { type StartedProcess, startProcess } from "../../support/startProcess";
+import { killEngine } from "../harness/engine";
+import { ensureDeployed } from "../harness/ensureDeployed";
+import { cluster, lab, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support";
+
+const folder = temporaryFolder();
+const started: StartedProcess[] = [];
+let stack: Stack;
+
+function start(program: string, ...args: string[]): StartedProcess {
+  const selection = ["--stack", STACK_NAME, "--config-file", stack.options.configFile!];
+  started.push(startProcess(program, [...args, ...selection], { cwd: ROOT, env: stack.env }));
+  return started.at(-1)!;
+}
+
+const up = () => start("pulumi", "up", "--yes", "--skip-preview", "--suppress-outputs");
+const patch = () => start(join(ROOT, "cli/bin.js"), "patch", "--only", "app-dc1-1", "--reboot", "always");
+const runOnApps = (script: string) => Promise.all(cluster.appServers.map((name) => lab.sshOrThrow(name, script)));
+
+before(async () => {
+  stack = await ensureDeployed(stackFile(), folder.path);
+});
+afterEach(() => started.splice(0).forEach((each) => each.signal("SIGKILL")));
+after(() => folder.remove());
+
+test("`up` is refused during `patch`, and runs once `patch` is killed", async () => {
+  const patching = patch();
+  await patching.waitFor(/Continue\?/);
+  assert.match(await up().ends("failed"), /locked by the `ha-cluster patch` that \S+@\S+ started/);
+  patching.signal("SIGKILL");
+  await stack.up(["--expect-no-changes"]);
+});
+
+test("`patch` is refused during `up`, and waits for the last push of a killed `up`", async (t) => {
+  stack = await openTestStack(stackFile().set("appServers.app.environment", { GREETING: "hello" }), folder.path);
+  await runOnApps("systemd-run -u pause flock /var/lib/ha-cluster/lock sleep 100");
+  const deploying = up();
+  await deploying.waitFor(/Command app-.* updating/);
+  await until(
+    "a push",
+    () => runOnApps("pgrep -f 'flock -[w]' || :"),
+    (pids) => pids.some(Boolean),
+  );
+  assert.match(await patch().ends("failed"), /locked by the `pulumi up`/);
+
+  await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
+  await deploying.ends("failed");
+  await stack.runOrThrow(["cancel", "--yes", "--stack", STACK_NAME]);
+  const patching = patch();
+  await patching.waitFor(/Waiting .* still working on the `pulumi up`/);
+  // Make the push give up before it changes a file, which `patch` would report as drift.
+  await runOnApps("pgrep -f 'flock -[w]' | xargs -r kill; systemctl stop pause");
+  await patching.waitFor(/Continue\?/);
+  patching.closeInput();
+  await patching.ends("failed");
+
+  await runCliOrFail("exec", stack, "true");
+  const history = await runCliOrFail("history", stack);
+  t.diagnostic(history);
+  assert.match(history, / patch .* interrupted\n.* up .* ok\n.* up .*\n.* patch .* failed\n.*@.* exec true .*\n$/);
+});
