@@ -20,7 +20,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   backups: { description: "Dumps, physical backups and point-in-time recovery", minutes: 31 },
   "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 11 },
   imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 12 },
-  fleet: { description: "Three customers in one project, from the installed package", minutes: 4 },
+  fleet: { description: "Three customers in one project, from the installed package", minutes: 14 },
   operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 19 },
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 20 },
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 23 },

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parseDocument } from "yaml";
-import { execOrThrow } from "../../../clients/exec";
+import { exec, execOrThrow } from "../../../clients/exec";
 import { buildLabClientCommand } from "../../../clients/lab/lab";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack";
 import { buildLocalAptRepositoryScript } from "../../../harness/packages";
@@ -12,10 +12,10 @@ import { StackFile } from "../../../harness/stackFile";
 import type { FleetRow } from "../../../operations/fleet/collectRows";
 import { groupFailures } from "../../../operations/traffic/summary";
 import { Traffic } from "../../../operations/traffic/traffic";
-import { installPackage, packTarball, runInstalled } from "../../daemons/pulumi/install";
+import { installPackage, packTarball } from "../../daemons/pulumi/install";
 import { temporaryFolder } from "../../support/folder";
 import { createPair, HOSTS } from "../existing-hosts/pair";
-import { INTERNAL_VIP, lab, VIPS } from "../harness/support";
+import { INTERNAL_VIP, lab, relaxedTimers, VIPS } from "../harness/support";
 
 const IPV6_NETWORK = { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" };
 const CLOUD_CUSTOMERS = ["bakery", "cinema"].map((name, index) => ({
@@ -31,8 +31,13 @@ const SHARED_DEFAULTS = {
   quorumRisk: { acceptedBy: "Ann", on: "2026-01-01" },
   internal: { cidr: "198.51.100.128/25", vip: INTERNAL_VIP },
   "ssh.allowedFrom": ["0.0.0.0/0"],
+  ...relaxedTimers({ "vrrp.advertInterval": 1 }),
 };
+const SERVER_IDS = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2", "app-dc1-1", "app-dc2-1"];
+/** The region would override the one in clouds.yaml, and so break every cloud request of a stack that received it. */
+const OTHER_LOGIN = { OS_CLOUD: "other", OS_REGION_NAME: "Elsewhere", OS_PASSWORD: "another-customers-password" };
 const PER_SECOND = 5;
+const TIMEOUT_MS = 3_600_000;
 
 describe("one project with two customers in the cloud and one on existing hosts", () => {
   const folder = temporaryFolder();
@@ -40,10 +45,10 @@ describe("one project with two customers in the cloud and one on existing hosts"
   const inHome = (name: string): string => join(folder.path, name);
   const logs: string[] = [];
   let env: NodeJS.ProcessEnv;
-  let traffic: Traffic | undefined;
 
   async function runCli(exitCode: number, ...args: string[]): Promise<string> {
-    const { code, stdout, stderr } = await runInstalled(project, args, env);
+    const options = { cwd: project, env, input: "y\n", timeout: TIMEOUT_MS };
+    const { code, stdout, stderr } = await exec(join(project, "node_modules/.bin/ha-cluster"), args, options);
     assert.equal(code, exitCode, stdout + stderr);
     return stdout;
   }
@@ -67,9 +72,12 @@ describe("one project with two customers in the cloud and one on existing hosts"
       .write(path);
   }
 
-  function deploy(name: string): Promise<string> {
-    const options = { cwd: project, env: { ...env, PULUMI_CONFIG_PASSPHRASE_FILE: inHome(`.ha-cluster-${name}`) } };
-    return execOrThrow("pulumi", ["up", "--yes", "--skip-preview", "--non-interactive", "--stack", name], options);
+  function runPulumi(name: string, ...args: string[]): Promise<string> {
+    return execOrThrow("pulumi", [...args, "--non-interactive", "--stack", name], {
+      cwd: project,
+      env: { ...env, PULUMI_CONFIG_PASSPHRASE_FILE: inHome(`.ha-cluster-${name}`) },
+      timeout: TIMEOUT_MS,
+    });
   }
 
   async function createCloudStacks(): Promise<void> {
@@ -93,9 +101,15 @@ describe("one project with two customers in the cloud and one on existing hosts"
     writeFileSync(join(project, "Pulumi.yaml"), document.toString({ defaultStringType: "QUOTE_DOUBLE" }));
   }
 
-  async function adoptPair(): Promise<void> {
+  async function createExistingHostsStack(): Promise<void> {
     await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", inHome("key")]);
     await createPair(inHome("key.pub"));
+    // The server spare/down stays down for hours if HAProxy checks it before it listens, and `verify` would report that.
+    for (const { name } of HOSTS)
+      await lab.sshOrThrow(
+        name,
+        "until ss -Hltn sport = :8081 | grep -q .; do sleep 1; done; systemctl restart haproxy",
+      );
     writeFileSync(inHome("ssh_config"), `UserKnownHostsFile ${inHome("known_hosts")}\n`);
     const keys = HOSTS.map(
       async ({ name, ipv4 }) => `${ipv4} ${await lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")}`,
@@ -103,19 +117,23 @@ describe("one project with two customers in the cloud and one on existing hosts"
     writeFileSync(inHome("known_hosts"), (await Promise.all(keys)).join("\n"));
     const login = ["--ssh-key", inHome("key"), "--ssh-config", inHome("ssh_config")];
     await runCli(0, "init", "--stack", "acme", ...login, "--from-hosts", ...HOSTS.map(({ ipv4 }) => `debian@${ipv4}`));
-    await deploy("acme");
   }
 
   before(async () => {
     env = await buildPulumiEnvironment({
-      environment: { ...(await lab.environment()), HOME: folder.path, OS_CLOUD: undefined },
+      environment: {
+        ...(await lab.environment()),
+        HOME: folder.path,
+        OS_CLOUD: undefined,
+        HA_CLUSTER_SSH_TIMEOUT: "15",
+      },
     });
     await createCloudStacks();
-    await Promise.all([adoptPair(), ...CLOUD_CUSTOMERS.map(({ name }) => deploy(name))]);
-    env.PULUMI_CONFIG_PASSPHRASE_FILE = inHome(".ha-cluster-bakery");
+    await createExistingHostsStack();
+    for (const { name } of CUSTOMERS) await runPulumi(name, "up", "--yes", "--skip-preview", "--suppress-outputs");
+    Object.assign(env, OTHER_LOGIN, { PULUMI_CONFIG_PASSPHRASE_FILE: inHome(".ha-cluster-bakery") });
   });
   after(async () => {
-    await traffic?.stop();
     await lab.deleteResources();
     folder.remove();
   });
@@ -137,29 +155,23 @@ describe("one project with two customers in the cloud and one on existing hosts"
     );
     const output = await runCli(0, "fleet", "preview");
     t.diagnostic(output);
+    assert.match(output, /lb-dc1-config: update .*keepalived\.conf/);
     for (const { name, ipv6 } of CUSTOMERS) assert.match(output, new RegExp(`^${name} +pending .* ${ipv6}$`, "m"));
   });
 
   test("a failed canary leaves the others untouched, and the same command then adds IPv6 with no failed request", async (t) => {
     const targets = CUSTOMERS.map(({ name, ipv4 }) => ({ url: `http://${ipv4}/${name === "acme" ? "" : "healthz"}` }));
-    traffic = Traffic.start(targets, { perSecond: PER_SECOND, timeout: 5000, via: buildLabClientCommand });
+    const traffic = Traffic.start(targets, { perSecond: PER_SECOND, timeout: 5000, via: buildLabClientCommand });
+    t.after(() => traffic.stop());
     await waitForSteadyTraffic(traffic, PER_SECOND);
-    const exportStates = () =>
-      Promise.all(
-        CLOUD_CUSTOMERS.map(({ name }) =>
-          execOrThrow("pulumi", ["stack", "export", "-s", name], { cwd: project, env }),
-        ),
-      );
+    const exportStates = () => Promise.all(CLOUD_CUSTOMERS.map(({ name }) => runPulumi(name, "stack", "export")));
     const states = await exportStates();
     editStack("acme", { "external.ipv6.gateway": "2001:db8:46::bad" });
-    assert.match(
-      await assertResults(1, ["up", "--yes"], ["failed", "untouched", "untouched"]),
-      /::bad does not answer/,
-    );
+    assert.match(await assertResults(1, ["up"], ["failed", "untouched", "untouched"]), /::bad does not answer/);
     assert.deepEqual(await exportStates(), states);
 
     editStack("acme", { "external.ipv6": IPV6_NETWORK });
-    await assertResults(0, ["up", "--yes"], ["done", "done", "done"]);
+    await assertResults(0, ["up"], ["done", "done", "done"]);
     assert.deepEqual(groupFailures(await traffic.stop()), []);
     t.diagnostic(`${traffic.attempts.length} requests`);
     for (const { ipv6 } of CUSTOMERS)
@@ -167,10 +179,10 @@ describe("one project with two customers in the cloud and one on existing hosts"
   });
 
   test("fleet status shows a customer whose servers are all off", async (t) => {
-    await Promise.all(HOSTS.map(({ name }) => lab.setServerPower(name, "off")));
+    await Promise.all(SERVER_IDS.map((id) => lab.setServerPower(`cinema-${id}`, "off")));
     const output = await runCli(1, "fleet", "status");
     t.diagnostic(output);
-    assert.match(output, /^acme +UNREACHABLE .*\nbakery +healthy +yes +\d.*\ncinema +healthy /m);
+    assert.match(output, /^acme +healthy +yes .*\nbakery +healthy +yes +\d.*\ncinema +UNREACHABLE /m);
   });
 
   test("a finished stack is skipped", async () => {
@@ -178,7 +190,7 @@ describe("one project with two customers in the cloud and one on existing hosts"
   });
 
   test("fleet patch updates a cloud customer, and skips existing hosts", async () => {
-    const servers = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2", "app-dc1-1", "app-dc2-1"].map((id) => `bakery-${id}`);
+    const servers = SERVER_IDS.map((id) => `bakery-${id}`);
     const updates = [{ package: "hostname", suffix: "+patched" }];
     const patched = servers.at(-1)!;
     await Promise.all(
@@ -188,10 +200,10 @@ describe("one project with two customers in the cloud and one on existing hosts"
     assert.match(await lab.sshOrThrow(patched, "dpkg-query -W hostname"), /\+patched/);
   });
 
-  test("the passphrases differ, and are in no log", () => {
+  test("the passphrases differ, and no log contains one or the exported cloud password", () => {
     const passphrases = CUSTOMERS.map(({ name }) => readFileSync(inHome(`.ha-cluster-${name}`), "utf8").trim());
     assert.equal(new Set(passphrases).size, CUSTOMERS.length);
     assert.match(logs.join(), /pulumi up --yes/);
-    assert.ok(!passphrases.some((passphrase) => logs.join().includes(passphrase)));
+    assert.ok(![...passphrases, OTHER_LOGIN.OS_PASSWORD].some((secret) => logs.join().includes(secret)));
   });
 });
