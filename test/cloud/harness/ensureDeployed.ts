@@ -35,6 +35,11 @@ export function assertUpChangesNothing(stack: Stack): Promise<void> {
 
 async function deployAndRecord(stack: Stack, args: string[]): Promise<void> {
   await stack.up(args);
+  await recordDeployment(stack);
+}
+
+/** Lets the next {@link ensureDeployed} skip `pulumi up`, after a test has itself deployed or repaired the cluster. */
+export async function recordDeployment(stack: Stack): Promise<void> {
   writeFileSync(DIGEST_FILE, await computeDigest(stack));
 }
 

@@ -6,7 +6,7 @@ import { listDrifts } from "../harness/drifts";
 import { cluster, stackFile } from "../harness/support";
 import { Verifier } from "../harness/verifier";
 import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
 
 const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 
@@ -37,4 +37,5 @@ test("`verify` detects 18 kinds of manual drift, and --repair fixes them", async
   const { code: same, stdout: preview } = await stack.preview(["--refresh", "--expect-no-changes"]);
   assert.equal(same, 0, preview);
   await cluster.waitForVrrpMaster(ADDRESSES);
+  await recordDeployment(stack);
 });

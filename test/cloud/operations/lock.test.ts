@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, afterEach, before, test } from "node:test";
+import { after, before, test } from "node:test";
 import { getLabStackStateFolder, ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
+import type { HistoryEntry } from "../../../operations/history/mergeHistory";
 import { temporaryFolder } from "../../support/folder";
 import { type StartedProcess, startProcess } from "../../support/startProcess";
 import { killEngine } from "../harness/engine";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
 import { cluster, lab, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support";
 
 const folder = temporaryFolder();
@@ -26,21 +28,17 @@ const runOnApps = (script: string) => Promise.all(cluster.appServers.map((name) 
 
 before(async () => {
   stack = await ensureDeployed(stackFile(), folder.path);
+  // `patch` refreshes the package lists, and lab servers reach no mirror.
+  await lab.sshOrThrow("test-app-dc1-1", buildLocalAptRepositoryScript([]));
 });
-afterEach(() => started.splice(0).forEach((each) => each.signal("SIGKILL")));
-after(() => folder.remove());
-
-test("`up` is refused during `patch`, and runs once `patch` is killed", async () => {
-  const patching = patch();
-  await patching.waitFor(/Continue\?/);
-  assert.match(await up().ends("failed"), /locked by the `ha-cluster patch` that \S+@\S+ started/);
-  patching.signal("SIGKILL");
-  await stack.up(["--expect-no-changes"]);
+after(() => {
+  for (const each of started) each.signal("SIGKILL");
+  folder.remove();
 });
 
-test("`patch` is refused during `up`, and waits for the last push of a killed `up`", async (t) => {
+test("`patch` and `up` refuse each other, and after either is killed, the other can run", async () => {
   stack = await openTestStack(stackFile().set("appServers.app.environment", { GREETING: "hello" }), folder.path);
-  await runOnApps("systemd-run -u pause flock /var/lib/ha-cluster/lock sleep 100");
+  await runOnApps("systemd-run -u pause flock /var/lib/ha-cluster/lock sleep inf");
   const deploying = up();
   await deploying.waitFor(/Command app-.* updating/);
   await until(
@@ -48,7 +46,7 @@ test("`patch` is refused during `up`, and waits for the last push of a killed `u
     () => runOnApps("pgrep -f 'flock -[w]' || :"),
     (pids) => pids.some(Boolean),
   );
-  assert.match(await patch().ends("failed"), /locked by the `pulumi up`/);
+  assert.match(await patch().ends("failed"), /locked by the `pulumi up` that \S+@\S+ started/);
 
   await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
   await deploying.ends("failed");
@@ -58,11 +56,20 @@ test("`patch` is refused during `up`, and waits for the last push of a killed `u
   // Make the push give up before it changes a file, which `patch` would report as drift.
   await runOnApps("pgrep -f 'flock -[w]' | xargs -r kill; systemctl stop pause");
   await patching.waitFor(/Continue\?/);
-  patching.closeInput();
-  await patching.ends("failed");
+  assert.match(await up().ends("failed"), /locked by the `ha-cluster patch` that \S+@\S+ started/);
 
+  patching.signal("SIGKILL");
+  stack = await openTestStack(stackFile(), folder.path);
+  await stack.up();
+  await recordDeployment(stack);
+});
+
+test("`history` lists the operations that ran, and not those that were refused", async () => {
   await runCliOrFail("exec", stack, "true");
-  const history = await runCliOrFail("history", stack);
-  t.diagnostic(history);
-  assert.match(history, / patch .* interrupted\n.* up .* ok\n.* up .*\n.* patch .* failed\n.*@.* exec true .*\n$/);
+  const { operations } = JSON.parse(await runCliOrFail("history", stack, "--json")) as { operations: HistoryEntry[] };
+  assert.match(
+    operations.map(({ command, result }) => `${command} ${result}`).join(),
+    /up (failed|interrupted),patch interrupted,up ok,exec null$/,
+  );
+  for (const { who } of operations) assert.match(who, /^\S+@\S+$/);
 });

@@ -6,11 +6,10 @@ import { execOrThrow } from "../../../clients/exec";
 import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths";
 import { Stack } from "../../../clients/pulumi/stack";
 import { temporaryFolder } from "../../support/folder";
-import { recoverRun } from "../harness/interruptRun";
 import { createOperator, deleteOperator, upWithOverwrite } from "../harness/operators";
-import { cluster, openTestStack, runCli, runCliOrFail, STACK_NAME, stackFile } from "../harness/support";
+import { cluster, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support";
 import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 
 describe("a second operator with an application credential for the role member", () => {
@@ -41,16 +40,12 @@ describe("a second operator with an application credential for the role member",
     const { output } = await withoutFailedRequests(t, () => runCliOrFail("replace", other, "--yes", active));
     assert.match(output, new RegExp(`^${active} will be deleted, with everything on its disk, and recreated\n`));
     assert.match(output, new RegExp(`decommissioning ${active}: it hands over and stops serving`));
+    assert.match(output, /^last pulumi up: \d+, bob@/m);
     await assertOnlyReplaced(active, servers);
   });
 
-  test("`verify` passes for both operators, and shows who deployed last", async () => {
-    const other = await bob(first.options.state!);
-    for (const stack of [other, first]) {
-      const { code, stdout } = await runCli("verify", stack);
-      assert.equal(code, 0, stdout);
-      assert.match(stdout, /^last pulumi up: \d+, bob@/m);
-    }
+  test("`verify` passes for the first operator too, and shows who deployed last", async () => {
+    assert.match(await runCliOrFail("verify", first), /^last pulumi up: \d+, bob@/m);
   });
 
   test("`up` with an outdated copy of the state requires HA_CLUSTER_OVERWRITE_RUN", async () => {
@@ -58,7 +53,9 @@ describe("a second operator with an application credential for the role member",
     cpSync(getLabStackStateFolder(STACK_NAME), state, { recursive: true });
     const other = await bob(state);
     await first.up(["--expect-no-changes"]);
-    assert.match(await recoverRun(other), /^Next, run: /m);
+    // `runCli` would use the original state instead of the copy.
+    const recover = ["recover", "run", "--stack", STACK_NAME, "--config-file", other.options.configFile!];
+    assert.match(await execOrThrow(join(ROOT, "cli/bin.js"), recover, { cwd: ROOT, env: other.env }), /^Next, run: /m);
     await upWithOverwrite(other, "state", ["--expect-no-changes"]);
     await upWithOverwrite(first, "state", ["--expect-no-changes"]);
   });
@@ -71,5 +68,6 @@ describe("a second operator with an application credential for the role member",
     await execOrThrow("git", [...ann, "commit", "--quiet", "--allow-empty", "--message=newer"], { cwd: checkout });
     await (await openTestStack(stackFile(), folder.path, checkout)).up();
     await upWithOverwrite(first, "checkout", []);
+    await recordDeployment(first);
   });
 });

@@ -4,7 +4,7 @@ import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import type { ExecResult } from "../../../clients/exec";
 import type { Stack } from "../../../clients/pulumi/stack";
 import { temporaryFolder } from "../../support/folder";
-import { cluster, lab, stackFile, runCli } from "../harness/support";
+import { cluster, lab, stackFile, runCli, runCliOrFail } from "../harness/support";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { ensureDeployed } from "../harness/ensureDeployed";
 
@@ -55,6 +55,10 @@ describe("`ha-cluster patch`", () => {
     for (const name of PATCHED_SERVERS) {
       assert.match(await lab.sshOrThrow(name, "dpkg-query -W -f='${Version}' hostname"), /\+patched$/);
     }
+  });
+
+  test("`history` shows one successful run, although the reboots broke connections of the lock", async () => {
+    assert.match(await runCliOrFail("history", stack, "--limit", "1"), / patch lb-dc2 db-dc2 app-dc2-1 +ok\b/);
   });
 
   test("skips up-to-date servers, and refuses to patch an unhealthy cluster", async () => {

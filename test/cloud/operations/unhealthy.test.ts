@@ -1,17 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../../clients/poll";
+import type { Stack } from "../../../clients/pulumi/stack";
 import { lab, stackFile } from "../harness/support";
 import { type JsonFinding, Verifier } from "../harness/verifier";
 import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
 
 describe("`ha-cluster verify` with unhealthy servers", () => {
   const folder = temporaryFolder();
+  let stack: Stack;
   let verifier: Verifier;
 
   before(async () => {
-    const stack = await ensureDeployed(stackFile(), folder.path);
+    stack = await ensureDeployed(stackFile(), folder.path);
     verifier = new Verifier(stack);
   });
   after(() => folder.remove());
@@ -77,5 +79,6 @@ describe("`ha-cluster verify` with unhealthy servers", () => {
     );
     assert.deepEqual([await idOf(cut), await idOf(rebuilt)], [cutId, rebuiltId]);
     await verifier.waitUntilClean();
+    await recordDeployment(stack);
   });
 });

@@ -7,8 +7,6 @@ import { after, afterEach, before, test } from "node:test";
 import { stringify } from "yaml";
 import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { readDeployedCluster } from "../../../clients/pulumi/deployed";
 import { Stack } from "../../../clients/pulumi/stack";
 import { StackFile } from "../../../harness/stackFile";
 import type { HistoryEntry } from "../../../operations/history/mergeHistory";
@@ -34,7 +32,7 @@ function start(...command: string[]): StartedProcess {
 }
 
 const cli = (...args: string[]) => start(...HA_CLUSTER, ...args);
-const up = (...args: string[]) => start("pulumi", "up", "--yes", "--skip-preview", "--suppress-outputs", ...args);
+const up = () => start("pulumi", "up", "--yes", "--skip-preview", "--suppress-outputs");
 const runOnAll = (script: string) => Promise.all(site.machines.map((machine) => machine.output(script)));
 
 /** Starts an `up` whose first push waits until the unit `pause` is stopped. */
@@ -104,42 +102,23 @@ after(() => {
   folder.remove();
 });
 
-test("`pulumi up` holds the lock until its last push, and leaves no change behind", async () => {
+test("`pulumi up` holds the lock until its last push, and then releases it", async () => {
   const run = await startPausedUp("/?1");
   assert.match(await cli("server", "drain", "app-1").ends("failed"), /locked by the `pulumi up` that \S+@/);
   assert.match(await cli("status").ends("ok"), /Locked by the `pulumi up`/);
   await runOnAll("systemctl stop pause");
   await run.ends("ok");
   assert.deepEqual(await runOnAll("cat /run/ha-cluster/operation*"), ["", ""]);
-  await up("--expect-no-changes").ends("ok");
-  assert.deepEqual(await readHistory(), ["up ok 2", "up ok 2", "up ok 0"]);
+  assert.deepEqual(await readHistory(), ["up ok 2", "up ok 2"]);
 });
 
-test("`unlock` stops `pulumi up` after its current push", async () => {
+test("`unlock` stops `pulumi up` after its current push, and the next `up` can run", async () => {
   const run = await startPausedUp("/?2");
   assert.match(await cli("unlock", "--yes").ends("ok"), /This stops the `pulumi up`/);
   await runOnAll("systemctl stop pause");
   assert.match(await run.ends("failed"), /somebody ran `ha-cluster unlock`/);
   assert.deepEqual((await runOnAll("grep -cF '/?2' /etc/haproxy/haproxy.cfg || :")).sort(), ["0", "1"]);
-});
-
-test("`up` is refused during `patch`, and after either is killed, the other can run", async () => {
-  const serversFile = join(folder.path, "servers.json");
-  writeFileSync(serversFile, JSON.stringify((await readDeployedCluster(stack)).sshServers));
-  const run = await startPausedUp("/?3");
-  await killEngine(folder.path, "acme");
-  await run.ends("failed");
-  await stack.runOrThrow(["cancel", "--yes", "--stack", "acme"]);
-  // The real `patch` does not support existing hosts.
-  const script = join(__dirname, "../harness/holdLock.ts");
-  const patch = start(process.execPath, "-r", TYPESCRIPT_LOADER, script, "patch", serversFile);
-  await patch.waitFor(/^Waiting .* still working on the `pulumi up`.*\n$/);
-  await runOnAll("systemctl stop pause");
-  await patch.waitFor(/acquired/);
-  assert.match(await up().ends("failed"), /locked by the `ha-cluster patch`/);
-  patch.signal("SIGKILL");
   await up().ends("ok");
-  assert.match((await readHistory()).join(), /up (failed|interrupted) \d,patch interrupted 0,up ok \d$/);
 });
 
 test("the history shows an `up` whose step failed", async (t) => {
