@@ -16,9 +16,10 @@ interface PreviewResourceState {
   outputs?: Record<string, unknown>;
 }
 
-/** Lists the differences between the cloud and the Pulumi state, using a read-only refresh preview. */
-export function readDrift(stack: Stack): Promise<PreviewStep[]> {
-  return readPreviewSteps(stack, ["refresh", "--preview-only"]);
+/** Lists how these resources differ between the cloud and the Pulumi state, using a read-only refresh preview. */
+export async function readDrift(stack: Stack, urns: readonly string[]): Promise<PreviewStep[]> {
+  if (urns.length === 0) return [];
+  return readPreviewSteps(stack, ["refresh", "--preview-only", ...urns.map((urn) => `--target=${urn}`)]);
 }
 
 /** Lists the undeployed changes in the stack file or the program. */

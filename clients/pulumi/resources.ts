@@ -20,7 +20,10 @@ export function exportStackState(stack: Stack, ...options: "--show-secrets"[]): 
 }
 
 export async function readDecryptedResources(stack: Stack): Promise<DecryptedStateResource[]> {
-  const text = await exportStackState(stack, "--show-secrets");
+  return parseStateResources(await exportStackState(stack, "--show-secrets"));
+}
+
+export function parseStateResources(text: string): DecryptedStateResource[] {
   return (JSON.parse(text) as { deployment?: { resources?: DecryptedStateResource[] } }).deployment?.resources ?? [];
 }
 

@@ -57,13 +57,14 @@ import {
   PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding";
 import { openCloudSessionForStack } from "../../clients/openstack/session";
-import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
-import { readPendingChanges, readDrift, type PreviewStep } from "../../clients/pulumi/previewSteps";
-import { exportStackState } from "../../clients/pulumi/resources";
+import { type DeployedCluster, parseDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import { readPendingChanges, type PreviewStep } from "../../clients/pulumi/previewSteps";
+import { exportStackState, parseStateResources } from "../../clients/pulumi/resources";
 import { inspectServers, type UnreachableServer } from "./gather/machine";
 import { Neutron, type NeutronPort, type NeutronSecurityGroupRule } from "../../clients/openstack/neutron";
 import { Nova, type NovaServer } from "../../clients/openstack/nova";
 import { type UrlProbeResult, probeUrl, probeUrlFromBalancer, lacksLocalRoute } from "./gather/endpoints";
+import { readCloudDrift } from "./gather/readCloudDrift";
 import { probeVipPorts, type VipPortProbe } from "./gather/vipPorts";
 import { checkVipPorts } from "./checks/vipPorts";
 
@@ -93,13 +94,14 @@ export interface VerifyResult {
 export async function runVerification(stack: Stack): Promise<VerifyResult> {
   // The preview takes longest, so it starts first.
   const preview = resolveToValueOrError(readPendingChanges(stack));
-  const deployed = await readDeployedCluster(stack);
+  const exported = await exportStackState(stack, "--show-secrets");
+  const deployed = parseDeployedCluster(parseStateResources(exported));
   if (deployed.machines.length === 0) {
     throw new Error(`Stack ${stack.options.name} has no machines yet. Run pulumi up to create the cluster`);
   }
   const fleet = openSshToDeployedServers(deployed);
   try {
-    const observations = await observeCluster(stack, fleet, deployed, preview);
+    const observations = await observeCluster(stack, fleet, deployed, exported, preview);
     // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.
     interruptSignal.throwIfAborted();
     return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
@@ -112,6 +114,7 @@ async function observeCluster(
   stack: Stack,
   fleet: Fleet,
   deployed: DeployedCluster,
+  exported: string,
   preview: Promise<PreviewStep[] | Error>,
 ): Promise<ClusterObservations> {
   const { machines, urls = [], cloud } = deployed;
@@ -121,6 +124,8 @@ async function observeCluster(
   const direct = await Promise.all(urls.map((url) => probeUrl(url, findSniName(url, deployed))));
   const vipPorts = await probeVipPorts(fleet, machines);
   const inspection = inspectServers(fleet, provisioned);
+  const cloudQueries = cloud.used ? queryCloudResources(stack, deployed, exported) : undefined;
+  const rules = Promise.resolve(cloudQueries).then((facts) => getListUnlessError(facts?.rules));
   const [first, urlProbes, drift, cloudFacts, pendingSteps] = await Promise.all([
     inspection,
     Promise.all(
@@ -130,8 +135,8 @@ async function observeCluster(
         return backup === undefined ? answer : probeUrlFromBalancer(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
-    cloud.used ? resolveToValueOrError(readDrift(stack)) : [],
-    cloud.used ? queryCloudResources(stack, deployed) : {},
+    resolveToValueOrError(readCloudDrift(stack, parseStateResources(exported), rules)),
+    cloudQueries,
     preview,
   ]);
   // The load of the Pulumi previews can make SSH time out. Retry now that they have finished, before reporting a server
@@ -150,6 +155,7 @@ function findStandbyLoadBalancer(inspectedServers: readonly InspectedServer[]): 
 async function queryCloudResources(
   stack: Stack,
   deployed: DeployedCluster,
+  exported: string,
 ): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "unknown">> {
   const session = await resolveToValueOrError(openCloudSessionForStack(stack, deployed));
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
@@ -165,7 +171,7 @@ async function queryCloudResources(
         machines.flatMap((machine) => machine.ports.flatMap(({ addresses }) => addresses)),
       ),
     ),
-    resolveToValueOrError(exportStackState(stack).then((text) => listPendingRecoverySteps(session, text))),
+    resolveToValueOrError(listPendingRecoverySteps(session, exported)),
   ]);
   return { rules, servers, ports, unknown };
 }
