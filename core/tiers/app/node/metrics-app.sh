@@ -9,7 +9,10 @@ print_queue() {
 
 # Exports the records of run-job.sh.
 print_jobs() {
-    local timer job labels started ended code running since due
+    local timer job labels started ended code running since due placeholder
+    # No job runs before the first release, which removes this file and so updates its folder; see placeholder.sh.
+    placeholder=/etc/systemd/system/app-job-.service.d/placeholder-job.conf
+    [ ! -e $placeholder ] || return 0
     for timer in /etc/systemd/system/app-job-*.timer; do
         [ -e "$timer" ] || continue
         job=${timer#*/app-job-} job=${job%.timer} started=0 ended=0 code=0 running=0
@@ -23,7 +26,7 @@ print_jobs() {
         print_metric job_failed_timestamp_seconds "$([ "$code" = 0 ] || echo "$ended")" "$labels"
         [ "$code" = 0 ] || print_problem job "$job" "exit status $code"
         # Look back one day at most, which is how long the rules remember the runs on other servers.
-        since=$(printf '%s\n' "$started" "$(stat -c %Y "$timer")" $((NOW - 86400)) | sort -n | tail -n 1)
+        since=$(printf '%s\n' "$started" "$(stat -c %Y "$timer" "${placeholder%/*}" 2>/dev/null)" $((NOW - 86400)) | sort -n | tail -n 1)
         due=$(sed -n 's/^OnCalendar=//p' "$timer" | xargs -d '\n' systemd-analyze calendar --base-time="@$since" |
             sed -n 's/^ *Next elapse: \(.* UTC\)/\1/p' | date -f - +%s | sort -n | head -n 1)
         print_metric job_due_timestamp_seconds "$due" "$labels"
