@@ -37,7 +37,6 @@ config:
     web:
       vips: [www]
       http: 80
-      healthCheck: /healthz
       servers: app
 
   # The image and flavors, by their names in your cloud. The image must be Debian 12.
