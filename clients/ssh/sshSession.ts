@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { exec, execOrThrow } from "../exec";
 import { SSH_FAILURE_EXIT_CODE, SSH_KEX_DIRECTIVE } from "./fleet";
-import { createPrivateFolder } from "../privateFolder";
+import { createPrivateFolder, ensureSocketFolder } from "../privateFolder";
 import { interruptSignal } from "../interruption";
 import type { SshAccess } from "../pulumi/sshAccess";
 
@@ -32,11 +32,12 @@ export class ServerUnreachableError extends Error {}
  * @returns the exit code of ssh
  */
 export async function runSshSession(access: SshAccess, target: SshTarget): Promise<number> {
-  const { args, close } = await prepareSshSession(access, target);
+  // The session reuses the connection that has tested the route.
+  const { args, close } = await prepareSshSession(access, target, ["-M", "-o", "ControlPersist=5"]);
   try {
     return await runSshOnTerminal(args);
   } finally {
-    close();
+    await exec("ssh", ["-O", "exit", ...args]).finally(close);
   }
 }
 
@@ -76,13 +77,18 @@ export async function* readSshOutput(args: readonly string[], signal: AbortSigna
  * Returns the arguments for ssh, and a function that cleans up after the session. The private key is passed to a
  * temporary ssh-agent and never written to a file.
  */
-async function prepareSshSession(access: SshAccess, target: SshTarget): Promise<{ args: string[]; close: () => void }> {
+async function prepareSshSession(
+  access: SshAccess,
+  target: SshTarget,
+  probeOptions: string[] = [],
+): Promise<{ args: string[]; close: () => void }> {
   const folder = createPrivateFolder("ssh");
-  const socket = join(folder, "agent");
+  const socketFolder = ensureSocketFolder(folder, "control.TEMPORARY_SUFFIX".length);
+  const socket = join(socketFolder, "agent");
   const agent = spawn("ssh-agent", ["-D", "-a", socket], { stdio: ["ignore", "pipe", "inherit"] });
   const close = (): void => {
     agent.kill();
-    rmSync(folder, { recursive: true, force: true });
+    for (const each of [folder, socketFolder]) rmSync(each, { recursive: true, force: true });
   };
   try {
     // Wait for ssh-agent's first output, which shows that its socket is ready.
@@ -93,7 +99,8 @@ async function prepareSshSession(access: SshAccess, target: SshTarget): Promise<
       input: access.sshPrivateKey,
     });
     const config = ["-F", writeSshConfig(folder, socket, access.sshKnownHosts)];
-    const route = await findWorkingSshRoute(access, target, config);
+    config.push("-S", join(socketFolder, "control"));
+    const route = await findWorkingSshRoute(access, target, [...config, ...probeOptions]);
     interruptSignal.throwIfAborted();
     return { args: [...config, ...(target.forceTty ? ["-t"] : []), ...route, "--", ...target.command], close };
   } catch (error) {
