@@ -6,18 +6,16 @@ import { type ClusterOutputs, Fleet, type FleetOptions } from "../ssh/fleet";
 import type { SshServer } from "../ssh/sshPool";
 import type { Stack } from "./stack";
 import { buildRecordByRole, type Role } from "../../core/plan/servers";
-import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
-import { extractSharedFileContents } from "../../core/render/bundle";
 import {
   parseScriptManifest,
   type Scripts,
   selectScriptsForRole,
-  createScriptManifest,
   listSoftwareWithScripts,
   computeScriptsVersion,
 } from "../../core/render/scripts";
 import {
   type DeploymentPart,
+  describePushedScript,
   parseBundleFiles,
   parseLegacyScripts,
   type PushedFile,
@@ -171,7 +169,7 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
   const ended = rollout?.number === protection?.outputs?.rollout;
   return {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
-    ...(scripts && { scripts: buildRecordByRole((role) => [...scripts[role].bundlesByVersion.keys()]) }),
+    ...(scripts && { scripts: buildRecordByRole((role) => [...scripts[role].byVersion.keys()]) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
     ...(rollout?.by && { last: { number: rollout.number, by: rollout.by, ended } }),
@@ -191,30 +189,23 @@ export function parseDeployedCluster(resources: readonly DecryptedStateResource[
   };
 }
 
-/**
- * The server scripts that the last `pulumi up` deployed for one server role. A bundle is several files concatenated
- * into one text.
- */
-interface RoleScriptBundles {
-  /** The concatenated scripts of each application runtime, database engine or data store, by script version. */
-  bundlesByVersion: Map<string, string>;
-  /** All of the server role's scripts, concatenated into one text. */
-  allScriptsBundle: string;
+/** The server scripts that the last `pulumi up` deployed for one server role. */
+interface RoleScripts {
+  /** The scripts of each application runtime, database engine or data store, by script version. */
+  byVersion: Map<string, Scripts>;
+  all: Scripts;
 }
 
-function readLastDeployedScripts(
-  cluster: DecryptedStateResource | undefined,
-): Record<Role, RoleScriptBundles> | undefined {
+function readLastDeployedScripts(cluster: DecryptedStateResource | undefined): Record<Role, RoleScripts> | undefined {
   const [names, texts] = [asString(cluster?.inputs?.names), asString(cluster?.inputs?.texts)];
   if (names === undefined || texts === undefined) return undefined;
   const all = parseScriptManifest({ names, texts });
-  const bundled = (scripts: Scripts): string => createScriptManifest({ ...all, scripts }, SERVER_SCRIPTS_DIR).texts;
   return buildRecordByRole((role) => {
     const [whole, tiers] = [selectScriptsForRole(all, role), listSoftwareWithScripts(all, role)];
     const sets = tiers.length === 0 ? [whole] : tiers.map((tier) => selectScriptsForRole(all, role, tier));
     return {
-      bundlesByVersion: new Map(sets.map((each) => [computeScriptsVersion(each), bundled(each)])),
-      allScriptsBundle: bundled(whole),
+      byVersion: new Map(sets.map((each) => [computeScriptsVersion(each), each])),
+      all: whole,
     };
   });
 }
@@ -243,7 +234,7 @@ function buildDeployedMachine(
   role: Role,
   isCloudServer: boolean,
   pieces: MachineResources,
-  newest: RoleScriptBundles | undefined,
+  newest: RoleScripts | undefined,
 ): DeployedMachine {
   const { instance, scriptsUpload: copy } = pieces;
   const part = (partName: DeploymentPart): DecryptedStateResource | undefined => {
@@ -256,20 +247,16 @@ function buildDeployedMachine(
   });
   const name = findHostname(id, pieces) ?? plannedName ?? id;
   const version = parseScriptVersion(asString(part("scripts")?.inputs?.create) ?? "");
-  const scripts = newest?.bundlesByVersion.get(version ?? "");
+  const scripts = newest?.byVersion.get(version ?? "");
   return {
     id,
     name,
     role,
     files: withOwnSecrets([
       ...(version === undefined ? parseLegacyScripts(readCommandStdin(part("scripts"))) : []),
-      ...(scripts === undefined ? [] : parseBundleFiles(scripts, "scripts")),
+      ...Object.entries(scripts ?? {}).map(([script, text]) => describePushedScript(script, text)),
       ...parseBundleFiles(readCommandStdin(part("secrets")), "secrets"),
-      ...parseBundleFiles(
-        readCommandStdin(part("config")),
-        "config",
-        extractSharedFileContents(newest?.allScriptsBundle ?? ""),
-      ),
+      ...parseBundleFiles(readCommandStdin(part("config")), "config", newest?.all),
     ]),
     ...(version !== undefined && { scripts: version }),
     commands: Object.fromEntries(commands),

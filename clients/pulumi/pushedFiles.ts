@@ -59,13 +59,11 @@ const LEGACY_SCRIPT_PATTERN = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/g
 
 /** Extracts the server scripts from the installer that older ha-cluster versions stored in the Pulumi state. */
 export function parseLegacyScripts(text: string): PushedFile[] {
-  return [...text.matchAll(LEGACY_SCRIPT_PATTERN)].map(([, name, , script]) => ({
-    path: `${SERVER_SCRIPTS_DIR}/${name!}`,
-    mode: "755",
-    owner: "root:root",
-    text: script!,
-    part: "scripts",
-  }));
+  return [...text.matchAll(LEGACY_SCRIPT_PATTERN)].map(([, name, , script]) => describePushedScript(name!, script!));
+}
+
+export function describePushedScript(name: string, text: string): PushedFile {
+  return { path: `${SERVER_SCRIPTS_DIR}/${name}`, mode: "755", owner: "root:root", text, part: "scripts" };
 }
 
 function normalizeFileMode(mode: string): string {

@@ -71,10 +71,7 @@ export interface ScriptManifest {
 export function createScriptManifest({ scripts, owners }: ScriptsWithRoles, directory: string): ScriptManifest {
   return {
     names: sortedScriptNames(scripts)
-      .map(
-        (name) =>
-          `${sha256Hex(withTrailingNewline(scripts[name]!)).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`,
-      )
+      .map((name) => `${digestScript(scripts[name]!).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`)
       .join(""),
     texts: bundleFiles(
       sortedScriptNames(scripts).map((name) => ({ path: `${directory}/${name}`, mode: "0755", text: scripts[name]! })),
@@ -95,9 +92,7 @@ export function parseScriptManifest({ names, texts }: ScriptManifest): ScriptsWi
  * The version that identifies a set of scripts: a digest of all names and contents. upgrade.sh computes the same value.
  */
 export function computeScriptsVersion(scripts: Scripts): string {
-  const lines = sortedScriptNames(scripts).map(
-    (name) => `${sha256Hex(withTrailingNewline(scripts[name]!))}  ${name}\n`,
-  );
+  const lines = sortedScriptNames(scripts).map((name) => `${digestScript(scripts[name]!)}  ${name}\n`);
   return sha256Hex(lines.join("")).slice(0, 12);
 }
 
@@ -143,6 +138,14 @@ exit $code
 
 function sortedScriptNames(scripts: Scripts): string[] {
   return Object.keys(scripts).sort();
+}
+
+const digestsByText = new Map<string, string>();
+
+/** Remembers its results, because each script belongs to the sets of many roles and servers. */
+function digestScript(text: string): string {
+  if (!digestsByText.has(text)) digestsByText.set(text, sha256Hex(withTrailingNewline(text)));
+  return digestsByText.get(text)!;
 }
 
 function sha256Hex(text: string): string {
