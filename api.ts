@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import "./program/startup/trimSdk";
 import "./program/startup/ending";
 import type { stackFileSchema } from "./core/config/schema/stackFile";
 import runProgram from "./index";
