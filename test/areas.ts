@@ -17,7 +17,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 24 },
   witness: { description: "Two datacenters, with and without a witness", minutes: 17 },
   faults: { description: "Store failovers, default timers, drills and datacenter outages", minutes: 28 },
-  backups: { description: "Dumps, physical backups and point-in-time recovery", minutes: 31 },
+  backups: { description: "Dumps, physical backups and point-in-time recovery", minutes: 45 },
   "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 11 },
   imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 12 },
   fleet: { description: "Three customers in one project, from the installed package", minutes: 14 },
