@@ -1,17 +1,16 @@
 import "../harness/isolateEnvironment";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { execOrThrow } from "../clients/exec";
+import { exec } from "../clients/exec";
 import { ROOT } from "../clients/lab/paths";
 import { createPrivateFolder } from "../clients/privateFolder";
 import type { Stack } from "../clients/pulumi/stack";
-import { RUN_ENV_VARIABLES } from "../core/base/switches";
 import { ensureDeployed } from "../test/cloud/harness/ensureDeployed";
 import { STACK_NAME, stackFile } from "../test/cloud/harness/support";
 
 const USAGE = `usage: npm run bench:commands -- CHECKOUT [RUNS]
 
-Times status, ssh and verify against the version of ha-cluster in CHECKOUT, and \`pulumi up\` with and without its lock.
+Times status, ssh and verify against the version of ha-cluster in CHECKOUT.
 Prints the best of RUNS (default: 3). Builds a cluster in the lab's test project if there is none, and leaves it there.`;
 
 const COMMANDS = [["status"], ["ssh", "app-dc1-1", "true"], ["verify"]];
@@ -33,9 +32,12 @@ async function compare(title: string, runs: number, rival: Action, ours: Action)
   console.log(`${title}: ${now.toFixed(1)} s instead of ${before.toFixed(1)} s; ratio ${(now / before).toFixed(2)}`);
 }
 
-function runCommandIn(checkout: string, { env, options }: Stack, [name, ...args]: string[]): Promise<string> {
+async function runCommandIn(checkout: string, { env, options }: Stack, [name, ...args]: string[]): Promise<void> {
   const selection = ["--stack", STACK_NAME, "--config-file", options.configFile!];
-  return execOrThrow(process.execPath, ["cli/bin.js", name!, ...selection, ...args], { cwd: checkout, env });
+  const command = ["cli/bin.js", name!, ...selection, ...args];
+  const { code, stdout, stderr } = await exec(process.execPath, command, { cwd: checkout, env });
+  // An older `verify` may report this version's files as drift.
+  if (code > (name === "verify" && checkout !== ROOT ? 1 : 0)) throw new Error(stdout + stderr);
 }
 
 async function main([checkout = "", runs = "3"]: string[]): Promise<void> {
@@ -47,9 +49,6 @@ async function main([checkout = "", runs = "3"]: string[]): Promise<void> {
     const runIn = (folder: string) => () => runCommandIn(resolve(folder), stack, command);
     await compare(command.join(" "), Number(runs), runIn(checkout), runIn(ROOT));
   }
-  const up = (isLockHeld: boolean) => () =>
-    stack.up(["--expect-no-changes"], { env: { ...stack.env, [RUN_ENV_VARIABLES.lockHeld]: String(isLockHeld) } });
-  await compare("pulumi up with the lock", Number(runs), up(true), up(false));
 }
 
 main(process.argv.slice(2)).catch((error: unknown) => {
