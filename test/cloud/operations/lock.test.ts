@@ -36,7 +36,7 @@ after(() => {
   folder.remove();
 });
 
-test("`patch` and `up` refuse each other, and after either is killed, the other can run", async () => {
+test("`patch` and `up` refuse each other, and after either is killed, the other can run", async (t) => {
   stack = await openTestStack(stackFile().set("appServers.app.environment", { GREETING: "hello" }), folder.path);
   await runOnApps("systemd-run -u pause flock /var/lib/ha-cluster/lock sleep inf");
   const deploying = up();
@@ -46,7 +46,9 @@ test("`patch` and `up` refuse each other, and after either is killed, the other 
     () => runOnApps("pgrep -f 'flock -[w]' || :"),
     (pids) => pids.some(Boolean),
   );
-  assert.match(await patch().ends("failed"), /locked by the `pulumi up` that \S+@\S+ started/);
+  const refusal = await patch().ends("failed");
+  t.diagnostic(refusal);
+  assert.match(refusal, /locked by the `pulumi up` that \S+@\S+ started/);
 
   await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
   await deploying.ends("failed");
