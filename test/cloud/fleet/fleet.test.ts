@@ -171,7 +171,8 @@ describe("one project with two customers in the cloud and one on existing hosts"
     assert.deepEqual(await exportStates(), states);
 
     editStack("acme", { "external.ipv6": IPV6_NETWORK });
-    await assertResults(0, ["up"], ["done", "done", "done"]);
+    // On two cores, the lab's Nova can time out while two stacks are verified at once.
+    await assertResults(0, ["up", "--parallel", "1"], ["done", "done", "done"]);
     assert.deepEqual(groupFailures(await traffic.stop()), []);
     t.diagnostic(`${traffic.attempts.length} requests`);
     for (const { ipv6 } of CUSTOMERS)
