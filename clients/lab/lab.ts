@@ -55,7 +55,7 @@ export class Lab {
 
   /** Runs a command in the network namespace that simulates clients on the internet. */
   runInClientNamespace(...command: string[]): Promise<ExecResult> {
-    // The same as `lab.sh client`, without starting Python for each request.
+    // The same as `lab.sh client`, without its start-up time.
     return exec("nsenter", ["--net=/run/netns/ha-lab-client", ...command], { timeout: 120_000 });
   }
 

@@ -10,7 +10,6 @@ import { until } from "../../../clients/poll";
 import { Stack } from "../../../clients/pulumi/stack";
 import { StackFile } from "../../../harness/stackFile";
 import type { HistoryEntry } from "../../../operations/history/mergeHistory";
-import { killEngine } from "../../cloud/harness/engine";
 import { temporaryFolder } from "../../support/folder";
 import { type StartedProcess, startProcess } from "../../support/startProcess";
 import { HA_CLUSTER } from "../harness/deploySite";
