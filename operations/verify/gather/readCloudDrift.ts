@@ -15,12 +15,16 @@ export async function readCloudDrift(
   resources: readonly DecryptedStateResource[],
   listedRules: Promise<{ id: string }[] | undefined>,
 ): Promise<PreviewStep[]> {
+  // The list covers only the stack's own groups, but a user's program may add rules to others.
+  const ownIds = new Set<unknown>(resources.flatMap(({ id }) => id ?? []));
+  const isListedRule = ({ type, outputs }: DecryptedStateResource): boolean =>
+    type === RULE_TYPE && ownIds.has(outputs?.securityGroupId);
   const urns = resources
-    .filter(({ type }) => type.startsWith("openstack:") && type !== RULE_TYPE)
+    .filter((each) => each.type.startsWith("openstack:") && !isListedRule(each))
     .map(({ urn }) => urn);
   const [steps, rules] = await Promise.all([readDrift(stack, urns), listedRules]);
   const missing = resources.filter(
-    (each) => each.type === RULE_TYPE && !each.delete && rules?.every(({ id }) => id !== each.id),
+    (each) => isListedRule(each) && !each.delete && rules?.every(({ id }) => id !== each.id),
   );
   return [...steps, ...missing.map(({ urn }) => ({ op: "delete", urn }))];
 }
