@@ -4,6 +4,7 @@ import { parseDocument, type Scalar, type YAMLMap } from "yaml";
 import { Cinder } from "../clients/openstack/cinder";
 import { type CloudOffer, readCloudOffer } from "../clients/openstack/readCloudOffer";
 import { CloudSession, resolveCloudAccess } from "../clients/openstack/session";
+import { detectDebianRelease } from "../core/base/detectDebianRelease";
 import { EncryptedSecret } from "../core/base/encrypted";
 import { sortUnique } from "../core/base/sortUnique";
 import { PULUMI_CONFIG_PREFIX } from "../core/config/engineValues";
@@ -110,10 +111,8 @@ function chooseSettings(offer: CloudOffer, choices: CloudChoices, template: YAML
   const nameservers = choices.nameservers ?? network.nameservers;
   if (nameservers.length === 0)
     throw new UsageError(`network ${network.name} lists no name servers. Give DNS resolvers with --nameservers`);
-  // Prefer "Debian 12" to variants such as "Debian 12 - Docker".
-  const debianNames = images.filter(isDebian12).map(({ name }) => name!);
-  const isVariant = (name: string): boolean => debianNames.some((base) => base !== name && name.startsWith(base));
-  const image = chooseOne("image", images, choices.image, (each) => isDebian12(each) && !isVariant(each.name!));
+  const preferredImages = listPreferredImages(images);
+  const image = chooseOne("image", images, choices.image, ({ name }) => preferredImages.includes(name!));
   const smallServer = chooseFlavorAndDisk(offer, image, MIN_MEMORY_MIB.server);
   const runtime = template.getIn([`${PULUMI_CONFIG_PREFIX}appServers`, "app", "runtime"]);
   const engine = template.getIn([`${PULUMI_CONFIG_PREFIX}database`, "engine"]);
@@ -151,8 +150,12 @@ function chooseOne<T extends { name: string | null }>(
   );
 }
 
-function isDebian12({ name, os_distro = "", os_version = "" }: CloudOffer["images"][number]): boolean {
-  return name !== null && [name, `${os_distro} ${os_version}`].some((text) => /debian\W*(12\b|bookworm)/i.test(text));
+/** Names the images of the newest supported release that the cloud has, without variants such as "Debian 13 - Docker". */
+function listPreferredImages(images: CloudOffer["images"]): string[] {
+  const listNames = (release: number): string[] =>
+    images.filter((image) => detectDebianRelease(image) === release).flatMap(({ name }) => name ?? []);
+  const names = [13, 12].map(listNames).find((each) => each.length > 0) ?? [];
+  return names.filter((name) => !names.some((base) => base !== name && name.startsWith(base)));
 }
 
 /** Returns the smallest flavor that has enough memory, with a boot volume if that flavor has no disk. */

@@ -16,7 +16,7 @@ case $suite in
   lint)
     "$bin/ruff" check .
     [ $# = 0 ] || "$bin/ruff" check --config pyproject.toml --ignore E501,SIM105 "$@"
-    shellcheck lab.sh test.sh image/build.sh {qemu,stock}-image/build.sh qemu-image/files/usr/local/sbin/*.sh cloudlab/hypervisor/*.sh
+    shellcheck lab.sh test.sh image/build.sh {bare,qemu,stock}-image/build.sh qemu-image/files/usr/local/sbin/*.sh cloudlab/hypervisor/*.sh
     ;;
   unit) exec "$bin/python" -m pytest tests/unit "$@" ;;
   cloud) exec "$bin/python" -m pytest tests/cloud "$@" ;;

@@ -70,7 +70,7 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
         "--network <name>",
         "with --cloud: the network for floating IPs (default: the only or default external network)",
       )
-      .option("--image <name>", "with --cloud: the image (default: the only Debian 12 image)")
+      .option("--image <name>", "with --cloud: the image (default: the only Debian 13 image, or else Debian 12)")
       .option(
         "--private-range <cidr>",
         `with --cloud: the range for the cluster's two private networks (default: ${DEFAULT_PRIVATE_RANGE})`,

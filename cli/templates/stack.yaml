@@ -39,8 +39,8 @@ config:
       http: 80
       servers: app
 
-  # The image and flavors, by their names in your cloud. The image must be Debian 12.
-  ha-cluster:image: debian-12
+  # The image and flavors, by their names in your cloud. The image must be Debian 13 or 12.
+  ha-cluster:image: debian-13
   ha-cluster:loadBalancers: { flavor: m1.small }
 
   # Groups of application servers. The runtime is python, php, rails or java.

@@ -31,7 +31,7 @@ def parser() -> argparse.ArgumentParser:
     ssh.add_argument("name")
     ssh.add_argument("cmd", nargs=argparse.REMAINDER, metavar="CMD")
     add("client", "run a command on the internet's side").add_argument("cmd", nargs=argparse.REMAINDER, metavar="CMD")
-    image = add("image", "build an image that up doesn't: of another Debian release, or the stock image")
+    image = add("image", "build an image that up doesn't: the bare image or the stock image")
     image.add_argument("name", choices=[*sorted(settings.RELEASES.keys() - {settings.IMAGE}), settings.STOCK_IMAGE])
     console = add("console", "print a machine's console log")
     console.add_argument("--project")

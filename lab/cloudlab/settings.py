@@ -42,7 +42,8 @@ HYPERVISORS = {
     "dc1": ("dc1-hv1", "dc1-hv2"), "dc2": ("dc2-hv1",), "dc3": ("dc3-hv1",), "dc4": ("dc4-hv1",),
 }
 IMAGE = "debian-12"
-RELEASES = {IMAGE: "bookworm", "debian-13": "trixie"}  # all but the first are built when asked for
+BARE_IMAGE = "debian-13-bare"  # Has none of the cluster's packages. `lab.sh image` builds it.
+RELEASES = {IMAGE: "bookworm", "debian-13": "trixie", BARE_IMAGE: "trixie"}
 LAYERS = ("debian-12-next",)  # laid over the first: layers/NAME
 IMAGES = (*RELEASES, *LAYERS)
 # name, vCPUs, RAM in MiB, disk in GiB

@@ -1,7 +1,7 @@
 """The machines' images: folders that are the lower layers of every machine's disk.
 
-The first image is built by debootstrap, as are those of other Debian releases, when `lab.sh image` asks for one; each
-other is a folder of files laid over the first.
+Each Debian release has an image that debootstrap builds. So does the bare image, but only when `lab.sh image` asks for
+it. Each other image is a folder of files laid over the first.
 """
 
 import hashlib
@@ -11,16 +11,21 @@ from pathlib import Path
 from ..base.files import fingerprint, remove_tree
 from ..base.lock import exclusive
 from ..base.run import LabError, run
-from ..settings import CACHE, IMAGE, IMAGES, LAB, LAYERS, LOGS, RELEASES
+from ..settings import BARE_IMAGE, CACHE, IMAGE, IMAGES, LAB, LAYERS, LOGS, RELEASES
 from . import apt, cache
 
 SOURCE = LAB / "image"
 SOURCES = LAB / "layers"
+PREINSTALLED = [name for name in RELEASES if name != BARE_IMAGE]
+
+
+def _source(name: str) -> Path:
+    return LAB / "bare-image" if name == BARE_IMAGE else SOURCE
 
 
 def path(name: str = IMAGE) -> Path:
     """An image that debootstrap builds, the first unless named."""
-    return CACHE / f"{'image' if name == IMAGE else name}-{fingerprint(SOURCE)}"
+    return CACHE / f"{'image' if name == IMAGE else name}-{fingerprint(_source(name))}"
 
 
 def layer(name: str) -> Path:
@@ -30,7 +35,7 @@ def layer(name: str) -> Path:
 
 def paths() -> list[Path]:
     """Every folder that the images consist of which are always there."""
-    return [path(), *(layer(name) for name in LAYERS)]
+    return [*map(path, PREINSTALLED), *(layer(name) for name in LAYERS)]
 
 
 def lower(name: str) -> str:
@@ -58,18 +63,19 @@ def ensure() -> None:
     if all(folder.exists() for folder in paths()):
         return
     with exclusive(CACHE / "image.lock", "another checkout is building the image; waiting"):
-        _make(path(), lambda target: _bootstrap(target, RELEASES[IMAGE]))
+        for name in PREINSTALLED:
+            _make(path(name), lambda target, name=name: _bootstrap(target, name))
         for name in LAYERS:
             _make(layer(name), lambda target, source=SOURCES / name: _lay(source, target))
 
 
 def ensure_release(name: str) -> None:
-    """Build the image of another Debian release, unless it is there."""
+    """Build one of the images that debootstrap builds, unless it is there."""
     apt.ensure()
     for folder in (CACHE, LOGS):
         folder.mkdir(parents=True, exist_ok=True)
     with exclusive(CACHE / "image.lock", "another checkout is building the image; waiting"):
-        _make(path(name), lambda target: _bootstrap(target, RELEASES[name]))
+        _make(path(name), lambda target: _bootstrap(target, name))
     cache.use(path(name))
 
 
@@ -86,9 +92,10 @@ def _make(target: Path, build) -> None:
         building.rename(target)
 
 
-def _bootstrap(target: Path, suite: str) -> None:
+def _bootstrap(target: Path, name: str) -> None:
     # In a mount namespace of its own: what the build mounts is gone with it, also after kill -9.
-    built = run("unshare", "--mount", "--propagation", "private", "bash", SOURCE / "build.sh", target, suite)
+    script = _source(name) / "build.sh"
+    built = run("unshare", "--mount", "--propagation", "private", "bash", script, target, RELEASES[name])
     (LOGS / "image.log").write_text(built.stdout + built.stderr)
 
 

@@ -5,16 +5,14 @@ import { removeLeftovers } from "../harness/leftovers";
 import { cluster, lab, openTestStack, stackFile } from "../harness/support";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { Verifier } from "../harness/verifier";
-import { buildImage } from "../../machines/harness/image";
 import { temporaryFolder } from "../../support/folder";
 import { ensureDeployed } from "../harness/ensureDeployed";
 
 describe("moving a cluster to Debian 13", () => {
   const folder = temporaryFolder();
-  const file = stackFile();
+  const file = stackFile().set("image", "debian-12");
 
   before(async () => {
-    await buildImage("debian-13");
     await ensureDeployed(file, folder.path);
     await cluster.writeAndReadAcrossDatacenters("from-before");
   });

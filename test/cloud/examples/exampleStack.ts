@@ -22,7 +22,9 @@ export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www
  * and a witness. Its VIP and its certificate are both named `www`.
  */
 export function exampleStackFile(...names: string[]): StackFile {
+  // The applications and their packages come from Debian 12.
   const file = stackFile()
+    .set("image", "debian-12")
     .set("datacenters", WITH_WITNESS.datacenters)
     .set("vips", { www: { ...VIPS.www, primary: true } })
     .delete("database");

@@ -7,7 +7,6 @@ import { countLostWrites } from "../../support/monitors/writes";
 import { parseBackupId, BackupSite } from "../backups/backupSite";
 import { ALL_NODES, databaseFaults } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
-import { buildImage } from "../harness/image";
 import { Site } from "../harness/site";
 
 const [OLD, NEW] = ["debian-12", "debian-13"];
@@ -47,7 +46,6 @@ export function testGaleraUpgrade(tls: "used" | "none"): void {
     }
 
     before(async () => {
-      await buildImage(NEW);
       site = Site.open();
       world = new BackupSite(site, "galera");
       world.cluster.keys = { tls };

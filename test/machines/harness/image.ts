@@ -10,29 +10,16 @@ const DEFAULT_RELEASE = "debian-12";
 /** The operating system release of the test machines. */
 export const OS_RELEASE = process.env["HA_CLUSTER_IMAGE"] === "debian-13" ? "debian-13" : DEFAULT_RELEASE;
 
-/** An image is completely built if it has all of these files. */
-const REQUIRED_FILES = [
-  "usr/sbin/keepalived",
-  "usr/sbin/haproxy",
-  "usr/sbin/nginx",
-  "usr/sbin/mariadbd",
-  "usr/bin/gunicorn",
-  "usr/bin/curl",
-  "usr/bin/redis-cli",
-  "usr/bin/patroni",
-];
-
 /** Returns the root directory of the lab's newest image of that release. Machines mount it through an overlay. */
 export function findImage(release = DEFAULT_RELEASE): string {
   const cache = process.env["HA_CLUSTER_CACHE"] ?? "/var/cache/ha-cluster";
   const images = (existsSync(cache) ? readdirSync(cache) : [])
     .filter((name) => new RegExp(`^${release === DEFAULT_RELEASE ? "image" : release}-\\w+$`).test(name))
     .map((name) => join(cache, name))
-    .filter((path) => REQUIRED_FILES.every((file) => existsSync(join(path, file))))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
   if (images[0] === undefined) {
     throw new Error(
-      `no image of the lab's machines in ${cache}: build it first, with "npm run lab -- ${release === DEFAULT_RELEASE ? "up" : `image ${release}`}"`,
+      `no image of the lab's machines in ${cache}: build it first, with "npm run lab -- ${release.endsWith("-bare") ? `image ${release}` : "up"}"`,
     );
   }
   return images[0];
