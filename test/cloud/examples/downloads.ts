@@ -36,11 +36,10 @@ export function installOnHostUnless(check: string, debianPackage: string): strin
 }
 
 /**
- * Returns an apt repository with these packages and the dependencies that the lab image lacks. The versions are those
+ * Returns an apt repository with these packages and the dependencies that the image lacks. The versions are those
  * of the image's Debian release, because mirrors drop a version when a security update replaces it.
  */
-export function buildAptArchive(packages: readonly string[]): Promise<string> {
-  const image = findImage();
+export function buildAptArchive(packages: readonly string[], image = findImage()): Promise<string> {
   return buildCachedFolder(
     "apt",
     `${installOnHostUnless("command -v dpkg-scanpackages", "dpkg-dev")}

@@ -11,22 +11,25 @@ import { DOWNLOADS } from "./downloads";
 const PORT = 8010;
 
 /** Returns the URL at which lab servers reach a folder from downloads.ts, while the package mirror runs. */
-export function getMirrorUrl(folder: string): string {
-  return `http://${CLIENT.ipv4}:${PORT}/${basename(folder)}/`;
+export function getMirrorUrl(folder: string, host = CLIENT.ipv4): string {
+  return `http://${host}:${PORT}/${basename(folder)}/`;
 }
 
 /**
  * Serves the cached downloads in the lab, and makes `aptArchive` the only apt source of servers that are created from
  * now on. Call this after `lab.sh up`, which resets the vendor data.
+ *
+ * @param host the mirror's name or address in the servers' apt sources
  */
-export async function startPackageMirror(aptArchive: string): Promise<{ close: () => void }> {
+export async function startPackageMirror(aptArchive: string, host = CLIENT.ipv4): Promise<{ close: () => void }> {
   const serve = ["python3", "-m", "http.server", "--bind", CLIENT.ipv4, "--directory", DOWNLOADS, `${PORT}`];
   const server = spawn(...buildLabClientCommand("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });
   server.unref();
   const url = getMirrorUrl(aptArchive);
   const request = () => lab.runInClientNamespace("curl", "-fsI", "--noproxy", "*", url);
   await until("the package mirror to answer", request, ({ code }) => code === 0, { seconds: 60 });
-  const cloudConfig = { write_files: [{ path: "/etc/apt/sources.list", content: `deb [trusted=yes] ${url} ./\n` }] };
+  const content = `deb [trusted=yes] ${getMirrorUrl(aptArchive, host)} ./\n`;
+  const cloudConfig = { write_files: [{ path: "/etc/apt/sources.list", content }] };
   writeFileSync(LAB_VENDOR_DATA, JSON.stringify({ "cloud-init": `#cloud-config\n${JSON.stringify(cloudConfig)}` }));
   return {
     close: () => {
