@@ -19,9 +19,9 @@ export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefiniti
   extensionPackages: {
     schema: z
       .array(
-        patternStringSchema(/^postgresql-[a-z0-9.-]*[a-z0-9]$/, "a PostgreSQL package name", "postgresql-15-postgis-3"),
+        patternStringSchema(/^postgresql-[a-z0-9.-]*[a-z0-9]$/, "a PostgreSQL package name", "postgresql-17-postgis-3"),
       )
-      .register(fieldDescriptions, { what: "a list of Debian packages", example: "[postgresql-15-postgis-3]" })
+      .register(fieldDescriptions, { what: "a list of Debian packages", example: "[postgresql-17-postgis-3]" })
       .register(docs, {
         description: "A list of Debian packages with extensions that are not part of PostgreSQL",
         limits: "PostgreSQL only; each name starts with `postgresql-`",
