@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { createPlan } from "../../core/plan/plan";
@@ -37,17 +37,17 @@ function simulate(input: string, ...events: string[]) {
  *
  * @param scores DRBD's promotion scores by host name. Pacemaker makes the node with the highest score the primary.
  */
-function startCluster(scores: Record<string, number> = { [FIRST]: 10001, [SECOND]: 10000 }) {
+function startCluster(scores: Record<string, number> = { [FIRST]: 10001, [SECOND]: 10000 }, cib = CIB) {
   const nodes = [FIRST, SECOND, QUORUM].map((node, index) => {
     const score = node in scores ? `<nvpair id="${node}-score" name="master-drbd" value="${scores[node]}"/>` : "";
     return `<node id="${index + 1}" uname="${node}"><instance_attributes id="${node}">${score}</instance_attributes></node>`;
   });
-  const input = CIB.replace("<nodes/>", `<nodes>${nodes.join("")}</nodes>`);
+  const input = cib.replace("<nodes/>", `<nodes>${nodes.join("")}</nodes>`);
   return simulate(input, "--quorum=true", ...[FIRST, SECOND, QUORUM].map((node) => `--node-up=${node}`));
 }
 
 const startOn = (node: string) =>
-  ["promote drbd", "start mount", "start vip", "start nfs"].map((step) => `${step} ${node}`);
+  ["promote drbd", "start mount", "start vip", "start nfs", "start volume"].map((step) => `${step} ${node}`);
 
 describe("the Pacemaker configuration of the shared storage", () => {
   test("crm_verify accepts it, but not with a broken constraint", () => {
@@ -56,7 +56,7 @@ describe("the Pacemaker configuration of the shared storage", () => {
     assert.throws(() => verify(CIB.replace('then="nfs-service"', 'then="missing"')));
   });
 
-  test("the start order is promotion, mount, VIP, NFS, and nothing runs on the quorum node", () => {
+  test("the start order is promotion, mount, VIP, NFS, volume check, and nothing runs on the quorum node", () => {
     const { actions } = startCluster();
     assert.deepEqual(actions.slice(0, 2).sort(), [`start drbd ${FIRST}`, `start drbd ${SECOND}`]);
     assert.deepEqual(actions.slice(2), startOn(FIRST));
@@ -67,6 +67,31 @@ describe("the Pacemaker configuration of the shared storage", () => {
       `fence ${FIRST}`,
       ...startOn(SECOND),
     ]);
+  });
+
+  test("a primary whose volume hangs is fenced, with no attempt to stop anything", () => {
+    // `--op-inject` records the result 1 (error), which Pacemaker also gives to an operation that timed out.
+    assert.deepEqual(simulate(startCluster().cib, `--op-inject=volume_monitor_20000@${FIRST}=1`).actions, [
+      `fence ${FIRST}`,
+      ...startOn(SECOND),
+    ]);
+  });
+
+  test("a failure of the secondary's DRBD leaves the primary alone", () => {
+    const events = [`--op-inject=drbd_monitor_31000@${SECOND}=1`, `--op-fail=drbd_stop_0@${SECOND}=1`];
+    const { actions, cib } = simulate(startCluster().cib, ...events);
+    assert.deepEqual([...actions, ...simulate(cib).actions], [`stop drbd ${SECOND}`, `fence ${SECOND}`]);
+  });
+
+  test("a push adds the volume check to a running cluster, and restarts nothing", () => {
+    const live = join(folder.path, "live.xml");
+    writeFileSync(live, startCluster(undefined, CIB.replace(/<primitive id="volume"[^]*?<\/primitive>/, "")).cib);
+    const script = join(__dirname, "../../core/tiers/storage/node/pacemaker.sh");
+    execFileSync("sh", ["-c", `. ${script}; log() { :; }; PACEMAKER_CIB=-; pacemaker_load_config`], {
+      input: CIB,
+      env: { ...process.env, CIB_file: live },
+    });
+    assert.deepEqual(simulate(readFileSync(live, "utf8")).actions, [`start volume ${FIRST}`]);
   });
 
   test("a data node without current data does not take over", () => {

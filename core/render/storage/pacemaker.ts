@@ -55,6 +55,7 @@ export function renderPacemakerConfig({ servers, vip }: StoragePlan): string {
       nic: quorumNode.internalInterface,
     })}
     ${renderPrimitive("nfs", "nfsserver", { nfsv4_only: true, nfs_no_notify: true })}
+    ${renderVolumeCheck()}
     </group>
     </resources>
     <constraints>
@@ -76,11 +77,30 @@ export function renderPacemakerConfig({ servers, vip }: StoragePlan): string {
 
 type CibAttributes = Record<string, string | number | boolean>;
 
-function renderPrimitive(id: string, agent: string, parameters: CibAttributes): string {
+/**
+ * Fences the primary if its volume hangs. It reads the backing device, because a read through DRBD also blocks while
+ * the peer is being fenced. A clean stop is not attempted, since it would hang too.
+ *
+ * The agent reports a failed read only in a node attribute that nothing uses, so Pacemaker's timeout must expire before
+ * the agent's. I/O errors are left to DRBD, which detaches the volume. The check is the last member of its group, so
+ * that adding it to a running cluster restarts nothing.
+ */
+function renderVolumeCheck(): string {
+  const { volumeRead } = STORAGE_TIMERS;
+  const parameters = { drives: DRBD_RESOURCE.disk, io_timeout: 2 * volumeRead };
+  return renderPrimitive(
+    "volume",
+    "storage-mon",
+    parameters,
+    `interval="20s" timeout="${volumeRead}s" on-fail="fence"`,
+  );
+}
+
+function renderPrimitive(id: string, agent: string, parameters: CibAttributes, monitor = 'interval="30s"'): string {
   return `<primitive id="${id}" class="ocf" provider="heartbeat" type="${agent}">
     ${renderAttributes("instance_attributes", `${id}-params`, parameters)}
     <operations>
-    <op id="${id}-monitor" name="monitor" interval="30s"/>
+    <op id="${id}-monitor" name="monitor" ${monitor}/>
     </operations>
     </primitive>`;
 }

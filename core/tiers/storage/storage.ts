@@ -31,6 +31,8 @@ export const STORAGE_TIMERS = {
   watchdog: 10,
   /** How long Pacemaker waits for a lost server to reset itself. Must be at least twice the watchdog timeout. */
   fencing: 30,
+  /** How long a read from the primary's volume may take. Longer than the 42 s after which DRBD drops a hung secondary. */
+  volumeRead: 60,
   /** How long a server waits after booting before it joins the cluster. Longer than detecting and fencing its failure. */
   rejoinAfterBoot: 60,
   /** How long the NFS server keeps the locks of a silent client. */
