@@ -4,7 +4,7 @@ import { declareInternalServer, type InternalServerArgs } from "./internalServer
 
 /** One member of the storage cluster: a DRBD data node with its volume, or the quorum node. */
 export class StorageServer extends pulumi.ComponentResource {
-  /** Completes when the server has joined the cluster. A data node also waits until it is in sync with an online peer. */
+  /** Completes when the server has joined the cluster. A data node may still be copying the data from its peer. */
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: InternalServerArgs<PlannedStorageServer>, opts?: pulumi.ComponentResourceOptions) {

@@ -1,9 +1,10 @@
-import { getVerifyExitCode, formatVerifyTable } from "../../operations/verify/report";
+import { formatVerifyTable } from "../../operations/verify/report";
 import { createServerDrainActions } from "../../operations/drain/actions";
 import { syncDrainedServersAfterReplace } from "../../operations/drain/drain";
 import {
   findReplacementTarget,
   checkReplacementSafety,
+  judgeReplacement,
   previewReplacement,
   recreateServer,
 } from "../../operations/replace/replace";
@@ -82,5 +83,7 @@ async function replaceIfSafe(
   const startedAt = Date.now();
   const after = await runVerification(stack);
   console.log(formatVerifyTable(stack.options.name, after, (Date.now() - startedAt) / 1000));
-  return getVerifyExitCode(after.findings);
+  const { exitCode, notice } = judgeReplacement(after);
+  if (notice !== undefined) console.log(`\n${notice}`);
+  return exitCode;
 }

@@ -26,7 +26,7 @@ export function declareDataVolume(
       volumeType: volume.type,
       enableOnlineResize: true,
     },
-    // A replaced volume is deleted at the end of the run, after the new volume is in sync.
+    // A replaced volume is deleted at the end of the run, once DRBD has begun to fill the new one.
     { ...opts, deleteBeforeReplace: false, ignoreChanges: mayRecreate ? [] : ["availabilityZone", "volumeType"] },
   );
 }

@@ -7,12 +7,14 @@ import { findProjectFolder } from "../../clients/project";
 import type { Stack } from "../../clients/pulumi/stack";
 import { parseStackLocks } from "../recover/lock";
 import { listDrainedServers } from "../verify/checks/drained";
+import { DRBD_FINDING_SUBJECT } from "../verify/checks/storage";
 import { describePlannedServerActions, listPlannedServerActions } from "../verify/consequences";
 import { type DatabaseReplicaState, listDatabaseReplicaStates, describeDataLossRisk } from "../verify/databaseCopies";
 import { DATABASE_OUTAGE_HINT, AVAILABILITY_CHECKS } from "../verify/finding";
 import { type DeployedCluster, type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
 import { describeStackMismatch } from "../verify/repair";
+import { getVerifyExitCode } from "../verify/report";
 import { checkStorageReplacement, summarizeStorageCluster } from "../verify/storageCluster";
 import type { ClusterObservations, VerifyResult } from "../verify/verify";
 import { datacenterOf } from "../../core/diff/checks/departures";
@@ -270,6 +272,20 @@ export async function recreateServer(
       : "Run ha-cluster verify to see the current state. If the server was deleted, run pulumi up to create it";
     throw new Error(`${error instanceof Error ? error.message : String(error)}\n${hint}`);
   }
+}
+
+/** Judges the cluster after a replacement. A resync of the storage can take hours, and does not count as a failure. */
+export function judgeReplacement({ deployed, observations, findings }: VerifyResult): {
+  exitCode: number;
+  notice?: string;
+} {
+  const { nodes } = summarizeStorageCluster(deployed.machines, observations.inspections);
+  const target = nodes.find(({ drbd }) => drbd?.connection === "SyncTarget");
+  if (!target) return { exitCode: getVerifyExitCode(findings) };
+  return {
+    exitCode: getVerifyExitCode(findings.filter(({ what }) => what !== DRBD_FINDING_SUBJECT)),
+    notice: `DRBD is still copying the data to ${target.name}. You can deploy meanwhile, but the storage cannot fail over until ha-cluster status shows both data nodes as UpToDate.`,
+  };
 }
 
 /**

@@ -11,6 +11,9 @@ import { checkDisk } from "./system";
 /** What `ha-cluster verify` prints instead of a host name for a problem of the whole storage cluster. */
 const CLUSTER = "storage";
 
+/** The subject shown in the verify report if a data node is not in sync. */
+export const DRBD_FINDING_SUBJECT = "DRBD";
+
 const SPLIT_BRAIN_HINT = "choose which data node's changes to discard; see docs/storage.md";
 const STATUS_HINT = "fix any other storage findings first, then run crm_mon -1rf on a storage server";
 
@@ -60,7 +63,7 @@ function* checkStorageNode(node: StorageNode): Generator<Finding> {
   if (node.hasSplitBrain)
     yield createDrift(name, "split brain", "identical data", "the data nodes have diverged", SPLIT_BRAIN_HINT);
   else if (node.isDataNode && !isInSync(node))
-    yield createDrift(name, "DRBD", "Connected, UpToDate", formatDrbdState(node), getDrbdHint(node));
+    yield createDrift(name, DRBD_FINDING_SUBJECT, "Connected, UpToDate", formatDrbdState(node), getDrbdHint(node));
   if (node.isDataNode && node.usesSoftdog)
     yield createWarning(
       name,

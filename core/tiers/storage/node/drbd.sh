@@ -5,6 +5,7 @@ set -eu
 DRBD_DISK=/dev/ha-cluster-data
 DRBD_DEVICE=/dev/drbd0
 DRBD_BOOTSTRAP_PERMIT=$STATE/storage-may-bootstrap
+DRBD_RESERVED_BLOCKS=8192 # 32 MiB
 
 # drbd_state: prints "CONNECTION LOCAL_DISK/PEER_DISK", or nothing if the device is not configured.
 drbd_state() { sed -n 's/^ *0: cs:\([^ ]*\) .* ds:\([^ ]*\) .*/\1 \2/p' /proc/drbd 2>/dev/null || :; }
@@ -45,10 +46,18 @@ drbd_create_file_system() {
     signatures=$(drbd_list_signatures $DRBD_DEVICE)
     if [ -z "$signatures" ]; then
         mkfs.ext4 -q -m 0 -E nodiscard $DRBD_DEVICE
+        drbd_reserve_space
         log "drbd: created the file system"
     fi
     udevadm settle
     drbdadm secondary shared
+}
+
+# Reserves space for root, so that nfsdcld can record the clients that hold locks even if they have filled the volume.
+drbd_reserve_space() {
+    tune2fs -l $DRBD_DEVICE | grep -q "^Reserved block count: *$DRBD_RESERVED_BLOCKS\$" ||
+        tune2fs -r $DRBD_RESERVED_BLOCKS $DRBD_DEVICE >&2 ||
+        log "drbd: could not reserve space for NFS, so a failover on a full volume may lose locks"
 }
 
 # Whether the device has the configured size. Allows 1 GiB (2097152 sectors) for DRBD's metadata.
@@ -58,7 +67,9 @@ drbd_try_resize() { drbd_has_full_size || { drbdadm -- --assume-clean resize sha
 
 # Grows the device and the mounted file system to the size of the volumes. Runs on the primary.
 drbd_grow_file_system() {
-    storage_poll 120 drbd_try_resize ||
+    if ! storage_poll 120 drbd_try_resize; then
+        ! drbd_is_syncing || fail "Cannot grow the DRBD device during a resync. Wait until \`ha-cluster status\` shows both data nodes as UpToDate, then run pulumi up again."
         fail "Cannot grow the DRBD device. A data node's kernel may still report the old volume size. Reboot the storage servers with \`ha-cluster patch --reboot always\`, then run pulumi up again."
+    fi
     resize2fs $DRBD_DEVICE >&2
 }

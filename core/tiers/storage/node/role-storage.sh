@@ -84,6 +84,7 @@ storage_apply_config() {
         if mountpoint -q /srv/storage; then
             "$HERE/storage-export.sh"
             drbd_grow_file_system
+            drbd_reserve_space
         fi
         log "storage: $(storage_health_problem | grep . || echo healthy)"
     else
@@ -127,14 +128,19 @@ is_data_node_ready() {
 
 is_storage_server_offline() { pacemaker_has_joined && [ "$(pacemaker_count "$OFFLINE_NODE_PATTERN")" != 0 ]; }
 
+is_data_node_ready_or_syncing() { is_data_node_ready || { drbd_is_syncing && pacemaker_has_joined && pacemaker_runs_nfs; }; }
+
+# A resync can take hours, and the run holds the operation lock, so the push waits only for a short one. Until it ends,
+# require_storage_redundancy keeps the other servers in service.
 wait_until_data_node_is_ready() {
-    ! storage_poll 420 is_data_node_ready || return 0
-    ! storage_describe_ongoing_sync | grep . >&2 || exit "$EXIT_STILL_RUNNING"
+    if storage_poll 420 is_data_node_ready_or_syncing; then
+        if storage_poll 60 is_data_node_ready || storage_describe_ongoing_sync | grep . || is_data_node_ready; then return 0; fi
+    fi
     fail "The storage did not become healthy: $(storage_health_problem). See docs/storage.md.
 $(crm_mon -1 --inactive | sed 's/^/    /')"
 }
 
-storage_describe_ongoing_sync() { ! drbd_is_syncing || echo "DRBD is still copying the data in the background. Run pulumi up again to wait for it."; }
+storage_describe_ongoing_sync() { ! drbd_is_syncing || echo "DRBD is still copying the data in the background. To see when it is done, run: ha-cluster status"; }
 
 storage_unapplied_files() {
     is_managed_file $STORAGE_SETTINGS || return 0

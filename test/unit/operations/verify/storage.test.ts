@@ -7,7 +7,12 @@ import { checkRepairSafety } from "../../../../operations/verify/consequences";
 import { parseMachineFacts } from "../../../../operations/verify/gather/facts";
 import { buildInspectionScript } from "../../../../operations/verify/gather/machine";
 import { planRepairs } from "../../../../operations/verify/repair";
-import { checkReplacementSafety, findReplacementTarget, recreateServer } from "../../../../operations/replace/replace";
+import {
+  checkReplacementSafety,
+  findReplacementTarget,
+  judgeReplacement,
+  recreateServer,
+} from "../../../../operations/replace/replace";
 import { summarizeStatus } from "../../../../operations/status/status";
 import { type ClusterObservations, evaluateObservations } from "../../../../operations/verify/verify";
 import { createDeployedCluster, createHealthyObservations, createStateResources, NOW } from "./fixtures/cluster";
@@ -168,6 +173,19 @@ describe("replacing a storage server", () => {
       );
       assert.deepEqual(allowed, expected);
     });
+
+  test("succeeds with a notice while DRBD is still copying, but not with any other drift", () => {
+    const results = [{}, RESYNC, { ...RESYNC, ...STANDBY }, { secondary }].map((scenario) => {
+      const { exitCode, notice } = judgeReplacement(verify(observe(scenario)));
+      return [exitCode, notice !== undefined];
+    });
+    assert.deepEqual(results, [
+      [0, false],
+      [0, true],
+      [1, true],
+      [1, false],
+    ]);
+  });
 
   test("replaces the volume only with --new-volume", async () => {
     const runs: string[][] = [];
