@@ -2,9 +2,13 @@ import { LabCluster } from "../../../harness/cluster";
 import { cluster, stackFile } from "../harness/support";
 import { WITH_WITNESS } from "../../support/specs";
 
+// Five emulated servers that boot at the same time take longer than the default to answer SSH.
+process.env.HA_CLUSTER_SSH_TIMEOUT = "90";
+
 /** Two datacenters and a witness, which keeps the number of emulated servers at five. */
 export const stackWithoutStorage = () =>
   stackFile()
+    .set("image", "debian-12") // the only image that emulated servers boot
     .set("datacenters", WITH_WITNESS.datacenters)
     .set("appServers.app.flavor", "qemu.small")
     .set("services.web.healthCheck", { path: "/healthz", interval: 3, timeout: 10 });

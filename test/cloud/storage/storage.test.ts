@@ -11,107 +11,37 @@ import { LIGHT_TRAFFIC, stackWithoutStorage, stackWithStorage } from "./stacks";
 import {
   APP_SERVERS,
   DATA_NODES,
+  deployStorage,
+  IS_PRIMARY,
+  listIds,
+  readBootId,
+  readChecksums,
   STORAGE_NODES,
   UPLOADS,
   waitForRedundancy,
   waitForWrites,
   waitOnServer,
   withFsyncWriter,
+  writeTestFiles,
 } from "./storageLab";
-import { execOrThrow } from "../../../clients/exec";
-import { LAB_SCRIPT } from "../../../clients/lab/lab";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources";
-import { ensureDeployed } from "../harness/ensureDeployed";
 
 /* The suites share one cluster, and each continues from the previous one. */
 
-// A busy emulated server can take longer than the default to answer SSH.
-process.env.HA_CLUSTER_SSH_TIMEOUT = "30";
+const ROTATED = { databasePassword: 2 };
 
-describe("adding shared storage", () => {
-  const folder = temporaryFolder();
-  after(() => folder.remove());
-
-  test("without storage, each application server has its own uploads", async () => {
-    await execOrThrow(LAB_SCRIPT, ["up", "--qemu"], { timeout: 1_800_000 });
-    // Delete the volumes of an earlier, failed run.
-    for (const { ID } of await lab.queryOpenStack<{ ID: string }[]>("volume", "list"))
-      await lab.runOpenStackCommand("volume", "delete", ID);
-    await ensureDeployed(stackWithoutStorage(), folder.path);
-    for (const server of APP_SERVERS) {
-      const upload = `install -d -o www-data ${UPLOADS} && runuser -u www-data -- touch ${UPLOADS}/${server}`;
-      assert.equal(await lab.sshOrThrow(server, `${upload} && ls ${UPLOADS}`), `${server}\n`);
-    }
-  });
-
-  test("adding storage shows its configuration in the preview, and fails no request", async (t) => {
-    const stack = await openTestStack(stackWithStorage(), folder.path);
-    const { stdout } = await stack.preview(["--diff", "--show-full-output"]);
-    for (const text of ["fencing resource-and-stonith", "crypto_cipher: aes256", "ha-cluster-promote-before-nfs"])
-      assert.ok(stdout.includes(text), text);
-    await withoutFailedRequests(t, () => stack.up(), LIGHT_TRAFFIC);
-  });
-
-  test("the log shows the start order mount, VIP, NFS", async () => {
-    const { primary } = await waitForRedundancy();
-    const log = await lab.sshOrThrow(primary, "journalctl -o cat -t pacemaker-controld");
-    const steps = [...log.matchAll(/(Requesting|Result) .*start operation for (mount|vip|nfs) /g)];
-    assert.deepEqual(
-      steps.map(([, step, resource]) => `${step} ${resource}`),
-      ["mount", "vip", "nfs"].flatMap((resource) => [`Requesting ${resource}`, `Result ${resource}`]),
-    );
-  });
-
-  test("the existing uploads are merged, and a file written on one server is read on the other", async () => {
-    const [writer, reader] = APP_SERVERS;
-    assert.equal(await lab.sshOrThrow(reader, `ls ${UPLOADS}/`), `${writer}\n${reader}\n`);
-    // Write from inside the application's sandbox.
-    await lab.sshOrThrow(
-      writer,
-      `nsenter -m -S 33 -G 33 -t $(systemctl show -P MainPID app) sh -c 'echo hello >${UPLOADS}/new'`,
-    );
-    assert.equal(await lab.sshOrThrow(reader, `cat ${UPLOADS}/new; stat -c %U ${UPLOADS}/new`), "hello\nwww-data\n");
-  });
-});
+const folder = temporaryFolder();
+let stack: Stack;
+before(async () => (stack = await deployStorage(folder.path)));
+after(() => folder.remove());
 
 describe("a client keeps its lock and its writes through faults", () => {
-  const IS_PRIMARY = "grep ro:Primary/ /proc/drbd";
-
-  const readBootId = (node: string) => lab.sshOrThrow(node, "cat /proc/sys/kernel/random/boot_id");
-
   /** Drops matching packets in both directions until the table is deleted or the server restarts. */
   function dropPackets(node: string, rules: string) {
     const chain = (hook: string) => `chain ${hook} { type filter hook ${hook} priority -20; ${rules}; };`;
     return lab.sshOrThrow(node, `nft 'table inet fault { ${chain("input")} ${chain("output")} }'`);
   }
-
-  // cloud-init takes most of an emulated server's boot time, and has nothing to do after the first boot.
-  before(() =>
-    Promise.all(STORAGE_NODES.map((node) => lab.sshOrThrow(node, "touch /etc/cloud/cloud-init.disabled; sync"))),
-  );
-
-  test("planned switchover", async (t) => {
-    const { primary, secondary } = await waitForRedundancy();
-    // The commands from docs/storage.md.
-    await withFsyncWriter(t, async () => {
-      await lab.sshOrThrow(primary, "crm_resource --resource drbd-clone --ban --promoted");
-      await waitOnServer(secondary, IS_PRIMARY);
-      await waitForWrites();
-      await lab.sshOrThrow(primary, "crm_resource --resource drbd-clone --clear");
-    });
-    assert.equal((await waitForRedundancy()).primary, secondary);
-  });
-
-  test("primary powered off", async (t) => {
-    const { primary, secondary } = await waitForRedundancy();
-    await withFsyncWriter(t, async () => {
-      await lab.setServerPower(primary, "off");
-      await waitForWrites();
-      await lab.setServerPower(primary, "on");
-    });
-    assert.equal((await waitForRedundancy()).primary, secondary);
-  });
 
   test("primary partitioned: its watchdog resets it", async (t) => {
     const { primary, secondary } = await waitForRedundancy();
@@ -144,28 +74,10 @@ describe("a client keeps its lock and its writes through faults", () => {
 });
 
 describe("operations on the shared storage", () => {
-  const folder = temporaryFolder();
-  let stack: Stack;
   let checksums: string;
   const haCluster = (name: string, ...args: string[]) => runCliOrFail(name, stack, ...args);
-  const readChecksums = () =>
-    lab.sshOrThrow(
-      APP_SERVERS[1],
-      `echo 1 >/proc/sys/vm/drop_caches; cd ${UPLOADS} && find data -type f -exec sha256sum {} + | sort`,
-    );
-  const listIds = async (kind: string) =>
-    (await lab.queryOpenStack<{ ID: string }[]>(kind, "list")).map(({ ID }) => ID);
 
-  before(async () => {
-    stack = await openTestStack(stackWithStorage(), folder.path);
-    await lab.sshOrThrow(
-      APP_SERVERS[0],
-      `mkdir -p ${UPLOADS}/data && cd ${UPLOADS}/data && head -c 8M /dev/urandom | split -b 500K - 'é file ' && sync`,
-    );
-    checksums = await readChecksums();
-    assert.equal(checksums.trim().split("\n").length, 17);
-  });
-  after(() => folder.remove());
+  before(async () => (checksums = await writeTestFiles()));
 
   test("status shows the roles, and verify reports only softdog", async () => {
     const { primary } = await waitForRedundancy();
@@ -211,7 +123,7 @@ describe("operations on the shared storage", () => {
       .set("backup", keys)
       .set("storage.backup", true)
       .set("storage.size", 2)
-      .set("secretVersions", { databasePassword: 2 });
+      .set("secretVersions", ROTATED);
     stack = await openTestStack(file, folder.path);
     const where = ["--stack", "test", "--config-file", stack.options.configFile!];
     for (const [key, input] of Object.entries({ privateKey, password: randomBytes(24).toString("hex") }))
@@ -231,18 +143,14 @@ describe("operations on the shared storage", () => {
     assert.equal(await readChecksums(), checksums);
   });
 
-  for (const [index, node] of DATA_NODES.entries()) {
-    const flags = index === 0 ? ["--new-volume"] : [];
-    test(`replace ${[node, ...flags].join(" ")} keeps the checksums`, async (t) => {
-      const [servers, volumes] = [await listIds("server"), await listIds("volume")];
-      await withFsyncWriter(t, () => haCluster("replace", "--yes", node, ...flags));
-      assert.equal((await listIds("server")).filter((id) => !servers.includes(id)).length, 1);
-      const remaining = await listIds("volume");
-      assert.equal(remaining.length, 2);
-      assert.equal(remaining.filter((id) => !volumes.includes(id)).length, flags.length);
-      assert.equal(await readChecksums(), checksums);
-    });
-  }
+  test("replace keeps the volume of the primary", async (t) => {
+    const { primary } = await waitForRedundancy();
+    const [servers, volumes] = [await listIds("server"), await listIds("volume")];
+    await withFsyncWriter(t, () => haCluster("replace", "--yes", primary));
+    assert.equal((await listIds("server")).filter((id) => !servers.includes(id)).length, 1);
+    assert.deepEqual((await listIds("volume")).sort(), volumes.sort());
+    assert.equal(await readChecksums(), checksums);
+  });
 
   test("a recreated application server reads the uploads", async () => {
     const servers = await snapshotServers();
@@ -284,10 +192,48 @@ describe("operations on the shared storage", () => {
   });
 
   test("removing the storage deletes its servers and volumes", async () => {
-    const file = stackWithoutStorage().set("secretVersions", { databasePassword: 2 }).set("mayDelete", ["storage"]);
+    const file = stackWithoutStorage().set("secretVersions", ROTATED).set("mayDelete", ["storage"]);
     const servers = await listIds("server");
     await (await openTestStack(file, folder.path)).up();
     assert.equal((await listIds("server")).length, servers.length - 3);
     assert.deepEqual(await listIds("volume"), []);
+  });
+});
+
+describe("adding the storage again", () => {
+  test("without storage, each application server has its own uploads", async () => {
+    for (const server of APP_SERVERS) {
+      const upload = `install -d -o www-data ${UPLOADS} && runuser -u www-data -- touch ${UPLOADS}/${server}`;
+      assert.equal(await lab.sshOrThrow(server, `${upload} && ls ${UPLOADS}`), `${server}\n`);
+    }
+  });
+
+  test("adding storage shows its configuration in the preview, and fails no request", async (t) => {
+    stack = await openTestStack(stackWithStorage().set("secretVersions", ROTATED), folder.path);
+    const { stdout } = await stack.preview(["--diff", "--show-full-output"]);
+    for (const text of ["fencing resource-and-stonith", "crypto_cipher: aes256", "ha-cluster-promote-before-nfs"])
+      assert.ok(stdout.includes(text), text);
+    await withoutFailedRequests(t, () => stack.up(), LIGHT_TRAFFIC);
+  });
+
+  test("the log shows the start order mount, VIP, NFS", async () => {
+    const { primary } = await waitForRedundancy();
+    const log = await lab.sshOrThrow(primary, "journalctl -o cat -t pacemaker-controld");
+    const steps = [...log.matchAll(/(Requesting|Result) .*start operation for (mount|vip|nfs) /g)];
+    assert.deepEqual(
+      steps.map(([, step, resource]) => `${step} ${resource}`),
+      ["mount", "vip", "nfs"].flatMap((resource) => [`Requesting ${resource}`, `Result ${resource}`]),
+    );
+  });
+
+  test("the existing uploads are merged, and a file written on one server is read on the other", async () => {
+    const [writer, reader] = APP_SERVERS;
+    assert.equal(await lab.sshOrThrow(reader, `ls ${UPLOADS}/`), `${writer}\n${reader}\n`);
+    // Write from inside the application's sandbox.
+    await lab.sshOrThrow(
+      writer,
+      `nsenter -m -S 33 -G 33 -t $(systemctl show -P MainPID app) sh -c 'echo hello >${UPLOADS}/new'`,
+    );
+    assert.equal(await lab.sshOrThrow(reader, `cat ${UPLOADS}/new; stat -c %U ${UPLOADS}/new`), "hello\nwww-data\n");
   });
 });

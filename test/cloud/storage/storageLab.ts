@@ -2,18 +2,79 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { execOrThrow } from "../../../clients/exec";
 import { LAB_SCRIPT } from "../../../clients/lab/lab";
 import { until } from "../../../clients/poll";
+import type { Stack } from "../../../clients/pulumi/stack";
+import { ensureDeployed } from "../harness/ensureDeployed";
 import { lab } from "../harness/support";
+import { stackWithStorage } from "./stacks";
 
 export const DATA_NODES = ["test-storage-dc1", "test-storage-dc2"] as const;
 export const STORAGE_NODES = [...DATA_NODES, "test-storage-dc3"];
 export const APP_SERVERS = ["test-app-dc1-1", "test-app-dc2-1"] as const;
 export const UPLOADS = "/srv/app/current/uploads";
+export const IS_PRIMARY = "grep ro:Primary/ /proc/drbd";
+
+/** Builds the cluster with storage, unless an earlier test file has left it. */
+export async function deployStorage(folder: string): Promise<Stack> {
+  await execOrThrow(LAB_SCRIPT, ["up", "--qemu"], { timeout: 1_800_000 });
+  // Delete the volumes of an earlier run.
+  for (const { ID } of await lab.queryOpenStack<{ ID: string }[]>("volume", "list", "--status", "available"))
+    await lab.runOpenStackCommand("volume", "delete", ID);
+  const stack = await ensureDeployed(stackWithStorage(), folder);
+  // cloud-init takes most of an emulated server's boot time, and has nothing to do after the first boot.
+  await Promise.all(STORAGE_NODES.map((node) => lab.sshOrThrow(node, "touch /etc/cloud/cloud-init.disabled; sync")));
+  return stack;
+}
+
+/** Writes random files to the shared folder, and returns their checksums. */
+export async function writeTestFiles(): Promise<string> {
+  await lab.sshOrThrow(
+    APP_SERVERS[0],
+    `mkdir -p ${UPLOADS}/data && cd ${UPLOADS}/data && head -c 8M /dev/urandom | split -b 500K - 'é file ' && sync`,
+  );
+  const checksums = await readChecksums();
+  assert.equal(checksums.trim().split("\n").length, 17);
+  return checksums;
+}
+
+export function readChecksums(): Promise<string> {
+  return lab.sshOrThrow(
+    APP_SERVERS[1],
+    `echo 1 >/proc/sys/vm/drop_caches; cd ${UPLOADS} && find data -type f -exec sha256sum {} + | sort`,
+  );
+}
+
+export function readBootId(node: string): Promise<string> {
+  return lab.sshOrThrow(node, "cat /proc/sys/kernel/random/boot_id");
+}
+
+export async function listIds(kind: "server" | "volume"): Promise<string[]> {
+  return (await lab.queryOpenStack<{ ID: string }[]>(kind, "list")).map(({ ID }) => ID);
+}
+
+/**
+ * Runs `action` while QEMU limits a data node's volume to these bytes per second. Requests over the limit wait in QEMU,
+ * so the rest of the server keeps running. The limit outlasts a reset.
+ */
+export async function withThrottledVolume(
+  node: string,
+  { read, write }: { read: number; write: number },
+  action: () => Promise<void>,
+): Promise<void> {
+  const { id } = await lab.queryOpenStack<{ id: string }>("server", "show", node);
+  const throttle = (...limits: number[]) =>
+    execOrThrow("/usr/bin/python3", [join(__dirname, "throttle_volume.py"), id, ...limits.map(String)], {
+      env: { ...process.env, PYTHONPATH: dirname(LAB_SCRIPT) },
+    });
+  await throttle(read, write);
+  await action().finally(() => throttle(0, 0));
+}
 
 /** Polls a script on an emulated server until it succeeds. Each login is expensive, so the interval is long. */
 export async function waitOnServer(server: string, script: string): Promise<void> {
@@ -31,7 +92,7 @@ export async function waitForRedundancy(): Promise<{ primary: string; secondary:
   await waitOnServer(
     first,
     `grep UpToDate/UpToDate /proc/drbd && crm_mon -1 --include=bans | tee /run/status && ! grep drbd-fence /run/status &&
-      grep 'Online: . ${STORAGE_NODES.join(" ")} ' /run/status && grep 'nfsserver.*Started' /run/status`,
+      grep 'Online: . ${STORAGE_NODES.join(" ")} ' /run/status && grep 'storage-mon.*Started' /run/status`,
   );
   const isFirstPrimary = (await lab.sshOrThrow(first, "cat /proc/drbd")).includes("ro:Primary/");
   return isFirstPrimary ? { primary: first, secondary: second } : { primary: second, secondary: first };
