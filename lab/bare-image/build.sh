@@ -18,3 +18,10 @@ ln -sfn ../run/systemd/resolve/resolv.conf "$target/etc/resolv.conf"
 printf '%s\n' 'datasource_list: [ConfigDrive, None]' 'manage_etc_hosts: true' >"$target/etc/cloud/cloud.cfg.d/90_lab.cfg"
 install -m 644 "$here/../image/files/etc/ssh/sshd_config.d/00-lab.conf" "$target/etc/ssh/sshd_config.d/"
 chroot "$target" systemctl enable --quiet systemd-networkd.service
+
+# netplan matches an interface by its permanent MAC address and its name, but a container's interface has only the name.
+for interface in eth0 eth1; do
+  folder=$target/etc/systemd/network/10-netplan-$interface.network.d
+  mkdir -p "$folder"
+  printf '[Match]\nPermanentMACAddress=\n' >"$folder/lab.conf"
+done
