@@ -42,17 +42,17 @@ async function startMirrorAndDns(): Promise<() => void> {
 
 /**
  * Returns a function that opens the test stack on the bare image, with a package mirror, a name server and a backup
- * host outside the cluster. All of them are removed after the file's last test.
+ * host outside the cluster. The mirror and the name server stop after the file's last test.
  */
 export function prepareBareCluster(): (file: StackFile, backup?: object) => Promise<Stack> {
   const folder = temporaryFolder();
   let stopMirrorAndDns: (() => void) | undefined;
-  after(async () => {
+  after(() => {
     stopMirrorAndDns?.();
     folder.remove();
-    await removeLeftovers();
   });
   return async (file, backup) => {
+    await removeLeftovers();
     const { keys, privateKey } = await createBackupHost();
     stopMirrorAndDns = await startMirrorAndDns();
     const stack = await openTestStack(file.set("image", IMAGE).set("nameservers", [CLIENT.ipv4]), folder.path);
