@@ -84,8 +84,8 @@ config:
     flavor: { dc1: m1.large, dc2: m1.large, dc3: m1.medium }
   # There are no backups until you add ha-cluster:backup. See docs/backups.md.
   ha-cluster:stores: {} # { redis: {} } adds three Redis servers; see docs/redis.md
-  ha-cluster:storage: { size: 50 } # three servers and two 50 GiB volumes for shared folders; see docs/storage.md
-  ha-cluster:image: debian-12
+  ha-cluster:storage: { size: 50, image: debian-12 } # three servers and two 50 GiB volumes; see docs/storage.md
+  ha-cluster:image: debian-13
   ha-cluster:nameservers: [203.0.113.53, 203.0.113.54]
 
   # The SSH user, and the networks that may connect over SSH.
