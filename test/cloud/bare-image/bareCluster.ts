@@ -80,7 +80,9 @@ export async function findMissingPrograms(servers: readonly string[]): Promise<s
 
 /** Builds the cluster, and asserts that no push missed a program or a module. */
 export async function buildBareCluster(stack: Stack): Promise<void> {
-  const output = await stack.up();
-  assert.match(output, /installed .*keepalived/);
-  assert.doesNotMatch(output, MISSING_PROGRAM);
+  await stack.up();
+  const state = await stack.runOrThrow(["stack", "export", "--show-secrets", "--stack", stack.options.name]);
+  const pushOutput = state.match(/"std(out|err)": .*/g)!.join("\n");
+  assert.match(pushOutput, /installed .*keepalived/);
+  assert.doesNotMatch(pushOutput, MISSING_PROGRAM);
 }
