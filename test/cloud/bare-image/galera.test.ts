@@ -48,18 +48,6 @@ test("each load balancer sends a test alert", async () => {
 
 test("in a drill, writes resume while the writer is partitioned", (t) => drillWriter(t, stack, "database"));
 
-test("`restore` brings back the backed-up rows, and discards later ones", async () => {
-  const [, id] = /^backup (\w{8}): taken on test-db/m.exec(await runCliOrFail("backup", stack, "now"))!;
-  assert.equal(await requestRow("after-the-backup", "PUT"), 201);
-  await runCliOrFail("restore", stack, "--from", id!, "--yes");
-  await until(
-    "the restored row to be readable",
-    () => requestRow("first"),
-    (status) => status === 200,
-  );
-  assert.equal(await requestRow("after-the-backup"), 404);
-});
-
 test("`patch` updates and reboots a server of each role without a failed request", async (t) => {
   const patched = SERVERS.filter((name) => name.includes("dc2"));
   const update = buildLocalAptRepositoryScript([{ package: "hostname", suffix: "+patched" }]);
@@ -73,6 +61,18 @@ test("`patch` updates and reboots a server of each role without a failed request
     await lab.sshOrThrow(name, "getent hosts mirror.example.com");
   }
   await new Verifier(stack).waitUntilClean();
+});
+
+test("`restore` brings back the backed-up rows, and discards later ones", async () => {
+  const [, id] = /^backup (\w{8}): taken on test-db/m.exec(await runCliOrFail("backup", stack, "now"))!;
+  assert.equal(await requestRow("after-the-backup", "PUT"), 201);
+  await runCliOrFail("restore", stack, "--from", id!, "--yes");
+  await until(
+    "the restored row to be readable",
+    () => requestRow("first"),
+    (status) => status === 200,
+  );
+  assert.equal(await requestRow("after-the-backup"), 404);
 });
 
 test("no script has missed a program or a module", async () => {
