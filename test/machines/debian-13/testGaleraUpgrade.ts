@@ -63,7 +63,7 @@ export function testGaleraUpgrade(tls: "used" | "none"): void {
     test("the first upgraded node changes only its own system tables, and can return to the old image", async (t) => {
       const tables = "md5sum /var/lib/mysql/mysql/*.frm";
       const before = await on(1, tables);
-      assert.match(await replace(t, 0, NEW), /upgraded the tables from 10\.11 to 11\.8/);
+      assert.match(await replace(t, 0, NEW), /the tables are up to date for 11\.8/);
       assert.equal(await on(1, tables), before);
       const [newer, older] = await onAll("SHOW CREATE TABLE mysql.servers");
       assert.notEqual(newer, older);

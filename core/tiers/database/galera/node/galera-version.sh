@@ -19,5 +19,5 @@ mariadb_upgrade_tables() (
     output=$(mariadb-upgrade --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --force --skip-write-binlog --silent 2>&1) ||
         fail "mariadb-upgrade failed, and the next push will retry it: $output"
     echo "SET wsrep_on = OFF, sql_log_bin = OFF, enforce_storage_engine = NULL; CREATE TABLE mysql.${VERSION_TABLE_PREFIX##*/}$(echo "$to" | tr . _) (i INT) ENGINE = Aria" | galera_sql
-    log "mariadb: upgraded the tables from $from to $to"
+    log "mariadb: the tables are up to date for $to"
 )
