@@ -17,7 +17,8 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 24 },
   witness: { description: "Two datacenters, with and without a witness", minutes: 17 },
   faults: { description: "Store failovers, default timers, drills and datacenter outages", minutes: 28 },
-  backups: { description: "Dumps, physical backups and point-in-time recovery", minutes: 45 },
+  backups: { description: "Dumps, and the backup commands on a running cluster", minutes: 40 },
+  "physical-backups": { description: "Physical backups and point-in-time recovery", minutes: 25 },
   "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 11 },
   imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 12 },
   fleet: { description: "Three customers in one project, from the installed package", minutes: 14 },
@@ -31,7 +32,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 40 },
   "debian-13": { description: "Moving a cluster to Debian 13", minutes: 22 },
   examples: { description: "The demo, the installed package and the example applications", minutes: 37 },
-  storage: { description: "Shared storage, on five emulated servers", minutes: 65 },
+  storage: { description: "Shared storage, on five emulated servers", minutes: 90 },
   // Last, because leaving the lab's provider mode restarts the lab.
   provider: { description: "Cloud logins, routed networks, and a stock image on an emulated server", minutes: 34 },
 };

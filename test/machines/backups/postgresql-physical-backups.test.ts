@@ -1,3 +1,0 @@
-import { registerPhysicalBackupSuite } from "./physicalSuite";
-
-registerPhysicalBackupSuite("postgresql");

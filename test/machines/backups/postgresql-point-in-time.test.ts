@@ -1,3 +1,0 @@
-import { registerPointInTimeTests } from "./pointInTime";
-
-registerPointInTimeTests("postgresql");

@@ -1,0 +1,3 @@
+import { registerPhysicalBackupSuite } from "../backups/physicalSuite";
+
+registerPhysicalBackupSuite("galera");

@@ -1,0 +1,3 @@
+import { registerPointInTimeTests } from "../backups/pointInTime";
+
+registerPointInTimeTests("postgresql");
