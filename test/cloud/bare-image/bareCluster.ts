@@ -21,7 +21,8 @@ import { CLIENT, cluster, lab, openTestStack } from "../harness/support";
 
 const IMAGE = "debian-13-bare";
 const MIRROR = "mirror.example.com";
-const MISSING_PROGRAM = /: (command )?not found|Can't locate .* in @INC|Unable to locate executable|ModuleNotFoundError/;
+const MISSING_PROGRAM =
+  /: (command )?not found|Can't locate .* in @INC|Unable to locate executable|ModuleNotFoundError/;
 
 /** Serves every package that the lab's other images have preinstalled, under a name that only the lab's DNS knows. */
 async function startMirrorAndDns(): Promise<() => void> {
