@@ -78,8 +78,11 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
   };
 
   const background: Promise<void>[] = [];
-  for (const stage of filterSuite(suite, ({ name }) => !results.has(name))) {
-    // Even an idle cluster would take CPU time from the other tests.
+  const remaining = filterSuite(suite, ({ name }) => !results.has(name));
+  // Even an idle cluster takes CPU time from the other tests, so one that no part will use is removed early.
+  const firstClusterPart = listParts(remaining).find(({ cluster }) => cluster !== undefined);
+  if (firstClusterPart && firstClusterPart.needs === undefined) await emptyLab();
+  for (const stage of remaining) {
     if (typeof lab === "object" && listParts([stage]).every(({ cluster }) => cluster === undefined)) await emptyLab();
     const workers = stage.flatMap((queue) => queue.parts.slice(0, queue.concurrency ?? 1).map(() => queue));
     const foreground = workers.filter(({ isBackground }) => !isBackground);

@@ -46,6 +46,13 @@ test("a part inherits a cluster only from a part of its area that passed", async
   assert.equal(events, "empty a b empty c empty d");
 });
 
+test("an earlier run's cluster is removed before the first part, unless a part needs it", async (t) => {
+  const { part, run } = setUp(t);
+  const onCluster = { cluster: "one" };
+  assert.equal((await run([part("a", 0), part("b", 0, onCluster)]))[0], "empty a b");
+  assert.equal((await run([part("a", 0), part("b", 0, { ...onCluster, needs: "build" })]))[0], "a b");
+});
+
 test("a part fails without running if the part that it needs has failed", async (t) => {
   const { part, run } = setUp(t);
   assert.deepEqual(await run([part("a", 1), part("b", 0, { needs: "a" })]), ["a", [1, 1]]);
