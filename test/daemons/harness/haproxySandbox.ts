@@ -112,7 +112,9 @@ export class HaproxySandbox {
 
   /** Returns the last check result of each `web` server, such as `L7OK/200` (`check_status` in HAProxy's manual). */
   healthCheckResults(): Promise<string[]> {
-    const shown = (): string[] => this.statistics("web", "check_status", "check_code");
+    // A star means that the next check is running, which is half of the time for a server that doesn't answer.
+    const shown = (): string[] =>
+      this.statistics("web", "check_status", "check_code").map((each) => each.replace("* ", ""));
     return until(
       "HAProxy to finish a health check of every server",
       () => Promise.resolve(shown()),
