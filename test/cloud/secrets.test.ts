@@ -122,7 +122,7 @@ describe("confidentiality of secrets", () => {
   test("servers no longer use the temporary host key from their user data", async () => {
     for (const machine of [cluster.loadBalancers[0]!, cluster.databases[0]!, cluster.appServers[0]!]) {
       const userData = await lab.sshOrThrow(machine, "cat /var/lib/cloud/instance/user-data.txt");
-      const shown = (await lab.sshOrThrow(machine, "ssh-keyscan 127.0.0.1 2>/dev/null")).trim().split("\n");
+      const shown = (await lab.sshOrThrow(machine, "ssh-keyscan 127.0.0.1 2>&1 | grep -v ^#")).trim().split("\n");
       assert.ok(userData.includes('"ed25519_public":"ssh-ed25519 '), machine);
       assert.deepEqual(
         shown.map((line) => userData.includes(line.split(" ")[2] ?? "")),

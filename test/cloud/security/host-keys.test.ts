@@ -103,7 +103,7 @@ describe("host keys", () => {
     await (await openTestStack(grown().set("secretVersions", { hostKeys: 2 }), folder.path)).up();
     const { publicKey } = new DerivedSecrets(await rootSecret(stack)).hostKey("app-dc1-2", 2);
     assert.equal(
-      await lab.sshOrThrow(name, "ssh-keyscan 127.0.0.1 2>/dev/null | cut -d ' ' -f 3"),
+      await lab.sshOrThrow(name, "ssh-keyscan 127.0.0.1 2>&1 | grep -v ^# | cut -d ' ' -f 3"),
       `${publicKey.split(" ")[1]!}\n`,
     );
     await ensureDeployed(stackFile(), folder.path);
