@@ -20,7 +20,7 @@ function existingStack({ servers, sshPrivateKey, sshKnownHosts }: ClusterOutputs
     const { datacenter, external, internal } = servers[hostname]!;
     const line = sshKnownHosts.find((known) => known.split(" ")[0]!.split(",").includes(external!.ipv4))!;
     const hostKey = line.split(" ").slice(1, 3).join(" ");
-    return [datacenter, { hostname, release: "debian-12", external, internal, user: "debian", hostKey }] as const;
+    return [datacenter, { hostname, release: "debian-13", external, internal, user: "debian", hostKey }] as const;
   });
   const apps = cluster.appServers.map((name) => servers[name]!.internal);
   return {

@@ -9,7 +9,7 @@ import runCheckoutProgram from "../../../index";
 import { exec, execOrThrow } from "../../../clients/exec";
 import { PACKAGE_ROOT } from "../../../clients/project";
 import { Stack } from "../../../clients/pulumi/stack";
-import { BOOKWORM, cloud, setMockImages, TRIXIE } from "../../support/mockCloud";
+import { cloud, TRIXIE } from "../../support/mockCloud";
 import { temporaryFolder } from "../../support/folder";
 import { runProgram } from "../../support/program";
 import { installPackage, packTarball, runInstalled } from "./install";
@@ -138,7 +138,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
   });
 
   test("under Pulumi's mocks, main.js and createCluster({ config }) declare the same resources as a checkout", async () => {
-    setMockImages(BOOKWORM, TRIXIE);
+    cloud.images = { "debian-13": { id: "id-of-debian-13", properties: TRIXIE } };
     cloud.zones = ["zone-1", "zone-2", "zone-3"];
     const config = await readConfig();
     const preview = async (program: () => Promise<ClusterOutputs>, stackConfig = config) => {
