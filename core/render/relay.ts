@@ -153,6 +153,10 @@ function renderNeighbourAdvertRule(binds: readonly Bind[]): string {
 `;
 }
 
+/**
+ * Renders the table that copies marked packets to the peers or to the client. If this server is the client, the copy of
+ * a reply comes back through `lo` with its mark, and would be copied forever without the test for the relay device.
+ */
 function renderPacketDuplicationTable(family: "ip" | "ip6", nextHops: readonly string[]): string {
   return `table ${family} ha_cluster_relay
 delete table ${family} ha_cluster_relay
@@ -160,7 +164,7 @@ table ${family} ha_cluster_relay {
     chain prerouting {
         type filter hook prerouting priority mangle + 1; policy accept;
         meta mark ${PACKET_MARKS.relay} ${nextHops.map((hop) => `dup to ${hop} device "${RELAY_VXLAN_DEVICE}"`).join(" ")} drop
-        meta mark ${PACKET_MARKS.answer} dup to ${family} daddr drop
+        iifname "${RELAY_VXLAN_DEVICE}" meta mark ${PACKET_MARKS.answer} dup to ${family} daddr drop
     }
 }
 `;
