@@ -56,8 +56,9 @@ export function forgeIcmpRedirect(target: string, gateway: string, forged: Forge
 }
 
 /** A TCP SYN (RFC 9293 section 3.1) whose handshake is never completed. */
-export function forgeTcpSyn(port: number, forged: ForgedHeaders): Buffer {
-  const [from, to] = [Buffer.from([0xc0, 0]), Buffer.alloc(2)];
+export function forgeTcpSyn(port: number, forged: ForgedHeaders, sourcePort = 49_152): Buffer {
+  const [from, to] = [Buffer.alloc(2), Buffer.alloc(2)];
+  from.writeUInt16BE(sourcePort);
   to.writeUInt16BE(port);
   const SYN = [0x50, 0x02];
   const segment = Buffer.concat([from, to, Buffer.alloc(8), Buffer.from([...SYN, 0xff, 0xff, 0, 0, 0, 0])]);
