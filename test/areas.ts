@@ -29,7 +29,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   security: { description: "Rotating secrets, SSH access, database TLS and hostile traffic", minutes: 29 },
   recovery: { description: "Interrupted runs, and lost state, ports and databases", minutes: 29 },
   upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 35 },
-  "bare-image": { description: "Building clusters from an image without their packages", minutes: 40 },
+  "bare-image": { description: "Building clusters from an image without their packages", minutes: 35 },
   "debian-13": { description: "Moving a cluster to Debian 13", minutes: 22 },
   examples: { description: "The demo, the installed package and the example applications", minutes: 37 },
   storage: { description: "Shared storage, on five emulated servers", minutes: 90 },
