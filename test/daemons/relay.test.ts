@@ -6,7 +6,7 @@ import { renderConnectionRelayFiles } from "../../core/render/relay";
 import { forgeTcpSyn, sendFramesCommand } from "../machines/harness/forged-packets";
 import { dualStack, specOf } from "../support/specs";
 
-const relay = createPlan(specOf(dualStack())).loadBalancers[0]!.relay!;
+const relay = createPlan(specOf(dualStack())).loadBalancers[0]!.relay;
 const rules = renderConnectionRelayFiles(relay).find(({ path }) => path.endsWith("relay.nft"))!.text;
 
 for (const family of ["ipv4", "ipv6"] as const)

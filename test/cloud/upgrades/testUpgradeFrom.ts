@@ -32,7 +32,9 @@ async function prepareBackups(stack: Stack): Promise<object> {
 /** Takes a backup with the command of the stack's own checkout, and returns the backup's ID. */
 async function backUpWithRelease({ options, env }: Stack): Promise<string> {
   const args = ["run", "backup", "--", "now", "--stack", STACK_NAME, "--config-file", options.configFile!];
-  const output = await execOrThrow("npm", args, { cwd: options.checkout!, env, timeout: 900_000 });
+  // With another cache folder, the release accepts the Pulumi on PATH instead of looking for its own build.
+  const releaseEnv = { ...env, HA_CLUSTER_CACHE: options.checkout! };
+  const output = await execOrThrow("npm", args, { cwd: options.checkout!, env: releaseEnv, timeout: 900_000 });
   return /^backup (\w{8}): taken on /m.exec(output)?.[1] ?? assert.fail(output);
 }
 
