@@ -202,7 +202,7 @@ INSERT INTO goods SELECT seq, 'price-100', REPEAT('x', 900) FROM ${fixture.serie
     const gaps = listRecoveryGaps(await listChains());
     await site().makeBaseBackupDue(uploader);
     await runBackupCommand(requireNodeWithRole("taker", await site().nodes()), "due");
-    assert.equal(await site().runScheduledBackups(), "");
+    await substitute.output(WATCH_COMMAND);
     assert.equal(await substitute.output(`ls ${LOG_CHAIN_FILE} 2>/dev/null || :`), "");
     assert.deepEqual(listRecoveryGaps(await listChains()), gaps);
   });

@@ -153,12 +153,19 @@ logs_request_base_backup() { systemctl start --no-block ha-cluster-backup.servic
 
 # logs_watch: implements `watch`.
 logs_watch() {
+    local backup_node
     logs_update_retention
+    backup_node=$(find_backup_node) || :
     if [ -s "$LOG_CHAIN_FILE" ]; then
         rm -f $TAKEOVER_CHECKS_FILE
         ! is_log_upload_urgent || upload_transaction_logs
-        [ -s "$LOG_CHAIN_FILE" ] || logs_request_base_backup
-    elif [ "$(find_backup_node)" = "$NODE" ]; then
+        if [ ! -s "$LOG_CHAIN_FILE" ]; then
+            logs_request_base_backup
+        elif [ "${backup_node:-$NODE}" != "$NODE" ] && call_backup_hook is_healthy "$NODE" && logs_newer_chain_exists; then
+            # Until this upload, there is a gap between the two chains.
+            logs_hand_over_chain
+        fi
+    elif [ "$backup_node" = "$NODE" ]; then
         # A backup node that only restarts is back before the third check, and continues its own chain.
         echo >>$TAKEOVER_CHECKS_FILE
         [ "$(wc -c <$TAKEOVER_CHECKS_FILE)" -ne 3 ] || logs_request_base_backup
@@ -167,16 +174,23 @@ logs_watch() {
     fi
 }
 
+# logs_newer_chain_exists: whether the repository has a chain that starts after this node's. Saves the listing in WORK.
+logs_newer_chain_exists() {
+    local newest_start
+    backup_require_dataset_id
+    list_dataset_backups 300 >"$WORK/listing" || exit 1
+    newest_start=$(gaps_list_chains <"$WORK/listing" | tail -n 1 | cut -d ' ' -f 1)
+    [ -s "$LOG_CHAIN_FILE" ] && [ "${newest_start:-0}" -gt "$(log_chain_field 3)" ]
+}
+
 # logs_hand_over_chain: on a node that is not the backup node, continues the chain until it overlaps a newer one. The
 # listing also keeps restic's cache warm, so that `status` need not download a week of snapshots.
 logs_hand_over_chain() {
-    local newest_start
-    backup_require_dataset_id
-    list_dataset_backups 300 >"$WORK/listing"
+    local is_superseded=
+    ! logs_newer_chain_exists || is_superseded=yes
     upload_transaction_logs
     gaps_forget_closed <"$WORK/listing"
-    newest_start=$(gaps_list_chains <"$WORK/listing" | tail -n 1 | cut -d ' ' -f 1)
-    [ ! -s "$LOG_CHAIN_FILE" ] || [ "${newest_start:-0}" -le "$(log_chain_field 3)" ] || rm -f "$LOG_CHAIN_FILE" "$BASE_ATTEMPTS_FILE"
+    [ -z "$is_superseded" ] || rm -f "$LOG_CHAIN_FILE" "$BASE_ATTEMPTS_FILE"
 }
 
 logs_stop_archiving() {

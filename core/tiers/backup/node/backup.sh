@@ -12,7 +12,8 @@
 #   due      on the backup node: uploads the transaction log, and runs the backups and test restores that are due
 #   now      uploads the transaction log and backs up every database, regardless of the schedule
 #   send     uploads the transaction log, if this node has a log chain; see backup-logs.sh
-#   watch    runs every minute: uploads the log if it is large or overdue, and starts a base backup if a chain is missing
+#   watch    runs every minute: uploads the log if it is large, overdue or needed to reach a newer chain, and starts a
+#            base backup if a chain is missing
 #   stop-archiving           forgets the log chain, and lets the database delete its log
 #   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME
 #   physical COMMAND…        the steps of a physical restore, on database servers; see backup-physical.sh
