@@ -49,12 +49,8 @@ export function fileInBundle(text: string, path: string): string {
 }
 
 function splitBundle(text: string): Map<string, string> {
-  const files = new Map<string, string>();
-  let path: string | undefined;
-  for (const line of text.split("\n")) {
-    const header = /^==> (\S+)/.exec(line);
-    if (header) path = header[1]!;
-    if (path !== undefined && path !== "end") files.set(path, `${files.get(path) ?? ""}${line}\n`);
-  }
+  const [, ...sections] = `\n${text}`.split(`\n${BUNDLE_HEADER_PREFIX}`);
+  const files = new Map(sections.map((each) => [/^\S*/.exec(each)![0], `${BUNDLE_HEADER_PREFIX}${each}\n`]));
+  files.delete("end");
   return files;
 }

@@ -78,7 +78,7 @@ function renderBundleSection(file: ConfigFile): string {
     throw new Error(
       `${file.path} contains carriage returns, which would be read as part of the line: use Unix line endings`,
     );
-  if (text.split("\n").some((line) => line.startsWith(BUNDLE_HEADER_PREFIX))) {
+  if (text.startsWith(BUNDLE_HEADER_PREFIX) || text.includes(`\n${BUNDLE_HEADER_PREFIX}`)) {
     throw new Error(
       `${file.path} has a line that starts with "${BUNDLE_HEADER_PREFIX}", which is reserved for separating the files uploaded to a server`,
     );

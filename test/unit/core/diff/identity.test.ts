@@ -192,13 +192,22 @@ function findUnexpectedLines(text: string, other: string, words: string[]): stri
     line
       .replaceAll(named, "")
       .replaceAll(/ backup\b|(?<=sc1_conn_cur gt )\d+|dup to +device "ha-relay"|(?: : |[\s,{}"])+/g, "");
-  const there = new Map<string, number>();
-  for (const line of other.split("\n").map(bare)) there.set(line, (there.get(line) ?? 0) + 1);
-  return text.split("\n").filter((line) => {
-    const key = bare(line);
-    const left = there.get(key) ?? 0;
-    there.set(key, left - 1);
-    return left <= 0 && key !== "" && line.replaceAll(named, "") === line;
+  const [lines, otherLines] = [text.split("\n"), other.split("\n")];
+  // Most lines are identical, and need not go through the slow expressions.
+  return subtractLines(subtractLines(lines, otherLines), subtractLines(otherLines, lines), bare).filter(
+    (line) => bare(line) !== "" && line.replaceAll(named, "") === line,
+  );
+}
+
+/** Removes one of `lines` for each of `others` with the same key. */
+function subtractLines(lines: string[], others: string[], keyOf = (line: string) => line): string[] {
+  const counts = new Map<string, number>();
+  for (const key of others.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  return lines.filter((line) => {
+    const key = keyOf(line);
+    const left = counts.get(key) ?? 0;
+    counts.set(key, left - 1);
+    return left <= 0;
   });
 }
 

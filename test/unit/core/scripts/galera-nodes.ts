@@ -7,6 +7,8 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { type Folder, temporaryFolder } from "../../../support/folder";
 
 const { scripts } = readNodeFiles();
+/** Writing all server scripts for each node would take most of the tests' time. */
+const NEEDED_SCRIPTS = Object.keys(scripts).filter((name) => /^(galera|common\.sh)/.test(name));
 export const UUID = "0e13acfc-e9be-11f1-9353-2bf8c9fdfd60";
 export const NODES = ["198.51.100.21", "198.51.100.22", "198.51.100.23"] as const;
 type Address = (typeof NODES)[number] | "198.51.100.24" | "198.51.100.25";
@@ -37,7 +39,7 @@ export class FakeGaleraNode {
 
   constructor(readonly address: Address) {
     this.root = join(folder.path, address);
-    for (const name of Object.keys(scripts)) this.writeFile(`bin/${name}`, this.script(name));
+    for (const name of NEEDED_SCRIPTS) this.writeFile(`bin/${name}`, this.script(name));
     for (const [name, text] of Object.entries(COMMAND_STUBS)) this.writeFile(`bin/${name}`, `#!/bin/sh\n${text}\n`);
     this.writeFile("etc/ha-cluster/galera", `NODE=${address}\nNODES="${NODES.join(" ")}"\n`);
     for (const path of ["run", "var/lib/ha-cluster"]) mkdirSync(join(this.root, path), { recursive: true });
