@@ -118,7 +118,7 @@ describe("failover", () => {
     });
   }
 
-  test("the failovers cause no drift", async () => {
+  test("after the IPv6 rollout and the failovers, `up --refresh` changes nothing", async () => {
     await stack.up(["--refresh", "--expect-no-changes"]);
   });
 });

@@ -78,8 +78,4 @@ describe("the IPv6 rollout", () => {
       for (const vip of cluster.listVipAddresses(BOTH_FAMILIES)) assert.ok(!interfaces.includes(vip));
     }
   });
-
-  test("a second `up` changes nothing", async () => {
-    await stack.up(["--expect-no-changes"]);
-  });
 });

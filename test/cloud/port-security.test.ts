@@ -29,10 +29,10 @@ describe("Neutron port security", () => {
   test("a VIP is unreachable without its allowed address pair, and `up --refresh` restores the pair", async () => {
     assert.deepEqual([await status(HEALTH4), await status(HEALTH6)], [200, 200]);
     const kept = PAIRS.filter((pair) => pair !== VIPS.www.ipv6);
-    for (const name of cluster.loadBalancers) {
-      const pairs = kept.flatMap((pair) => ["--allowed-address", `ip-address=${pair}`]);
-      await lab.runOpenStackCommand("port", "set", "--no-allowed-address", ...pairs, `${name}-external`);
-    }
+    const pairs = kept.map((pair) => `--allowed-address ip-address=${pair}`).join(" ");
+    await lab.runOpenStackBatch(
+      cluster.loadBalancers.map((name) => `port set --no-allowed-address ${pairs} ${name}-external`),
+    );
     await until(
       "the IPv6 VIP to become unreachable",
       () => status(HEALTH6),

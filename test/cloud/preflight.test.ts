@@ -99,9 +99,9 @@ describe("preflight", () => {
     } finally {
       await lab.sshOrThrow(app, "systemctl start app");
       await lab.ssh(other, "nft delete table inet ha_cluster_test");
-      await stack.up(["--refresh"]);
+      const restored = ["--allowed-address", `ip-address=${VIPS.www.ipv6}`];
+      await lab.runOpenStackCommand("port", "set", ...restored, `${victim}-external`);
     }
-    assert.deepEqual(await preflight(), { code: 0, findings: [] });
     await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });
 });

@@ -72,13 +72,18 @@ list_relayed_clients() {
 # - Local probes, whose last packets never arrive once the VIP has moved.
 # - Orphaned sockets in FIN-WAIT-2. The client has all the data but has not closed its end, as in a connection pool.
 list_client_connections() {
-    local address
+    local address ipv4='' ipv6=''
     while read -r _ address; do
         case $address in
-        *:*) ss -Htne state connected exclude time-wait src "[${address%/*}]" not dst '[::1]' ;;
-        *) ss -Htne state connected exclude time-wait src "${address%/*}" not dst 127.0.0.0/8 ;;
+        *:*) ipv6="${ipv6:+$ipv6 or }src [${address%/*}]" ;;
+        *) ipv4="${ipv4:+$ipv4 or }src ${address%/*}" ;;
         esac
-    done <$VIPS | grep -Ev '^FIN-WAIT-2 .* ino:0 ' || :
+    done <$VIPS
+    # Each run of ss scans all sockets, and this is polled twice a second.
+    {
+        [ -z "$ipv4" ] || ss -Htne state connected exclude time-wait "( $ipv4 ) and not dst 127.0.0.0/8"
+        [ -z "$ipv6" ] || ss -Htne state connected exclude time-wait "( $ipv6 ) and not dst [::1]"
+    } | grep -Ev '^FIN-WAIT-2 .* ino:0 ' || :
 }
 
 has_no_client_connections() { [ -z "$(list_client_connections)" ]; }
