@@ -21,6 +21,16 @@ export const ROOT_SECRET_V2_PREFIX = "v2.";
  */
 const SCRYPT_COST = { N: 2 ** 16, r: 8, p: 1, maxmem: 2 ** 27 };
 
+const stretchedRootSecrets = new Map<string, Buffer>();
+
+/** Cached, because several stages of a run derive secrets. */
+function stretchRootSecret(text: string, cluster: string): Buffer {
+  const key = JSON.stringify([text, cluster]);
+  const stretched = stretchedRootSecrets.get(key) ?? scryptSync(text, `ha-cluster v2/${cluster}`, 32, SCRYPT_COST);
+  stretchedRootSecrets.set(key, stretched);
+  return stretched;
+}
+
 /** The key material from the stack's `rootSecret`. With the `v2.` prefix, the material is specific to the cluster. */
 class RootSecret {
   private readonly material: string | Buffer;
@@ -28,7 +38,7 @@ class RootSecret {
 
   constructor(text: string, cluster: string) {
     const isV2 = text.startsWith(ROOT_SECRET_V2_PREFIX);
-    this.material = isV2 ? scryptSync(text, `ha-cluster v2/${cluster}`, 32, SCRYPT_COST) : text;
+    this.material = isV2 ? stretchRootSecret(text, cluster) : text;
     this.salt = isV2 ? "ha-cluster v2" : "ha-cluster v1";
   }
 
