@@ -101,17 +101,20 @@ export function defaultSuite(): Suite {
   ];
 }
 
-/** These start first, so that the stage doesn't end with one of them running alone. */
-const SLOW_MACHINE_TESTS = /: (runtimes|(configured-)?release|database|backups|failures|shared-folders|server-drain)$/;
+/** These start first, so that a stage doesn't end with one of them running alone. */
+const SLOW_MACHINE_TESTS = /\b(runtimes|release|database|backups|failures|drain|load-balancer|redis|galera-tls)$/;
+
+function machineParts(prefix: string, folder: string): SuitePart[] {
+  const isSlow = ({ name }: SuitePart): number => Number(SLOW_MACHINE_TESTS.test(name));
+  return fileParts(prefix, folder).sort((a, b) => isSlow(b) - isSlow(a));
+}
 
 /** @param build the file that has built a dual-stack cluster */
 function integrationStages(build: string): Suite {
   const onCluster = (...names: string[]): SuitePart[] => names.map((name) => clusterPart(name, build));
-  const machines = fileParts("machines: ", "machines").sort(
-    (a, b) => Number(SLOW_MACHINE_TESTS.test(b.name)) - Number(SLOW_MACHINE_TESTS.test(a.name)),
-  );
-  // The handover test raises its CPU priority, which would cause timeouts in tests beside it.
-  const isHandover = ({ name }: SuitePart): boolean => name === "machines: handover";
+  const unassigned = new Set(machineParts("machines: ", "machines"));
+  const takeMachines = (...names: string[]): SuitePart[] =>
+    [...unassigned].filter((part) => names.includes(part.name.replace("machines: ", "")) && unassigned.delete(part));
   const tools: SuitePart[] = [
     { name: "toolchain: plugins", command: ["toolchain/test.sh", "-json"], count: "go" },
     { name: "lab: unit", command: ["lab/test.sh", "unit"], count: "pytest" },
@@ -120,15 +123,18 @@ function integrationStages(build: string): Suite {
     [{ parts: onCluster("port-security", "secrets", "preflight", "refusals") }],
     [
       inBackground([...tools, ...fileParts("pulumi: ", "daemons/pulumi")]),
-      { parts: [...onCluster("database-restart", "rollouts", "verify"), clusterPart("existing")] },
+      { parts: onCluster("database-restart", "rollouts", "verify") },
     ],
-    [{ parts: machines.filter(isHandover) }],
-    [{ parts: [clusterPart("upgrade")] }],
+    // `existing` leaves a core idle, which is enough for tests of application servers.
     [
-      // `destroy` mostly waits for the OpenStack provider's fixed delays.
-      { parts: [clusterPart("destroy", "upgrade")] },
-      { parts: machines.filter((part) => !isHandover(part)), concurrency: 3 },
+      { parts: [clusterPart("existing")] },
+      { parts: takeMachines("configured-release", "release", "builds", "shared-folders"), concurrency: 2 },
     ],
+    // The handover test raises its CPU priority, which would cause timeouts in tests beside it.
+    [{ parts: takeMachines("handover") }],
+    [{ parts: [clusterPart("upgrade")] }],
+    // `destroy` mostly waits for the OpenStack provider's fixed delays.
+    [{ parts: [clusterPart("destroy", "upgrade")] }, { parts: [...unassigned], concurrency: 4 }],
     // These slow each other down, and use longer timers than the other machine tests for that reason.
     [{ parts: fileParts("machines: engines/", "machines/engines"), concurrency: 3 }],
   ];
@@ -160,7 +166,7 @@ export function longSuite(): Suite {
     const cloud = area === "tools" ? longToolParts() : fileParts(`${area}: cloud/`, `cloud/${area}`);
     return [
       // Machine tests mostly wait.
-      [{ parts: fileParts(`${area}: machines/`, `machines/${area}`), concurrency: 3 }],
+      [{ parts: machineParts(`${area}: machines/`, `machines/${area}`), concurrency: 3 }],
       [{ parts: cloud.map((part) => ({ ...part, cluster: area, timeoutHours: 3 })) }],
     ];
   });

@@ -82,11 +82,11 @@ update_running_daemons() {
 
 is_unit_running_and_enabled() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
 
-# keep_running_at_boot UNIT: enables the unit unless it is enabled and unchanged. `systemctl enable` takes half a
-# second, because it searches for SysV scripts and reloads all units.
+# keep_running_at_boot UNIT: enables the unit unless it is enabled and unchanged, because `systemctl enable` reloads
+# all units. Updating the links of a SysV script, which the unit overrides anyway, would reload them twice more.
 keep_running_at_boot() {
     if file_changed "/etc/systemd/system/$1*" || [ "$(systemctl is-enabled "$1" 2>/dev/null)" != enabled ]; then
-        systemctl -q enable "$1"
+        SYSTEMCTL_SKIP_SYSV=1 systemctl -q enable "$1"
     fi
 }
 

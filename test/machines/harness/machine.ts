@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles";
 import { setCgroupMemoryLimit, createCgroup, removeCgroup, scaleCgroupCpuWeight } from "./cgroup";
@@ -14,6 +14,12 @@ const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
 
 /** Services that are disabled at boot unless a test enables them, so that only a push starts them. */
 const DAEMONS = ["keepalived", "haproxy", "mariadb", "nftables", "garb", "cloud-init"];
+
+/** These generate nothing in a container, but would run on every `systemctl daemon-reload`. */
+const UNUSED_GENERATORS = [
+  ...["cryptsetup", "debug", "getty", "gpt-auto", "hibernate-resume", "integritysetup"],
+  ...["rc-local", "run", "system-update", "sysv", "veritysetup"],
+].map((name) => `systemd-${name}-generator`);
 
 /** Overrides MariaDB's automatic sizes, because a test machine sees all of the host's memory and disk. */
 export const SMALL_MARIADB_FILE = "/etc/mysql/conf.d/test-machine.cnf";
@@ -47,13 +53,20 @@ export class Machine {
     const bare = image !== undefined && isAbsolute(image);
     const layers = `lowerdir=${bare ? image : findImage(image)},upperdir=${upper},workdir=${work},volatile`;
     runSyncOrThrow("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
-    if (!bare) runSyncOrThrow("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
+    if (!bare) this.disableUnusedServices();
     if (enabled.length > 0) runSyncOrThrow("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
     if (!bare) this.write(SMALL_MARIADB_FILE, "[mysqld]\ninnodb_buffer_pool_size = 128M\ninnodb_log_file_size = 96M\n");
     this.installScripts();
     this.start();
     await this.waitForTarget("multi-user.target");
+  }
+
+  private disableUnusedServices(): void {
+    runSyncOrThrow("env", "SYSTEMCTL_SKIP_SYSV=1", "chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
+    const overrides = join(this.root, "etc/systemd/system-generators");
+    mkdirSync(overrides, { recursive: true });
+    for (const name of UNUSED_GENERATORS) symlinkSync("/dev/null", join(overrides, name));
   }
 
   /** Installs the scripts for one tier, as a deployment does, or by default for all tiers of the machine's role. */
