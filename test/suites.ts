@@ -128,7 +128,7 @@ function integrationStages(build: string): Suite {
     // `existing` leaves a core idle, which is enough for tests of application servers.
     [
       { parts: [clusterPart("existing")] },
-      { parts: takeMachines("configured-release", "release", "builds", "shared-folders"), concurrency: 2 },
+      { parts: takeMachines("configured-release", "release", "builds"), concurrency: 2 },
     ],
     // The handover test raises its CPU priority, which would cause timeouts in tests beside it.
     [{ parts: takeMachines("handover") }],
