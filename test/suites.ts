@@ -101,12 +101,15 @@ export function defaultSuite(): Suite {
   ];
 }
 
-/** These start first, so that a stage doesn't end with one of them running alone. */
-const SLOW_MACHINE_TESTS = /\b(runtimes|release|database|backups|failures|drain|load-balancer|redis|galera-tls)$/;
+/** The slowest machine tests, slowest last. They start first, so that a stage doesn't end with one running alone. */
+const SLOW_MACHINE_TESTS = [
+  ...["redis", "server-drain", "shared-folders", "load-balancer", "drain", "release", "failures", "backups"],
+  ...["configured-release", "database", "runtimes", "galera-tls"],
+];
 
 function machineParts(prefix: string, folder: string): SuitePart[] {
-  const isSlow = ({ name }: SuitePart): number => Number(SLOW_MACHINE_TESTS.test(name));
-  return fileParts(prefix, folder).sort((a, b) => isSlow(b) - isSlow(a));
+  const rank = ({ name }: SuitePart): number => SLOW_MACHINE_TESTS.indexOf(name.slice(prefix.length));
+  return fileParts(prefix, folder).sort((a, b) => rank(b) - rank(a));
 }
 
 /** @param build the file that has built a dual-stack cluster */
