@@ -15,7 +15,7 @@ const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
 /** Services that are disabled at boot unless a test enables them, so that only a push starts them. */
 const DAEMONS = ["keepalived", "haproxy", "mariadb", "nftables", "garb", "cloud-init"];
 
-/** These generate nothing in a container, but would run on every `systemctl daemon-reload`. */
+/** The tests need none of these, and they would run on every `systemctl daemon-reload`. */
 const UNUSED_GENERATORS = [
   ...["cryptsetup", "debug", "getty", "gpt-auto", "hibernate-resume", "integritysetup"],
   ...["rc-local", "run", "system-update", "sysv", "veritysetup"],

@@ -7,7 +7,7 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { type Folder, temporaryFolder } from "../../../support/folder";
 
 const { scripts } = readNodeFiles();
-/** Writing all server scripts for each node would take most of the tests' time. */
+/** Each test writes these for every node, so the other server scripts are left out. */
 const NEEDED_SCRIPTS = Object.keys(scripts).filter((name) => /^(galera|common\.sh)/.test(name));
 export const UUID = "0e13acfc-e9be-11f1-9353-2bf8c9fdfd60";
 export const NODES = ["198.51.100.21", "198.51.100.22", "198.51.100.23"] as const;
