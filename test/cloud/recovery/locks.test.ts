@@ -17,7 +17,7 @@ const WAIT_FOR_PUSH = "until [ -e /var/lib/ha-cluster/incoming/list ]; do sleep 
 /** Kills a push's SSH session once the bundle has arrived. `[f]` keeps pgrep from matching this script itself. */
 const KILL_PUSH_SESSION = `set -e
 until p=$(pgrep -fo 'push.sh load-balancer [f]iles') && [ -s /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done
-until [ "$(cat /proc/$p/comm)" = sshd ]; do p=$(awk '{ print $4 }' /proc/$p/stat); done
+until grep -q ^sshd /proc/$p/comm; do p=$(awk '{ print $4 }' /proc/$p/stat); done
 kill -KILL $p`;
 
 describe("two `pulumi up`s on the same stack", () => {
