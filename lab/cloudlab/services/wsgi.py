@@ -1,5 +1,6 @@
 """Serves one OpenStack API on loopback: python -m cloudlab.services.wsgi MODULE PORT [THREADS]."""
 
+import gc
 import importlib
 import sys
 
@@ -7,6 +8,9 @@ import waitress
 
 
 def serve(application, port: int, threads: int) -> None:
+    # Each request builds thousands of ORM objects, so the default threshold of 700 keeps the collector busy.
+    gc.freeze()
+    gc.set_threshold(50_000)
     waitress.serve(application, host="127.0.0.1", port=port, threads=threads, channel_timeout=300, ident=None,
                    connection_limit=500)
 
