@@ -1,25 +1,17 @@
 import { join } from "node:path";
 import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
+import { CloudSession, resolveCloudAccess } from "../openstack/session";
 import { until } from "../poll";
+import { deleteCloudResources } from "./deleteCloudResources";
 import { ROOT } from "./paths";
 
 export const LAB_SCRIPT = join(ROOT, "lab", "lab.sh");
-
-/** The OpenStack resource types to clean up, in deletion order, and the names of the built-in resources to keep. */
-const RESOURCE_TYPES = ["server", "server group", "keypair", "port", "network", "security group"];
-const BUILT_IN_RESOURCE_NAMES = ["external", "default"];
-
-interface LabResource {
-  kind: string;
-  id: string;
-  name: string;
-}
 
 /** A client for one OpenStack project in the lab, the local cloud that tests and the demo run on. */
 export class Lab {
   /**
    * @param project the OpenStack project: `dev`, `test`, or one created by a test. {@link environment} supports only
-   * `dev` and `test`.
+   * `dev`, `test` and `admin`.
    */
   constructor(readonly project: string) {}
 
@@ -68,6 +60,22 @@ export class Lab {
     return execOrThrow(LAB_SCRIPT, ["fail", "--project", this.project, machine, action]);
   }
 
+  /** Logs in to the OpenStack APIs. Prefer this to the `openstack` client, which takes seconds to start. */
+  async openSession(): Promise<CloudSession> {
+    return CloudSession.open(resolveCloudAccess({}, await this.environment()));
+  }
+
+  /** Waits until cloud-init has finished on a new server. */
+  async waitForFirstBoot(machine: string): Promise<void> {
+    const script = "timeout 100 sh -c 'until [ -e /run/cloud-init/result.json ]; do sleep 0.2; done'";
+    await until(
+      `${machine} to boot`,
+      () => this.sshOrThrow(machine, script),
+      () => true,
+      { seconds: 120 },
+    );
+  }
+
   async queryOpenStack<T>(...args: string[]): Promise<T> {
     const text = await execOrThrow(LAB_SCRIPT, ["openstack", ...args, "-f", "json"], {
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
@@ -78,55 +86,21 @@ export class Lab {
   /**
    * Runs several OpenStack commands in one client session and returns their output. Starting the client takes longer
    * than most commands.
-   *
-   * @param complete whether to throw if any command fails
    */
-  async runOpenStackBatch(commands: readonly string[], { complete = true } = {}): Promise<string> {
+  async runOpenStackBatch(commands: readonly string[]): Promise<string> {
     const { stdout, stderr } = await exec(LAB_SCRIPT, ["openstack"], {
       input: `${commands.join("\n")}\n`,
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
     });
     // The interactive OpenStack client always exits with 1, so check stderr. Keep stdout out of the error, because it
     // contains the passwords of new servers.
-    if (complete && stderr.trim() !== "") throw new Error(`openstack: ${stderr.trim()}`);
+    if (stderr.trim() !== "") throw new Error(`openstack: ${stderr.trim()}`);
     return stdout;
   }
 
-  /**
-   * Deletes all resources of the OpenStack project except those named `external` or `default`. Throws if any remain.
-   *
-   * @param namePrefix delete the resources of all projects whose names start with this instead. Requires the admin
-   * project.
-   */
+  /** See {@link deleteCloudResources}. */
   async deleteResources(namePrefix?: string): Promise<void> {
-    let deleting: string[] = [];
-    await until(
-      `${namePrefix === undefined ? `the resources of project ${this.project}` : `the resources named ${namePrefix}*`} to be deleted`,
-      async () => {
-        const remaining = await this.listRemainingResources(deleting, namePrefix);
-        // Retry the deletions: a port that Nova is still detaching, and its network, cannot be deleted yet.
-        deleting = remaining.map(({ kind, id }) => `${kind} delete ${id}`);
-        return remaining;
-      },
-      (remaining) => remaining.length === 0,
-      { seconds: 120 },
-    );
-  }
-
-  /** Runs the OpenStack commands in `before`, ignoring failures, then lists the resources still to be deleted. */
-  private async listRemainingResources(before: readonly string[], namePrefix?: string): Promise<LabResource[]> {
-    const allProjectsFlag = (kind: string): string =>
-      namePrefix !== undefined && kind.startsWith("server") ? " --all-projects" : "";
-    const lists = RESOURCE_TYPES.map((kind) => `${kind} list${allProjectsFlag(kind)} --format json`);
-    const listed = await this.runOpenStackBatch([...before, ...lists], { complete: false });
-    const arrays = listed.split(/^(?=\[)/m).map((text) => JSON.parse(text) as { ID?: string; Name: string }[]);
-    if (arrays.length !== RESOURCE_TYPES.length)
-      throw new Error(`openstack listed only ${arrays.length} of ${RESOURCE_TYPES.length} resource types`);
-    return RESOURCE_TYPES.flatMap((kind, index) =>
-      arrays[index]!.map(({ ID, Name }) => ({ kind, id: ID ?? Name, name: Name })),
-    ).filter(({ name }) =>
-      namePrefix === undefined ? !BUILT_IN_RESOURCE_NAMES.includes(name) : name.startsWith(namePrefix),
-    );
+    await deleteCloudResources(await this.openSession(), namePrefix);
   }
 
   /** Runs an OpenStack command as the cloud administrator. */

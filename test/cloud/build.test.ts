@@ -6,7 +6,8 @@ import { tlsOptionsForUrl } from "../../harness/cluster";
 import { requestFromClient, requestFromLabHost } from "../../harness/http";
 import type { Stack } from "../../clients/pulumi/stack";
 import { CERTIFICATE } from "../support/specs";
-import { readStateResources } from "./harness/deployedResources";
+import { listNovaServers, readStateResources } from "./harness/deployedResources";
+import { createExternalPort, findPort } from "./harness/ports";
 import { CLIENT, cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support";
 import { temporaryFolder } from "../support/folder";
 
@@ -49,13 +50,9 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("one load balancer, one database and one application server in each zone", async () => {
-    const servers = await lab.queryOpenStack<{ Name: string; Status: string; "Availability Zone": string }[]>(
-      "server",
-      "list",
-      "--long",
-    );
+    const servers = await listNovaServers();
     assert.deepEqual(
-      servers.map((each) => `${each["Availability Zone"]} ${each.Name} ${each.Status}`).sort(),
+      servers.map((each) => `${each["OS-EXT-AZ:availability_zone"]} ${each.name} ${each.status}`).sort(),
       ["dc1", "dc2", "dc3"].flatMap((zone) =>
         ["app", "db", "lb"].map((role) => `${zone} test-${role}-${zone}${role === "app" ? "-1" : ""} ACTIVE`),
       ),
@@ -121,15 +118,9 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
 
   test("a Neutron port reserves each VIP, so no other port can use it", async () => {
     for (const { ipv4 } of Object.values(VIPS)) {
-      const { device_id: device, status } = await lab.queryOpenStack<{ device_id: string; status: string }>(
-        ...["port", "show", `test-vip-${ipv4}`],
-      );
+      const { device_id: device, status } = await findPort(`test-vip-${ipv4}`);
       assert.deepEqual([device, status], ["", "DOWN"]);
-      const other = ["port", "create", "--network", "external", "--fixed-ip", `ip-address=${ipv4}`, "other"];
-      await assert.rejects(
-        lab.runOpenStackCommand(...other),
-        /409|IpAddressAlreadyAllocated|already allocated|in use/i,
-      );
+      await assert.rejects(createExternalPort("other", ipv4), /HTTP 409: .*already allocated/);
     }
   });
 

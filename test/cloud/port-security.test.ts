@@ -3,6 +3,7 @@ import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
+import { setAllowedAddresses } from "./harness/ports";
 import { cluster, lab, openTestStack, stackFile, VIPS } from "./harness/support";
 import { temporaryFolder } from "../support/folder";
 
@@ -29,10 +30,7 @@ describe("Neutron port security", () => {
   test("a VIP is unreachable without its allowed address pair, and `up --refresh` restores the pair", async () => {
     assert.deepEqual([await status(HEALTH4), await status(HEALTH6)], [200, 200]);
     const kept = PAIRS.filter((pair) => pair !== VIPS.www.ipv6);
-    const pairs = kept.map((pair) => `--allowed-address ip-address=${pair}`).join(" ");
-    await lab.runOpenStackBatch(
-      cluster.loadBalancers.map((name) => `port set --no-allowed-address ${pairs} ${name}-external`),
-    );
+    for (const name of cluster.loadBalancers) await setAllowedAddresses(`${name}-external`, kept);
     await until(
       "the IPv6 VIP to become unreachable",
       () => status(HEALTH6),

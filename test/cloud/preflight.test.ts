@@ -12,6 +12,7 @@ import { Stack } from "../../clients/pulumi/stack";
 import type { HostFinding } from "../../program/hosts/findings";
 import { temporaryFolder } from "../support/folder";
 import { parseLostRuleDigests } from "../support/handwrittenConfigs";
+import { setAllowedAddresses } from "./harness/ports";
 import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support";
 
 /** Builds a configuration that treats this cluster's load balancers as existing hosts. */
@@ -62,28 +63,27 @@ describe("preflight", () => {
     return { code: result.code, findings: JSON.parse(result.stdout) as HostFinding[] };
   }
 
-  test("lists the database listener as lost, and reports nothing once that is accepted", async () => {
+  test("reports only that the database listener would be lost", async () => {
     const { code, findings } = await preflight();
     const digests = parseLostRuleDigests(findings.map(({ hint }) => hint).join("\n"));
     StackFile.read(file).set("machines.acceptLostRules", digests).write(file);
     assert.deepEqual([code, findings.length], [1, 1], JSON.stringify(findings));
     assert.ok(findings[0]!.what.includes(`frontend database-in: bind ${INTERNAL_VIP}:`), findings[0]!.what);
-    assert.deepEqual(await preflight(), { code: 0, findings: [] });
   });
 
-  test("reports a VIP blocked by port security, filtered VRRP and an unreachable backend", async () => {
+  test("reports a VIP blocked by port security, filtered VRRP and an unreachable backend, but no accepted loss", async () => {
     const [victim, other] = cluster.loadBalancers as [string, string];
     const [app] = cluster.appServers as [string];
-    const kept = Object.values(VIPS).flatMap((vip) => [vip.ipv4, vip.ipv6]);
-    const pairs = kept
-      .filter((address) => address !== VIPS.www.ipv6)
-      .flatMap((address) => ["--allowed-address", `ip-address=${address}`]);
+    const vips = Object.values(VIPS).flatMap((vip) => [vip.ipv4, vip.ipv6]);
     // A separate table, which is evaluated before the server's own rules.
     const filter = `table inet ha_cluster_test {
       chain input { type filter hook input priority -10; ip6 nexthdr 112 drop; }
     }`;
     try {
-      await lab.runOpenStackCommand("port", "set", "--no-allowed-address", ...pairs, `${victim}-external`);
+      await setAllowedAddresses(
+        `${victim}-external`,
+        vips.filter((address) => address !== VIPS.www.ipv6),
+      );
       await lab.sshWithInput(other, "nft -f -", filter);
       await lab.sshOrThrow(app, "systemctl stop app");
       const { code, findings } = await preflight();
@@ -95,12 +95,12 @@ describe("preflight", () => {
       );
       assert.match(said, new RegExp(`^${victim} VRRP does not reach ${other} on the external IPv6 network`, "m"));
       assert.match(said, new RegExp(`^${victim} cannot connect to the backend .*:8080$`, "m"));
+      assert.doesNotMatch(said, /database-in/);
       assert.ok(findings.every(({ level, hint }) => level === "problem" && hint !== ""));
     } finally {
       await lab.sshOrThrow(app, "systemctl start app");
       await lab.ssh(other, "nft delete table inet ha_cluster_test");
-      const restored = ["--allowed-address", `ip-address=${VIPS.www.ipv6}`];
-      await lab.runOpenStackCommand("port", "set", ...restored, `${victim}-external`);
+      await setAllowedAddresses(`${victim}-external`, vips);
     }
     await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
   });

@@ -3,9 +3,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
+import { Lab } from "../../clients/lab/lab";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { readStateResources, snapshotServers } from "./harness/deployedResources";
+import { createExternalPort, deletePort } from "./harness/ports";
 import { lab, openTestStack, stackFile } from "./harness/support";
 
 /** A dummy image whose metadata declares Debian 14. No server boots from it. */
@@ -18,7 +20,7 @@ describe("unsafe changes to a running cluster", () => {
   before(async () => {
     const content = join(folder.path, "image");
     writeFileSync(content, "no system\n");
-    await lab.runAsAdmin("image", "delete", DEBIAN_14_IMAGE).catch(() => undefined);
+    await deleteImage();
     const release = ["--property", "os_distro=debian", "--property", "os_version=14"];
     await lab.runAsAdmin(
       "image",
@@ -34,70 +36,48 @@ describe("unsafe changes to a running cluster", () => {
   });
   after(async () => {
     folder.remove();
-    await lab.runAsAdmin("image", "delete", DEBIAN_14_IMAGE);
+    await deleteImage();
   });
 
-  for (const [what, change, expected] of [
-    [
-      "changing the customer name",
-      (file: StackFile) => file.set("customer", "acme"),
-      [/ha-cluster:customer\n\s+the cluster was created as test\. Renaming it to acme would replace all server groups/],
-    ],
-    [
-      "renaming a datacenter",
-      (file: StackFile) => file.set("datacenters", { dc1: {}, dc2: {}, ams: { availabilityZone: "dc3" } }),
-      [/ha-cluster:datacenters\.ams\n\s+is new, while `dc3` would be deleted in the same run/],
-    ],
-    [
-      "swapped zones, a smaller disk, a different Debian release and a missing image",
-      (file: StackFile) =>
-        file
-          .set("datacenters", { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} })
-          .set("database.flavor", "m1.tiny")
-          .set("database.image", DEBIAN_14_IMAGE)
-          .set("appServers.app.image", "debian-99")
-          .set("mayReplace", ["db-dc1", "app-dc1-1"]),
+  test("`up` refuses another customer name, a renamed datacenter and another root secret, and changes nothing", async () => {
+    const changed = async (): Promise<Stack> => {
+      const stack = await stackOf(
+        stackFile()
+          .set("customer", "acme")
+          .set("datacenters", { dc1: {}, dc2: {}, ams: { availabilityZone: "dc3" } }),
+      );
+      const set = ["config", "set", "--secret", "ha-cluster:rootSecret", ...stackArguments(stack)];
+      await stack.runOrThrow(set, { input: "another root secret of the tests, also 32 long" });
+      return stack;
+    };
+    await assertRefused(changed, [
+      /ha-cluster:customer\n\s+the cluster was created as test\. Renaming it to acme would replace all server groups/,
+      /ha-cluster:datacenters\.ams\n\s+is new, while `dc3` would be deleted in the same run/,
+      /ha-cluster:rootSecret\n\s+is not the root secret of this cluster/,
+    ]);
+  });
+
+  test("`up` refuses swapped zones, a smaller disk, unsuitable images and a taken VIP, and changes nothing", async (t) => {
+    const address = "203.0.113.246";
+    await createExternalPort("somebody", address);
+    t.after(() => deletePort("somebody"));
+    const file = stackFile()
+      .set("datacenters", { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} })
+      .set("database.flavor", "m1.tiny")
+      .set("database.image", DEBIAN_14_IMAGE)
+      .set("appServers.app.image", "debian-99")
+      .set("mayReplace", ["db-dc1", "app-dc1-1"])
+      .set("vips.third", { ipv4: address });
+    await assertRefused(
+      () => stackOf(file),
       [
         /ha-cluster:datacenters\.dc1\.availabilityZone\n\s+is dc2, but test-\S+-dc1(-1)? runs in dc1: it would have to be deleted/,
         /ha-cluster:database\.flavor\n\s+m1\.tiny has a disk of 1 GiB, but test-db-dc\d has 10 GiB/,
         /ha-cluster:database\.image\n\s+ha-cluster-test-debian-14 is debian 14, but test-db-dc\d runs a different release/,
         /ha-cluster:appServers\.app\.image\n\s+image debian-99 was not found in this cloud/,
+        /ha-cluster:vips\.third\.ipv4\n\s+203\.0\.113\.246 is taken by port somebody \(\S+\), which is not attached to a server\n\s+→ .*`openstack port delete \S+`/,
       ],
-    ],
-  ] as const) {
-    test(`${what}: \`up\` refuses and changes nothing`, () =>
-      assertRefused(() => stackOf(change(stackFile())), expected));
-  }
-
-  test("changing the root secret: `up` refuses and changes nothing", async () => {
-    const changed = async (): Promise<Stack> => {
-      const stack = await stackOf(stackFile());
-      const set = ["config", "set", "--secret", "ha-cluster:rootSecret", ...stackArguments(stack)];
-      await stack.runOrThrow(set, { input: "another root secret of the tests, also 32 long" });
-      return stack;
-    };
-    await assertRefused(changed, [/ha-cluster:rootSecret\n\s+is not the root secret of this cluster/]);
-  });
-
-  test("a VIP that another port uses: `up` names the port and changes nothing", async () => {
-    const address = "203.0.113.246";
-    await lab.runOpenStackCommand(
-      "port",
-      "create",
-      "--network",
-      "external",
-      "--fixed-ip",
-      `ip-address=${address}`,
-      "somebody",
     );
-    try {
-      const file = stackFile().set("vips.third", { ipv4: address });
-      const expected =
-        /ha-cluster:vips\.third\.ipv4\n\s+203\.0\.113\.246 is taken by port somebody \(\S+\), which is not attached to a server\n\s+→ .*`openstack port delete \S+`/;
-      await assertRefused(() => stackOf(file), [expected]);
-    } finally {
-      await lab.runOpenStackCommand("port", "delete", "somebody");
-    }
   });
 
   /** Asserts that `up` refuses a change. All stacks here share one stack file, so `changed` must be called last. */
@@ -121,6 +101,12 @@ describe("unsafe changes to a running cluster", () => {
     assert.deepEqual(await snapshotServers(), cloud);
   });
 });
+
+async function deleteImage(): Promise<void> {
+  const admin = await new Lab("admin").openSession();
+  const { images } = await admin.read<{ images: { id: string }[] }>("image", `v2/images?name=${DEBIAN_14_IMAGE}`);
+  for (const { id } of images) await admin.call("image", `v2/images/${id}`, "DELETE");
+}
 
 function stackArguments({ options }: Stack): string[] {
   return ["--stack", options.name, ...(options.configFile === undefined ? [] : ["--config-file", options.configFile])];

@@ -67,15 +67,13 @@ describe("confidentiality of secrets", () => {
     assertNoSecretIn(await stack.runOrThrow(["stack", "export", "--stack", "test"]), "the state");
   });
 
-  test("stack outputs and previews contain no secret", async () => {
+  test("stack outputs contain no secret", async () => {
     assertNoSecretIn(JSON.stringify(await stack.outputs()), "the outputs");
-    // The preview of a changed stack handles both the deployed and the planned secrets, and must show none.
-    const other = await openTestStack(stackFile().set("customer", "other").set("clusterName", "test"), folder.path);
-    assertNoSecretIn(await previewOf(other), "the preview");
   });
 
-  test("a preview shows the name of a new secret variable, but not its value", async () => {
-    const other = await openTestStack(stackFile(), folder.path);
+  test("a preview contains no secret, and shows only the name of a new secret variable", async () => {
+    // The preview of a renamed stack handles both the deployed and the planned secrets.
+    const other = await openTestStack(stackFile().set("customer", "other").set("clusterName", "test"), folder.path);
     const [file, path] = [other.options.configFile!, "appServers.app.secrets.PROBE"];
     await other.runOrThrow([
       "config",
@@ -92,6 +90,7 @@ describe("confidentiality of secrets", () => {
     const shown = await previewOf(other);
     assert.match(shown, /appServers\.app\.secrets: PROBE is new; its applications restart/);
     assert.ok(!shown.includes("not-to-be-shown"));
+    assertNoSecretIn(shown, "the preview");
   });
 
   test("no server has a secret in a group- or world-readable file, the journal or the process list", async () => {

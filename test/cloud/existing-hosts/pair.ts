@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { CERTIFICATE, PRIVATE_KEY, waitForBoot } from "../harness/existing/hosts";
+import { CERTIFICATE, PRIVATE_KEY } from "../harness/existing/hosts";
 import { lab, VIPS } from "../harness/support";
 
 /*
@@ -110,7 +110,7 @@ export async function createPair(publicKeyFile: string): Promise<void> {
 }
 
 async function configureHost(name: string, index: number): Promise<void> {
-  await waitForBoot(name);
+  await lab.waitForFirstBoot(name);
   const files = {
     "/etc/haproxy/haproxy.cfg": HAPROXY_CONFIG,
     "/etc/haproxy/denied.lst": "/private\n",

@@ -1,4 +1,3 @@
-import { until } from "../../../clients/poll";
 import { lab } from "./support";
 
 const name = "backup-host";
@@ -16,8 +15,7 @@ export async function createBackupHost(): Promise<{ keys: Record<string, string>
     `port create --network external --fixed-ip subnet=external-ipv4,ip-address=${address} --security-group ${name} ${name}`,
     `server create --image debian-12 --flavor m1.tiny --availability-zone dc1 --port ${name} ${name}`,
   ]);
-  const readBootStatus = () => lab.ssh(name, "cloud-init status");
-  await until("the backup host to boot", readBootStatus, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
+  await lab.waitForFirstBoot(name);
   // The setup from docs/backups.md.
   const privateKey = await lab.sshOrThrow(
     name,

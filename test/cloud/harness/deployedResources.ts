@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import type { Stack } from "../../../clients/pulumi/stack";
-import { resolveCloudAccess, CloudSession } from "../../../clients/openstack/session";
 import { lab } from "./support";
 
 export interface ExportedResource {
@@ -23,13 +22,12 @@ interface Server {
   id: string;
   name: string;
   status: string;
+  "OS-EXT-AZ:availability_zone": string;
   addresses: Record<string, { addr: string }[]>;
 }
 
-/** Lists the test project's servers through the Nova API, because the openstack client takes seconds to start. */
 export async function listNovaServers(): Promise<Server[]> {
-  const session = await CloudSession.open(resolveCloudAccess({}, await lab.environment()));
-  return (await session.read<Record<"servers", Server[]>>("compute", "servers/detail")).servers;
+  return (await (await lab.openSession()).read<Record<"servers", Server[]>>("compute", "servers/detail")).servers;
 }
 
 /** Maps each server name to `ID NETWORK=ADDRESS,ADDRESS …`, to detect recreated servers and changed addresses. */

@@ -16,6 +16,6 @@ export function testDestroy({ hasBackupHost = true } = {}): void {
     if (hasBackupHost) await deleteBackupHost();
     assert.deepEqual([...(await readStateResources(stack)).keys()], []);
     await assertStateMatchesCloud(stack);
-    assert.deepEqual(await lab.queryOpenStack("keypair", "list"), []);
+    assert.deepEqual(await (await lab.openSession()).read("compute", "os-keypairs"), { keypairs: [] });
   });
 }

@@ -96,7 +96,7 @@ function listCreateCommands(publicKeyFile: string): string[] {
 /** Creates and configures the hosts, with a static web server as each backend. Returns when the VIP responds. */
 export async function createHosts(publicKeyFile: string): Promise<void> {
   await lab.runOpenStackBatch(listCreateCommands(publicKeyFile));
-  await Promise.all([...HOSTS.map(configureHost), waitForBoot(APP_HOST.name)]);
+  await Promise.all([...HOSTS.map(configureHost), lab.waitForFirstBoot(APP_HOST.name)]);
   await until(
     `the manually configured cluster to respond at ${VIP.ipv4}`,
     () => lab.runInClientNamespace("curl", "--silent", "--fail", "--max-time", "2", `http://${VIP.ipv4}/`),
@@ -105,17 +105,8 @@ export async function createHosts(publicKeyFile: string): Promise<void> {
   await waitForVipHolder(VIP.ipv4, INTERNAL_VIP);
 }
 
-export async function waitForBoot(name: string): Promise<void> {
-  await until(
-    `${name} to have booted`,
-    () => lab.ssh(name, "cloud-init status"),
-    ({ stdout }) => stdout.includes("done"),
-    { seconds: 90 },
-  );
-}
-
 async function configureHost({ name, internal }: Host): Promise<void> {
-  await waitForBoot(name);
+  await lab.waitForFirstBoot(name);
   const write = (path: string, owner: string, mode: string, text: string): string =>
     `mkdir -p ${path.replace(/\/[^/]*$/, "")}; cat >${path} <<'END OF FILE'\n${text}END OF FILE\nchown ${owner} ${path}; chmod ${mode} ${path}\n`;
   const script = [
@@ -138,10 +129,13 @@ export function snapshotHosts(): Promise<string[]> {
 }
 
 /** Lists the project's cloud resources as text, for a later comparison. */
-export function snapshotCloud(): Promise<string> {
-  return lab.runOpenStackBatch(
-    ["server", "port", "network", "security group", "keypair"].map((kind) => `${kind} list`),
-  );
+export async function snapshotCloud(): Promise<string> {
+  const session = await lab.openSession();
+  const lists = await Promise.all([
+    ...["servers", "os-keypairs"].map((path) => session.read("compute", path)),
+    ...["ports", "networks", "security-groups"].map((path) => session.read("network", `v2.0/${path}`)),
+  ]);
+  return JSON.stringify(lists, null, 1);
 }
 
 /** Waits until exactly one host holds all these addresses, and returns its name. */
