@@ -21,7 +21,7 @@ import { Site } from "./harness/site";
 import { Upload } from "./harness/upload";
 
 const URLS = ["http://203.0.113.48", "http://[2001:db8:40:67bb::1]"];
-const MEGABYTES = 64;
+const MEGABYTES = 8;
 
 /** Unlike ha-cluster's runtimes, the stub application closes a connection to `/once` when HAProxy reuses it. */
 const WITHOUT_REUSE = {

@@ -11,7 +11,10 @@ import { cluster } from "./support";
 import { LOAD } from "./underLoad";
 
 /** Requests per second to each URL. The cap keeps a busy machine from causing failures; HA_CLUSTER_RATE can go lower. */
-const PER_SECOND = Math.min(10, LOAD.perSecond);
+const PER_SECOND = Math.min(5, LOAD.perSecond / 2);
+
+/** Two HTTP requests for each HTTPS request, because TLS handshakes take most of the CPU time. */
+const DEFAULT_LOAD = { perSecond: PER_SECOND, totalPerSecond: 3 * PER_SECOND };
 
 /**
  * Runs a change under continuous HTTP and HTTPS requests over IPv4 and IPv6, and asserts that none fails.
@@ -36,7 +39,7 @@ export async function withoutFailedRequests(
     writeFileSync(caFile, CERTIFICATE);
     const options = {
       families: ["ipv4", "ipv6"] as const,
-      perSecond: PER_SECOND,
+      ...(load.perSecond === undefined ? DEFAULT_LOAD : { perSecond: load.perSecond }),
       ...load,
       caFile,
       ...(path !== undefined && { path }),

@@ -11,7 +11,6 @@ import type { ClusterStatus } from "../../../operations/status/status";
 import { createBackupHost } from "../harness/backupHost";
 import { snapshotServers } from "../harness/deployedResources";
 import { cluster, runCliOrFail, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
-import { LOAD } from "../harness/underLoad";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { checkOutRelease } from "./checkOutRelease";
 import { readSecretChecksums } from "./readSecretChecksums";
@@ -94,7 +93,7 @@ export function testUpgradeFrom(release: string, summary: RegExp): void {
       // This saves a run before `destroy`. The first release tests instead that the upgraded cluster is protected.
       if (!isFirstRelease) stack = await openTestStack(file.set("mayDestroy", STACK_NAME), folder);
       // Each request to `/` writes a row.
-      await withoutFailedRequests(t, () => stack.up(), { ...LOAD, ...(!isFirstRelease && { path: "/" }) });
+      await withoutFailedRequests(t, () => stack.up(), isFirstRelease ? {} : { path: "/" });
       assert.deepEqual(await snapshotServers(), built);
       assert.equal(await requestRow(token), 200);
       await stack.up(["--expect-no-changes"]);

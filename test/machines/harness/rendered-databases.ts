@@ -184,7 +184,7 @@ export class TestDatabaseCluster {
     };
     const isHealthy = (output: string[]): boolean =>
       output.length === count && output.every((each) => names.includes(each));
-    const up = await until("one writer and healthy peers", observe, isHealthy, { seconds: 120, intervalMs: 500 });
+    const up = await until("one writer and healthy peers", observe, isHealthy, { seconds: 120, intervalMs: 1000 });
     const recorded = await this.balancer.output(buildShowDatabaseWriterCommand(databaseBackendOf(this)));
     return names.indexOf(up.includes(recorded) ? recorded : up[0]!);
   }

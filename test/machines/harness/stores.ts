@@ -142,7 +142,7 @@ export class StoreServers {
       lines.every((each) => names.includes(each));
     const [first] = await until("all servers to be healthy, and HAProxy to report it", observe, isHealthy, {
       seconds: 180,
-      intervalMs: 500,
+      intervalMs: 1000,
     });
     return names.indexOf(first!);
   }
