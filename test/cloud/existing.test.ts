@@ -31,7 +31,7 @@ describe("taking over existing hosts", () => {
   /** The times at which the VIPs moved. */
   const moves = new Set<number>();
   let originalHosts: string[];
-  let cloud: string;
+  let cloud: string[];
   /** All output of Pulumi and preflight, which the last test searches for secrets. */
   let printed = "";
 
@@ -242,7 +242,7 @@ describe("taking over existing hosts", () => {
     await pulumiOrFail(stack.ipv6, ...destroy);
     await theirs.waitForVipHolder(VIP.ipv4, INTERNAL_VIP);
     assert.deepEqual(await theirs.snapshotHosts(), originalHosts);
-    assert.equal(await theirs.snapshotCloud(), cloud);
+    assert.deepEqual(await theirs.snapshotCloud(), cloud);
   });
 
   test("throughout these tests, IPv4 requests failed only by a reset while the VIP moved", async (t) => {

@@ -27,7 +27,8 @@ export function assertOnlyVipMoveResets(attempts: readonly RequestAttempt[], mov
   const during = [...moves].filter((moment) => moment > attempts[0]!.at);
   assert.notEqual(during.length, 0, "the VIP must have moved during the measurement");
   const cut = attempts.filter((attempt) => wasResetByVipMove(attempt, during));
-  assert.deepEqual(groupFailures(attempts.filter((attempt) => !cut.includes(attempt))), []);
+  const unexplained = groupFailures(attempts.filter((attempt) => !cut.includes(attempt)));
+  assert.deepEqual(unexplained, [], `the VIP moved at ${during.join(", ")}: ${JSON.stringify(unexplained)}`);
   assert.ok(cut.length <= MAX_RESETS, JSON.stringify(groupFailures(cut)));
   return cut.length;
 }

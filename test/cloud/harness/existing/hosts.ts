@@ -128,14 +128,17 @@ export function snapshotHosts(): Promise<string[]> {
   );
 }
 
-/** Lists the project's cloud resources as text, for a later comparison. */
-export async function snapshotCloud(): Promise<string> {
+/** Lists the project's cloud resources, for a later comparison. */
+export async function snapshotCloud(): Promise<string[]> {
   const session = await lab.openSession();
   const lists = await Promise.all([
-    ...["servers", "os-keypairs"].map((path) => session.read("compute", path)),
-    ...["ports", "networks", "security-groups"].map((path) => session.read("network", `v2.0/${path}`)),
+    ...["servers", "os-keypairs"].map((path) => session.read<object>("compute", path)),
+    ...["ports", "networks", "security-groups"].map((path) => session.read<object>("network", `v2.0/${path}`)),
   ]);
-  return JSON.stringify(lists, null, 1);
+  const fields = ["id", "keypair", "name", "status", "device_id", "fixed_ips", "ip_address"];
+  return lists
+    .flatMap((list) => (Object.values(list)[0] as object[]).map((each) => JSON.stringify(each, fields)))
+    .sort();
 }
 
 /** Waits until exactly one host holds all these addresses, and returns its name. */
