@@ -104,7 +104,8 @@ export function defaultSuite(): Suite {
 /** The slowest machine tests, slowest last. They start first, so that a stage doesn't end with one running alone. */
 const SLOW_MACHINE_TESTS = [
   ...["redis", "server-drain", "shared-folders", "load-balancer", "drain", "release", "failures", "backups"],
-  ...["configured-release", "database", "runtimes", "galera-tls"],
+  ...["configured-release", "database", "runtimes", "galera-tls", "postgresql", "redis-faults", "jobs"],
+  ...["galera-point-in-time", "postgresql-point-in-time"],
 ];
 
 function machineParts(prefix: string, folder: string): SuitePart[] {
@@ -123,10 +124,11 @@ function integrationStages(build: string): Suite {
     { name: "lab: unit", command: ["lab/test.sh", "unit"], count: "pytest" },
   ];
   return [
-    [{ parts: onCluster("port-security", "secrets", "preflight", "refusals") }],
     [
       inBackground([...tools, ...fileParts("pulumi: ", "daemons/pulumi")]),
-      { parts: onCluster("database-restart", "rollouts", "verify") },
+      {
+        parts: onCluster("port-security", "secrets", "preflight", "refusals", "database-restart", "rollouts", "verify"),
+      },
     ],
     // `existing` leaves a core idle, which is enough for tests of application servers.
     [
