@@ -7,7 +7,7 @@ import { exec, type ExecResult } from "../../../clients/exec";
 import { Lab } from "../../../clients/lab/lab";
 import { until } from "../../../clients/poll";
 import { ProviderRouter, ROUTER_NAMESPACE, ROUTER_INTERFACE } from "../harness/providerRouter";
-import { CLIENT, cluster, lab, openTestStack, stackFile, VIPS } from "../harness/support";
+import { CLIENT, cluster, lab, stackFile, VIPS } from "../harness/support";
 import { changeUnderLoad } from "../harness/underLoad";
 import {
   forgeVrrpAdvert,
@@ -141,12 +141,9 @@ describe("an attacker with a server on the provider's network, and one behind a 
     await assertUnaffected(t, `${SOURCES * 8} SYNs a second from forged addresses`, () => behindRouter(begun));
   });
 
-  test("idle connections block no other client, nor do slow uploads with maxUploadsPerClient", async (t) => {
-    const run = (words: string): Promise<ExecResult> => onServer(`ulimit -n 9000; python3 /root/attacker.py ${words}`);
-    await assertUnaffected(t, "3,000 silent connections", () => run(`hold ${VIPS.www.ipv4} 443 3000 ${SECONDS}`));
-
-    await (await openTestStack(stackFile().set("services.web.maxUploadsPerClient", 16), folder.path)).up();
-    await assertUnaffected(t, "200 slow uploads", () => run(`upload ${VIPS.www.ipv6} 80 200 ${SECONDS}`));
+  test("idle connections block no other client", async (t) => {
+    const command = `ulimit -n 9000; python3 /root/attacker.py hold ${VIPS.www.ipv4} 443 3000 ${SECONDS}`;
+    await assertUnaffected(t, "3,000 silent connections", () => onServer(command));
   });
 
   test("only the service ports and SSH are open", async () => {

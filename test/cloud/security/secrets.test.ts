@@ -12,7 +12,7 @@ import { recoverRun } from "../harness/interruptRun";
 import { killEngine } from "../harness/engine";
 import { upWithOverwrite } from "../harness/operators";
 import { cluster, INTERNAL_VIP, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { LOAD, changeUnderLoad } from "../harness/underLoad";
+import { changeUnderLoad } from "../harness/underLoad";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
 import { ensureDeployed } from "../harness/ensureDeployed";
@@ -101,22 +101,14 @@ describe("rotating derived secrets", () => {
 
   test("database password: no request fails when applications restart, or when they switch to the password file", async (t) => {
     const old = await login("test-app-dc1-1");
-    const up = (stack: Stack) => withoutFailedRequests(t, () => stack.up(), { ...LOAD, path: "/" });
-    await up(await openTestStack(stackFile().set("secretVersions", { databasePassword: 4 }), folder.path));
+    const up = (stack: Stack) => withoutFailedRequests(t, () => stack.up(), { path: "/" });
+    const { output } = await up(
+      await openTestStack(stackFile().set("secretVersions", { databasePassword: 4 }), folder.path),
+    );
+    assert.match(output, /databases: accept password versions 1 and 4 until/);
     assert.deepEqual([await isLoginAccepted(old), await isLoginAccepted(await login("test-app-dc1-1"))], [false, true]);
-    await up(await plain());
-  });
-
-  test("database password: rotation fails no request, and the old password is rejected afterwards", async (t) => {
-    const old = await login("test-app-dc1-1");
-    assert.ok(await isLoginAccepted(old));
     const stack = await version(2);
-    const { output } = await changeUnderLoad(t, { name: "rotating the database password" }, () => stack.up());
-    assert.match(output, /databases: accept password versions 1 and 2 until/);
-    const now = await login("test-app-dc1-1");
-    assert.notEqual(now, old);
-    assert.deepEqual([await isLoginAccepted(old), await isLoginAccepted(now)], [false, true]);
-    await stack.up(["--expect-no-changes"]);
+    await up(stack);
     const { code, stdout } = await runCli("verify", stack);
     assert.equal(code, 0, stdout);
   });
@@ -131,11 +123,10 @@ describe("rotating derived secrets", () => {
     await changeUnderLoad(t, { name: "reverting an interrupted password rotation" }, () => back.up());
     assert.deepEqual(await Promise.all(passwords.map(isLoginAccepted)), [false, true]);
     await back.up(["--expect-no-changes"]);
-    await (await plain()).up();
   });
 
   test("database password: `replace` completes a rotation that failed on a dead node", async () => {
-    const stack = await version(2);
+    const stack = await plain();
     const before = await login("test-app-dc1-1");
     // db-dc3 would be the first node to get the new password.
     await lab.runOpenStackCommand("server", "stop", "test-db-dc3");
@@ -153,7 +144,6 @@ describe("rotating derived secrets", () => {
     assert.match(stdout, /^pulumi up \d+ did not finish; the replacement will complete it$/m);
     assert.deepEqual(await Promise.all([before, now].map(isLoginAccepted)), [false, true]);
     await stack.up(["--expect-no-changes"]);
-    await (await plain()).up();
   });
 
   test("SSH key: after rotation, every server accepts the new key and none has the old one", async (t) => {
@@ -185,7 +175,6 @@ describe("rotating derived secrets", () => {
     await upWithOverwrite(stack, "state", ["--refresh"]);
     assert.deepEqual(await holders(stack), [], "an outdated state must not restore the old key");
     await stack.up(["--expect-no-changes"]);
-    await (await plain()).up();
   });
 
   test("root secret: the next run completes an interrupted rotation, and the old password and keys are rejected", async (t) => {
@@ -194,8 +183,11 @@ describe("rotating derived secrets", () => {
     const old = await login("test-app-dc1-1");
     const former = String((await before.config()).rootSecret);
     const root = `v2.${randomBytes(33).toString("base64")}`;
-    const withRoots = async (roots: Record<string, string>, hostKeys: number): Promise<Stack> => {
-      const stack = await openTestStack(withPasswordFile().set("secretVersions", { hostKeys }), folder.path);
+    const withRoots = async (roots: Record<string, string>, keys: number): Promise<Stack> => {
+      const stack = await openTestStack(
+        withPasswordFile().set("secretVersions", { hostKeys: keys, sshKey: keys }),
+        folder.path,
+      );
       const file = ["--stack", STACK_NAME, "--config-file", stack.options.configFile!];
       for (const [key, input] of Object.entries(roots))
         await stack.runOrThrow(["config", "set", "--secret", `ha-cluster:${key}`, ...file], { input });

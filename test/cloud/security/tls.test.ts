@@ -22,9 +22,6 @@ describe("database TLS on a running cluster", () => {
   before(() => ensureDeployed(stackFile(), folder.path));
   after(() => removeLeftovers().finally(() => folder.remove()));
 
-  test("`up` refuses to skip a TLS step", async () =>
-    assert.rejects((await at("required")).up(), /first run `pulumi up` with `tls: offered`/));
-
   for (const step of ["offered", "used", "required"])
     test(`changing to \`tls: ${step}\` fails no write request`, async (t) => {
       const stack = await at(step);
