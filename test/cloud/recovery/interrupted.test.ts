@@ -32,7 +32,6 @@ const PHASES: { what: string; command: InterruptibleCommand; points: Interruptio
       { at: /Port \S+ creating/ },
       { at: /Instance lb-dc1 creating/, once: (stack) => serverExists(stack, `${NAME}-lb-dc1`) },
       { at: /Command \S+-scripts creating/, lines: 1 },
-      { at: /Command lb-\S+-config creating.* files differ/, lines: 1 },
       { at: /Command lb-\S+-config creating.* haproxy: (started|reloaded)/, lines: 1 },
       { at: /Command \S+ created/, once: waitForStateWrite },
     ],

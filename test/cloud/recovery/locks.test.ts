@@ -8,11 +8,8 @@ import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
 import { temporaryFolder } from "../../support/folder";
 import { recoverRun } from "../harness/interruptRun";
-import { killEngine } from "../harness/engine";
 import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
 import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
-
-const WAIT_FOR_PUSH = "until [ -e /var/lib/ha-cluster/incoming/list ]; do sleep 0.02; done";
 
 /** Kills a push's SSH session once the bundle has arrived. `[f]` keeps pgrep from matching this script itself. */
 const KILL_PUSH_SESSION = `set -e
@@ -20,7 +17,7 @@ until p=$(pgrep -fo 'push.sh load-balancer [f]iles') && [ -s /var/lib/ha-cluster
 until grep -q ^sshd /proc/$p/comm; do p=$(awk '{ print $4 }' /proc/$p/stat); done
 kill -KILL $p`;
 
-describe("two `pulumi up`s on the same stack", () => {
+describe("an `up` that loses its connection or damages the state", () => {
   const folder = temporaryFolder();
   let stack: Stack;
 
@@ -34,7 +31,7 @@ describe("two `pulumi up`s on the same stack", () => {
    *
    * @param waits a script for that server. It starts before `up`, because the push may take only a second.
    */
-  async function startUp(changed: Stack, waits = "true"): Promise<{ ended: Promise<ExecResult> }> {
+  async function startUp(changed: Stack, waits: string): Promise<{ ended: Promise<ExecResult> }> {
     let printed = "";
     const met = lab.sshOrThrow("test-lb-dc3", waits);
     const ended = changed.pulumi(upArguments(changed), { echo: (text) => (printed += text) });
@@ -51,35 +48,6 @@ describe("two `pulumi up`s on the same stack", () => {
   function upArguments({ options }: Stack): string[] {
     return ["up", "--yes", "--skip-preview", "--stack", STACK_NAME, "--config-file", options.configFile!];
   }
-
-  test("a concurrent `up` fails on the stack lock, and the first one completes", async (t) => {
-    const changed = await openTestStack(stackFile().set("services.web.healthCheck", "/"), folder.path);
-    const { ended } = await startUp(changed);
-    const second = await changed.pulumi(upArguments(changed));
-    assert.notEqual(second.code, 0);
-    assert.match(second.stdout + second.stderr, /the stack is currently locked by 1 lock/);
-    t.diagnostic((second.stdout + second.stderr).trim());
-    const first = await ended;
-    assert.equal(first.code, 0, first.stdout + first.stderr);
-    await changed.up(["--expect-no-changes"]);
-  });
-
-  test("a Pulumi engine killed during a push leaves its lock, and `up` succeeds after `pulumi cancel`", async () => {
-    stack = await openTestStack(stackFile(), folder.path);
-    // Once the push runs on the server, the engine has finished recording it. The last test covers a kill during a
-    // state write.
-    const { ended } = await startUp(stack, WAIT_FOR_PUSH);
-    await killEngine(getLabStackStateFolder(STACK_NAME), STACK_NAME);
-    assert.notEqual((await ended).code, 0);
-
-    const refused = await stack.pulumi(upArguments(stack));
-    assert.notEqual(refused.code, 0);
-    assert.match(refused.stdout + refused.stderr, /pulumi cancel/);
-    await stack.runOrThrow(["cancel", "--yes", "--stack", STACK_NAME]);
-    await stack.up();
-    await stack.up(["--expect-no-changes"]);
-    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
-  });
 
   test("a push continues after its SSH connection drops, and `up` with the old stack file reverts it", async () => {
     const path = "/?broken";

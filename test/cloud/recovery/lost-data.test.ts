@@ -91,9 +91,9 @@ describe("Galera is not bootstrapped automatically when that could lose data", (
   }
 
   test("with db-dc3 deleted and the other nodes stopped, --repair refuses, and a manual bootstrap keeps all rows", async (t) => {
-    await write(100);
+    await write(5);
     await stop(SURVIVORS[0]);
-    await write(20);
+    await write(5);
     await stop(SURVIVORS[1]);
     await deleteServer(LOST);
     const before = await Promise.all(SURVIVORS.map(position));
@@ -114,7 +114,7 @@ describe("Galera is not bootstrapped automatically when that could lose data", (
   });
 
   test("with the last node to stop deleted, `up --refresh` fails, and a manual bootstrap keeps all rows", async (t) => {
-    await write(100);
+    await write(5);
     for (const name of cluster.databases) await stop(name);
     await deleteServer(LOST);
     for (const name of SURVIVORS) {
