@@ -30,9 +30,11 @@ test("a waiting database client without a timeout gets an error after its load b
     // Power off the load balancer first. Otherwise it would close the connection when the database dies.
     await lab.setServerPower(active, "off");
     await lose();
+    const isError = (output: string): boolean => output.includes("ERROR");
     assert.match(
-      await until("the client to report an error", () => client("cat /run/waiting"), Boolean, { seconds: 150 }),
-      /Lost connection/,
+      await until("the client to report an error", () => client("cat /run/waiting"), isError, { seconds: 150 }),
+      // MariaDB 11 uses TLS by default, and then reports a broken connection as a TLS error.
+      /Lost connection|TLS\/SSL error/,
     );
   });
 });

@@ -3,7 +3,6 @@ import { after, afterEach, before, describe, test } from "node:test";
 import { runDrill, drillWriter } from "../harness/runDrill";
 import { cluster, lab, openTestStack, stackFile } from "../harness/support";
 import { temporaryFolder } from "../../support/folder";
-import { writerFaults } from "../../../operations/faults/writer";
 import { ensureDeployed } from "../harness/ensureDeployed";
 
 describe("a drill of the database's writer", () => {
@@ -16,9 +15,9 @@ describe("a drill of the database's writer", () => {
   afterEach(async () => assert.doesNotMatch(await sql("SET wsrep_sync_wait = 15; SHOW TABLES"), /drill/));
   after(() => folder.remove());
 
-  for (const { name } of writerFaults)
-    test(`${name}: writes resume while the fault lasts, and none is lost`, async (t) =>
-      drillWriter(t, await opened(), "database", name));
+  // The next test kills the writer, and the PostgreSQL area cuts it off.
+  test("writes resume while the writer is stopped, and none is lost", async (t) =>
+    drillWriter(t, await opened(), "database", "writer-stopped"));
 
   test("the drill fails if an acknowledged write is missing", async () => {
     let deleted: Promise<string> | undefined;

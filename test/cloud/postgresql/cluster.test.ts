@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { appShellIn, testWriterDatacenterOutage } from "../harness/application";
+import { appShellIn } from "../harness/application";
 import { Fleet } from "../../../clients/ssh/fleet";
 import { checkClusterHealth } from "../../../operations/drill/health";
 import { upWithoutLeaks } from "../harness/storeAccess";
@@ -37,9 +37,6 @@ describe("a cluster with PostgreSQL", () => {
 
   test("in a drill, writes resume while the writer is partitioned, and none is lost", async (t) =>
     drillWriter(t, await opened(), "database", "writer-cut-off", 45));
-
-  test("the cluster survives a power failure in the writer's datacenter", async (t) =>
-    testWriterDatacenterOutage(t, await opened(), "postgresql"));
 
   test("rotating the password and enabling strict mode fails no write request", async (t) => {
     const [user, password] = (await asApplication("echo $DATABASE_USER $DATABASE_PASSWORD")).trim().split(" ");

@@ -65,7 +65,7 @@ describe("Redis in a running cluster", () => {
   });
 
   test("removing Redis requires `mayDelete` and fails no request", async (t) => {
-    file.delete("appServers.app.uses").delete("secretVersions");
+    file.delete("appServers.app.uses");
     await withoutFailedRequests(t, () => up());
     file.delete("stores");
     await assert.rejects(up(), /would be deleted with all its data/);

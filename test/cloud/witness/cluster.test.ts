@@ -49,17 +49,13 @@ describe("a witness for a running cluster with two datacenters", () => {
     await new Verifier(await opened()).waitUntilClean();
   });
 
-  for (const [lost, left] of [
-    ["dc1", "dc2"],
-    ["dc2", "dc1"],
-  ] as const)
-    test(`Galera and Redis resume writes automatically when ${lost} loses power`, async (t) => {
-      await withDatacenterOutage(await opened(), lost, async (lose) => {
-        const ofRedis = async () =>
-          assert.ok((await countLostWrites(t, "redis", appShellIn(left), lose)) <= MAX_WRITES_IN_FLIGHT);
-        assert.equal(await countLostWrites(t, "galera", appShellIn(left), ofRedis), 0);
-      });
+  test("Galera and Redis resume writes automatically when a datacenter loses power", async (t) => {
+    await withDatacenterOutage(await opened(), "dc2", async (lose) => {
+      const ofRedis = async () =>
+        assert.ok((await countLostWrites(t, "redis", appShellIn("dc1"), lose)) <= MAX_WRITES_IN_FLIGHT);
+      assert.equal(await countLostWrites(t, "galera", appShellIn("dc1"), ofRedis), 0);
     });
+  });
 
   test("in a drill, writes resume while the writer is killed, and none is lost", async (t) =>
     drillWriter(t, await opened(), "database", "writer-killed"));

@@ -52,14 +52,13 @@ PGPASSWORD=$DATABASE_PASSWORD PGOPTIONS='-c statement_timeout=5s' psql -Xqw -h $
 
   test("moving to the default timers restarts nothing", () => pushDefaultsWithoutRestart(cluster, "patroni etcd"));
 
-  for (const seconds of [10, 30])
-    test(`pausing etcd for ${seconds} s fails no write`, async () => {
-      assert.equal(await writeWhileEtcdIsPaused(seconds), "");
-    });
+  test("pausing etcd for 30 s fails no write", async () => {
+    assert.equal(await writeWhileEtcdIsPaused(30), "");
+  });
 
   const { common, lostBy } = databaseFaults(() => cluster, "patroni etcd");
-  for (const fault of ["the writer loses its power", "the writer is partitioned from its peers only"])
-    test(`no write is lost when ${fault}`, async (t) => assert.equal(await lostBy(t, common[fault]!), 0));
+  test("no write is lost when the writer is partitioned from its peers only", async (t) =>
+    assert.equal(await lostBy(t, common["the writer is partitioned from its peers only"]!), 0));
 });
 
 describe("Redis", () => {

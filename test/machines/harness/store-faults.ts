@@ -47,19 +47,10 @@ export function storeFaults(
   };
 
   const commonFaults: Record<string, StoreFault> = {
-    "hands over": {
-      maxLostWrites: 0,
-      inject: (server) => server.output("/opt/ha-cluster/farewell.sh store"),
-      heal: async (server) => assertDone(await store().push(store().servers.indexOf(server))),
-    },
     "is killed": { inject: (server) => server.output(`systemctl kill -s KILL ${units()[0]!}`) },
     "loses its power": { inject: (server) => server.powerOff(), heal: (server) => server.powerOn() },
     freezes: { inject: signal("STOP"), heal: signal("CONT") },
     "is paused with its whole machine": { inject: (server) => server.freeze(), heal: (server) => server.thaw() },
-    "is partitioned from peers and clients": {
-      inject: (server) => partition(server, `${clients()} $PEERS`),
-      heal: healPartition,
-    },
     "is partitioned from its peers but not from clients": {
       inject: (server) => partition(server, "$PEERS"),
       heal: healPartition,

@@ -114,6 +114,7 @@ export function registerStoreBackupTests(
     await pushAll();
     assert.deepEqual(await pids(), before);
     assertDone(await backupFixture.restic("init"));
+    await backupFixture.useFastKey();
   });
 
   test("the three timers take exactly one backup, and test-restore it", async () => {

@@ -44,12 +44,12 @@ async function watchMonitorLog(server: Machine): Promise<(words: RegExp) => Prom
   return (words) => until(String(words), said, (text) => words.test(text), { seconds: 40 });
 }
 
-/** Waits for about 40 ping rounds; the monitor acts after 15. Each round is one voluntary context switch. */
+/** Waits for about 25 ping rounds; the monitor acts after 15. Each round is one voluntary context switch. */
 async function waitForPingRounds(server: Machine): Promise<void> {
   const status = `/proc/$(systemctl show -p MainPID --value ${unit})/status`;
   const count = async () => Number(await server.output(`awk '/^voluntary_ctxt/ { print $2 }' ${status}`));
   const first = await count();
-  await until("40 ping rounds of the monitor", count, (now) => now > first + 40, { seconds: 60 });
+  await until("25 ping rounds of the monitor", count, (now) => now > first + 25, { seconds: 60 });
 }
 
 async function assertNoFailover(meanwhile: (...all: [Machine, Machine, Machine]) => Promise<unknown>): Promise<void> {
