@@ -7,9 +7,8 @@ import type { Stack } from "../../../clients/pulumi/stack";
 import { createFlavor, removeFlavor } from "../harness/flavors";
 import { snapshotServers } from "../harness/deployedResources";
 import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { temporaryFolder } from "../../support/folder";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
 import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
 
 const LARGER_FLAVOR = "ha-cluster-test-wider";
@@ -27,11 +26,9 @@ describe("a resize that fails", () => {
     await createFlavor(LARGER_FLAVOR, 3072);
     await createFlavor(OVERSIZED_FLAVOR, 9_999_999);
     await ensureDeployed(stackFile(), folder.path);
-    await deployMonitorRelease(cluster);
     await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
-    await restoreSampleRelease(cluster);
     folder.remove();
     for (const name of [LARGER_FLAVOR, OVERSIZED_FLAVOR]) await removeFlavor(name);
   });
@@ -86,20 +83,23 @@ describe("a resize that fails", () => {
 
   test("if Nova refuses a resize, the database keeps its flavor, and the old stack file deploys after a refresh", async (t) => {
     const before = await snapshotServers();
-    const row = { name: "a resize that Nova refuses, and the old flavor again", stops: { databases: 2 } };
-    await changeUnderLoad(t, row, async () => {
-      const stack = await stackOf(stackFile().set("database.flavor", inDc2(OVERSIZED_FLAVOR)));
-      await assertUpFails(stack, /db-dc2[^]*unexpected state 'ACTIVE', wanted target 'VERIFY_RESIZE'/);
-      assert.match(await flavorOf(DATABASE), /m1\.small/);
-      const old = await stackOf(stackFile());
-      const said = await assertUpFails(old, /resizing test-db-dc2 to ha-cluster-test-hugest failed/);
-      assert.match(
-        said,
-        /it still has m1\.small\n\s+→ .*`pulumi refresh`, then run `pulumi up` with either the new or the old flavor/,
-      );
-      await refresh(old);
-      return old.up();
-    });
+    await withoutFailedRequests(
+      t,
+      async () => {
+        const stack = await stackOf(stackFile().set("database.flavor", inDc2(OVERSIZED_FLAVOR)));
+        await assertUpFails(stack, /db-dc2[^]*unexpected state 'ACTIVE', wanted target 'VERIFY_RESIZE'/);
+        assert.match(await flavorOf(DATABASE), /m1\.small/);
+        const old = await stackOf(stackFile());
+        const said = await assertUpFails(old, /resizing test-db-dc2 to ha-cluster-test-hugest failed/);
+        assert.match(
+          said,
+          /it still has m1\.small\n\s+→ .*`pulumi refresh`, then run `pulumi up` with either the new or the old flavor/,
+        );
+        await refresh(old);
+        return old.up();
+      },
+      { path: "/" },
+    );
     await assertClusterIntact(before);
   });
 
@@ -111,33 +111,33 @@ describe("a resize that fails", () => {
           .set("loadBalancers", { flavor: inDc2(LARGER_FLAVOR) })
           .set("database.flavor", inDc2(LARGER_FLAVOR)),
       );
-    const row = {
-      name: "resizes that end in ERROR, then the new flavor, then the old",
-      stops: { loadBalancers: 3, databases: 2 },
-    };
-    await changeUnderLoad(t, row, async () => {
-      await lab.failNextServerAction(LOAD_BALANCER, "resize");
-      let stack = await wide();
-      await assertUpFails(stack, /lb-dc2[^]*ERROR/);
-      assert.match(await flavorOf(DATABASE), /m1\.small/, "the next server must not be resized");
-      await hardReboot(LOAD_BALANCER);
-      await refresh(stack);
+    await withoutFailedRequests(
+      t,
+      async () => {
+        await lab.failNextServerAction(LOAD_BALANCER, "resize");
+        let stack = await wide();
+        await assertUpFails(stack, /lb-dc2[^]*ERROR/);
+        assert.match(await flavorOf(DATABASE), /m1\.small/, "the next server must not be resized");
+        await hardReboot(LOAD_BALANCER);
+        await refresh(stack);
 
-      await lab.failNextServerAction(DATABASE, "resize");
-      await assertUpFails(stack, /db-dc2[^]*ERROR/);
-      assert.match(
-        await flavorOf(LOAD_BALANCER),
-        new RegExp(LARGER_FLAVOR),
-        "the second run must apply the new flavor",
-      );
-      await hardReboot(DATABASE);
-      stack = await stackOf(stackFile());
-      await refresh(stack);
-      const output = await stack.up();
-      assert.match(await flavorOf(LOAD_BALANCER), /m1\.small/);
-      assert.match(await flavorOf(DATABASE), /m1\.small/);
-      return output;
-    });
+        await lab.failNextServerAction(DATABASE, "resize");
+        await assertUpFails(stack, /db-dc2[^]*ERROR/);
+        assert.match(
+          await flavorOf(LOAD_BALANCER),
+          new RegExp(LARGER_FLAVOR),
+          "the second run must apply the new flavor",
+        );
+        await hardReboot(DATABASE);
+        stack = await stackOf(stackFile());
+        await refresh(stack);
+        const output = await stack.up();
+        assert.match(await flavorOf(LOAD_BALANCER), /m1\.small/);
+        assert.match(await flavorOf(DATABASE), /m1\.small/);
+        return output;
+      },
+      { path: "/" },
+    );
     await assertClusterIntact(before);
   });
 });

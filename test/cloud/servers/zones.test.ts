@@ -3,19 +3,15 @@ import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../../harness/http";
 import type { StackFile } from "../../../harness/stackFile";
 import type { Stack } from "../../../clients/pulumi/stack";
-import { readStateResources, snapshotServers } from "../harness/deployedResources";
+import { listNovaServers, readStateResources, snapshotServers } from "../harness/deployedResources";
 import { cluster, lab, openTestStack, stackFile } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { temporaryFolder } from "../../support/folder";
-import { deployMonitorRelease } from "../../support/monitors/release";
 import { ensureDeployed } from "../harness/ensureDeployed";
 import { removeLeftovers } from "../harness/leftovers";
 
 /** In the lab, zone dc1 has two hypervisors. Every other zone has one, so it fits only one server of each role. */
 const MOVING = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];
-
-/** The monitored connections pass through the servers that move. */
-const MONITOR_OPTIONS = { session: "test-app-dc3-1", stops: { loadBalancers: 2, databases: 2, appServers: 2 } };
 
 describe("two datacenters exchange their zones", () => {
   const folder = temporaryFolder();
@@ -24,7 +20,6 @@ describe("two datacenters exchange their zones", () => {
 
   before(async () => {
     stack = await ensureDeployed(stackFile(), folder.path);
-    await deployMonitorRelease(cluster);
     await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(() => removeLeftovers().finally(() => folder.remove()));
@@ -35,8 +30,9 @@ describe("two datacenters exchange their zones", () => {
   }
 
   async function zones(): Promise<Record<string, string>> {
-    const list = await lab.queryOpenStack<{ Name: string; "Availability Zone": string }[]>("server", "list", "--long");
-    return Object.fromEntries(list.map((each) => [each.Name, each["Availability Zone"]]));
+    return Object.fromEntries(
+      (await listNovaServers()).map((each) => [each.name, each["OS-EXT-AZ:availability_zone"]]),
+    );
   }
 
   async function assertDatabaseIntact(): Promise<void> {
@@ -52,8 +48,7 @@ describe("two datacenters exchange their zones", () => {
     const { stdout: preview } = await stack.preview();
     assert.match(preview, /zones: `pulumi up` first checks the capacity of dc1 by creating/);
     assert.deepEqual(await snapshotServers(), before, "a preview must create no server");
-    const row = { name: "two datacenters exchange their zones", ...MONITOR_OPTIONS };
-    const { output } = await changeUnderLoad(t, row, () => stack.up());
+    const { output } = await withoutFailedRequests(t, () => stack.up(), { path: "/" });
     assert.match(
       output,
       /zones: lb-dc2 to dc1 alongside lb-dc1, then lb-dc1 to dc2, then db-dc2 to dc1 alongside db-dc1, then db-dc1 to dc2\n/,
