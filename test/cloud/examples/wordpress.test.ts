@@ -61,7 +61,8 @@ describe("a WordPress site with MyISAM tables moves onto docs/examples/Pulumi.wo
       .delete("storage")
       .delete("services.wordpress.healthCheck")
       .delete("appServers.wordpress.shared")
-      .set("appServers.wordpress.writable", ["wp-content/uploads"]);
+      .set("appServers.wordpress.writable", ["wp-content/uploads"])
+      .set("appServers.wordpress.jobs.cron.schedule", "* * * * *");
     stack = await openExampleStack(file, folder.path);
     await stack.up();
     await editor.install();
@@ -132,6 +133,6 @@ describe("a WordPress site with MyISAM tables moves onto docs/examples/Pulumi.wo
     const isPublished = async () => (await editor.postTitles()).includes("Scheduled post");
     await editor.publish("Scheduled post", new Date(Date.now() + 75_000));
     assert.equal(await isPublished(), false);
-    await until("the post to be published", isPublished, Boolean, { seconds: 480, intervalMs: 10_000 });
+    await until("the post to be published", isPublished, Boolean, { seconds: 240, intervalMs: 5000 });
   });
 });

@@ -25,6 +25,7 @@ describe("a load balancer that boots a stock Debian image from a volume", () => 
     ({ stack, session } = await project.open(IMAGE));
     await project.generateStackFile();
     configure({
+      image: "debian-12",
       datacenters: { dc1: {}, dc2: {} },
       quorumRisk: { acceptedBy: "the test", on: "2025-01-01" },
       mayDestroy: NAME,

@@ -105,7 +105,7 @@ export function testGaleraUpgrade(tls: "used" | "none"): void {
       assert.equal(await lostBy(t, common["all lose their power"]!), 0);
       assert.equal(await everything(), originalData);
       assert.equal(await world.queryAs("author", "blog", "SELECT 1"), "1");
-      assert.doesNotMatch(assertDone(await world.push()).stdout, /upgraded|restarted/);
+      assert.doesNotMatch(assertDone(await world.push()).stdout, /tables are up to date|restarted/);
     });
 
     if (tls === "none")
