@@ -24,7 +24,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   fleet: { description: "Three customers in one project, from the installed package", minutes: 17 },
   operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 19 },
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },
-  networks: { description: "Changing addresses and networks, and sharing a network", minutes: 23 },
+  networks: { description: "Changing addresses and networks, and sharing a network", minutes: 36 },
   servers: { description: "Changing flavors, zones and datacenters", minutes: 21 },
   security: { description: "Rotating secrets, SSH access, database TLS and hostile traffic", minutes: 29 },
   recovery: { description: "Interrupted runs, and lost state, ports and databases", minutes: 29 },

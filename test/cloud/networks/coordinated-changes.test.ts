@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, test, type TestContext } from "node:test";
 import { LabCluster } from "../../../harness/cluster";
 import type { StackFile } from "../../../harness/stackFile";
 import { temporaryFolder } from "../../support/folder";
@@ -10,66 +10,41 @@ import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeploye
 
 const VIP = "198.51.100.130";
 
-interface SettingChange {
-  what: string;
-  apply: (file: StackFile) => StackFile;
-  /** The cluster after the change, if its VIPs differ. */
-  changedCluster?: LabCluster;
-  /** Asserts that the servers use the new setting. */
-  assertApplied: () => Promise<void>;
-  assertReverted: () => Promise<void>;
-}
-
-const SETTING_CHANGES: SettingChange[] = [
-  {
-    what: "changing the internal VIP",
-    apply: (file) => file.set("internal.vip", VIP),
-    changedCluster: new LabCluster({ ...cluster.facts, internalVip: VIP }),
-    assertApplied: async () => {
-      await assertDatabaseEndpoint(`${VIP}:3306`);
-      await assertGateway(VIP, INTERNAL_VIP);
-    },
-    assertReverted: async () => {
-      await assertDatabaseEndpoint(`${INTERNAL_VIP}:3306`);
-      await assertGateway(INTERNAL_VIP, VIP);
-    },
-  },
-  {
-    what: "changing all VRRP router IDs",
-    apply: (file) => file.set("vrrp.routerIds", { ipv4: 61, ipv6: 62, internal: 63 }),
-    assertApplied: () => assertRouterIds("61 62 63"),
-    assertReverted: () => assertRouterIds("51 52 53"),
-  },
-  {
-    what: "changing the primary VIP",
-    apply: (file) => file.set("vips", { www: VIPS.www, api: { ...VIPS.api, primary: true } }),
-    assertApplied: () => assertAdvertisedVip(VIPS.api.ipv4),
-    assertReverted: () => assertAdvertisedVip(VIPS.www.ipv4),
-  },
-];
-
-describe("settings that must change on several servers together", () => {
+describe("the internal VIP, the VRRP router IDs and the primary VIP, which must change on several servers together", () => {
   const folder = temporaryFolder();
 
   before(() => ensureDeployed(stackFile(), folder.path));
   after(() => folder.remove());
 
-  for (const { what, apply, changedCluster = cluster, assertApplied, assertReverted } of SETTING_CHANGES) {
-    for (const [title, file, of, assertResult] of [
-      [what, apply(stackFile()), cluster, assertApplied],
-      [`${what}, reverted`, stackFile(), changedCluster, assertReverted],
-    ] as const) {
-      test(`${title}: takes one run, recreates no server and fails no request`, async (t) => {
-        const stack = await openTestStack(file, folder.path);
-        const originalServers = await snapshotServers();
-        const { vrrpHistory } = await withoutFailedRequests(t, () => stack.up(), { path: "/", of });
-        t.diagnostic(`${vrrpHistory.handovers} handovers, two masters for ${Math.round(vrrpHistory.splitBrainMs)} ms`);
-        assert.deepEqual(await snapshotServers(), originalServers);
-        await assertResult();
-        await assertUpChangesNothing(stack);
-      });
-    }
+  /** @param of the cluster before the change */
+  async function deploy(t: TestContext, file: StackFile, of: LabCluster): Promise<void> {
+    const stack = await openTestStack(file, folder.path);
+    const originalServers = await snapshotServers();
+    const { vrrpHistory } = await withoutFailedRequests(t, () => stack.up(), { path: "/", of });
+    t.diagnostic(`${vrrpHistory.handovers} handovers, two masters for ${Math.round(vrrpHistory.splitBrainMs)} ms`);
+    assert.deepEqual(await snapshotServers(), originalServers);
+    await assertUpChangesNothing(stack);
   }
+
+  test("changing them takes one run, recreates no server and fails no request", async (t) => {
+    const file = stackFile()
+      .set("internal.vip", VIP)
+      .set("vrrp.routerIds", { ipv4: 61, ipv6: 62, internal: 63 })
+      .set("vips", { www: VIPS.www, api: { ...VIPS.api, primary: true } });
+    await deploy(t, file, cluster);
+    await assertDatabaseEndpoint(`${VIP}:3306`);
+    await assertGateway(VIP, INTERNAL_VIP);
+    await assertRouterIds("61 62 63");
+    await assertAdvertisedVip(VIPS.api.ipv4);
+  });
+
+  test("reverting them takes one run, recreates no server and fails no request", async (t) => {
+    await deploy(t, stackFile(), new LabCluster({ ...cluster.facts, internalVip: VIP }));
+    await assertDatabaseEndpoint(`${INTERNAL_VIP}:3306`);
+    await assertGateway(INTERNAL_VIP, VIP);
+    await assertRouterIds("51 52 53");
+    await assertAdvertisedVip(VIPS.www.ipv4);
+  });
 });
 
 /** Asserts that the load balancers accept database connections only at this endpoint. */

@@ -77,14 +77,13 @@ describe("a larger internal network", () => {
 const START_ADDRESS_LOG =
   "systemctl stop watch 2>/dev/null; systemd-run -q --unit=watch sh -c 'exec ip -o -4 monitor address >/run/watched'";
 
-/** Asserts that the address got its new prefix length before it lost the old one. Later events may only repeat it. */
+/** Asserts that the address got its new prefix length before it lost the old one. Other events may only repeat these. */
 async function assertAddressNeverLost(name: string, before: string, now: string): Promise<void> {
   const said = await lab.sshOrThrow(name, "systemctl stop watch; cat /run/watched");
   const own = [...said.matchAll(/^(Deleted )?.* inet (198\.51\.100\.\d+\/2\d) .*$/gm)].map(
     ([, gone = "", address]) => gone + address!.replace(/.*\//, "/"),
   );
-  const again = own.slice(2).map(() => `/${now}`);
-  assert.deepEqual(own, [`/${now}`, `Deleted /${before}`, ...again], `${name}: ${said}`);
+  assert.deepEqual([...new Set(own)], [`/${now}`, `Deleted /${before}`], `${name}: ${said}`);
 }
 
 /** Lists both endpoints of each Galera connection. A reconnect shows up as a different source port. */

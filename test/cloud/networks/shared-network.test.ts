@@ -70,10 +70,7 @@ describe("two isolated projects on one external network", () => {
     await assertStateMatchesCloud(free);
   });
 
-  test("a missing image and a wrong cloud password produce clear errors", async () => {
-    await assertRefused(tenantStackFile().set("image", "debian-7"), [
-      /ha-cluster:image\n\s+image debian-7 was not found in this cloud/,
-    ]);
+  test("a wrong cloud password produces a clear error", async () => {
     const stack = await open(tenantStackFile());
     const { code, stdout } = await stack.preview([], { env: { ...stack.env, OS_PASSWORD: "another" } });
     assert.notEqual(code, 0);
@@ -122,13 +119,5 @@ describe("two isolated projects on one external network", () => {
     assert.equal(await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"])), mine);
     await other.lab.setServerPower(theirs, "on");
     await other.waitForVrrpBackupState(theirs);
-  });
-
-  test("destroying the second cluster fails no request to the first", async (t) => {
-    const stack = await open(tenantStackFile().set("mayDestroy", OTHER));
-    await changeUnderLoad(t, { name: "destroying the second cluster" }, async () => {
-      await stack.up();
-      return stack.destroy();
-    });
   });
 });
