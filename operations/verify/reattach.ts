@@ -29,7 +29,7 @@ const BOOT_TIMEOUT_SECONDS = 300;
 const CLOUD_INIT_WORKAROUND = `if [ -d /var/lib/cloud/data ]; then
     : >/var/lib/cloud/data/upgraded-network
     timeout 60 systemctl is-system-running --wait >/dev/null || :
-    systemctl reset-failed cloud-init-local.service cloud-init.service 2>/dev/null || :
+    systemctl reset-failed 'cloud-init*.service' cloud-config.service cloud-final.service 2>/dev/null || :
 fi`;
 
 /** How long to wait for a server to stop or start. Exceeds Nova's timeout for a graceful shutdown. */

@@ -98,7 +98,7 @@ describe("deleted Neutron ports", () => {
     assert.match(await lab.sshOrThrow(lost, query), /^[1-9]/);
   });
 
-  test("--repair attaches the ports after an interrupted repair", async (t) => {
+  test("--repair attaches the ports after an interrupted repair, and the next boot is clean", async (t) => {
     const before = await ids();
     const active = await cluster.waitForVrrpMaster(ADDRESSES);
     const lost = cluster.loadBalancers.find((name) => name !== active)!;
@@ -113,6 +113,8 @@ describe("deleted Neutron ports", () => {
     );
     await lab.runOpenStackCommand("server", "remove", "port", lost, await portId(`${lost}-internal`));
     await repairUnderTraffic(t);
+    await lab.runOpenStackCommand("server", "reboot", "--hard", "--wait", lost);
+    await lab.waitForFirstBoot(lost);
     await assertFullyRepaired(before);
   });
 });
