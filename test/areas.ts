@@ -2,9 +2,9 @@
  * The areas of `npm run test:long`, in running order. Except for `tools`, an area consists of the folders with its name
  * in test/machines and test/cloud.
  *
- * `minutes` is an estimate for two idle cores, warm caches and the default rates. It counts 150 s for a cluster
- * build and 15 to 60 s for an `up`, with three machine files at a time. Split an area that exceeds 45 minutes, or 90 with
- * emulated servers.
+ * `minutes` is the time on two idle cores, with warm caches and the default rates. For an area that has not been timed,
+ * count 3 minutes for a cluster build and 2 for each `up` that changes something. Split an area that exceeds 45 minutes,
+ * or 90 with emulated servers.
  */
 export const AREAS: Record<string, { description: string; minutes: number }> = {
   tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 15 },
@@ -12,9 +12,9 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   serving: { description: "Each application runtime behind HAProxy", minutes: 11 },
   releases: { description: "Builds, rollouts, deploy keys, jobs, `exec` and `logs`", minutes: 29 },
   "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },
-  galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 25 },
-  postgresql: { description: "PostgreSQL's failover, data-loss guards, settings and users", minutes: 20 },
-  stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 24 },
+  galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 42 },
+  postgresql: { description: "PostgreSQL's failover, data-loss guards, settings and users", minutes: 23 },
+  stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 42 },
   witness: { description: "Two datacenters, with and without a witness", minutes: 17 },
   faults: { description: "Store failovers, default timers, drills and datacenter outages", minutes: 28 },
   backups: { description: "Dumps, and the backup commands on a running cluster", minutes: 40 },
@@ -26,8 +26,10 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 36 },
   servers: { description: "Changing flavors, zones and datacenters", minutes: 21 },
-  security: { description: "Rotating secrets, SSH access, database TLS and hostile traffic", minutes: 29 },
-  recovery: { description: "Interrupted runs, and lost state, ports and databases", minutes: 29 },
+  security: { description: "Hostile traffic, host keys and the SSH user", minutes: 33 },
+  secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 41 },
+  interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
+  recovery: { description: "Lost connections, state, ports and databases", minutes: 36 },
   upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 35 },
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 35 },
   "debian-13": { description: "Moving a cluster to Debian 13", minutes: 22 },

@@ -66,7 +66,7 @@ describe("changing `ssh.user`", () => {
       (text) => text.includes("lb-dc1-secrets updating"),
       { seconds: 600, intervalMs: 20 },
     );
-    // As in locks.test.ts, avoid killing the engine while it writes the state.
+    // Avoid killing the engine while it writes the state.
     await until(
       "the push to start on the server",
       () => lab.ssh("test-lb-dc1", "test -d /var/lib/ha-cluster/incoming"),
