@@ -25,10 +25,12 @@ const BOOT_TIMEOUT_SECONDS = 300;
  * Stops cloud-init from failing after a port was recreated. The config drive still lists the MAC address of the old
  * port, so cloud-init fails at every boot even with network configuration disabled (stages.py,
  * _find_networking_config). The `upgraded-network` file makes it skip reading the network data.
+ * On Debian 13, cloud-init-main.service would fail just after the boot has finished, so it is stopped first.
  */
 const CLOUD_INIT_WORKAROUND = `if [ -d /var/lib/cloud/data ]; then
     : >/var/lib/cloud/data/upgraded-network
     timeout 60 systemctl is-system-running --wait >/dev/null || :
+    systemctl stop cloud-init-main.service 2>/dev/null || :
     systemctl reset-failed 'cloud-init*.service' cloud-config.service cloud-final.service 2>/dev/null || :
 fi`;
 
