@@ -26,7 +26,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 36 },
   servers: { description: "Changing flavors, zones and datacenters", minutes: 21 },
-  security: { description: "Hostile traffic, host keys and the SSH user", minutes: 33 },
+  security: { description: "Hostile traffic, host keys and the SSH user", minutes: 32 },
   secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 41 },
   interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
   recovery: { description: "Lost connections, state, ports and databases", minutes: 36 },
