@@ -2,9 +2,9 @@
  * The areas of `npm run test:long`, in running order. Except for `tools`, an area consists of the folders with its name
  * in test/machines and test/cloud.
  *
- * `minutes` is the time on two idle cores, with warm caches and the default rates. For an area that has not been timed,
- * count 3 minutes for a cluster build and 2 for each `up` that changes something. Split an area that exceeds 45 minutes,
- * or 90 with emulated servers.
+ * `minutes` is an estimate for two idle cores, warm caches and the default rates. Correct it after a run, and start a new
+ * area with 3 minutes for a cluster build and 2 for each `up` that changes something. Split an area that exceeds 45
+ * minutes, or 90 with emulated servers.
  */
 export const AREAS: Record<string, { description: string; minutes: number }> = {
   tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 15 },
@@ -29,7 +29,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   security: { description: "Hostile traffic, host keys and the SSH user", minutes: 32 },
   secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 41 },
   interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
-  recovery: { description: "Lost connections, state, ports and databases", minutes: 36 },
+  recovery: { description: "Lost connections, state, ports and databases", minutes: 37 },
   upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 35 },
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 35 },
   "debian-13": { description: "Moving a cluster to Debian 13", minutes: 22 },
