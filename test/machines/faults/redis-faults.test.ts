@@ -141,7 +141,7 @@ test("a connected replica that stops applying writes causes a warning", async ()
   const replica = redis.servers[((await redis.waitForWriter()) + 1) % 3]!;
   const warnings = () => Promise.all(redis.servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")));
   await redis.runAdminCommand(replica, "CLIENT PAUSE 60000 WRITE");
-  await redis.runCommand("INCR behind");
+  assert.equal(await redis.runCommand("SET unapplied yes"), "OK");
   const said = await warnings().finally(() => redis.runAdminCommand(replica, "CLIENT UNPAUSE"));
   assert.match(said.splice(redis.servers.indexOf(replica), 1)[0]!, /behind the writer/);
   assert.equal([...said, ...(await warnings())].join(""), "");
