@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Nova } from "../../clients/openstack/nova";
 import { until } from "../../clients/poll";
@@ -23,4 +24,20 @@ test("Galera restarts automatically after a clean shutdown of all nodes", async 
     Boolean,
     { seconds: 180, intervalMs: 1000 },
   );
+});
+
+// The machine tests cover Debian 12, whose MariaDB sets provider options differently.
+test("the restarted nodes have applied their run-time Galera options", async () => {
+  for (const name of cluster.databases) {
+    await until(
+      `MariaDB to start on ${name}`,
+      () => lab.ssh(name, "systemctl is-active mariadb"),
+      ({ code }) => code === 0,
+      { seconds: 180 },
+    );
+    assert.match(
+      await lab.sshOrThrow(name, "mariadb -Ne 'SELECT @@wsrep_provider_options'"),
+      /join_retrans_period = PT0\.1S/,
+    );
+  }
 });

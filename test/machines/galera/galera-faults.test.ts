@@ -126,7 +126,10 @@ testRollingUpdates(() => cluster, {
 
 test("negative control: the monitor detects lost writes when a writer ignores quorum", async (t) => {
   const writer = await cluster.waitForWriter();
-  await sql(writer, "SET GLOBAL wsrep_provider_options = 'pc.ignore_quorum=true'");
+  await on(
+    writer,
+    "HERE=/opt/ha-cluster; . $HERE/common.sh; . $HERE/galera.sh; galera_set_provider_option pc.ignore_quorum true",
+  );
   const lost = await countLostWrites(t, "galera", cluster.runAsClient, async (writes) => {
     await cut(writer, ...peersOf(writer));
     await writes();

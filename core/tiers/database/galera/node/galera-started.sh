@@ -18,7 +18,7 @@ SQL
 
 # After evicting a node, the others wait for this period (1 s by default) before they continue. It is set at run time,
 # because changing the configuration file would restart every running node.
-shorten_eviction_delay() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
+shorten_eviction_delay() { galera_set_provider_option evs.join_retrans_period PT0.1S 0.1 || :; }
 
 # galera-guard.sh may have changed the list of state transfer donors for this start of MariaDB.
 restore_sst_donor_list() { sed -n 's/^wsrep_sst_donor = .*/SET GLOBAL &;/p' $GALERA_DYNAMIC_CONFIG | galera_sql || :; }

@@ -61,7 +61,7 @@ tls_reload_certificates() {
     local output
     mariadb_require_responsive
     [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | galera_sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0
-    output=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | galera_sql 2>&1) ||
+    output=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL" | galera_sql 2>&1 && galera_set_provider_option socket.ssl_reload 1 2>&1) ||
         fail "MariaDB failed to reload its certificates: $output"
     log "mariadb: loaded the new certificates without a restart"
 }

@@ -13,6 +13,20 @@ galera_sql() {
         --connect-timeout=3 --batch --skip-column-names
 }
 
+# galera_set_provider_option NAME VALUE [SQL_VALUE]: changes a Galera option on the running node. Debian 13's MariaDB
+# loads the wsrep-provider plugin, which makes wsrep_provider_options read-only and adds a typed variable per option.
+# Give SQL_VALUE if that variable needs another notation, such as seconds for a period.
+galera_set_provider_option() {
+    local variable found
+    variable=wsrep_provider_$(echo "$1" | tr . _)
+    found=$(echo "SHOW GLOBAL VARIABLES LIKE '$variable'" | galera_sql) || return
+    if [ -n "$found" ]; then
+        echo "SET GLOBAL $variable = ${3:-$2}" | galera_sql
+    else
+        echo "SET GLOBAL wsrep_provider_options = '$1=$2'" | galera_sql
+    fi
+}
+
 # galera_wsrep_status NAME…: prints the value of each wsrep_NAME status variable on its own line. Errors are hidden
 # because printf reports a broken pipe when the client cannot connect and exits early.
 galera_wsrep_status() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | galera_sql | cut -f 2; } 2>/dev/null; }
