@@ -105,7 +105,7 @@ export function defaultSuite(): Suite {
 const SLOW_MACHINE_TESTS = [
   ...["redis", "server-drain", "shared-folders", "load-balancer", "drain", "release", "failures", "backups"],
   ...["configured-release", "database", "runtimes", "galera-tls", "postgresql", "redis-faults", "jobs"],
-  ...["galera-point-in-time", "postgresql-point-in-time"],
+  ...["elasticsearch-faults", "galera-point-in-time", "postgresql-point-in-time"],
 ];
 
 function machineParts(prefix: string, folder: string): SuitePart[] {
