@@ -55,7 +55,7 @@ status=$(print_recovery_status)
 case $status in has*) ;; *) fail "Nothing was changed: this node already accepts writes or has no data (status '$status')." ;; esac
 if is_running_without_quorum; then
     echo "${status##* }" >$BOOTSTRAP_SEQNO_FILE
-    galera_set_provider_option pc.bootstrap true || { rm $BOOTSTRAP_SEQNO_FILE && exit 1; }
+    galera_set_provider_option pc.bootstrap YES true || { rm $BOOTSTRAP_SEQNO_FILE && exit 1; }
     "$HERE/galera-started.sh"
 else
     systemctl stop galera-boot
