@@ -27,7 +27,7 @@ export const ORDER_COUNT = 3000;
 export const DIALECTS: Record<string, Dialect> = {
   galera: {
     client: (database) =>
-      `MYSQL_PWD=$DATABASE_PASSWORD mariadb --no-defaults --default-character-set=utf8mb4 -N -h $DATABASE_HOST -u $DATABASE_USER ${database}`,
+      `MYSQL_PWD=$DATABASE_PASSWORD mariadb --no-defaults --skip-ssl --default-character-set=utf8mb4 -N -h $DATABASE_HOST -u $DATABASE_USER ${database}`,
     adminClient: "mariadb",
     schema: String.raw`
 CREATE TABLE orders (id BIGINT AUTO_INCREMENT PRIMARY KEY, words TEXT, price DECIMAL(9, 2), at DATETIME(6), bytes LONGBLOB);

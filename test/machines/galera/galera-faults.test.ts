@@ -40,7 +40,7 @@ test("system accounts cannot log in remotely, and application servers cannot rea
   const at = await cluster.waitForWriter();
   const login = (user: string, password: string) =>
     cluster.runAsClient(
-      `MYSQL_PWD=${password} mariadb -h $DATABASE_HOST -u ${user} -Ne 'SELECT 1; SELECT * FROM mysql.global_priv' 2>&1 || :`,
+      `MYSQL_PWD=${password} mariadb --skip-ssl -h $DATABASE_HOST -u ${user} -Ne 'SELECT 1; SELECT * FROM mysql.global_priv' 2>&1 || :`,
     );
   assert.match(await login("$DATABASE_USER", "$DATABASE_PASSWORD"), /SELECT command denied/);
   for (const user of ["root", "mysql", "mariadb.sys", "nobody"])
