@@ -14,13 +14,16 @@ interface DatabaseUrlSettings extends Required<DatabaseCredentials> {
   caFile: string | undefined;
 }
 
+/** Debian 13's client library ignores `sslverify`, and Debian 12's mysql2 ignores `ssl_mode`. */
+const MYSQL2_TLS_QUERY = "?ssl_mode=verify_identity&sslverify=true&sslca=";
+
 /** The templates of `DATABASE_URL` and `JDBC_DATABASE_URL`, in the form that the runtime's usual libraries accept. */
 export function databaseUrlTemplates(runtime: string, settings: DatabaseUrlSettings): Record<string, string> {
   const { engine, caFile } = settings;
   const [user, password] = [encodeURIComponent(settings.user), encodeURIComponent(settings.password)];
   const location = `${INTERNAL_VIP}:${DATABASE_PORT}/${encodeURIComponent(settings.database)}`;
   const [mysqlScheme, tlsQuery] =
-    runtime === "rails" ? ["mysql2", "?sslverify=true&sslca="] : ["mysql", "?ssl_verify_cert=true&ssl_ca="];
+    runtime === "rails" ? ["mysql2", MYSQL2_TLS_QUERY] : ["mysql", "?ssl_verify_cert=true&ssl_ca="];
   const [scheme, jdbcScheme] = engine === "postgresql" ? [engine, engine] : [mysqlScheme, "mariadb"];
   const withCaFile = (query: string): string => (caFile === undefined ? "" : query + caFile);
   return {

@@ -47,7 +47,7 @@ class Rows
     password = ENV.fetch("DATABASE_PASSWORD") { File.read(ENV.fetch("DATABASE_PASSWORD_FILE")).strip }
     common = { host: host, port: port.to_i, password: password, connect_timeout: 2 }
     return PG.connect(**common, dbname: name, user: user, tcp_user_timeout: 4000) if POSTGRESQL
-    common.update(sslca: ENV["DATABASE_CA_FILE"], sslverify: true) if ENV.key?("DATABASE_CA_FILE")
+    common.update(sslca: ENV["DATABASE_CA_FILE"], sslverify: true, ssl_mode: :verify_identity) if ENV.key?("DATABASE_CA_FILE")
     # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
     Mysql2::Client.new(**common, database: name, username: user, read_timeout: 4, write_timeout: 4, init_command: "SET SESSION wsrep_sync_wait = 1")
   end
