@@ -204,5 +204,5 @@ export function registerWitnessTests(engine: string, createCluster: (site: Site)
     });
   });
 
-  return { ...faults, cluster: () => cluster, keepsWrites, push };
+  return { ...faults, cluster: () => cluster, keepsWrites, push, waitUntilNotWritable };
 }

@@ -9,14 +9,14 @@ import { TestDatabaseCluster } from "../harness/rendered-databases";
 import { DATABASES, WITNESS, registerWitnessTests } from "./cases";
 import { until } from "../../../clients/poll";
 
-const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common } = registerWitnessTests(
-  "galera",
-  (site) => new TestDatabaseCluster(site, "galera", {}, WITH_WITNESS),
-);
+const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common, waitUntilNotWritable } =
+  registerWitnessTests("galera", (site) => new TestDatabaseCluster(site, "galera", {}, WITH_WITNESS));
 
 test("manual recovery loses no writes when a database and the witness fail and only the database returns", async (t) => {
   await keepsWrites(t, async () => {
     powerOff(0, WITNESS);
+    // Unlike a real server, a container can boot before the other node has noticed that it was gone.
+    await waitUntilNotWritable(1);
     await powerOn(0);
     const said = () => on(0, "journalctl -b -o cat -u mariadb | tail -n 8; systemctl is-active mariadb || :");
     await until(
