@@ -70,9 +70,11 @@ async function main(): Promise<number> {
 }
 
 function printList(suite: Suite): void {
+  const prefixOf = (name: string): string => name.split(":")[0]!;
+  const rank = (name: string): number => Object.keys(AREAS).indexOf(prefixOf(name));
   let previousPrefix = "";
-  for (const { name } of listParts(suite)) {
-    const [prefix = ""] = name.split(":");
+  for (const { name } of listParts(suite).sort((a, b) => rank(a.name) - rank(b.name))) {
+    const prefix = prefixOf(name);
     const area = AREAS[prefix];
     if (area && prefix !== previousPrefix) console.log(`\n${prefix} (about ${area.minutes} min): ${area.description}`);
     previousPrefix = prefix;

@@ -167,12 +167,16 @@ function longToolParts(): SuitePart[] {
 
 /** `npm run test:long`: an area consists of the folders with its name in test/machines and test/cloud. */
 export function longSuite(): Suite {
-  return Object.keys(AREAS).flatMap((area) => {
-    const cloud = area === "tools" ? longToolParts() : fileParts(`${area}: cloud/`, `cloud/${area}`);
-    return [
-      // Machine tests mostly wait.
-      [{ parts: machineParts(`${area}: machines/`, `machines/${area}`), concurrency: 3 }],
-      [{ parts: cloud.map((part) => ({ ...part, cluster: area, timeoutHours: 3 })) }],
-    ];
-  });
+  const areas = Object.keys(AREAS);
+  const cloudParts = (area: string): SuitePart[] =>
+    (area === "tools" ? longToolParts() : fileParts(`${area}: cloud/`, `cloud/${area}`)).map((part) => ({
+      ...part,
+      cluster: area,
+      timeoutHours: 3,
+    }));
+  return [
+    // Machine tests mostly wait, and many areas have fewer than three, so all areas share one queue.
+    [{ parts: areas.flatMap((area) => machineParts(`${area}: machines/`, `machines/${area}`)), concurrency: 3 }],
+    [{ parts: areas.flatMap(cloudParts) }],
+  ];
 }
