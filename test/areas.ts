@@ -25,7 +25,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 16 },
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 36 },
-  servers: { description: "Changing flavors, zones and datacenters", minutes: 21 },
+  servers: { description: "Changing flavors, zones and datacenters", minutes: 28 },
   security: { description: "Hostile traffic, host keys and the SSH user", minutes: 32 },
   secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 41 },
   interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
