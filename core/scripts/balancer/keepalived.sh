@@ -17,8 +17,10 @@ RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 keepalived_hand_over_vips() {
     if [ -e "$MAINTENANCE_MARKER" ] || [ ! -e "$RUN/master" ] || ! holds_any_vip; then return 0; fi
     prepare_for_vip_successor
-    echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
-    stat -c %y "$MAINTENANCE_MARKER" >"$MAINTENANCE_MTIME_FILE"
+    # Save the mtime before the marker appears, or it could be that of an operator's `touch`.
+    echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER.new"
+    stat -c %y "$MAINTENANCE_MARKER.new" >"$MAINTENANCE_MTIME_FILE"
+    mv "$MAINTENANCE_MARKER.new" "$MAINTENANCE_MARKER"
     # Notify the other load balancers of the connection drain. check-maintenance.sh delays the VIP move until then.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
         log "handover: the drain service failed to start, so open connections will break. See: systemctl status ha-cluster-drain"
