@@ -44,8 +44,11 @@ export const HAPROXY_TIMERS: HaproxyTimers = {
  * The interval at which haproxy closes half of its unused server connections. A request fails if it is sent on an idle
  * connection to a server that has lost power, so by default connections are reused only between closely spaced
  * requests. `configured` applies if a service sets `httpReuse`, and is still far below a runtime's KEEP_ALIVE_SECONDS.
+ *
+ * haproxy closes the last idle connection only after three intervals without a new one, and counts those of the health
+ * check and the agent check. Together they can leave gaps of just half a second, so three intervals must fit into that.
  */
-export const POOL_PURGE_DELAY_MS = { default: 50, configured: 250 };
+export const POOL_PURGE_DELAY_MS = { default: 50, configured: 125 };
 
 /**
  * Defaults of an HTTP service's health check. `timeout` only limits the wait for the response: a refused connection

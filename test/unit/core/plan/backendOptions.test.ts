@@ -18,6 +18,15 @@ test("connections are reused by default only for ha-cluster's own runtimes", () 
   );
 });
 
+test("three purge intervals fit between a health check and an agent check, so no idle connection survives", () => {
+  for (const raw of [dualStack(), dualStack(withService({ httpReuse: "always" }))]) {
+    const backend = /^backend web\n(.+\n)+/m.exec(renderHaproxy(planHaproxyOf(raw)))![0];
+    const read = (pattern: RegExp) => Number(pattern.exec(backend)![1]);
+    const gapMs = (Math.min(read(/ inter (\d+)s/), read(/agent-inter (\d+)s/)) * 1000) / 2;
+    assert.ok(3 * read(/pool-purge-delay (\d+)ms/) < gapMs);
+  }
+});
+
 test("a server's own weight takes precedence over its datacenter's", () => {
   const raw = dualStack(withService({ weights: { dc1: 2, dc2: 2, "app-dc2-1": 5 }, backupServers: ["dc3"] }));
   const servers = planHaproxyOf(raw).backends[0]!.servers.map(
