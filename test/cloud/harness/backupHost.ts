@@ -1,3 +1,4 @@
+import { SSH_KEX_DIRECTIVE } from "../../../clients/ssh/fleet";
 import { lab } from "./support";
 
 const name = "backup-host";
@@ -23,6 +24,8 @@ export async function createBackupHost(): Promise<{ keys: Record<string, string>
       echo "restrict,command=\\"internal-sftp\\" $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys && cat /root/key`,
   );
   const hostKey = (await lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")).trim();
+  // The default key exchange, sntrup761, takes an emulated server 7 s of CPU time.
+  await lab.sshOrThrow(name, `echo '${SSH_KEX_DIRECTIVE}' >/etc/ssh/sshd_config.d/kex.conf && systemctl reload ssh`);
   return { keys: { host: address, user: "acme", hostKey, path: "/srv/backups/acme" }, privateKey };
 }
 

@@ -44,7 +44,7 @@ Fix the destination, or \`backup\` in the stack file (docs/backups.md), then run
 # repository_add_password FILE: adds the new password to the repository, using the old password in FILE.
 repository_add_password() (
     new_password_file=$BACKUP_PASSWORD BACKUP_PASSWORD=$1
-    repository_is_reachable || exit 1
+    repository_is_reachable "$REPOSITORY_LOGIN_SECONDS" || exit 1
     [ "$new_password_file" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new_password_file" | repository_run_restic 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
     log "backups: added the new password to the repository; the previous password remains valid"
 )

@@ -13,6 +13,7 @@ BACKUP_PASSWORD=/etc/ha-cluster/secrets/backup-password
 BACKUP_TIMER=ha-cluster-backup.timer LOG_TIMER=ha-cluster-backup-logs.timer
 
 RESTIC_CACHE_OPTION=--no-cache # a cache would hide that the repository has lost data
+REPOSITORY_LOGIN_SECONDS=30    # enough for a busy server; a host that is down fails sooner, at ssh's ConnectTimeout
 REPOSITORY_STALL_SECONDS=300   # how long a running backup waits for a repository that has stopped responding
 
 backup_setting() { setting "$BACKUP_SETTINGS" "$1"; }
@@ -72,7 +73,7 @@ backup_folder_problem() {
     fi
 }
 
-# repository_is_reachable: sets REPOSITORY_ERROR on failure. Runs ssh directly, because restic drops ssh's errors.
+# repository_is_reachable SECONDS: sets REPOSITORY_ERROR on failure. Runs ssh directly, because restic drops ssh's errors.
 repository_is_reachable() {
     local code
     ! is_s3_repository || return 0 # restic reports S3 errors itself
@@ -83,14 +84,14 @@ repository_is_reachable() {
     fi
     code=0
     # shellcheck disable=SC2046 # the command line must be split into arguments
-    REPOSITORY_ERROR=$(timeout 9 $(backup_ssh_command) true 2>&1 </dev/null) || code=$?
+    REPOSITORY_ERROR=$(timeout "$1" $(backup_ssh_command) true 2>&1 </dev/null) || code=$?
     REPOSITORY_ERROR=$(printf '%s\n' "$REPOSITORY_ERROR" | tail -n 1 | backup_summarize_error)
     [ $code -ne 255 ] && [ $code -ne 124 ]
 }
 
 # repository_is_readable: whether restic can read the repository. Sets REPOSITORY_ERROR on failure.
 repository_is_readable() {
-    repository_is_reachable || return 1
+    repository_is_reachable "$REPOSITORY_LOGIN_SECONDS" || return 1
     REPOSITORY_ERROR=$(repository_run_restic 40 --no-lock cat config 2>&1 </dev/null) && return
     REPOSITORY_ERROR=$(printf '%s\n' "$REPOSITORY_ERROR" | backup_summarize_error)
     return 1

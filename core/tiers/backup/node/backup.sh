@@ -178,7 +178,7 @@ print_backup_status() {
     DATASET_ID=$(call_backup_hook dataset_id)
     [ -n "$DATASET_ID" ] || return 0
     echo "omits $(for database in $(list_databases); do select_database "$database" && call_backup_hook list_dump_omissions | sed "s/^/${DATABASE_SUFFIX:+$database.}/"; done | paste -s -d ' ')"
-    if ! repository_is_reachable; then
+    if ! repository_is_reachable 9; then
         echo "trouble $REPOSITORY_ERROR"
     elif output=$(list_dataset_backups 15 2>&1); then
         for database in $(list_databases); do
@@ -219,7 +219,7 @@ case "${1-} $#" in
     gaps_print_open
     ;;
 'list 1')
-    repository_is_reachable || fail "$(backup_destination): $REPOSITORY_ERROR"
+    repository_is_reachable "$REPOSITORY_LOGIN_SECONDS" || fail "$(backup_destination): $REPOSITORY_ERROR"
     list_backup_snapshots_json 300 --tag ha-cluster --tag ha-cluster-logs
     ;;
 'data 1') backup_require_dataset_id && echo "$DATASET_ID" ;;
