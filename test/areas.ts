@@ -34,7 +34,9 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 25 },
   "debian-13": { description: "Moving a cluster to Debian 13", minutes: 21 },
   examples: { description: "The demo, the installed package and the example applications", minutes: 37 },
-  storage: { description: "Shared storage, on five emulated servers", minutes: 90 },
+  storage: { description: "Faults of the shared storage, on five emulated servers", minutes: 67 },
+  "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 80 },
+  "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 55 },
   // Last, because leaving the lab's provider mode restarts the lab.
   provider: { description: "Cloud logins, routed networks, and a stock image on an emulated server", minutes: 34 },
 };

@@ -10,6 +10,7 @@ import { execOrThrow } from "../../../clients/exec";
 import { LAB_SCRIPT } from "../../../clients/lab/lab";
 import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
+import type { StackFile } from "../../../harness/stackFile";
 import { ensureDeployed } from "../harness/ensureDeployed";
 import { lab } from "../harness/support";
 import { stackWithStorage } from "./stacks";
@@ -20,13 +21,17 @@ export const APP_SERVERS = ["test-app-dc1-1", "test-app-dc2-1"] as const;
 export const UPLOADS = "/srv/app/current/uploads";
 export const IS_PRIMARY = "grep ro:Primary/ /proc/drbd";
 
-/** Builds the cluster with storage, unless an earlier test file has left it. */
-export async function deployStorage(folder: string): Promise<Stack> {
+/** Builds the cluster, unless an earlier test file has left it. */
+export async function deployOnEmulatedServers(file: StackFile, folder: string): Promise<Stack> {
   await execOrThrow(LAB_SCRIPT, ["up", "--qemu"], { timeout: 1_800_000 });
   // Delete the volumes of an earlier run.
   for (const { ID } of await lab.queryOpenStack<{ ID: string }[]>("volume", "list", "--status", "available"))
     await lab.runOpenStackCommand("volume", "delete", ID);
-  const stack = await ensureDeployed(stackWithStorage(), folder);
+  return ensureDeployed(file, folder);
+}
+
+export async function deployStorage(folder: string): Promise<Stack> {
+  const stack = await deployOnEmulatedServers(stackWithStorage(), folder);
   // cloud-init takes most of an emulated server's boot time, and has nothing to do after the first boot.
   await Promise.all(STORAGE_NODES.map((node) => lab.sshOrThrow(node, "touch /etc/cloud/cloud-init.disabled; sync")));
   return stack;
