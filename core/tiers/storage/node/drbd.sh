@@ -30,7 +30,8 @@ drbd_prepare_volume() {
     # wipefs does not recognize the metadata of a node that crashed, but drbdadm does.
     ! drbdadm get-gi shared >/dev/null 2>&1 </dev/null || return 0
     [ -z "$signatures" ] ||
-        fail "The volume $DRBD_DISK contains data ($signatures) but no DRBD metadata, so it was not formatted. If you do not need this data, run \`wipefs --all $DRBD_DISK\` on this server, then run pulumi up again."
+        fail "The volume $DRBD_DISK contains data ($signatures) but no DRBD metadata, so it was not formatted. This can happen if the server was replaced before a change of storage.size had finished.
+If \`ha-cluster status\` shows the other data node as UpToDate, or you do not need this data, run \`wipefs --all $DRBD_DISK\` on this server, then run pulumi up again."
     drbdadm -- --force create-md shared >&2 </dev/null
     log "drbd: initialized the empty volume"
 }
