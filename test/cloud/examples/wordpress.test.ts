@@ -72,8 +72,8 @@ describe("a WordPress site with MyISAM tables moves onto docs/examples/Pulumi.wo
     await removeLeftovers().finally(() => folder.remove());
   });
 
-  test("`import` loads the dump, and every post is unchanged", async (t) => {
-    t.diagnostic(await runCliOrFail("import", stack, dump, "--yes"));
+  test("`import` replaces the fresh installation with the dump, and every post is unchanged", async (t) => {
+    t.diagnostic(await runCliOrFail("import", stack, dump, "--replace", "--yes"));
     // WordPress fails its health check while the import locks it out of the database.
     const homePage = () => browser("ipv4").request("/");
     await until("the site to be back in rotation", homePage, ({ status }) => status === 200, { seconds: 15 });
