@@ -2,17 +2,17 @@
  * The areas of `npm run test:long`, in running order. Except for `tools`, an area consists of the folders with its name
  * in test/machines and test/cloud.
  *
- * `minutes` is an estimate for two idle cores, warm caches and the default rates. Correct it after a run, and start a new
- * area with 3 minutes for a cluster build and 2 for each `up` that changes something. Split an area that exceeds 45
- * minutes, or 90 with emulated servers.
+ * `minutes` is an estimate for two idle cores, warm caches and the default rates. Slow cores can take three times as
+ * long as fast ones. Correct it after a run, and start a new area with 3 minutes for a cluster build and 2 for each `up`
+ * that changes something. Split an area that exceeds 45 minutes, or 90 with emulated servers.
  */
 export const AREAS: Record<string, { description: string; minutes: number }> = {
-  tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 15 },
+  tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 21 },
   "load-balancers": { description: "ACME, certificates, health checks and difficult handovers", minutes: 10 },
   serving: { description: "Each application runtime behind HAProxy", minutes: 11 },
   releases: { description: "Builds, rollouts, deploy keys, jobs, `exec` and `logs`", minutes: 20 },
   "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },
-  galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 25 },
+  galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 30 },
   postgresql: { description: "PostgreSQL's failover, data-loss guards, settings and users", minutes: 23 },
   stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 42 },
   witness: { description: "Two datacenters, with and without a witness", minutes: 24 },
@@ -27,16 +27,16 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   networks: { description: "Changing addresses and networks, and sharing a network", minutes: 36 },
   servers: { description: "Changing flavors, zones and datacenters", minutes: 28 },
   security: { description: "Hostile traffic, host keys and the SSH user", minutes: 32 },
-  secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 41 },
+  secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 11 },
   interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
   recovery: { description: "Lost connections, state, ports and databases", minutes: 37 },
-  upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 36 },
+  upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 32 },
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 25 },
   "debian-13": { description: "Moving a cluster to Debian 13", minutes: 21 },
-  examples: { description: "The demo, the installed package and the example applications", minutes: 37 },
+  examples: { description: "The demo, the installed package and the example applications", minutes: 28 },
   storage: { description: "Faults of the shared storage, on five emulated servers", minutes: 67 },
-  "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 80 },
-  "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 55 },
+  "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 30 },
+  "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 13 },
   // Last, because leaving the lab's provider mode restarts the lab.
-  provider: { description: "Cloud logins, routed networks, and a stock image on an emulated server", minutes: 34 },
+  provider: { description: "Cloud logins, routed networks, and a stock image on an emulated server", minutes: 29 },
 };
