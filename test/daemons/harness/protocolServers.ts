@@ -7,21 +7,26 @@ import net from "node:net";
 /*
  * Backend servers for backend-options.test.ts, one protocol per port. Usage: protocolServers.ts PEM_FILE ADDRESS…
  * A name server on 127.0.0.1 resolves every name to the address that was last sent to /dns/ADDRESS.
+ *
+ * The HTTP servers read the whole request before they respond, as a unary gRPC method does. If a response ends first,
+ * HAProxy resets the HTTP/2 stream, and curl discards the response.
  */
 
 const [pemFile, ...addresses] = process.argv.slice(2);
 const pem = readFileSync(pemFile!);
 let resolvedAddress = addresses[0]!;
 
-function describeRequest({ url, headers, socket }: http.IncomingMessage, response: http.ServerResponse): void {
+function describeRequest(request: http.IncomingMessage, response: http.ServerResponse): void {
+  const { url, headers, socket } = request;
   if (url!.startsWith("/dns/")) resolvedAddress = url!.slice("/dns/".length);
   response.writeHead(200, { "Content-Type": "application/json", "X-Powered-By": "test" });
-  response.end(JSON.stringify({ server: socket.localAddress, clientPort: socket.remotePort, headers }));
+  const description = JSON.stringify({ server: socket.localAddress, clientPort: socket.remotePort, headers });
+  request.resume().on("end", () => response.end(description));
 }
 
-function respondWithTrailer(_: http2.Http2ServerRequest, response: http2.Http2ServerResponse): void {
+function respondWithTrailer(request: http2.Http2ServerRequest, response: http2.Http2ServerResponse): void {
   response.addTrailers({ "grpc-status": "0" });
-  response.end("message\n");
+  request.resume().on("end", () => response.end("message\n"));
 }
 
 function createTcpServer(respond: (received: Buffer) => string): net.Server {
