@@ -93,7 +93,7 @@ export const backendOptionsSchema = z.object({
   httpReuse: oneOf("never", "safe", "aggressive", "always").register(docs, {
     description: "Which requests may [reuse a connection to a server](load-balancing.md#connection-reuse)",
     default:
-      "`always`, but only between closely spaced requests; for a group with `addresses`, `never`; with `grpc`, `safe`",
+      "`always`, but only between closely spaced requests; for a group with `addresses`, `jar` or `command`, `never`; with `grpc`, `safe`",
     limits: "`never`, `safe`, `aggressive` or `always`",
   }),
   serverTls: z
