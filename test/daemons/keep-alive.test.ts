@@ -30,6 +30,15 @@ describe("keep-alive between HAProxy and gunicorn", () => {
   });
   after(() => sandbox.close());
 
+  // This test comes first, because a worker also closes the connection when it reaches max_requests or reloads.
+  test("gunicorn closes the connection after HEAD, and for clients of a TCP service", () => {
+    const requests = ["-H X-Forwarded-Proto:http", "-I -H X-Forwarded-Proto:http", ""];
+    assert.deepEqual(
+      requests.map((options) => /^Connection: (.*)/m.exec(sandbox.curl("http://198.51.100.31:8080/", options))?.[1]),
+      ["keep-alive", "close", "close"],
+    );
+  });
+
   test("no POST fails while workers exit for a reload or max_requests, and HAProxy closes idle connections first", async () => {
     const output = sandbox.run(
       `(sleep 0.1; kill -HUP ${sandbox.tree.read("/dc1.pid").trim()}) &
@@ -43,14 +52,6 @@ describe("keep-alive between HAProxy and gunicorn", () => {
       () => Promise.resolve(sandbox.statistics("web", "srv_icur").join()),
       (counts) => counts === "0,0,0",
       { seconds: KEEP_ALIVE_SECONDS / 2 },
-    );
-  });
-
-  test("gunicorn closes the connection after HEAD, and for clients of a TCP service", () => {
-    const requests = ["-H X-Forwarded-Proto:http", "-I -H X-Forwarded-Proto:http", ""];
-    assert.deepEqual(
-      requests.map((options) => /^Connection: (.*)/m.exec(sandbox.curl("http://198.51.100.31:8080/", options))?.[1]),
-      ["keep-alive", "close", "close"],
     );
   });
 });
