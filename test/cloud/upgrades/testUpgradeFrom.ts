@@ -45,9 +45,9 @@ async function requestRow(token: string, method = "GET"): Promise<number> {
 /**
  * Builds a cluster with a released commit, upgrades it, restores its backup and sets `mayDestroy`. Needs an empty test project.
  *
- * @param summary what the preview of the upgrade must report
+ * @param summary what the preview of the upgrade must report. Omit it for the latest release, which may not differ yet
  */
-export function testUpgradeFrom(release: string, summary: RegExp): void {
+export function testUpgradeFrom(release: string, summary?: RegExp): void {
   describe(`a cluster that ${release} built, with its own stack file`, () => {
     const { checkout, folder } = checkOutRelease(release);
     // The first release has no backups.
@@ -86,7 +86,8 @@ export function testUpgradeFrom(release: string, summary: RegExp): void {
       const { code, stdout, stderr } = await stack.preview();
       assert.equal(code, 0, stdout + stderr);
       assert.doesNotMatch(stdout.replaceAll(EXPECTED_DELETIONS, ""), /replace|STOPPED|DELETED|^ +- /m);
-      assert.match(stdout, summary);
+      assert.doesNotMatch(stdout, /customers: (?!no impact|servers are briefly unavailable)/);
+      if (summary) assert.match(stdout, summary);
     });
 
     test("the upgrade replaces no server and fails no request", async (t) => {

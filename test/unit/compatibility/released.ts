@@ -10,7 +10,7 @@ import { parse } from "yaml";
  * When a test in this folder fails, fix the product. Do not regenerate the files.
  */
 
-const RELEASES = ["1ccc81ab", "65dddb98"] as const;
+const RELEASES = ["1ccc81ab", "65dddb98", "a8e81376"] as const;
 
 export const ROOT = join(__dirname, "..", "..", "..");
 
@@ -31,7 +31,7 @@ function readReleased(name: string): Buffer {
 }
 
 export const STACKS = parse(readReleased("stacks.yaml").toString(), { merge: true }) as Record<
-  "dual-stack" | "postgresql" | "existing-hosts" | "storage" | "own-config",
+  "dual-stack" | "postgresql" | "existing-hosts" | "storage" | "own-config" | "services",
   Config
 >;
 

@@ -58,6 +58,8 @@ describe("a released state is read as a finished deployment that keeps all its r
     ["1ccc81ab", "dual-stack"],
     ["65dddb98", "dual-stack"],
     ["65dddb98", "storage"],
+    ["a8e81376", "dual-stack"],
+    ["a8e81376", "services"],
   ] as const)
     test(`${name}, written by ${release}`, async () => {
       const state = releasedState(release, name);

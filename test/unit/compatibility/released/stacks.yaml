@@ -124,3 +124,58 @@ own-config:
     loadBalancers:
       dc1: { hostname: lb1, release: debian-12, user: ops, hostKey: *host-key, external: { ipv4: 203.0.113.11, ipv6: "2001:db8:45::11" } }
       dc2: { hostname: lb2, release: debian-12, user: ops, hostKey: *host-key, external: { ipv4: 203.0.113.12, ipv6: "2001:db8:45::12" } }
+
+# This stack has the kinds of routing and access rules of a8e81376, and the keys that it introduced.
+services:
+  <<: *dual-stack
+  rootSecret: v2.fGh2-of-the-tests-9xQ7-32-long-Lm4P
+  image: debian-13
+  vips: { www: { ipv4: 203.0.113.100, ipv6: "2001:db8:45:67bb::1", primary: true }, api: { ipv4: 203.0.113.101 } }
+  clients: { connections: 300, unlimited: [192.0.2.64/26] }
+  haproxy: { acceptProxyFrom: [192.0.2.240/30] }
+  services:
+    web:
+      vips: www
+      http: 80
+      https: 443
+      certificate: www
+      redirect: true
+      trustedProxies: [192.0.2.128/28]
+      redirects: [{ path: /old, location: /new }, { host: example.com, prefix: "https://www.example.com", code: 301 }]
+      deny: [192.0.2.200/32]
+      maxUploadsPerClient: 8
+    admin:
+      vips: www
+      https: 443
+      certificate: www
+      paths: [/admin, /internal]
+      allow: [192.0.2.0/28, "2001:db8:99::/48"]
+      basicAuth: { ann: password-of-ann-1, bob: password-of-bob-2 }
+      stats: { users: { ann: password-of-ann-3 } }
+    shop:
+      http: 80
+      hosts: [shop.example.com, "*.shop.example.com"]
+      maintenance: true
+      maintenanceAllow: [192.0.2.0/28]
+      timeouts: { server: 120, tunnel: 7200 }
+    api:
+      vips: api
+      http: 8080
+      rateLimit: { requests: 100 }
+      allow:
+        [192.0.2.1/32, 192.0.2.3/32, 192.0.2.5/32, 192.0.2.7/32, 192.0.2.9/32, 192.0.2.11/32, 192.0.2.13/32, 192.0.2.15/32, 192.0.2.17/32,
+         192.0.2.19/32, 192.0.2.21/32, 192.0.2.23/32, 192.0.2.25/32, 192.0.2.27/32, 192.0.2.29/32, 192.0.2.31/32, 192.0.2.33/32]
+    queue: { vips: api, tcp: 5672, allow: [192.0.2.0/24], rateLimit: { requests: 20, period: 60 } }
+    mail: { vips: api, tcp: 8443, sni: [mail.example.com] }
+    tenants: { vips: api, tcp: 8443, sni: ["*.tenants.example.com"] }
+  appServers:
+    app:
+      runtime: python
+      perDatacenter: 1
+      exclude: [tests]
+      assets: [static]
+      deployKeys: { ci: *host-key }
+  monitoring:
+    alerts:
+      email: { to: [ops@example.com], from: cluster@example.com, host: smtp.example.com }
+      webhook: https://alerts.example.com/hook-of-the-tests
