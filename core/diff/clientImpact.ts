@@ -61,6 +61,11 @@ const HAPROXY_BEHAVIOR_CHANGE_NOTICES: { line: RegExp; message: string }[] = [
       "paths: other spellings such as /%61pi, //api and /x/../api match like /api, and dot segments are resolved before the application receives the path; `haproxy.normalizePaths: false` matches paths literally",
   },
   {
+    line: /set-var\(txn\.alias_of_/,
+    message:
+      "protected paths: the access rules of /admin also apply to URLs such as /index.php/admin, /admin.json and /Admin; `haproxy.normalizePaths: false` matches paths literally",
+  },
+  {
     line: /tune\.h2\.initial-window-size/,
     message:
       "HTTP/2 uploads: they are faster, and take a larger share of their connection; `haproxy.extraLines.global: [tune.h2.initial-window-size 65535]` restores the earlier window",

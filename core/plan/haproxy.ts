@@ -104,6 +104,8 @@ export interface RoutingRule {
   service: string;
   destinations?: { addresses: string[]; port: number };
   match?: RequestMatch;
+  /** Whether the service's access rules also apply to aliases of the path, such as /index.php/admin. */
+  protectsAliases?: true;
   action: { backend: string } | { redirectToHttps: number };
   /** Replaces a redirect if a proxy in one of these networks reports that the client already uses HTTPS. */
   forwardedHttps?: { trustedProxies: string[]; action: RoutingRule["action"] };

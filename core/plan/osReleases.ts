@@ -72,6 +72,8 @@ export interface HaproxyFeatures {
   modernTls: boolean;
   /** Whether haproxy supports `ssl-default-bind-curves` (from 2.2). */
   supportsDefaultBindCurves: boolean;
+  /** Whether haproxy supports `.if openssl_version_atleast(…)` (from 2.5). */
+  canTestOpensslVersion: boolean;
   /** Whether haproxy includes the Prometheus exporter. Without it, the metrics port serves haproxy's stats page. */
   prometheus: boolean;
   /** Whether haproxy supports `http-request return`. */
@@ -126,6 +128,7 @@ const HAPROXY_2_6_FEATURES: Omit<HaproxyFeatures, "version"> = {
   fdHardLimit: true,
   modernTls: true,
   supportsDefaultBindCurves: true,
+  canTestOpensslVersion: true,
   prometheus: true,
   supportsHttpRequestReturn: true,
   supportsIdleCloseOnResponse: true,
@@ -173,6 +176,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsNormalizeUri: false,
       supportsIpv6Mask: false,
       supportsDefaultBindCurves: false,
+      canTestOpensslVersion: false,
     },
   },
   "ubuntu-18.04": {
@@ -204,6 +208,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsNormalizeUri: false,
       supportsIpv6Mask: false,
       supportsDefaultBindCurves: false,
+      canTestOpensslVersion: false,
     },
   },
   "ubuntu-20.04": {
@@ -229,11 +234,18 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsWaitForBody: false,
       supportsNormalizeUri: false,
       supportsDefaultBindCurves: false,
+      canTestOpensslVersion: false,
     },
   },
   "ubuntu-22.04": {
     keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.2.4" },
-    haproxy: { ...HAPROXY_2_6_FEATURES, version: "2.4.14", chroot: false, fdHardLimit: false },
+    haproxy: {
+      ...HAPROXY_2_6_FEATURES,
+      version: "2.4.14",
+      chroot: false,
+      canTestOpensslVersion: false,
+      fdHardLimit: false,
+    },
   },
   "ubuntu-24.04": {
     keepalived: { ...KEEPALIVED_2_2_FEATURES, version: "2.2.8" },
@@ -244,6 +256,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
     haproxy: {
       ...HAPROXY_2_6_FEATURES,
       version: "2.2.9",
+      canTestOpensslVersion: false,
       chroot: false,
       fdHardLimit: false,
       supportsIdleCloseOnResponse: false,

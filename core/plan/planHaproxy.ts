@@ -210,6 +210,7 @@ function planRoutingRules<T extends Service & Pick<HttpService, "hosts" | "paths
     return [{ service: services[0]!.name, action: action(services[0]!) }];
   const all = services.map((service) => ({
     service: service.name,
+    ...(spec.haproxy.normalizePaths && isProtectedPath(service) && { protectsAliases: true as const }),
     destinations: { addresses: vipAddresses(spec, service), port: port(service) },
     action: action(service),
   }));

@@ -65,7 +65,7 @@ export function listCredentialPaths({ backends }: HaproxyPlan): string[] {
   return [...new Set(paths)];
 }
 
-/** Renders how a server is selected, and whether the connection to it is reused. */
+/** Renders how a server is selected, and how the connection to it is used. */
 export function renderBalancing(back: Backend): string {
   const { balance, reuse, headers, options: { cookie, backupServers, grpc, httpReuse } = {} } = back;
   return renderLines(
@@ -75,6 +75,8 @@ export function renderBalancing(back: Backend): string {
     cookie && `cookie ${cookie} insert indirect nocache httponly`,
     // `headers` is set only for the backend of an HTTP service.
     headers && (reuse ? `http-reuse ${reuse}` : "option http-server-close"),
+    // Otherwise the kernel holds back each part of a streamed response for 200 ms, in case more follows.
+    headers && "option http-no-delay",
     reuse && !grpc && `default-server pool-purge-delay ${POOL_PURGE_DELAY_MS[httpReuse ? "configured" : "default"]}ms`,
   );
 }
@@ -116,21 +118,36 @@ export function renderClientTable({ uploads, options }: Backend): string {
   );
 }
 
-/** Renders the rules that refuse clients by address or rate. They must follow the rules that set X-Real-IP. */
-export function renderAccessRules(back: Backend, acls: HaproxyAclBuilder): string {
+/**
+ * Renders the rules that refuse clients by address or rate. They must follow the rules that set X-Real-IP.
+ *
+ * @param scope a condition that limits the rules to some requests
+ */
+export function renderAccessRules(back: Backend, acls: HaproxyAclBuilder, scope?: string): string {
   const { allow, deny = [], rateLimit, maintenance, maintenanceAllow = [] } = back.options ?? {};
   const client = isBehindProxy(back) ? "req.hdr_ip(X-Real-IP)" : "src";
   const rule = back.mode === "http" ? "http-request" : "tcp-request content";
   const refuse = `${rule} ${back.mode === "http" ? "deny" : "reject"}`;
-  const exempt = back.rateLimitExempt?.length ? ` unless ${acls.anyOf(client, back.rateLimitExempt)}` : "";
+  const when = scope ? `if ${scope}` : "if";
+  const unlessFrom = (networks: readonly string[]): string => renderUnless(acls.anyOf(client, networks), scope);
+  const tracked = back.rateLimitExempt?.length ? unlessFrom(back.rateLimitExempt) : scope && when;
   return renderLines(
-    deny.length > 0 && `${refuse} if ${acls.anyOf(client, deny)}`,
-    allow && `${refuse} unless ${acls.anyOf(client, allow)}`,
-    rateLimit && `${rule} track-sc2 ${client},ipmask(32,64),concat(/rate) table ${back.name}${exempt}`,
+    deny.length > 0 && `${refuse} ${when} ${acls.anyOf(client, deny)}`,
+    allow && `${refuse} ${unlessFrom(allow)}`,
     rateLimit &&
-      `${refuse}${back.mode === "http" ? " deny_status 429" : ""} if { sc2_conn_rate gt ${rateLimit.requests} }`,
-    maintenance && `${refuse} deny_status 503 unless ${acls.anyOf(client, [...PROBE_ADDRESSES, ...maintenanceAllow])}`,
+      `${rule} track-sc2 ${client},ipmask(32,64),concat(/rate) table ${back.name}${tracked ? ` ${tracked}` : ""}`,
+    rateLimit &&
+      `${refuse}${back.mode === "http" ? " deny_status 429" : ""} ${when} { sc2_conn_rate gt ${rateLimit.requests} }`,
+    maintenance && `${refuse} deny_status 503 ${unlessFrom([...PROBE_ADDRESSES, ...maintenanceAllow])}`,
   );
+}
+
+function renderUnless(condition: string, scope?: string): string {
+  return scope ? `if ${scope} !${condition}` : `unless ${condition}`;
+}
+
+export function renderBasicAuthRule(back: Backend, scope?: string): string | undefined {
+  return back.options?.hasBasicAuth && renderAuthRule(back.name, basicAuthPath(back), scope);
 }
 
 /** Renders redirects, authentication, header changes, compression, error pages and the statistics page. */
@@ -138,7 +155,7 @@ export function renderHttpOptions(back: Backend, { normalizesPaths }: HaproxyPla
   const { options = {} } = back;
   return renderLines(
     ...(options.redirects ?? []).map((each) => renderRedirect(each, normalizesPaths)),
-    options.hasBasicAuth && renderAuthRule(back.name, basicAuthPath(back)),
+    renderBasicAuthRule(back),
     ...renderHeaderChanges("http-request", options.requestHeaders),
     // Unlike http-response, http-after-response also applies to haproxy's own redirects and error pages.
     ...renderHeaderChanges("http-after-response", options.responseHeaders),
@@ -166,8 +183,9 @@ export function renderServerQueueRules({ serverQueue, options }: Backend): strin
   );
 }
 
-function renderAuthRule(realm: string, path: string): string {
-  return `http-request auth realm ${realm} unless { req.fhdr(authorization),regsub(^basic\\ +,,i),sha2,hex -m str -f ${path} }`;
+function renderAuthRule(realm: string, path: string, scope?: string): string {
+  const isValid = `{ req.fhdr(authorization),regsub(^basic\\ +,,i),sha2,hex -m str -f ${path} }`;
+  return `http-request auth realm ${realm} ${renderUnless(isValid, scope)}`;
 }
 
 function renderHeaderChanges(rule: string, { set, remove = [] }: BackendOptions["requestHeaders"] = {}): string[] {

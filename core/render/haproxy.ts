@@ -29,6 +29,7 @@ import {
   renderServerQueueRules,
 } from "./backendOptions";
 import { HOST_HEADER_EXPRESSION, quoteWord, renderExtraLines, renderLines, withExtraLines } from "./haproxySyntax";
+import { formatAliasVariable, renderAliasAccessRules, renderAliasAcl } from "./pathAliases";
 import { renderPathCondition, renderPathNormalization } from "./pathNormalization";
 import { formatNodeMetricsPath, MONITORING_PORTS, NODE_METRICS_BACKEND } from "../tiers/monitoring/monitoring";
 
@@ -67,9 +68,6 @@ function renderGlobalSection({ release, timers, frontends, peers }: HaproxyPlan)
   const hardStop = `    # The time that the old process gets to finish its connections after a reload.
     hard-stop-after ${formatHaproxyDuration(timers.hardStopAfter)}
 `;
-  const curves = `    # Every client supports one of these curves (RFC 8446 section 9.1). A P-384 handshake costs three times as much.
-    ssl-default-bind-curves X25519:P-256
-`;
   const tls = release.modernTls ? "ssl-min-ver TLSv1.2" : "no-sslv3 no-tlsv10 no-tlsv11";
   return `global
     log /dev/log local0
@@ -81,7 +79,19 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
-${release.supportsDefaultBindCurves ? curves : ""}${renderLuaLoad({ frontends })}${peers ? renderLocalPeerLine(peers) : ""}`;
+${renderCurves(release)}${renderLuaLoad({ frontends })}${peers ? renderLocalPeerLine(peers) : ""}`;
+}
+
+/** haproxy itself checks for post-quantum key exchange, because the plan does not know a cloud image's release. */
+function renderCurves({ supportsDefaultBindCurves, canTestOpensslVersion }: HaproxyFeatures): string {
+  if (!supportsDefaultBindCurves) return "";
+  const classic = [
+    "# Every client supports one of these curves (RFC 8446 section 9.1). A P-384 handshake costs three times as much.",
+    "ssl-default-bind-curves X25519:P-256",
+  ];
+  if (!canTestOpensslVersion) return renderLines(...classic);
+  const postQuantum = "ssl-default-bind-curves X25519MLKEM768/X25519:P-256";
+  return renderLines(".if openssl_version_atleast(3.5.0)", postQuantum, ".else", ...classic, ".endif");
 }
 
 /**
@@ -204,7 +214,25 @@ function renderRoutingRules(all: RoutingRule[], haproxy: HaproxyPlan): string {
     .map(({ action, forwardedHttps, condition }) => ({ action: forwardedHttps?.action ?? action, condition }))
     .filter(({ action }) => "backend" in action)
     .map(renderRoutingAction);
-  return [acls.declarations, selection, ...redirects, ...routes].join("");
+  const aliasRules = actions
+    .filter(({ protectsAliases }) => protectsAliases)
+    .map((each) => renderAliasRules(each, haproxy, acls));
+  return [acls.declarations, selection, ...redirects, ...aliasRules, ...routes].join("");
+}
+
+/** Protects the aliases of a service's paths. The redirect comes first, so that no password is asked for over HTTP. */
+function renderAliasRules(rule: RoutingRule, { backends }: HaproxyPlan, acls: HaproxyAclBuilder): string {
+  const isAlias = `{ var(${formatAliasVariable(rule.service)}) -m found }`;
+  const redirect =
+    "redirectToHttps" in rule.action ? renderHttpsRedirect({ ...rule, condition: ` if ${isAlias}` }, acls) : "";
+  return (
+    redirect +
+    renderAliasAccessRules(
+      backends.find(({ name }) => name === rule.service)!,
+      isAlias,
+      acls,
+    )
+  );
 }
 
 /** Exempts requests that reached a trusted proxy over HTTPS, which would otherwise be redirected forever. */
@@ -255,16 +283,24 @@ function renderHostAndPathRules(
   { release: { supportsHttpRequestReturn }, normalizesPaths }: HaproxyPlan,
   acls: HaproxyAclBuilder,
 ): string {
-  const lines = all.map(({ service, destinations, match = {} }, index) => {
+  const isUnassigned = "!{ var(txn.service) -m found }";
+  const lines = all.map(({ service, destinations, match = {}, protectsAliases }, index) => {
     const { names, domainSuffix, path } = match;
-    const conditions = [
-      ...(index === 0 ? [] : ["!{ var(txn.service) -m found }"]),
+    const site = [
       ...(destinations ? [renderDestinationCondition(destinations, acls)] : []),
       ...(names ? [acls.anyOf(`${HOST_HEADER_EXPRESSION} -i`, names)] : []),
       ...(domainSuffix === undefined ? [] : [`{ ${HOST_HEADER_EXPRESSION} -i -m end ${domainSuffix} }`]),
+    ];
+    const conditions = [
+      ...(index === 0 ? [] : [isUnassigned]),
+      ...site,
       ...(path === undefined ? [] : [renderPathCondition(path, normalizesPaths)]),
     ];
-    return `    http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}\n`;
+    const assignment = renderLines(`http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}`);
+    if (!protectsAliases || !path) return assignment;
+    const alias = `alias-${index + 1}`;
+    const mark = `http-request set-var(${formatAliasVariable(service)}) bool(1) if ${[isUnassigned, ...site, alias].join(" ")}`;
+    return assignment + renderAliasAcl(alias, path) + renderLines(mark);
   });
   const unmatchedAction = supportsHttpRequestReturn ? "return status 404" : "deny";
   return `${lines.join("")}    http-request ${unmatchedAction} if !{ var(txn.service) -m found }\n`;

@@ -17,12 +17,18 @@ export function renderPathNormalization({ release, refusesAmbiguousPaths }: Hapr
     "http-request normalize-uri path-strip-dot if dot-segment",
     "http-request normalize-uri path-strip-dotdot full if dot-segment",
   ];
+  const ambiguityRules = [
+    String.raw`http-request deny deny_status 400 if { var(txn.path) -m reg '[/\x5c][.]{1,2}[/\x5c]' } || { path -m found } !{ var(txn.path) -m found }`,
+    // Laminas and older versions of Symfony route by these headers instead of the path.
+    "http-request del-header X-Original-URL",
+    "http-request del-header X-Rewrite-URL",
+  ];
   return renderLines(
     ...(release.supportsNormalizeUri ? dotSegmentRules : []),
     "http-request set-var(txn.path) path,url_dec,concat(/),regsub(;[^/]*,,g),regsub(//+,/,g)",
-    refusesAmbiguousPaths
-      ? "http-request deny deny_status 400 if { var(txn.path) -m sub /./ /../ } || { path -m found } !{ var(txn.path) -m found }"
-      : "http-request set-var(txn.path) path,concat(/) unless { var(txn.path) -m found }",
+    ...(refusesAmbiguousPaths
+      ? ambiguityRules
+      : ["http-request set-var(txn.path) path,concat(/) unless { var(txn.path) -m found }"]),
   );
 }
 

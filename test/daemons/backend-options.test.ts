@@ -59,6 +59,10 @@ const HTTP_SERVICES: Record<string, RawStack> = {
   closed: { maintenance: true, maintenanceAllow: [OFFICE], errorPages: { 503: "<p>Back at 100% soon</p>" } },
   office: { allow: ["192.0.2.0/28", "2001:db8:1::/64"], deny: [BLOCKED, BLOCKED6] },
   admin: { hosts: ["plain.example.com"], paths: ["/admin"], allow: [OFFICE] },
+  shop: { hosts: ["plain.example.com"], paths: ["/shop/back.office"], deny: [BLOCKED], trustedProxies: [OFFICE] },
+  staff: { hosts: ["plain.example.com"], paths: ["/staff"], redirect: true, basicAuth: { ann: "staff" } },
+  login: { hosts: ["plain.example.com"], paths: ["/login"], rateLimit: { requests: 2, period: 600 } },
+  api: { hosts: ["private.example.com"], paths: ["/api"], deny: [BLOCKED] },
   cdn: { deny: [BLOCKED], trustedProxies: [OFFICE] },
   secure: { redirect: true, trustedProxies: [OFFICE, OFFICE6] },
   private: { basicAuth: { ann: "pass:wörd", bob: "other\n" } },
@@ -319,6 +323,50 @@ for (const release of TESTABLE_RELEASES)
       const statusOf = (path: string) => status("plain", "--path-as-is", `http://${VIP}${path}`);
       assert.deepEqual(["/%61dmin", "/x/../admin"].map(statusOf), [403, release === "debian-11" ? 400 : 403]);
       assert.deepEqual(["/x%2F..%2Fadmin", "/x/..;/admin", "/%61dmin/%zz"].map(statusOf), [400, 400, 400]);
+    });
+
+    const statusOfPath = (path: string, options = "") =>
+      status("plain", `--path-as-is ${options}`, `http://${VIP}${path}`);
+
+    test("`allow` covers the URLs that applications route to a protected path", () => {
+      const aliases = [
+        ...["/index.php/admin/users", "/index.php/admin", "/app_dev.php//admin", "/public/index.php/admin"],
+        ...["/index%2Ephp/%61dmin", "/index.PHP/admin", "/index.phpadmin", "/index.php;a/admin", "/a.php5/admin"],
+        ...["/index.php?/admin/users&a=%", "/admin.json", "/ADMIN/users", "//x/admin", "/\\admin"],
+      ];
+      for (const path of aliases)
+        assert.deepEqual([statusOfPath(path), statusOfPath(path, `--interface ${OFFICE}`)], [403, 200], path);
+      assert.equal(statusOfPath("/x\\..\\admin"), 400);
+      const others = ["/index.php", "/index.php/administrator", "/index.php/x/admin", "/admin-guide", "/?next=/admin"];
+      for (const path of others) assert.equal(statusOfPath(path), 200, path);
+      assert.equal(status("cdn", "", `http://${VIP}/index.php/admin`), 200, "another host");
+      const { headers } = received("plain", "-H 'X-Original-URL: /admin' -H 'X-Rewrite-URL: /admin'");
+      assert.ok(!Object.values(headers).includes("/admin"));
+    });
+
+    test("`deny`, `basicAuth` and `rateLimit` cover those URLs too", () => {
+      const clients = [
+        BLOCKED,
+        `${OFFICE} -H 'X-Forwarded-For: ${BLOCKED}'`,
+        `${VIP} -H 'X-Forwarded-For: ${BLOCKED}'`,
+      ];
+      assert.deepEqual(
+        clients.map((client) => statusOfPath("/shop/index.php/back.office", `--interface ${client}`)),
+        [403, 403, 200],
+      );
+      const staff = `https://${VIP}/index.php/staff`;
+      assert.deepEqual(
+        [statusOfPath("/index.php/staff"), status("plain", "", staff), status("plain", "-u ann:staff", staff)],
+        [301, 401, 200],
+      );
+      assert.deepEqual(
+        ["/login", "/index.php/login", "/LOGIN", "/"].map((path) => statusOfPath(path)),
+        [200, 200, 429, 200],
+      );
+    });
+
+    test("such a URL does not escape the rules of its own service", () => {
+      assert.equal(status("private", "", `http://${VIP}/secret.php/api`), 401);
     });
 
     test("basicAuth", () => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { createPlan } from "../../core/plan/plan";
+import { findImage } from "../machines/harness/image";
 import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../support/specs";
 import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
@@ -67,6 +68,16 @@ for (const release of TESTABLE_RELEASES) {
         sandbox().run(`openssl s_client -groups ${groups} -connect ${VIP}:443 </dev/null 2>/dev/null || :`);
       assert.match(shake("P-384:X25519"), /Temp Key: X25519/);
       assert.match(shake("P-521:P-256"), /Temp Key: ECDH, prime256v1/);
+    });
+  });
+
+  describeWithHaproxy("streamed responses", {}, (sandbox) => {
+    // Load can delay some events, but the kernel would hold back every one for 200 ms.
+    test("events are not held back", () => {
+      const delays = sandbox().run(
+        `curl -sN http://${VIP}/events | while read -r sent; do echo $(($(date +%s%3N) - sent)); done`,
+      );
+      assert.ok(Math.min(...delays.trim().split("\n").map(Number)) < 190 && delays !== "", delays);
     });
   });
 
@@ -150,6 +161,17 @@ for (const release of TESTABLE_RELEASES) {
     });
   });
 }
+
+test("a cloud server on Debian 13 negotiates post-quantum key exchange", async () => {
+  const sandbox = await HaproxySandbox.open(createPlan(specOf(dualStack())), roots["debian-13"]);
+  try {
+    const client = `chroot ${findImage("debian-13")} openssl s_client -connect ${VIP}:443`;
+    assert.match(sandbox.run(`${client} </dev/null 2>&1`), /Negotiated TLS1.3 group: X25519MLKEM768/);
+    assert.match(sandbox.run(`${client} -tls1_2 </dev/null 2>&1`), /Temp Key: X25519,/);
+  } finally {
+    await sandbox.close();
+  }
+});
 
 describe("request buffering when servers have connection limits", () => {
   let sandbox: HaproxySandbox;

@@ -48,6 +48,8 @@ const HAPROXY_PROBES: Probes<HaproxyFeatures> = {
   modernTls: (tree) => haproxyAccepts(tree, renderGlobalSection("ssl-default-bind-options ssl-min-ver TLSv1.2")),
   supportsDefaultBindCurves: (tree) =>
     haproxyAccepts(tree, renderGlobalSection("ssl-default-bind-curves X25519:P-256")),
+  canTestOpensslVersion: (tree) =>
+    haproxyAccepts(tree, renderGlobalSection(".if openssl_version_atleast(3.5.0)\n.endif")),
   prometheus: (tree) => haproxyAccepts(tree, renderFrontend("http-request use-service prometheus-exporter")),
   supportsHttpRequestReturn: (tree) => haproxyAccepts(tree, renderFrontend("http-request return status 404")),
   supportsIdleCloseOnResponse: (tree) => haproxyAccepts(tree, renderFrontend("option idle-close-on-response")),

@@ -84,7 +84,7 @@ export const servicesSchema = z
         http: portSchema(80).optional().register(docs, { description: "The HTTP port" }),
         https: portSchema(443).optional().register(docs, {
           description:
-            "The HTTPS port. The load balancer terminates TLS 1.2 or newer, with X25519 or P-256 key exchange",
+            "The HTTPS port. The load balancer terminates TLS 1.2 or newer, with X25519 or P-256 key exchange, or on Debian 13 the post-quantum X25519MLKEM768",
           limits: "needs `certificate`",
         }),
         tcp: portSchema(5672).optional().register(docs, {

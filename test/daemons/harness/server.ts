@@ -22,6 +22,7 @@ function renderAcceptHeader(key: string | undefined): string {
  *   /?status=204   responds with that status
  *   /?after=2      responds after that many seconds
  *   /upload        responds once the request body has arrived
+ *   /events        streams three lines, each with the time at which it was sent
  *   /hold          never responds
  *   /held          returns how many /hold requests have arrived, and how many are still open
  *   /set-health?status=404&after=2.5   applies those parameters to /healthz on every server
@@ -34,6 +35,11 @@ for (const endpoint of process.argv.slice(2)) {
     const { method, url, httpVersion, rawHeaders } = request;
     if (url === "/upload") {
       request.resume().on("end", () => response.end());
+      return;
+    }
+    if (url === "/events") {
+      for (const delay of [0, 250, 500]) setTimeout(() => response.write(`${Date.now()}\n`), delay);
+      setTimeout(() => response.end(), 750);
       return;
     }
     if (url === "/hold") {
