@@ -4,7 +4,12 @@ import type { Change } from "../core/diff/change";
 import { describeTlsChange } from "../core/diff/checks/tls";
 import { describeUserChanges } from "../core/diff/databaseUsers";
 import { renderConfigTextByServer } from "../core/diff/files";
-import { describeCertificateChanges, describeSecretChanges, fingerprintSecrets } from "../core/diff/secretChanges";
+import {
+  describeCertificateChanges,
+  describeLostLogins,
+  describeSecretChanges,
+  fingerprintSecrets,
+} from "../core/diff/secretChanges";
 import { createRolloutRecord, compactRolloutRecord, type RolloutRecord } from "../core/diff/rollout";
 import { describeRootSecretRotation } from "../core/diff/rootSecret";
 import { describeScriptUpgrade } from "../core/diff/scriptVersions";
@@ -91,7 +96,7 @@ function printChangeSummary(
   derived: DerivedSecrets,
 ): void {
   const lines = [
-    ...summarizeDiff(change, deployed, bundles),
+    ...summarizeDiff(change, deployed, bundles, describeLostLogins(secrets, derived, deployed)),
     ...describeTlsChange(plan, deployed),
     ...describeUserChanges(plan, deployed),
     ...describeCertificateChanges(plan, deployed),

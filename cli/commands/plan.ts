@@ -118,10 +118,12 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
         1,
       );
   } else if (plan.source === "existing") {
-    const refused = checkDiff(plan, spec, secrets, deployed, computeClusterChange(plan, deployed));
+    const change = computeClusterChange(plan, deployed);
+    const refused = checkDiff(plan, spec, secrets, deployed, change);
     if (refused.length > 0) return printProblems(refused, file);
     changes = [
       "To see the changes on existing hosts, run: pulumi preview --diff",
+      ...change.lostAccess.map((impact) => `customers: ${impact}`),
       ...describeCertificateChanges(plan, deployed),
       ...describeReleaseChanges(releaseInfo.releases, deployed.releases),
     ];

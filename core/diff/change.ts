@@ -7,6 +7,7 @@ import {
   type StepBeforeConfigPush,
   type ActiveSecretVersions,
 } from "./deployed";
+import { describeLostAccess } from "./describeLostAccess";
 import { computePushTrigger } from "./pushTriggers";
 import { type BackendTransition, planBackendTransition } from "./backendTransition";
 import {
@@ -88,6 +89,8 @@ export interface Change
     Pick<CloudFacts, "enablesPortSecurity"> {
   /** Whether the stack has no servers yet. */
   isFirstDeployment: boolean;
+  /** One text for each way in which clients lose access to something that is served today. */
+  lostAccess: string[];
   /** IDs of all servers and existing hosts that have received a configuration. */
   configuredServers: string[];
   /** Whether a database was ever configured, even if its server no longer exists. */
@@ -252,6 +255,7 @@ export function computeClusterChange(
     );
   return {
     isFirstDeployment: deployed.servers.length === 0,
+    lostAccess: describeLostAccess(plan, deployed),
     configuredServers: Object.keys(deployed.bundles),
     isBootstrapped: deployed.isBootstrapped,
     bootstrappedGroups: deployed.bootstrappedGroups,

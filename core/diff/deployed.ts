@@ -1,4 +1,5 @@
 import type { BootVolume } from "../base/bootVolume";
+import type { ServedSite } from "../plan/servedSite";
 import type { Role } from "../plan/servers";
 import type { RecordedReleases } from "../tiers/app/release";
 import type { DeployedFrontNetwork, SecretVersions } from "../config/spec";
@@ -206,6 +207,8 @@ export interface LastRollout {
   versions?: ActiveSecretVersions;
   /** Digests of the certificates that the load balancers may serve. Older ha-cluster versions did not record them. */
   certificates?: string[];
+  /** What the load balancers may be serving. Releases up to 0.2.0 did not record it; see readServedSites.ts. */
+  served?: ServedSite[];
   /** Fingerprints of the secrets in the stack file. Older ha-cluster versions did not record them. */
   secrets?: SecretFingerprints;
 }
@@ -250,6 +253,8 @@ export interface SecretFingerprints {
   users?: Record<string, string>;
   /** One fingerprint of all users and passwords for HTTP basic authentication. Absent if there are none. */
   httpUsers?: string;
+  /** Fingerprints of the `basicAuth` passwords, by service and user. Releases up to 0.2.0 did not record them. */
+  logins?: Record<string, Record<string, string>>;
   /** One fingerprint of all of `monitoring.alerts`. */
   alerts?: string;
   /** Fingerprints of the applications' secret environment variables, by application group and variable name. */

@@ -1,6 +1,8 @@
 import type { SampleAppFiles } from "../tiers/app/samples";
 import { digestPem } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
+import { listDistinctSites, planServedSite, type ServedSite } from "../plan/servedSite";
+import { readServedSites } from "./readServedSites";
 import { isBackendTransitionDue } from "./backendTransition";
 import { rerunReasonAfterInterruption } from "./pushTriggers";
 import type { Change } from "./change";
@@ -33,6 +35,8 @@ export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secret
    * unknown.
    */
   certificates?: { brought: string[]; before?: string[] };
+  /** What this run's plan serves, followed by what the load balancers may have served before. */
+  served?: ServedSite[];
 }
 
 interface RolloutStep {
@@ -89,6 +93,7 @@ export function readLastRollout(
       ...{ number, isComplete, possibleBundles, ...selectSecretVersionsToRecord(versions, isComplete) },
       ...{ ...(by && { by }), ...(note !== undefined && { note }), ...(served && { certificates: served }) },
       ...(secrets && { secrets }),
+      ...(record.served && { served: isComplete ? record.served.slice(0, 1) : record.served }),
       ...(record.untouched && {
         settled: [...record.untouched, ...record.made.filter((id) => arrived.bundles[id] !== undefined)],
       }),
@@ -306,5 +311,6 @@ export function createRolloutRecord(
       brought: plan.certificates.map(({ certificate }) => digestPem(certificate)),
       ...(before && { before }),
     },
+    served: listDistinctSites([planServedSite(plan), ...readServedSites({ rollout, bundles })]),
   };
 }

@@ -4,6 +4,7 @@ import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry 
 import type { Plan } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import type { Deployed, SecretFingerprints } from "./deployed";
+import { readServedSites } from "./readServedSites";
 
 type Fingerprinter = Pick<DerivedSecrets, "fingerprints">;
 
@@ -34,11 +35,51 @@ export function fingerprintSecrets(
       ),
     }),
     ...(secrets.httpUsers && { httpUsers: fingerprint(JSON.stringify(secrets.httpUsers)) }),
+    ...(secrets.httpUsers && { logins: fingerprintLogins(secrets, fingerprint) }),
     ...(secrets.alerts && { alerts: fingerprint(JSON.stringify(secrets.alerts)) }),
     environments: Object.fromEntries(
       appServers.map(({ group }) => [group, Object.fromEntries(fingerprintGroup(group))]),
     ),
   };
+}
+
+function fingerprintLogins(
+  { httpUsers = {} }: Secrets,
+  fingerprint: (text: string) => string,
+): NonNullable<SecretFingerprints["logins"]> {
+  return Object.fromEntries(
+    Object.entries(httpUsers).flatMap(([key, users]) => {
+      const [, service] = /^services\.(.+)\.basicAuth$/.exec(key) ?? [];
+      const logins = Object.entries(users).map(
+        ([user, password]) => [user, fingerprint(fingerprintInput(key, user, password))] as const,
+      );
+      return service === undefined ? [] : [[service, Object.fromEntries(logins)]];
+    }),
+  );
+}
+
+/** Describes the `basicAuth` logins that stop working on services that still need one. */
+export function describeLostLogins(
+  { httpUsers = {} }: Secrets,
+  derived: Fingerprinter,
+  deployed: Pick<Deployed, "bundles" | "rollout">,
+): string[] {
+  const before = deployed.rollout.secrets;
+  if (before?.httpUsers === undefined || derived.fingerprints(JSON.stringify(httpUsers)).includes(before.httpUsers))
+    return [];
+  const services = readServedSites(deployed).flatMap((site) =>
+    Object.keys(site.services).filter((name) => site.services[name]!.needsPassword),
+  );
+  return sortUnique(services).flatMap((service) => {
+    const key = `services.${service}.basicAuth`;
+    const passwords = httpUsers[key];
+    if (!passwords) return [];
+    if (!before.logins) return [`service ${service}: removed users and replaced passwords, if any, are REFUSED`];
+    const lost = Object.entries(before.logins[service] ?? {})
+      .filter(([user, old]) => !derived.fingerprints(fingerprintInput(key, user, passwords[user] ?? "")).includes(old))
+      .map(([user]) => user);
+    return lost.length === 0 ? [] : [`service ${service}: the current password of ${lost.join(", ")} is REFUSED`];
+  });
 }
 
 const ROOT_FINGERPRINT_INPUT = "root secret";

@@ -73,8 +73,15 @@ const VIP_HANDOVER_SUMMARY = "if active, it hands over the VIPs and drains first
  * nothing changes.
  *
  * @param bundles the configuration files that each server will receive, by server ID
+ * @param lostLogins the result of `describeLostLogins`, if the stack's secrets are available
  */
-export function summarizeDiff(change: Change, deployed: Deployed, bundles: Record<string, string>): string[] {
+export function summarizeDiff(
+  change: Change,
+  deployed: Deployed,
+  bundles: Record<string, string>,
+  lostLogins: readonly string[] = [],
+): string[] {
+  const losses = [...change.lostAccess, ...lostLogins];
   const replaced = new Set(change.replaced.map(({ planned }) => planned.id));
   const pushed = change.kept.flatMap(({ planned }) => {
     if (replaced.has(planned.id)) return [];
@@ -151,7 +158,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     ...describeClientImpact(deployed, bundles),
     ...describeChangedDataDefaults(deployed, bundles),
   ];
-  if (lines.length === 0) return others;
+  if (lines.length === 0) return [...others, ...losses.map(formatCustomerLine)];
   const sorted = lines.sort(([a, x], [b, y]) => compareStrings(a, b) || compareStrings(x, y));
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
   const restarted = pushed.filter(({ planned, files }) => describeRestart(planned, files) !== undefined);
@@ -168,7 +175,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     ...(stopped.some(({ volume }) => volume)
       ? ["storage: access to shared folders pauses each time NFS moves to the other data node"]
       : []),
-    `customers: ${describeCustomerImpact(change, stopped.length > 0, deployed)}`,
+    ...describeCustomerImpact(change, losses, stopped.length > 0, deployed).map(formatCustomerLine),
   ];
 }
 
@@ -358,11 +365,21 @@ function describeRestart(node: PlannedServer, files: string[]): string | undefin
     : undefined;
 }
 
-function describeCustomerImpact({ isFirstDeployment, leaving }: Change, stops: boolean, { rollout }: Deployed): string {
-  if (isFirstDeployment) return "no impact, because the cluster is new";
-  if (stops) return "servers are briefly unavailable one at a time, while the others keep serving";
-  if (!rollout.isComplete) return "no impact, unless a server's files differ from the state";
-  return leaving.length > 0 ? "no impact; the remaining servers keep serving" : "no impact";
+function describeCustomerImpact(
+  { isFirstDeployment, leaving }: Change,
+  losses: readonly string[],
+  stops: boolean,
+  { rollout }: Deployed,
+): readonly string[] {
+  if (isFirstDeployment && losses.length === 0) return ["no impact, because the cluster is new"];
+  if (stops) return [...losses, "servers are briefly unavailable one at a time, while the others keep serving"];
+  if (losses.length > 0) return losses;
+  if (!rollout.isComplete) return ["no impact, unless a server's files differ from the state"];
+  return [leaving.length > 0 ? "no impact; the remaining servers keep serving" : "no impact"];
+}
+
+function formatCustomerLine(impact: string): string {
+  return `customers: ${impact}`;
 }
 
 function compareStrings(a: string, b: string): number {

@@ -108,7 +108,10 @@ describe("an interrupted run", () => {
     assert.equal(begun.number, 8);
     const first = begun.steps[0]!;
     const { rollout } = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(begun, 7)]);
-    assert.deepEqual(rollout, { number: 8, isComplete: false, possibleBundles: { [first.id]: [first.text] } });
+    assert.deepEqual(
+      [rollout.number, rollout.isComplete, rollout.possibleBundles],
+      [8, false, { [first.id]: [first.text] }],
+    );
     assert.deepEqual(first.between, computeClusterChange(CHANGED_PLAN, standing).transitions[first.id]!.label);
   });
 
