@@ -55,6 +55,15 @@ export async function checkCinderVolumes(
           hint: `remove \`${path}\`, or use a region for which \`openstack catalog list\` shows Cinder`,
         },
       ];
+    // Nova creates the boot volumes, so only storage volumes depend on the provider's Cinder client.
+    if (cinder.serviceType !== "volumev3" && growing.length + possiblyNew.length > 0)
+      return [
+        {
+          path: "storage",
+          cause: `needs Cinder under the service type volumev3, the only one that Pulumi's OpenStack provider 3.15.2 knows, but this cloud lists it only as ${cinder.serviceType}`,
+          hint: "ask the cloud's operator to also register Cinder's endpoint as volumev3, or remove `storage`",
+        },
+      ];
     const checks = [
       checkZones(cinder, possiblyNew),
       checkTypes(cinder, [

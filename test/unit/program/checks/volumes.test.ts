@@ -35,20 +35,27 @@ const session = {
   read: (_: string, path: string) => Promise.resolve(RESPONSES[path]),
 } as unknown as CloudSession;
 
-async function check(storage: object, deployedSize = 0): Promise<string[]> {
+async function check(storage: object, deployedSize = 0, cloud = session): Promise<string[]> {
   const deployed = {
     ...parseDeployedState([]),
     volumeSizes: { "storage-dc1": deployedSize, "storage-dc2": deployedSize },
   };
   const plan = createPlan(specOf(dualStack({ storage })));
   return problemPaths(
-    await checkCinderVolumes(plan, deployed, computeClusterChange(plan, deployed), () => Promise.resolve(session)),
+    await checkCinderVolumes(plan, deployed, computeClusterChange(plan, deployed), () => Promise.resolve(cloud)),
   );
 }
 
 test("storage is refused in a cloud without Cinder", async () => {
   setMockImages(BOOKWORM, TRIXIE);
   assert.deepEqual(problemPaths(await findCloudProblems({ storage: { size: 1 } })), ["storage"]);
+});
+
+test("storage is refused if the catalog lists Cinder only as block-storage, unless no volume changes", async () => {
+  const cloud = { ...session, endpoint: (type: string) => (type === "block-storage" ? "cinder" : "") } as CloudSession;
+  assert.deepEqual(await check({ size: 2 }, 0, cloud), ["storage"]);
+  assert.deepEqual(await check({ size: 2 }, 1, cloud), ["storage"]);
+  assert.deepEqual(await check({ size: 2 }, 2, cloud), []);
 });
 
 test("an unknown zone or type is refused only for new volumes", async () => {
