@@ -8,7 +8,16 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { CERTIFICATE } from "../support/specs";
 import { listNovaServers, readStateResources } from "./harness/deployedResources";
 import { createExternalPort, findPort } from "./harness/ports";
-import { CLIENT, cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support";
+import {
+  AVOIDABLE_WARNING,
+  CLIENT,
+  cluster,
+  INTERNAL_VIP,
+  lab,
+  openTestStack,
+  stackFile,
+  VIPS,
+} from "./harness/support";
 import { temporaryFolder } from "../support/folder";
 
 describe("`pulumi up` builds the cluster on IPv4", () => {
@@ -23,7 +32,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   after(() => folder.remove());
 
   test("`up` succeeds without a warning", async () => {
-    assert.doesNotMatch(await stack.up(), /warning:/);
+    assert.doesNotMatch(await stack.up(), AVOIDABLE_WARNING);
   });
 
   test("the external ports and their security group are created first, without a dependency in the state", async () => {

@@ -100,3 +100,6 @@ export async function openTestStack(file: StackFile, folder: string, checkout = 
     environment: await lab.environment(),
   });
 }
+
+/** Any warning of Pulumi but the one that the OpenStack provider prints in every run; see docs/cloud-requirements.md. */
+export const AVOIDABLE_WARNING = /(?<!provider config )warning:(?! provider config warning: .*use_?octavia)/i;
