@@ -79,6 +79,40 @@ export function checkOverwrite(
 }
 
 /**
+ * Refuses a run that would put the scripts and files of an older ha-cluster on the servers.
+ *
+ * @param installed the running version, and whether the project's package-lock.json names another build
+ * @param allowed the value of {@link RUN_ENV_VARIABLES.overwriteRun}
+ */
+export function checkDowngrade(
+  { number, by }: Pick<LastRollout, "number" | "by">,
+  installed: { version: string; isOutdated: boolean },
+  allowed: string | undefined,
+): Problem[] {
+  if (by?.version === undefined || allowed === String(number)) return [];
+  const order = compareVersions(installed.version, by.version);
+  if (order > 0 || (order === 0 && !installed.isOutdated)) return [];
+  const lastRun = `pulumi up ${number}, ${formatAuthor(by)}`;
+  return [
+    {
+      path: "(ha-cluster version)",
+      cause:
+        order < 0
+          ? `${installed.version} is installed, but the servers have ${by.version}, from ${lastRun}`
+          : `the installed build is not the one in package-lock.json, so it may be older than that of ${lastRun}`,
+      hint: `run \`git pull\` and \`npm ci\`; or, to downgrade the servers, use \`${RUN_ENV_VARIABLES.overwriteRun}=${number} pulumi up\``,
+    },
+  ];
+}
+
+/** Orders semantic versions. A pre-release, such as 1.0.0-rc.1, comes before its release. */
+function compareVersions(a: string, b: string): number {
+  const [x, y] = [a, b].map((version) => /^([^-+]*)(?:-([^+]*))?/.exec(version)!);
+  const compare = (one = "", other = ""): number => one.localeCompare(other, "en", { numeric: true });
+  return compare(x![1], y![1]) || Number(!x![2]) - Number(!y![2]) || compare(x![2], y![2]);
+}
+
+/**
  * Finds the newest `pulumi up` that left a note in OpenStack but is unknown to this Pulumi state. Returns undefined if
  * OpenStack still has the note of this state's last run.
  */

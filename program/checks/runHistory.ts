@@ -1,11 +1,13 @@
 import { formatRunNote } from "../../core/diff/author";
 import type { RunAuthor, Deployed } from "../../core/diff/deployed";
-import { checkOverwrite } from "../../core/diff/checkOverwrite";
+import { checkDowngrade, checkOverwrite } from "../../core/diff/checkOverwrite";
 import type { Problem } from "../../core/config/problems";
 import { readProjectFile } from "../../core/config/readStackFile";
 import { getStackFilePath } from "../../core/config/stackFiles";
 import { exec } from "../../clients/exec";
 import { readDeploymentAuthor, findMissingHistory } from "../../clients/git";
+import { isInstallOutdated } from "../../clients/isInstallOutdated";
+import { PACKAGE_VERSION } from "../../clients/project";
 import type { CloudSession } from "../../clients/openstack/session";
 import { RunNotes } from "../cloud/runNotes";
 import { isTiedToDatacenter } from "../../core/plan/servers";
@@ -49,7 +51,10 @@ export async function checkRunHistory(
   await warnIfGitHistoryIsUnavailable(folder, author, rollout.by?.commit);
   return {
     author,
-    problems: checkOverwrite(rollout, author, missing, notes?.deploymentRecords ?? [], overwriteRun),
+    problems: [
+      ...checkOverwrite(rollout, author, missing, notes?.deploymentRecords ?? [], overwriteRun),
+      ...checkDowngrade(rollout, { version: PACKAGE_VERSION, isOutdated: isInstallOutdated(folder) }, overwriteRun),
+    ],
     recordRunInCloud: async () => {
       const text = formatRunNote(rollout.number + 1, author);
       if (notes === undefined) return rollout.note;

@@ -19,12 +19,14 @@ const config = (changes: RawStack = {}): RawStack =>
 const deployed = (): StateResource[] => stateOf(createPlan(specOf(config())));
 
 /** A deployed cluster whose state records run 1. */
-const afterFirstRun = (): StateResource[] => [
+const afterFirstRun = (version?: string): StateResource[] => [
   ...deployed(),
   {
     urn: "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster::cluster",
     type: "ha-cluster:index:Cluster",
-    outputs: { rollout: { number: 1, left: {}, steps: [], made: [], by: { who: "ann@admin1", at: "2026-01-01" } } },
+    outputs: {
+      rollout: { number: 1, left: {}, steps: [], made: [], by: { who: "ann@admin1", at: "2026-01-01", version } },
+    },
   },
 ];
 
@@ -120,6 +122,10 @@ describe("each check stops `up` before a resource is declared", () => {
     "newer run by another operator": [
       () => ({ config: config(), state: afterFirstRun(), serverDescription: NEWER_RUN }),
       /HA_CLUSTER_OVERWRITE_RUN=7/,
+    ],
+    downgrade: [
+      () => ({ config: config(), state: afterFirstRun("99.0.0") }),
+      /the servers have 99\.0\.0[^]*HA_CLUSTER_OVERWRITE_RUN=1/,
     ],
     "read-only login": [() => ({ config: config(), roles: ["reader"] }), /role member/],
   };

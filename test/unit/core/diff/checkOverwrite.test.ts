@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatRunNote, assignConfigAuthors } from "../../../../core/diff/author";
-import { checkOverwrite } from "../../../../core/diff/checkOverwrite";
+import { checkDowngrade, checkOverwrite } from "../../../../core/diff/checkOverwrite";
 import type { RunAuthor } from "../../../../core/diff/deployed";
 
 const ANN: RunAuthor = {
@@ -98,5 +98,33 @@ test("the recorded author of a server's configuration changes only when its file
     a: "bob@admin2",
     c: "ann_o_k@admin1:1a2b3c4d5e+",
     d: "ann_o_k@admin1:1a2b3c4d5e+",
+  });
+});
+
+describe("a downgrade of ha-cluster", () => {
+  const check = (version: string, deployed: string, allowed?: string, isOutdated = false) =>
+    checkDowngrade({ number: 14, by: { ...ANN, version: deployed } }, { version, isOutdated }, allowed);
+
+  test("is refused, unless the override names the last run", () => {
+    const [problem] = check("0.2.0", "0.3.0");
+    assert.match(problem!.cause, /^0\.2\.0 is installed, but the servers have 0\.3\.0, from pulumi up 14, ann@/);
+    assert.match(problem!.hint, /npm ci.*HA_CLUSTER_OVERWRITE_RUN=14 pulumi up/);
+    assert.deepEqual([check("0.2.0", "0.3.0", "13").length, check("0.2.0", "0.3.0", "14").length], [1, 0]);
+  });
+
+  test("is recognized by the order of semantic versions", () => {
+    const versions = ["0.2.0", "0.2.1", "0.9.0", "0.10.0", "1.0.0-rc.2", "1.0.0-rc.10", "1.0.0", "1.0.1+build.5"];
+    for (const [i, installed] of versions.entries())
+      for (const [j, deployed] of versions.entries())
+        assert.equal(check(installed, deployed).length, i < j ? 1 : 0, `${installed} over ${deployed}`);
+  });
+
+  test("is suspected if the same version is installed, but not the build in package-lock.json", () => {
+    assert.match(check("0.2.0", "0.2.0", undefined, true)[0]!.cause, /package-lock\.json/);
+    assert.deepEqual(check("0.3.0", "0.2.0", undefined, true), []);
+  });
+
+  test("is not suspected if the last run recorded no version", () => {
+    assert.deepEqual(checkDowngrade(LAST_RUN, { version: "0.2.0", isOutdated: true }, undefined), []);
   });
 });
