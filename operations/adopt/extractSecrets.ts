@@ -53,14 +53,42 @@ export function extractSecrets(text: string, secrets: Record<string, string>): s
   return text;
 }
 
-/** Matches free-form text: scripts with arguments, data that health checks send, and the values of custom headers. */
-const POSSIBLE_SECRET_PATTERNS = [
-  /\b(script|notify\w*|misc_path)\s+"[^"]*\s/,
-  /\btcp-check\s+send|\bhttpchk\s.*\\n|\bhttp-check\s+send\s.*\b(hdr|body)\s/,
-  /(hdr\w*\(|request\s+(set|add)-header\s+|reqadd\s+)x-(?!forwarded-|real-ip)/i,
+/** Matches the start of free-form text: script arguments, data that health checks send, and custom headers. */
+const FREE_FORM_PATTERNS = [
+  /\b(?:script|notify\w*|misc_path)\s+(?="[^"]*\s)/,
+  /\btcp-check\s+send(?:-lf)?\s|\bhttpchk\s(?=.*\\n)|\bhttp-check\s+send\s(?=.*\b(?:hdr|body)\s)/,
+  /(?:hdr\w*\(|request\s+(?:set|add)-header\s+|reqadd\s+)(?=x-)/i,
 ];
+
+/** Matches file and URL paths, host names, interface names and HAProxy's expressions, which hold no secret. */
+const ORDINARY_WORDS =
+  /(?<=^|[\s"'<>=]|:\/\/[\w.:-]+)\/[\w./@-]*|\b(?:[\w-]+\.)+[a-z]{2,}\b|\b(?:eth|en[opsx]|bond|vlan)\w+|%\[[^\]]*\]/g;
+
+/** Matches a name that announces a secret, unless HAProxy computes the value or only tests for its presence. */
+const SECRET_HINT =
+  /(?:auth|token|secret|pass(?:w|\b)|\blogin|(?<![a-z])(?:api)?key\b|verify|signature)(?![\w-]*\)?\s+(?:["']?%|-f |-m found))/i;
+
+/** Matches at least 8 characters that mix letters and digits, or 16 that mix cases. */
+const RANDOM_WORD = /\b(?=[a-z]*\d)(?=\d*[a-z])[a-z\d]{8,}\b/i;
+const MIXED_CASE_WORD = /\b(?=[a-z]*[A-Z])(?=[A-Z]*[a-z])[A-Za-z]{16,}\b/;
+
+/** Matches a webhook, whose path is its password, and a database check that is given a user and a password. */
+const UNNAMED_SECRET =
+  /https:\/\/(?!localhost|[\d.:]+\/)[^\s/]+\/(?!health|status|ping|ready)\w|\/[\w.-]*(?:clustercheck|mysql|maria|galera|postgres|mongo)[\w.-]* \w+ [^\s"-]/;
 
 /** Lists the lines that may still have a secret after {@link extractSecrets}, for the operator to review. */
 export function listPossibleSecrets(lines: readonly ConfigLine[]): ConfigLine[] {
-  return lines.filter(({ text }) => POSSIBLE_SECRET_PATTERNS.some((pattern) => pattern.test(text)));
+  return lines.filter(({ text }) => {
+    const start = FREE_FORM_PATTERNS.map((pattern) => pattern.exec(text)).find(Boolean);
+    if (!start) return false;
+    const freeForm = text
+      .slice(start.index + start[0].length)
+      .replace(/\s(?:#|! |if |unless ).*/, "")
+      .replaceAll(/\\[rn ]/g, " ");
+    const words = freeForm
+      .replaceAll(/<secret:[^>]*>/g, " ")
+      .replaceAll(ORDINARY_WORDS, (word) => (word.startsWith("%") ? "%" : " "));
+    if (RANDOM_WORD.test(words) || MIXED_CASE_WORD.test(words)) return true;
+    return !freeForm.includes("<secret:") && (SECRET_HINT.test(words) || UNNAMED_SECRET.test(freeForm));
+  });
 }

@@ -3,6 +3,7 @@ import type { KeepalivedStatement } from "../../base/parseKeepalived";
 import { containsNetwork, type Network, parseNetwork } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import { type OwnFile, problemAtLine } from "./ownFile";
+import { warnShortStickTables } from "./warnShortStickTables";
 
 const IPV4_ONLY_DIRECTIVES: [pattern: RegExp, cause: string, hint: string][] = [
   [
@@ -50,6 +51,7 @@ export function* warnIpv4OnlyRules(
         "add the corresponding IPv6 networks",
       );
     }
+  yield* warnShortStickTables(sections);
   for (const statement of keepalived.filter(({ words }) => words[0] === "virtual_server" && !words[1]?.includes(":")))
     yield problemAtLine(statement, "this IPVS service stays IPv4-only", "add a `virtual_server` for the IPv6 VIP");
 }

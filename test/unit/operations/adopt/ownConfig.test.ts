@@ -170,6 +170,25 @@ describe("the operator's own configuration", () => {
     );
   });
 
+  test("a stick table that cuts off IPv6 addresses causes a warning with its line", () => {
+    const warn = (...lines: string[]) => planWithIpv6(["listen a", "bind :80", ...lines].join("\n")).warned;
+    for (const [key, tooShort, enough] of [
+      ["base32+src", "binary len 8", "binary len 20"],
+      ["url32+src", "binary len 16", "binary"],
+      ["src,ipmask(32,64)", "binary len 4", "binary len 16"],
+      ["src,ipmask(32,64)", "string len 15", "string len 39"],
+      ["req.hdr(X-Forwarded-For)", "string len 16", "string"],
+    ]) {
+      const track = `http-request track-sc0 ${key!}`;
+      assert.deepEqual(warn(`stick-table type ${tooShort!} size 1k`, track), ["haproxy.cfg:3"], key);
+      assert.deepEqual(warn(`stick-table type ${enough!} size 1k`, track), [], key);
+    }
+    const table = "type string len 15 size 1k";
+    assert.deepEqual(warn("stick on src table b", "backend b", `stick-table ${table}`), ["haproxy.cfg:5"]);
+    assert.deepEqual(warn("stick on src table p/t", "peers p", `table t ${table}`), ["haproxy.cfg:5"]);
+    assert.deepEqual(warn(`stick-table ${table}`, "stick on req.cook(id)"), []);
+  });
+
   test("problems name the line or the key", () => {
     for (const text of ["stats auth a:<secret:unset>", "daemon\r\n", PRIVATE_KEY])
       assert.deepEqual(planWithIpv6(GLOBAL + text).refused, ["haproxy.cfg:3"]);
