@@ -41,7 +41,8 @@ export interface ServerFactories<Balancer, Database, Store, App> {
 }
 
 /**
- * Declares the servers in rollout order: each one changes only after the previous one has passed its health check.
+ * Declares the servers in rollout order: each one changes only after the previous one of its role has passed its
+ * health check.
  *
  * Deployed servers come before new ones, so that firewalls, peers and backends already include a new server when it
  * starts. A load balancer that its peers do not know would take the VIPs and reach no database. For the same reason,
@@ -161,11 +162,12 @@ export function declareInRolloutOrder<
     storesDone = declared.map(({ done }) => done);
   }
   // Update application servers only after the data stores and storage are healthy and the database users exist.
-  const users = plan.database?.access ? dependOnLastServer(databases) : [];
+  // A migration must not lose its connection to a restart of the writer.
+  const needsDatabases = plan.database?.access !== undefined || others.some(({ migrates }) => migrates);
   const relaxed = hasBackendTransition ? dependOnLastServer(balancers) : [];
   if (hasBackendTransition) addHosts(relaxed);
   const first = factories.declareConnectionDrainWait(
-    [...afterOthers(), ...storesDone, ...users, ...relaxed],
+    [...afterOthers(), ...storesDone, ...(needsDatabases ? dependOnLastServer(databases) : []), ...relaxed],
     balancers[0],
   );
   const created = new Set(change.created.map(({ id }) => id));

@@ -116,6 +116,18 @@ describe("rollout order", () => {
     assert.deepEqual([dualStack(), dualStack({ database: { databases: ["blog"] } })].map(waitsFor), [false, true]);
   });
 
+  test("the server that runs a migration waits for every database server and the witness", () => {
+    const appServers = { api: {}, app: { release: "shop", migrate: "bin/migrate" } };
+    for (const raw of [dualStack({ appServers }), dualStack({ ...WITH_WITNESS, appServers })])
+      for (const state of [undefined, () => []]) {
+        const dependencies = computeDependencies(raw, raw, state);
+        const migrating = createPlan(specOf(raw)).appServers.find(({ migrates }) => migrates)!;
+        const awaited = transitiveDependencies(dependencies, migrating.id);
+        const databases = [...dependencies.keys()].filter((id) => /^(db|witness)-/.test(id));
+        assert.equal(databases.filter((id) => awaited.has(id)).length, 3);
+      }
+  });
+
   test("on the first deployment, a server waits only for its jump host and for the preceding server of its role", () => {
     const dependencies = computeDependencies(dualStack(), dualStack(), () => []);
     assert.deepEqual(Object.fromEntries(dependencies), {
