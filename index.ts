@@ -5,6 +5,7 @@ import { loadStack } from "./program/loadStack";
 import { lockCluster } from "./program/lockCluster";
 import { readRunOptions } from "./program/options";
 import { prepareCloud } from "./program/prepareCloud";
+import { protectAppGroups } from "./program/protectAppGroups";
 
 /**
  * Validates the configuration and compares it with the deployed state before declaring any resource.
@@ -12,8 +13,8 @@ import { prepareCloud } from "./program/prepareCloud";
  * @param config set by api.ts, to use instead of the stack file; Pulumi passes no argument
  */
 export = async (config?: Record<string, unknown>): Promise<ClusterOutputs> => {
-  const options = readRunOptions(process.env);
-  const stack = await loadStack(options, config);
+  const given = readRunOptions(process.env);
+  const [stack, options] = await protectAppGroups(await loadStack(given, config), given);
   const diff = await lockCluster(stack, options, checkChange(stack, options));
   const prepared = await prepareCloud(stack, diff, options);
   if (stack.plan.external.routed) return declareRoutedCluster(stack, prepared, options);

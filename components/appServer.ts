@@ -3,13 +3,23 @@ import type { PlannedAppServer } from "../core/plan/plan";
 import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 import { reportCommandWarnings } from "./remote";
 
+/**
+ * Runs just before a step changes a deployed server: a push, which may restart the application, or the drain before the
+ * server is stopped. The step fails if this throws.
+ */
+export type RestartGuard = (node: PlannedAppServer, step: "push" | "stop") => Promise<void>;
+
+interface AppServerArgs extends InternalServerArgs<PlannedAppServer> {
+  restartGuard?: RestartGuard | undefined;
+}
+
 /** One application server. */
 export class AppServer extends pulumi.ComponentResource {
   /** Completes when the application passes its health check. */
   readonly done: pulumi.Resource;
 
-  constructor(name: string, args: InternalServerArgs<PlannedAppServer>, opts?: pulumi.ComponentResourceOptions) {
-    super("ha-cluster:index:AppServer", name, {}, opts);
+  constructor(name: string, args: AppServerArgs, opts?: pulumi.ComponentResourceOptions) {
+    super("ha-cluster:index:AppServer", name, {}, pulumi.mergeOptions(opts, { transformations: addGuardHooks(args) }));
     const { change, releases } = args.context;
     const release = releases[args.node.group];
     const { serversNamed } = args.node;
@@ -29,4 +39,20 @@ export class AppServer extends pulumi.ComponentResource {
     this.done = done;
     this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
   }
+}
+
+/** Pulumi calls a hook at the server's turn, and only for the steps that it really runs. */
+function addGuardHooks({ node, restartGuard }: AppServerArgs): pulumi.ResourceTransformation[] {
+  // Pulumi's mocks cannot register hooks.
+  if (!restartGuard || !("registerResourceHook" in (pulumi.runtime.getMonitor() ?? {}))) return [];
+  const [stop, ...pushes] = ["farewell", "secrets", "config"].map((step) => `${node.id}-${step}`);
+  const hook = new pulumi.ResourceHook(`${node.id}-restart-guard`, ({ name }) =>
+    restartGuard(node, name === stop ? "stop" : "push"),
+  );
+  return [
+    ({ name, props, opts }) =>
+      name === stop || pushes.includes(name)
+        ? { props, opts: pulumi.mergeOptions(opts, { hooks: { beforeCreate: [hook], beforeUpdate: [hook] } }) }
+        : undefined,
+  ];
 }

@@ -12,7 +12,7 @@ import { createScriptManifest } from "../core/render/scripts";
 import { renderServerSecrets } from "../core/render/secrets";
 import { DerivedSecrets } from "../core/secrets/derive";
 import { toRecordedReleases, type Releases } from "../core/tiers/app/release";
-import { AppServer } from "./appServer";
+import { AppServer, type RestartGuard } from "./appServer";
 import { waitForOldConnections, pushTransitionalConfigs } from "./transitions";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission";
@@ -48,6 +48,7 @@ export interface ClusterArgs {
   signatures?: Readonly<Record<string, string>>;
   /** The application releases that the stack file specifies, by group. */
   releases?: Releases;
+  restartGuard?: RestartGuard | undefined;
   /** Whether this is a `pulumi up --target`; see core/base/switches.ts. */
   inPart?: boolean;
   /** Whether `pulumi destroy` may delete the cluster. */
@@ -114,7 +115,7 @@ export class Cluster extends pulumi.ComponentResource {
           : new StoreServer(node.id, { context, node, jump, gate: dependencies }, parent),
       app: (node, jump, dependencies) => {
         const declare = (gate: PrerequisiteResources, turn?: Promise<unknown>): AppServer =>
-          new AppServer(node.id, { context, node, jump, gate, turn }, parent);
+          new AppServer(node.id, { context, node, jump, gate, turn, restartGuard: args.restartGuard }, parent);
         return isolation ? isolation.declareServer(node, dependencies, declare) : declare(dependencies);
       },
     });

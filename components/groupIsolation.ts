@@ -69,7 +69,10 @@ export class GroupIsolation {
   /** Adds the step hooks to a resource. Apply it to the whole cluster, because a group may wait for any resource. */
   readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) =>
     resource instanceof pulumi.CustomResource
-      ? { props, opts: { ...opts, hooks: { ...this.hooks, ...opts.hooks } } }
+      ? {
+          props,
+          opts: { ...opts, hooks: pulumi.mergeOptions({ hooks: { ...this.hooks } }, { hooks: opts.hooks }).hooks },
+        }
       : undefined;
 
   /**

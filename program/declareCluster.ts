@@ -73,6 +73,7 @@ export function declareCluster(
     publicKey: deployed.publicKey,
     signatures: assignConfigAuthors(bundles, deployed, history.author),
     releases,
+    restartGuard: stack.restartGuard,
     inPart: options.isTargetedRun,
     mayDestroy: spec.mayDestroy,
   });

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
+import type { RestartGuard } from "../components/appServer";
 import { checkSshExposure, isNewCluster } from "../core/diff/checks/access";
 import type { Deployed } from "../core/diff/deployed";
 import { addressesInUse } from "../core/diff/addressesInUse";
@@ -39,6 +40,8 @@ export interface LoadedStack {
   releases: Releases;
   /** Plans the cluster again, with addresses that Neutron has allocated during this run. */
   replan: (allocated: DeployedFrontNetwork) => Plan;
+  /** Set by protectAppGroups.ts. */
+  restartGuard?: RestartGuard;
 }
 
 /**

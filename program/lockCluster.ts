@@ -24,7 +24,7 @@ export async function lockCluster(
   if (options.isReadOnly || options.isLockHeld) return checks;
   let servers: LockServer[];
   try {
-    servers = stack.plan.source === "existing" ? listExistingHosts(stack) : listCloudServers(stack, options);
+    servers = listLockServers(stack, options);
   } catch (error) {
     // The deployed keys cannot be derived from a wrong root secret, which the checks explain better.
     await checks;
@@ -52,6 +52,11 @@ export async function lockCluster(
 function hasRunFailed(): boolean {
   const { getStore } = runtimeState as unknown as { getStore: () => { terminated?: boolean } };
   return Boolean(process.exitCode) || getStore().terminated === true;
+}
+
+/** Lists the deployed servers, with their logins. */
+export function listLockServers(stack: LoadedStack, options: RunOptions): LockServer[] {
+  return stack.plan.source === "existing" ? listExistingHosts(stack) : listCloudServers(stack, options);
 }
 
 function listExistingHosts({ plan, secrets, deployed }: LoadedStack): LockServer[] {

@@ -10,6 +10,7 @@ export interface RunOptions {
   isReadOnly: boolean;
   isTargetedRun: boolean;
   isLockHeld: boolean;
+  mayRestartLastHealthy: boolean;
   lostServers: string[];
   serversToReplace: string[];
   rebuiltServers: string[];
@@ -42,6 +43,7 @@ export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
     isReadOnly: isPreview || isRecoveryRun,
     isTargetedRun: isOn("targetedRun"),
     isLockHeld: isOn("lockHeld"),
+    mayRestartLastHealthy: isOn("restartLastHealthy"),
     lostServers: list("lostServers"),
     serversToReplace: list("serversToReplace"),
     rebuiltServers: list("rebuiltServers"),

@@ -12,20 +12,28 @@ import { addDeployKeyOptions, DEFAULT_TARGET_FILE, type DeployKeySelection, with
 
 const EXPORT_COMMAND = `ha-cluster deploy --export >${DEFAULT_TARGET_FILE}`;
 
-export const subcommand: Subcommand<DeployKeySelection & { export?: boolean }> = {
+interface DeployOptions extends DeployKeySelection {
+  export?: boolean;
+  force?: boolean;
+}
+
+export const subcommand: Subcommand<DeployOptions> = {
   define: (command) =>
     addStackOptions(addDeployKeyOptions(command))
       .description(
         `Deploy a release to a group that has \`deployKeys\`. You need one of those keys and the group's target file, but no Pulumi, passphrase or cloud login. The operator creates the file with \`${EXPORT_COMMAND}\`.
 
-All servers receive the changed files and build the release, and one runs the migration. They then switch one at a time. A server that fails rolls back and stops the run. To complete an interrupted run, repeat it.`,
+All servers receive the changed files and build the release, and one runs the migration. They then switch one at a time, unhealthy and drained servers first. A server that fails rolls back and stops the run, and the run also stops before it would restart the last healthy server. To complete an interrupted run, repeat it.`,
       )
       .argument("[path]", "the application's folder or archive (default: the current folder)")
-      .addOption(new Option("--export", "print the group's target file; needs the stack").conflicts(["target", "key"]))
+      .addOption(
+        new Option("--export", "print the group's target file; needs the stack").conflicts(["target", "key", "force"]),
+      )
+      .option("--force", "restart even the group's last healthy server, which interrupts the site")
       .option("--group <name>", "the application server group; required with --export if there are several"),
   exitCodes: {
     0: "success",
-    1: "a step failed, or a server was unreachable",
+    1: "a step failed, a server was unreachable, or only one was healthy",
     2: "invalid usage, or the deployment could not start",
   },
   errorExitCode: 2,
@@ -37,8 +45,8 @@ All servers receive the changed files and build the release, and one runs the mi
   },
 };
 
-async function deploy(options: DeployKeySelection, path: string): Promise<number> {
-  const { stack, configFile, key, target = DEFAULT_TARGET_FILE } = options;
+async function deploy(options: DeployOptions, path: string): Promise<number> {
+  const { stack, configFile, key, force = false, target = DEFAULT_TARGET_FILE } = options;
   if ((stack ?? configFile) !== undefined)
     throw new UsageError("--stack and --config-file apply only to --export. Choose where to deploy with --target");
   await requireRsync();
@@ -47,7 +55,7 @@ async function deploy(options: DeployKeySelection, path: string): Promise<number
     const local = await readLocalRelease(path, settings, [target, key ?? []].flat());
     for (const warning of local.warnings) console.error(`warning: ${warning}`);
     try {
-      const release = await deployRelease(connection, local);
+      const release = await deployRelease(connection, local, force);
       if (errors.length === 0)
         return printAndReturnExitCode(`Deployed ${release} in ${process.uptime().toFixed(1)} s`, 0);
       return printAndReturnExitCode(

@@ -1,5 +1,6 @@
 import type { Fleet } from "../../clients/ssh/fleet";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
+import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import {
   getAppGroupName,
@@ -33,7 +34,7 @@ export const subcommand: Subcommand<ReleaseOptions> = {
       .description(
         `List the releases that are installed on the application servers, or switch to one of them.
 
-Servers switch one at a time. Each is drained, starts the release, and must pass its health check. A server that fails keeps its current release and stops the run. \`pulumi up\` keeps your choice until the content of \`release\` in the stack file changes.`,
+Servers switch one at a time, unhealthy ones first. Each is drained, starts the release, and must pass its health check. A server that fails keeps its current release and stops the run. The last healthy server is restarted too, with a warning. \`pulumi up\` keeps your choice until the content of \`release\` in the stack file changes.`,
       )
       .option("--group <name>", "the application server group; required with --to if there are several")
       .option("--to <release>", "switch to this release: a name from the list, or `previous`")
@@ -53,7 +54,7 @@ function runWithDeployKey({ to, json, ...selection }: ReleaseOptions): Promise<n
     if (to === undefined)
       return printReleases([...(await Promise.all(connection.servers.map(listWithDeployKey))), ...errors], json);
     return withDeploySessions(connection.servers, (sessions) =>
-      switchRelease(sessions, errors, to, ({ run }, release) => run(`switch ${release}`)),
+      switchRelease(sessions, errors, to, connection.rotation, ({ run }, release) => run(`switch ${release}`)),
     );
   });
 }
@@ -76,7 +77,11 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
     const errors = results.filter((result) => typeof result === "string");
     const servers = results.filter((result) => typeof result !== "string");
     if (options.to === undefined || servers.length === 0) return printReleases(results, options.json);
-    return await switchRelease(servers, errors, options.to, async ({ name }, release) => {
+    const rotation = new RotationReader(
+      fleet.listServers("load-balancer").map((name) => () => fleet.runOrThrow(name, SHOW_ROTATION_COMMAND)),
+      (text) => console.error(`warning: ${text}`),
+    );
+    return await switchRelease(servers, errors, options.to, rotation, async ({ name }, release) => {
       const script = `${SERVER_SCRIPTS_DIR}/switch-release.sh ${release}`;
       const { code, stdout, stderr } = await fleet.run(name, script, { seconds: RELEASE_SWITCH_TIMEOUT_SECONDS });
       const output = (stderr + stdout).trim();
@@ -113,17 +118,20 @@ async function switchRelease<Server extends ServerReleases & { isUnsettled?: boo
   reachable: readonly Server[],
   errors: readonly string[],
   target: string,
+  rotation: RotationReader,
   switchServer: (server: Server, release: string) => Promise<string>,
 ): Promise<number> {
   const selection = planReleaseSwitch(target, reachable);
   if (typeof selection === "string")
     return printAndReturnExitCode(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
   const { release, servers, missingOn } = selection;
-  for (const server of reachable.filter((each) => servers.includes(each))) {
+  for (const server of await rotation.sortUnhealthyFirst(reachable.filter((each) => servers.includes(each)))) {
     if (server.running === release && !server.isUnsettled) {
       console.log(`${server.name}: already runs ${release}`);
       continue;
     }
+    const risk = await rotation.describeLastHealthyServer(server.name, { waits: false });
+    if (risk !== undefined) console.error(`warning: ${risk}`);
     interruptSignal.throwIfAborted();
     try {
       console.log(`${server.name}: ${await switchServer(server, release)}`);

@@ -12,7 +12,7 @@ export const subcommand: Subcommand<StackSelection & { yes?: boolean }> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        `Break the lock of an operation that hangs, and tell that operation to stop. Work that is running on a server continues, but other operations no longer wait for it.
+        `Break the lock of an operation or deployment that hangs, and tell it to stop. Work that is running on a server continues, but other operations no longer wait for it.
 
 A killed operation releases its lock by itself. For Pulumi's lock on the state, use \`ha-cluster recover run\`.`,
       )
@@ -36,8 +36,10 @@ A killed operation releases its lock by itself. For Pulumi's lock on the state, 
     };
     try {
       const holder = [...(await runScript("show")).outputs.values()].map(parseLockHolder).find(Boolean);
+      const deployments = (await runScript("show-deployment")).outputs.values();
+      const stopped = [...new Set([holder && describeLockHolder(holder), ...deployments])].filter(Boolean);
       console.log(
-        holder ? `This stops ${describeLockHolder(holder)}.` : `No operation holds the lock on stack ${name}.`,
+        stopped.length > 0 ? `This stops ${stopped.join(", and ")}.` : `No operation holds the lock on stack ${name}.`,
       );
       console.log("The next operation will not wait for servers that are still being changed.");
       if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);

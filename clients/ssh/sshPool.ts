@@ -51,11 +51,15 @@ export class SshPool {
     }
   }
 
-  /** Runs a short command as root on every server. Returns the output of each, and a message for each failure. */
-  async runOnAll(command: string, input = ""): Promise<{ outputs: Map<string, string>; errors: string[] }> {
+  /** Runs a short command as root on several servers. Returns the output of each, and a message for each failure. */
+  async runOnAll(
+    command: string,
+    input = "",
+    servers = this.servers,
+  ): Promise<{ outputs: Map<string, string>; errors: string[] }> {
     const outputs = new Map<string, string>();
     const errors: string[] = [];
-    const runs = this.servers.map(async ({ name, connection }) => {
+    const runs = servers.map(async ({ name, connection }) => {
       try {
         const { channel } = await this.start(connection, command);
         let output = "";

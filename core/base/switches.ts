@@ -9,6 +9,8 @@ export const RUN_ENV_VARIABLES = {
   overwriteRun: "HA_CLUSTER_OVERWRITE_RUN",
   /** The `database.tls` value that the servers actually use. Needed after restoring the Pulumi state from a backup. */
   deployedDatabaseTls: "HA_CLUSTER_DEPLOYED_DATABASE_TLS",
+  /** Allows restarting or stopping the last healthy server of an application group. */
+  restartLastHealthy: "HA_CLUSTER_RESTART_LAST_HEALTHY",
 
   /** Set by `ha-cluster replace`: host names of the servers to recreate. */
   serversToReplace: "HA_CLUSTER_MAY_REPLACE",

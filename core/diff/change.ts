@@ -55,7 +55,7 @@ export interface OperatorOverrides {
   lostServers?: readonly string[];
   /** Host names of the servers that Nova has rebuilt from their user data, as detected by `ha-cluster verify`. */
   rebuilt?: readonly string[];
-  /** Host names of the unhealthy servers, as detected by `ha-cluster verify`. */
+  /** Host names of the unhealthy servers, according to `ha-cluster verify` or the load balancers. */
   unhealthy?: readonly string[];
 }
 
@@ -128,7 +128,7 @@ export interface Change
    * file. Their peers may have removed them, and must add them again before they return to service.
    */
   rejoining: string[];
-  /** IDs of the servers that stay in the plan and that `ha-cluster verify` found unhealthy. */
+  /** IDs of the servers that stay in the plan and that are unhealthy or drained. */
   unhealthy: string[];
   /**
    * IDs of the departing servers that an interrupted run had already decommissioned, and that a peer may have removed
@@ -280,7 +280,9 @@ export function computeClusterChange(
     enablesPortSecurity: cloud.enablesPortSecurity,
     outdatedPrefixLength: findOutdatedPrefixLengths(plan, kept, deployed),
     rejoining: kept.filter(({ current }) => isDecommissioned(current, deployed)).map(({ planned }) => planned.id),
-    unhealthy: kept.filter(({ current }) => unhealthy.includes(current.hostname)).map(({ planned }) => planned.id),
+    unhealthy: [...kept.map(({ current }) => current), ...plan.appServers.filter(({ host }) => host)]
+      .filter(({ hostname }) => unhealthy.includes(hostname))
+      .map(({ id }) => id),
     removedByPeers: forgotten.map(({ id }) => id),
     leftoverMayReplace: kept
       .filter((pair) => mayReplace.includes(pair.planned.id) && describeReasonsToRecreate(pair, cloud).length === 0)

@@ -7,10 +7,13 @@ import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 /**
  * Chooses the server of each group that runs `migrate`: the one that ran it last if it still exists, otherwise another
  * deployed server. A new server is the last choice, because it is configured after the others already run the release.
+ *
+ * @param unhealthy the host names of servers that are updated first. If one of them gets a new release, it migrates.
  */
 export function assignDbMigrationServers(
   plan: Plan,
   { servers, bundles }: Pick<Deployed, "servers" | "bundles">,
+  unhealthy: readonly string[] = [],
 ): Plan {
   const chosen = new Map<string, string>();
   // The Pulumi state can still hold a deleted server's configuration files, so check the server list instead.
@@ -18,6 +21,7 @@ export function assignDbMigrationServers(
   const isDeployed = ({ id, host }: PlannedAppServer): boolean =>
     host === undefined ? deployedIds.has(id) : bundles[id] !== undefined;
   const preferences: ((node: PlannedAppServer) => boolean)[] = [
+    (node) => isDeployed(node) && unhealthy.includes(node.hostname) && getsRelease(node, bundles),
     (node) => isDeployed(node) && fileInBundle(bundles[node.id] ?? "", MIGRATION_COMMAND_PATH) !== "",
     isDeployed,
     () => true,
@@ -35,7 +39,7 @@ export function assignDbMigrationServers(
 
 /**
  * Sorts application servers into rollout order. Existing hosts come first, because a whole group may be moving to them.
- * Deployed servers come before new ones, starting with the server that runs the migration.
+ * Deployed servers come before new ones, starting with the server that runs the migration, and then the unhealthy ones.
  */
 export function sortAppServersForRollout(
   nodes: readonly PlannedAppServer[],
@@ -46,8 +50,12 @@ export function sortAppServersForRollout(
   }: Pick<MatchedServers, "kept"> & Record<"configuredServers" | "unhealthy", readonly string[]>,
 ): PlannedAppServer[] {
   const [deployedIds, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(configuredServers)];
-  const rank = ({ id, host, migrates }: PlannedAppServer): number =>
-    host === undefined ? 3 + rolloutRank(deployedIds.has(id), migrates) : rolloutRank(onHosts.has(id), migrates);
+  const unhealthyGroups = nodes.filter(({ id }) => unhealthy.includes(id)).map(({ group }) => group);
+  const rank = ({ id, host, group, migrates }: PlannedAppServer): number => {
+    // A healthy server keeps the migration of such a group only if it has run already; see assignDbMigrationServers.
+    const leads = migrates && (unhealthy.includes(id) || !unhealthyGroups.includes(group));
+    return host === undefined ? 3 + rolloutRank(deployedIds.has(id), leads) : rolloutRank(onHosts.has(id), leads);
+  };
   const healthRank = ({ id }: PlannedAppServer): number => Number(!unhealthy.includes(id));
   return nodes.toSorted((a, b) => rank(a) - rank(b) || healthRank(a) - healthRank(b));
 }
@@ -62,9 +70,11 @@ export function releaseChainOf({ release, group }: PlannedAppServer): string {
 
 /** Whether this run deploys a release, and the stack has another application group that can proceed if it fails. */
 export function hasIndependentReleases({ appServers }: Plan, { bundles }: Pick<Deployed, "bundles">): boolean {
-  const getsRelease = ({ id, release }: PlannedAppServer): boolean =>
-    release !== undefined && !fileInBundle(bundles[id] ?? "", TARGET_RELEASE_FILE).includes(`\n${release}\n`);
-  return new Set(appServers.map(releaseChainOf)).size > 1 && appServers.some(getsRelease);
+  return new Set(appServers.map(releaseChainOf)).size > 1 && appServers.some((node) => getsRelease(node, bundles));
+}
+
+function getsRelease({ id, release }: PlannedAppServer, bundles: Deployed["bundles"]): boolean {
+  return release !== undefined && !fileInBundle(bundles[id] ?? "", TARGET_RELEASE_FILE).includes(`\n${release}\n`);
 }
 
 function rolloutRank(isDeployed: boolean, migrates: boolean): number {

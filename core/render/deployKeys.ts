@@ -7,8 +7,9 @@ import { DEPLOY_SETTINGS_FILE, DEPLOY_USER, type DeploySettings } from "../tiers
 
 const DEPLOY_KEYS_FILE = "/etc/ssh/ha-deploy-keys";
 const REQUEST_SCRIPT = `${SERVER_SCRIPTS_DIR}/deploy-request.sh`;
+const STATUS_COMMAND = `${SERVER_SCRIPTS_DIR}/rotation.sh show`;
 
-/** Lets each deploy key reach the SSH ports of its groups through a load balancer, and nothing else. */
+/** Lets each deploy key reach the SSH ports of its groups through a load balancer, and see which servers are healthy. */
 export function renderDeployJumpFiles({ appServers }: Pick<Plan, "appServers">): ConfigFile[] {
   const grants = appServers.flatMap(({ deployKeys = {}, internal }) =>
     Object.values(deployKeys).map((line) => ({ key: stripKeyComment(line), internal })),
@@ -17,9 +18,12 @@ export function renderDeployJumpFiles({ appServers }: Pick<Plan, "appServers">):
   // sshd uses the first line that matches, so a key of several groups gets one line.
   const lines = sortUnique(grants.map(({ key }) => key)).map((key) => {
     const addresses = sortUnique(grants.filter((grant) => grant.key === key).map(({ internal }) => internal));
-    return `restrict,port-forwarding,${addresses.map((each) => `permitopen="${each}:${SSH_PORT}"`).join()} ${key}\n`;
+    return `restrict,port-forwarding,command="exec sudo -n ${STATUS_COMMAND}",${addresses.map((each) => `permitopen="${each}:${SSH_PORT}"`).join()} ${key}\n`;
   });
-  return renderSshdFiles(lines, ["AllowTcpForwarding local", "AllowStreamLocalForwarding no", "MaxSessions 0"]);
+  return [
+    ...renderSshdFiles(lines, ["AllowTcpForwarding local", "AllowStreamLocalForwarding no"]),
+    renderSudoersFile(STATUS_COMMAND),
+  ];
 }
 
 /** Restricts the group's deploy keys to deploy-request.sh on an application server. */
@@ -41,9 +45,13 @@ export function renderDeployKeyFiles(node: PlannedAppServer): ConfigFile[] {
   };
   return [
     ...renderSshdFiles(lines.sort(), ["DisableForwarding yes"]),
-    { path: "/etc/sudoers.d/ha-deploy", mode: "0440", text: `${DEPLOY_USER} ALL=(root) NOPASSWD: ${REQUEST_SCRIPT}\n` },
+    renderSudoersFile(REQUEST_SCRIPT),
     file(DEPLOY_SETTINGS_FILE, `${JSON.stringify(settings, undefined, 2)}\n`),
   ];
+}
+
+function renderSudoersFile(command: string): ConfigFile {
+  return { path: "/etc/sudoers.d/ha-deploy", mode: "0440", text: `${DEPLOY_USER} ALL=(root) NOPASSWD: ${command}\n` };
 }
 
 /** The keepalives end the session of a client that has vanished, which releases its lock. */

@@ -1,7 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { exec } from "../../clients/exec";
+import { exec, execOrThrow } from "../../clients/exec";
 import { createPrivateFolder } from "../../clients/privateFolder";
+import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader";
 import { parseSshTimeout, SSH_KEX_DIRECTIVE } from "../../clients/ssh/fleet";
 import { summarizeSshErrors } from "../../clients/ssh/sshSession";
 import { DEPLOY_USER, type DeploySettings } from "../../core/tiers/app/deployKeys";
@@ -22,6 +23,7 @@ export interface GroupConnection {
   errors: string[];
   /** The addresses of the servers that were added after the target file was exported. */
   unlistedAddresses: string[];
+  rotation: RotationReader;
   close: () => Promise<unknown>;
 }
 
@@ -46,6 +48,14 @@ export async function connectToGroup(target: DeployTarget, privateKey: string | 
     servers,
     errors: failures.filter(({ address }) => members.includes(address)).map(({ error }) => error),
     unlistedAddresses: members.filter((member) => !attempts.some(({ address }) => address === member)),
+    rotation: new RotationReader(
+      target.loadBalancers.map(
+        ({ name }) =>
+          () =>
+            execOrThrow("ssh", ["-F", config, name, SHOW_ROTATION_COMMAND], { timeout: 60_000 }),
+      ),
+      (text) => console.error(`warning: ${text}`),
+    ),
     close: () => Promise.all(servers.map(({ name, sshOptions }) => exec("ssh", [...sshOptions, "-O", "exit", name]))),
   };
 }

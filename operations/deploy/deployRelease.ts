@@ -1,3 +1,4 @@
+import { RESTORE_PEERS_HINT } from "../../clients/rotationReader";
 import { UNKNOWN_COMMIT } from "../../core/tiers/app/runningRelease";
 import type { GroupConnection } from "./connectToGroup";
 import { type DeploySession, DeployStepError, withDeploySessions } from "./deploySession";
@@ -12,10 +13,11 @@ const WARNING_PREFIX = "warning: ";
  * Uploads and builds a release on all connected servers, migrates on one, and then switches them one at a time. Work
  * that an earlier run has done is skipped.
  *
+ * @param force whether to restart even the last healthy server
  * @returns the release's name
  */
-export async function deployRelease(connection: GroupConnection, local: LocalRelease): Promise<string> {
-  const { servers, settings, unlistedAddresses } = connection;
+export async function deployRelease(connection: GroupConnection, local: LocalRelease, force: boolean): Promise<string> {
+  const { servers, settings, unlistedAddresses, rotation } = connection;
   const { group, hasMigration } = settings;
   if (unlistedAddresses.length > 0)
     throw new Error(
@@ -33,8 +35,14 @@ export async function deployRelease(connection: GroupConnection, local: LocalRel
       await runStep(sessions.at(-1)!, `migrate ${release}`, "ran the migration");
     for (const { name } of sessions.filter((each) => !pending.includes(each)))
       console.log(`${name}: already runs ${release}`);
-    for (const session of pending) {
-      const position = sessions.length > 1 && session === pending.at(-1) ? "last" : "";
+    const ordered = await rotation.sortUnhealthyFirst(pending);
+    for (const session of ordered) {
+      const risk =
+        settings.addresses.length > 1 && (await rotation.describeLastHealthyServer(session.name, { waits: !force }));
+      if (risk && !force)
+        throw new DeployStepError(`${risk}.\n${RESTORE_PEERS_HINT}\nTo accept the interruption, add --force.`);
+      if (risk) console.error(`${WARNING_PREFIX}${risk}`);
+      const position = sessions.length > 1 && session === ordered.at(-1) ? "last" : "";
       await runStep(session, `deploy ${release} ${position}`, `switched to ${release}`);
     }
     return release;

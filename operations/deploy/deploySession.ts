@@ -6,12 +6,16 @@ import { summarizeSshErrors } from "../../clients/ssh/sshSession";
 import { parseServerReleases, type ServerReleases } from "../../core/tiers/app/runningRelease";
 import type { ConnectedServer } from "./connectToGroup";
 
+const HEARTBEAT_MS = 5000;
+/** The exit code of a session whose lock has expired or was broken; see deploy-session.sh. */
+const EXIT_LOCK_LOST = 75;
+
 /** A step of a rollout failed on a server. */
 export class DeployStepError extends Error {}
 
 /** A locked server, which runs the steps of a rollout; see deploy-session.sh. */
 export interface DeploySession extends ConnectedServer, ServerReleases {
-  /** Whether the server is unhealthy, drained, or was interrupted during a switch. */
+  /** Whether the server is unhealthy, refuses connections, or was interrupted during a switch. */
   isUnsettled: boolean;
   /** Runs a step and returns its output. Throws a {@link DeployStepError} if it fails. */
   run: (step: string) => Promise<string>;
@@ -19,7 +23,7 @@ export interface DeploySession extends ConnectedServer, ServerReleases {
 
 /**
  * Locks all servers while `rollOut` runs. Every client locks them in the same order, so a second one waits at the first
- * server. Unsettled servers are passed first, so that the last healthy server is not drained before they are back.
+ * server.
  */
 export async function withDeploySessions<T>(
   servers: readonly ConnectedServer[],
@@ -29,19 +33,26 @@ export async function withDeploySessions<T>(
   setMaxListeners(0, closing.signal);
   try {
     const sessions: DeploySession[] = [];
-    for (const server of servers) sessions.push(await awaitUnlessInterrupted(openSession(server, closing.signal)));
-    return await rollOut(sessions.sort((a, b) => Number(b.isUnsettled) - Number(a.isUnsettled)));
+    for (const server of servers) sessions.push(await awaitUnlessInterrupted(openSession(server, closing)));
+    return await rollOut(sessions);
   } finally {
     closing.abort();
   }
 }
 
-async function openSession({ name, sshOptions }: ConnectedServer, closing: AbortSignal): Promise<DeploySession> {
-  const ssh = spawn("ssh", [...sshOptions, name, "session"], { detached: true, signal: closing });
+async function openSession({ name, sshOptions }: ConnectedServer, closing: AbortController): Promise<DeploySession> {
+  const ssh = spawn("ssh", [...sshOptions, name, "session"], { detached: true, signal: closing.signal });
   let errors = "";
   ssh.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
   // A lost connection is reported when the output ends.
   for (const emitter of [ssh, ssh.stdin]) emitter.on("error", () => undefined);
+  const closed = new Promise<void>((resolve) =>
+    ssh.on("close", (code) => {
+      // Another deployment may have started by now, so the other servers must not continue either.
+      if (code === EXIT_LOCK_LOST) closing.abort(new DeployStepError(`${name}: ${summarizeSshErrors(errors)}`));
+      resolve();
+    }),
+  );
   const lines = createInterface({ input: ssh.stdout })[Symbol.asyncIterator]();
 
   async function readResult(onLine?: (line: string) => void): Promise<string> {
@@ -52,16 +63,26 @@ async function openSession({ name, sshOptions }: ConnectedServer, closing: Abort
       output += `${line.value}\n`;
       onLine?.(line.value);
     }
+    await closed;
+    closing.signal.throwIfAborted();
     throw new DeployStepError(`${name}: ${summarizeSshErrors(errors)}`);
   }
 
   function run(step: string): Promise<string> {
     interruptSignal.throwIfAborted();
+    closing.signal.throwIfAborted();
     ssh.stdin.write(`${step}\n`);
     return readResult();
   }
 
+  // Sent ahead, so that the lock also expires if this process is suspended while it waits for the lock.
+  ssh.stdin.write("status heartbeat\n");
   await readResult((line) => console.log(`${name}: ${line}`));
-  const status = await run("status");
+  const status = await readResult();
+  // Older servers would take a heartbeat for a step.
+  if (/^heartbeat$/m.test(status)) {
+    const heartbeat = setInterval(() => ssh.stdin.write("\n"), HEARTBEAT_MS).unref();
+    void closed.then(() => clearInterval(heartbeat));
+  }
   return { ...parseServerReleases(name, status), sshOptions, isUnsettled: /^unsettled$/m.test(status), run };
 }

@@ -1,6 +1,6 @@
 import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
-import { type DrainRecord, isUp, type RotationState, parseRotationState } from "./rotationState";
+import { type DrainRecord, isUp, type RotationState, parseRotationState } from "../../clients/rotationState";
 import {
   listReachableBalancers,
   formatServerCommand,
@@ -219,7 +219,7 @@ function warnAboutLastHealthyServers(states: BackendStatesByBalancer, servers: r
   });
   return [...new Set(others)].map(
     (name) =>
-      `${name} is now the only healthy server of its backend. Do not run \`pulumi up\` or \`ha-cluster release\` until other servers are back, because both may restart it.`,
+      `${name} is now the only healthy server of its backend. Until another one is back, \`pulumi up\` and \`ha-cluster deploy\` stop instead of restarting it.`,
   );
 }
 

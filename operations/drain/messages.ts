@@ -1,5 +1,5 @@
 import { formatColumns } from "../../core/base/columns";
-import { type DrainRecord, isUp, type BackendServerStatus, type RotationState } from "./rotationState";
+import { type DrainRecord, isUp, type BackendServerStatus, type RotationState } from "../../clients/rotationState";
 import { isWriterBackend } from "../../core/tiers/store/stores";
 
 /** The backend server states by load balancer name, or an error message if that load balancer could not be queried. */

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { until } from "../../clients/poll";
-import type { DrainRecord } from "../../operations/drain/rotationState";
+import type { DrainRecord } from "../../clients/rotationState";
 import {
   drainServers,
   type ServerDrainActions,

@@ -3,7 +3,8 @@
 #
 #   hold ID SINCE WHO COMMAND   takes the lock, and keeps it while lines arrive on standard input
 #   show                        prints the holder
-#   break                       stops the holder, and lets the next operation ignore unfinished work
+#   show-deployment             describes the deployment that has locked this server
+#   break                       stops the holder and that deployment, and lets the next operation ignore unfinished work
 #
 # `hold` prints "locked HOLDER" and exits, or reports what is going on here and prints "held". It then accepts:
 #
@@ -117,8 +118,11 @@ if ($action eq 'hold') {
     hold_lock();
 } elsif ($action eq 'show') {
     print $current // '';
+} elsif ($action eq 'show-deployment') {
+    print read_line($DEPLOYER) if is_locked("$STATE/lock");
 } elsif ($action eq 'break') {
     kill USR1 => $pid if $pid;
-    unlink $UNFINISHED, $DEPLOYER;
+    unlink $UNFINISHED;
+    system 'pkill', '-f', '^timeout .* ha-deploy-read$' if unlink $DEPLOYER;
 }
 __END__

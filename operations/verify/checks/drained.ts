@@ -1,4 +1,4 @@
-import type { DrainRecord } from "../../drain/rotationState";
+import type { DrainRecord } from "../../../clients/rotationState";
 import { formatServerCommand, describeDrainRecord } from "../../drain/messages";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";

@@ -1,4 +1,4 @@
-import { type DrainRecord, parseDrainRecord } from "../../drain/rotationState";
+import { type DrainRecord, parseDrainRecord } from "../../../clients/rotationState";
 import { type AcmeCertificateFacts, parseAcmeStatusLine } from "./acmeFacts";
 import { type ServerStatus, parseStatusLine } from "../../../clients/haproxyStats";
 import { parseStorageFacts, type StorageFacts } from "./storageFacts";

@@ -58,7 +58,7 @@ export class DeploySite {
     await Promise.all([this.pushBalancer(), this.pushApps()]);
     await until(
       `${count} servers in rotation`,
-      () => this.balancer.run(`${SHOW_BACKENDS_COMMAND} | grep -c '^web .*-app-.* UP'`),
+      () => this.balancer.run(`${SHOW_BACKENDS_COMMAND} | grep -c '^web app.* UP'`),
       ({ stdout }) => Number(stdout) === count,
       { seconds: 60 },
     );
@@ -105,6 +105,12 @@ export class DeploySite {
       ...node,
       neighbours: nodes.filter((other) => other !== node).map(({ internal }) => internal),
     }));
+    // As in a real cluster, the load balancers list the servers that exist, under the names in the target file.
+    for (const backend of plan.loadBalancers[0]!.haproxy.backends)
+      backend.servers = backend.servers.flatMap((server) => {
+        const index = plan.appServers.findIndex(({ internal }) => internal === server.address);
+        return index < 0 ? server : index < serverCount ? { ...server, name: `app${index + 1}` } : [];
+      });
     return { ...plan, appServers };
   }
 }

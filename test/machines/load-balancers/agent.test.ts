@@ -6,7 +6,7 @@ import { until } from "../../../clients/poll";
 import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppServerFiles, renderLoadBalancerFiles } from "../../../core/render/files";
-import { parseRotationState } from "../../../operations/drain/rotationState";
+import { parseRotationState } from "../../../clients/rotationState";
 import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent";
 import { bootApp, allowSampleApp, pushApp } from "../harness/apps";
 import { assertDone, generateCertificate, balancerSecretsBundle } from "../harness/load-balancers";

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
+import { LOCK_SCRIPT } from "../../../clients/lock/lockSession";
 import { until } from "../../../clients/poll";
 import { TYPESCRIPT_LOADER } from "../../../clients/project";
 import { mergeHistory, READ_HISTORY_COMMAND } from "../../../operations/history/mergeHistory";
@@ -30,6 +31,15 @@ async function holdLock(command: string): Promise<StartedProcess> {
 function finish(operation: StartedProcess): Promise<string> {
   operation.closeInput();
   return operation.ends("ok");
+}
+
+function waitForDeploymentLock(): Promise<unknown> {
+  return until(
+    "the deployment's lock",
+    () => site.apps[0]!.run("test -s /run/ha-cluster/deployer"),
+    ({ code }) => code === 0,
+    { seconds: 60 },
+  );
 }
 
 before(async () => {
@@ -76,6 +86,41 @@ test("a deployment and an operation wait for each other, and the history lists b
   const history = mergeHistory(new Map([["app1", await app.output(READ_HISTORY_COMMAND)]]));
   const lines = history.map(({ who, command, details, result }) => [command, details, who, result].join());
   assert.match(lines.sort().join(" "), /^deploy,app-\S+,ci,ok exec,echo,ci, import,,\S+,ok patch,,\S+,ok$/);
+});
+
+test("a deployment that is suspended while it waits loses the lock, and stops when it wakes up", async () => {
+  const patch = await holdLock("patch");
+  const deploy = start(...HA_CLUSTER, "deploy", "shop", "--key", "ci");
+  await deploy.waitFor(/app1: waiting for the patch/);
+  deploy.signal("SIGSTOP");
+  await finish(patch);
+  await waitForDeploymentLock();
+  assert.match(await finish(await holdLock("import")), /Waiting .* the deployment that ci started/);
+  deploy.signal("SIGCONT");
+  assert.match(await deploy.ends("failed"), /app1: the deployment lost its lock, because it was suspended/);
+});
+
+test("a deployment keeps the lock during a long upload, until `unlock` breaks it", async () => {
+  const app = site.apps[0]!;
+  writeFileSync(
+    site.path("rsync"),
+    '#!/bin/sh\n[ "$1" = --version ] || read -r _ <resume\nexec /usr/bin/rsync "$@"\n',
+    { mode: 0o755 },
+  );
+  await site.run(["mkfifo", "resume"]);
+  const deploy = start("env", `PATH=${site.folder.path}:/usr/bin`, ...HA_CLUSTER, "deploy", "shop", "--key", "ci");
+  await waitForDeploymentLock();
+  assert.equal((await app.run("flock -w 35 /var/lib/ha-cluster/lock true")).code, 1);
+  assert.match((await app.run("perl - show-deployment", LOCK_SCRIPT)).stdout, /^the deployment that ci started/);
+  deploy.signal("SIGSTOP");
+  await app.run("perl - break", LOCK_SCRIPT);
+  await app.output("flock -w 15 /var/lib/ha-cluster/lock true");
+  deploy.signal("SIGCONT");
+  writeFileSync(site.path("resume"), "\n");
+  assert.match(
+    await deploy.ends("failed"),
+    /app1: the deployment lost its lock, because somebody ran ha-cluster unlock/,
+  );
 });
 
 test("work that outlives a killed operation holds up the next one, unless that is a restore", async () => {

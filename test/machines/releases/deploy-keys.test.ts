@@ -63,7 +63,7 @@ test("other commands, SFTP and other accounts are refused", async () => {
   for (const command of [[], ["id"], ["list; id"], ['list "$(id)"']])
     assertRefused(await ssh("app1", ...command), /A deploy key can only be used with/);
   assertRefused(await site.run(["sftp", "-F", "config", "app1"]), /Connection closed/);
-  assertRefused(await ssh("lb1", "id"), /open failed/);
+  assert.match((await ssh("lb1", "id")).stdout, /^@servers\n[^]*\n@end\n$/);
   assertRefused(await ssh("root@app1", "id"), /Permission denied/);
 });
 

@@ -135,9 +135,36 @@ test("after a client is killed in a switch, the next run completes the rollout w
     assert.equal((await readFromAll("cat /dev/shm/migrations")).join().match(/v3/g)?.length, 1);
   }));
 
-test("a server that is down is reported, and the other one gets the release", async () => {
+test("beside a drained server, a deployment stops at the last healthy one, and a rollback warns", async (t) => {
+  await site.balancer.output("/opt/ha-cluster/rotation.sh drain app2 2027-01-01T00:00:00Z ann -");
+  await assertNoFailedVisit(t, async () => {
+    const output = assertExit(1, await site.cli("deploy", writeShop("v5")));
+    t.diagnostic(output);
+    assert.match(output, /app2: switched[^]*app1 is the last healthy server .*app2 is drained[^]*--force/);
+  });
+  assert.equal(await site.client.get(SITE_URL), "v3");
+  assert.match(assertExit(0, await site.cli("deploy", "v5", "--force")), /warning: app1 is the last healthy/);
+  assert.match(assertExit(0, await site.cli("release", "--to", "previous")), /^app2: [^]*warning: app1 is the last/);
+  await assertAllServe("v3");
+  await site.balancer.output("/opt/ha-cluster/rotation.sh ready app2");
+});
+
+test("unhealthy servers switch first, even if none is healthy", async () => {
+  for (const [version, stopped] of Object.entries({ v6: site.apps.slice(1), v7: site.apps })) {
+    for (const app of stopped) await app.output("systemctl stop app");
+    const output = assertExit(0, await site.cli("deploy", writeShop(version)));
+    if (stopped.length === 1) assert.match(output, /app2: switched[^]*app1: switched/);
+    await assertAllServe(version);
+  }
+});
+
+test("a server that is down is reported, and the other one gets the release only with --force", async () => {
   site.apps[1]!.powerOff();
-  const result = await site.run(["env", "HA_CLUSTER_SSH_TIMEOUT=5", ...HA_CLUSTER, "deploy", writeShop("v4")]);
-  assert.match(assertExit(1, result), /app1: ran the migration[^]*except to these servers:\napp2: /);
+  const deploy = ["env", "HA_CLUSTER_SSH_TIMEOUT=5", ...HA_CLUSTER, "deploy", writeShop("v4")];
+  assert.match(assertExit(1, await site.run(deploy)), /app1 is the last healthy server .*app2 is down/);
+  assert.match(
+    assertExit(1, await site.run([...deploy, "--force"])),
+    /app1: ran the migration[^]*except to these servers:\napp2: /,
+  );
   assert.equal(await site.client.get(SITE_URL), "v4");
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatBackupsJson, formatReleasesJson, formatBackendStatusJson } from "../../../cli/jsonOutput";
 import { parseServerReleases } from "../../../core/tiers/app/runningRelease";
-import type { RotationState } from "../../../operations/drain/rotationState";
+import type { RotationState } from "../../../clients/rotationState";
 
 test("backup list --json has ISO times, no database for a store, and merged recovery windows", () => {
   const source = { cluster: "acme", data: "d1" };

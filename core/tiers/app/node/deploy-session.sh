@@ -2,14 +2,16 @@
 # deploy-session.sh DEPLOYER: holds this server's lock while a client with a deploy key is connected, and runs the steps
 # that it sends, one per line. The output of each step ends with "==> EXIT_CODE". The input is untrusted.
 #
-#   status                  prints the releases, and "unsettled" if this server should switch before the others
+#   status [heartbeat]      prints the releases, and "unsettled" if this server should switch before the others. With
+#                           "heartbeat", the client offers to send empty lines, and the server accepts with that word
 #   install PREFIX          turns the upload into a release, and prints its name
 #   stage RELEASE COMMIT    builds the release, and records its origin
 #   migrate RELEASE         runs the migration
 #   deploy RELEASE [last]   switches to a new release; "last" if other servers are serving it and none follows
 #   switch RELEASE          switches to an earlier release
 #
-# If the connection drops, the current step finishes and the lock is released.
+# If the connection drops, the client falls silent or `ha-cluster unlock` is run, the current step finishes and the lock
+# is released.
 set -eu
 umask 022
 trap '' HUP PIPE
@@ -24,6 +26,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 LOCK_HOLDER_FILE=$RUN/deployer
 OPERATION_LOCK=$RUN/operation # see operation-lock.pl
 LOCK_WAIT_SECONDS=1800 # enough for another deployment's build and migration
+SILENCE_LIMIT_SECONDS=3600 # for older clients, which send nothing while other servers work
+HEARTBEAT_LIMIT_SECONDS=30
+EXIT_LOCK_LOST=75 # protocol token; see deploySession.ts
 
 wait_for_operation() {
     ! flock -sn "$OPERATION_LOCK" true || return 0
@@ -96,10 +101,35 @@ run_session_step() {
     esac
 }
 
+give_up_lock() {
+    echo "the deployment lost its lock, because $1" >&2 || :
+    exit $EXIT_LOCK_LOST
+}
+
+# Sets REQUEST to the client's next line. operation-lock.pl breaks the lock by deleting LOCK_HOLDER_FILE, and then ends
+# the wait by killing the process named ha-deploy-read.
+read_session_request() {
+    local status=0
+    # shellcheck disable=SC2016 # for the inner shell
+    [ ! -e "$LOCK_HOLDER_FILE" ] ||
+        REQUEST=$(timeout --foreground "$SILENCE_LIMIT_SECONDS" sh -c 'read -r LINE && printf %s "$LINE"' ha-deploy-read 9>&-) 2>/dev/null || status=$?
+    [ -e "$LOCK_HOLDER_FILE" ] || give_up_lock 'somebody ran ha-cluster unlock'
+    [ $status -ne 124 ] || give_up_lock "it was suspended or silent for $SILENCE_LIMIT_SECONDS s"
+    return $status
+}
+
 deployer=$1
 lock_for_deployment
 log '==> 0'
-while read -r step name detail; do
+while read_session_request; do
+    [ -n "$REQUEST" ] || continue
+    read -r step name detail <<END
+$REQUEST
+END
+    if [ "$step $name" = 'status heartbeat' ]; then
+        SILENCE_LIMIT_SECONDS=$HEARTBEAT_LIMIT_SECONDS
+        log heartbeat
+    fi
     # Collect the output, so that no command fails by writing to a closed connection.
     set +e
     output=$(set -e && run_session_step "$step" "$name" "$detail" </dev/null 2>&1)

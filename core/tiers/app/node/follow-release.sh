@@ -61,6 +61,12 @@ Change that statement to ENGINE=InnoDB. If the rows may be lost in a failover, y
 # Requires a protocol response, because a load balancer accepts connections even if it has no database to forward to.
 is_database_responding() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)" 5; }
 
+# is_release_switch_due PATH: whether a push that specifies this release, or none, changes /srv/app/current.
+is_release_switch_due() {
+    [ ! -s "$ROLLBACK_RELEASE_FILE" ] || return 0
+    case $1 in '' | "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" | "$(readlink "$CURRENT_LINK")") return 1 ;; esac
+}
+
 # Reverts an unfinished release switch, then points /srv/app/current to the configured release if it is new. Sets
 # RELEASE_SWITCHED to yes if the link changed.
 release_switch_to_configured() {
@@ -75,7 +81,7 @@ release_switch_to_configured() {
     fi
     [ -z "$ROLLING_BACK" ] || return 0
     wanted=$(cat $RELEASE_FILE 2>/dev/null) || return 0
-    if [ "$wanted" = "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT_LINK")" ]; then return 0; fi
+    is_release_switch_due "$wanted" || return 0
     prepare_configured_release "$wanted"
     release_begin_switch "$wanted"
     # shellcheck disable=SC2034 # for role-app-server.sh

@@ -34,6 +34,7 @@ RELEASE_SOCKET=/etc/systemd/system/app-release.socket
 APP_AGENT_UNIT=/etc/systemd/system/app-agent.service
 APP_ENV_DROP_IN=/etc/systemd/system/app.service.d/environment.conf # loads `environment` and `secrets`
 APP_PACKAGES_FILE=/etc/ha-cluster/app-packages # the Debian packages that the group's keys require, one per line
+RESTART_REFUSAL=$RUN/restart-refusal # why the next push must not restart the application; see program/protectAppGroups.ts
 
 # app_entry_point KEY: prints the stack file's `wsgi`, `asgi`, `jar` or `command`, or nothing if that key is not set.
 app_entry_point() { setting /etc/ha-cluster/entry-point "$1" 2>/dev/null; }
@@ -78,12 +79,26 @@ app_server_validate_config() {
 # While ROLLBACK_RELEASE_FILE exists, an interrupted deployment may have left its release running. The health check
 # results from before that deployment then remain the baseline.
 app_server_pre_install() {
+    app_refuse_forbidden_restart
     stage_initial_release
     [ -e "$ROLLBACK_RELEASE_FILE" ] || app_record_health_baseline
     [ -e "$ROLLBACK_RELEASE_FILE" ] || page_record_baseline "$(read_incoming_release)" "$INCOMING/files$PAGES_FILE"
 }
 
+app_refuse_forbidden_restart() {
+    [ -e "$RESTART_REFUSAL" ] || return 0
+    { cut -d ' ' -f 2- "$INCOMING/changes" && cat "$INCOMING/unapplied" 2>/dev/null; } >"$INCOMING/paths" || :
+    if app_startup_files_changed || is_release_switch_due "$(read_incoming_release)"; then fail "$(cat "$RESTART_REFUSAL")"; fi
+}
+
+# Whether a file changes that the application reads only when it starts.
+app_startup_files_changed() {
+    # shellcheck disable=SC2046 # one word per path
+    file_changed $APP_UNIT $APP_ENV $APP_ENV_DROP_IN $APP_PACKAGES_FILE $(static_config_files) "$SHARED_FOLDERS_FILE" $(app_startup_env_files) $("$(app_runtime)_config_files")
+}
+
 app_server_post_push() {
+    rm -f "$RESTART_REFUSAL"
     discard_release_build
     release_discard_download
     [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE" "$PAGE_BASELINE_FILE"
@@ -119,9 +134,9 @@ $(recent_logs app-agent)"
     update_placeholder
     keep_running_at_boot app
     app_check_release
-    # shellcheck disable=SC2046 # one word per path
-    if [ -n "$RELEASE_SWITCHED" ] || file_changed $APP_UNIT $APP_ENV $APP_ENV_DROP_IN $APP_PACKAGES_FILE $(static_config_files) "$SHARED_FOLDERS_FILE" $(app_startup_env_files) $("$(app_runtime)_config_files") ||
-        ! app_services_are_active || ! app_fits_database_share; then
+    # The last healthy server keeps its number of workers until a later push, so that servers can be added to its group.
+    if [ -n "$RELEASE_SWITCHED" ] || app_startup_files_changed || ! app_services_are_active ||
+        { [ ! -e "$RESTART_REFUSAL" ] && ! app_fits_database_share; }; then
         app_restart
     elif file_changed "$(readlink -f "$CURRENT_LINK")/*"; then
         app_reload

@@ -4,7 +4,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import type { StateResource } from "../../../../core/diff/deployed";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { assignDbMigrationServers } from "../../../../core/diff/releases";
+import { assignDbMigrationServers, sortAppServersForRollout } from "../../../../core/diff/releases";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
@@ -118,6 +118,22 @@ test("exactly one server runs the migration, before any other server of its grou
     }),
     { numRuns: scaledRunCount(20), includeErrorInReport: true },
   );
+});
+
+test("an unhealthy server goes first, and takes over the migration only if it gets a new release", () => {
+  const planOf = (release: string): Plan =>
+    planWithRelease(release, { appServers: { app: { release: "shop", migrate: "bin/migrate" } } });
+  const standing = parseDeployedState(stateOf(planOf("one")));
+  const unhealthy = ["dev-app-dc1-1"];
+  const listOrder = (release: string): string[] => {
+    const now = assignDbMigrationServers(planOf(release), standing, unhealthy);
+    const change = computeClusterChange(now, standing, { ...NO_OPERATOR_OVERRIDES, unhealthy });
+    return sortAppServersForRollout(now.appServers, change).map(
+      ({ id, migrates }) => id + (migrates ? " migrates" : ""),
+    );
+  };
+  assert.deepEqual(listOrder("one"), ["app-dc1-1", "app-dc3-1 migrates", "app-dc2-1"]);
+  assert.deepEqual(listOrder("two"), ["app-dc1-1 migrates", "app-dc3-1", "app-dc2-1"]);
 });
 
 test("changing keepReleases updates every server of the group, and stops none", () => {

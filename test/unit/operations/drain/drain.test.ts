@@ -8,7 +8,7 @@ import {
   syncDrainedServersAfterReplace,
   returnToRotation,
 } from "../../../../operations/drain/drain";
-import type { DrainRecord } from "../../../../operations/drain/rotationState";
+import type { DrainRecord } from "../../../../clients/rotationState";
 import { formatBackendStatusTable } from "../../../../operations/drain/messages";
 
 const HEADER =
