@@ -9,6 +9,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck disable=SC2016 # mmdebstrap sets $1
 create_man_folder='mkdir -p "$1/usr/share/man/man1"' # Java's package fails to install without this folder
 packages=$(grep -v '^#' "$here/packages.txt" | paste -sd,)
+[ "$suite" = bookworm ] || packages+=,linux-sysctl-defaults # Debian's cloud images have it since Debian 13
 # Lab servers are disposable, so the build skips documentation and fsync.
 mmdebstrap --quiet --mode=root --variant=minbase \
   --aptopt='Acquire::Check-Valid-Until "false"' \
@@ -40,6 +41,10 @@ rm -f "$target"/etc/ssh/ssh_host_* "$target/etc/hostname" "$target/etc/network/i
 rm -f "$target/etc/resolv.conf" # a symlink created by systemd-resolved
 : >"$target/etc/resolv.conf"
 mkdir -p "$target/etc/network/interfaces.d"
+
+# The settings of Debian's cloud images.
+echo 'LANG=C.UTF-8' >"$target/etc/default/locale"
+echo 'ClientAliveInterval 120' >>"$target/etc/ssh/sshd_config"
 
 cp -r "$here/files/." "$target/"
 chmod -R u=rwX,go=rX "$target/etc/cloud/cloud.cfg.d" "$target/etc/ssh/sshd_config.d" \
