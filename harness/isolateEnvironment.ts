@@ -1,9 +1,9 @@
 /*
- * Imported for its side effect by tests, the demo and the benchmarks. The operator's shell may point at a production cloud
- * or Pulumi backend, so these variables are removed before any client or child process can read them.
+ * Imported for its side effect by tests, the demo and the benchmarks. The operator's shell may point at a production cloud,
+ * Pulumi backend or SSH agent, so these variables are removed before any client or child process can read them.
  */
 for (const name of Object.keys(process.env)) {
-  if (/^(OS|PULUMI)_/.test(name)) Reflect.deleteProperty(process.env, name);
+  if (/^(OS_|PULUMI_|SSH_AUTH_SOCK$)/.test(name)) Reflect.deleteProperty(process.env, name);
 }
 
 // Node.js parses these certificates at every start, which takes a quarter of a second for a complete bundle. Only npm

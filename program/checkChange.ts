@@ -15,6 +15,7 @@ import { withNovaFaults } from "./cloud/serverFailures";
 import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
 import { warnIrreversibleUpgrade } from "./checks/images";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
+import { checkSshAgent } from "./checks/sshAgent";
 import { queryPortSecurity } from "./checks/queryPortSecurity";
 import { warnAllocationPoolOverlap } from "./checks/allocationPools";
 import { type NewExternalAddress, newExternalAddresses } from "./checks/takenAddresses";
@@ -62,7 +63,11 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   const newAddresses = newExternalAddresses(plan, deployed, change);
   if (!isRecoveryRun)
     failUnlessPreview(
-      [...history.problems, ...(await checkCloudUserRole(plan, newAddresses, openCloudSession))],
+      [
+        ...history.problems,
+        ...(await checkSshAgent(options.sshAgentSocket)),
+        ...(await checkCloudUserRole(plan, newAddresses, openCloudSession)),
+      ],
       options,
     );
   // In `pulumi up`, prepareCloud() checks the availability zones' capacity instead, after creating test servers.

@@ -17,6 +17,8 @@ export interface RunOptions {
   unhealthyServers: string[];
   overwriteRun: string | undefined;
   deployedDatabaseTls: string | undefined;
+  /** The socket of the SSH agent that the command plugin connects to before each login. */
+  sshAgentSocket: string | undefined;
   /** The value of `openstack:cloud`: an entry of clouds.yaml. */
   cloudName: string | undefined;
   /** Logs in to the cloud that the OpenStack provider uses, for requests that the provider has no function for. */
@@ -50,6 +52,7 @@ export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
     unhealthyServers: list("unhealthyServers"),
     overwriteRun: text("overwriteRun"),
     deployedDatabaseTls: text("deployedDatabaseTls"),
+    sshAgentSocket: isOn("ownCommandPlugin") ? undefined : env["SSH_AUTH_SOCK"] || undefined,
     cloudName,
     openCloudSession: () =>
       CloudSession.open(resolveCloudAccess({ cloud: cloudName, region: provider.get("region") }, env)),

@@ -147,6 +147,8 @@ export async function buildPulumiEnvironment(options: Omit<StackOptions, "name">
   );
   return {
     ...toolchain,
+    // The stack has its own key, and the official command plugin fails if this socket is stale.
+    SSH_AUTH_SOCK: undefined,
     ...options.environment,
     ...(options.state === undefined ? {} : { PULUMI_BACKEND_URL: `file://${options.state}` }),
     ...(options.passphrase === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE: options.passphrase }),

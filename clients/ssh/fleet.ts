@@ -159,6 +159,7 @@ export class Fleet {
     const config = `Host *
 ${files.map((file) => `  IdentityFile ${file}`).join("\n")}
   IdentitiesOnly yes
+  IdentityAgent none
   UserKnownHostsFile ${knownHostsFile}
   GlobalKnownHostsFile /dev/null
   StrictHostKeyChecking yes

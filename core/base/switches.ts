@@ -30,6 +30,8 @@ export const RUN_ENV_VARIABLES = {
   recoveryRun: "HA_CLUSTER_RECOVERS",
   /** Set by a command that holds the operation lock for the `pulumi up` that it starts. */
   lockHeld: "HA_CLUSTER_LOCK_HELD",
+  /** Set by the toolchain's own language host, whose command plugin needs no SSH agent. */
+  ownCommandPlugin: "HA_CLUSTER_OWN_COMMAND_PLUGIN",
 } as const;
 
 /** Former names of the environment variables, which are still accepted. The current name wins if both are set. */

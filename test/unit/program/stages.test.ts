@@ -127,6 +127,10 @@ describe("each check stops `up` before a resource is declared", () => {
       () => ({ config: config(), state: afterFirstRun("99.0.0") }),
       /the servers have 99\.0\.0[^]*HA_CLUSTER_OVERWRITE_RUN=1/,
     ],
+    "stale SSH agent with the official command plugin": [
+      () => ({ config: config(), env: { SSH_AUTH_SOCK: "deleted-agent.sock" } }),
+      /unset SSH_AUTH_SOCK/,
+    ],
     "read-only login": [() => ({ config: config(), roles: ["reader"] }), /role member/],
   };
   for (const [name, [scenario, expected]] of Object.entries(cases))

@@ -29,6 +29,13 @@ func TestConnectionsAreClosed(t *testing.T) {
 	}
 }
 
+// The original fails, although it has a key.
+func TestStaleAgentOfTheEnvironmentIsIgnored(t *testing.T) {
+	onlyOurs(t)
+	jump, server := startServer(t), startServer(t)
+	greets(t, startPlugin(t, "SSH_AUTH_SOCK="+t.TempDir()+"/none"), server.connection(props{"proxy": jump.connection()}))
+}
+
 // The original waits for ever.
 func TestLongLinesAreLogged(t *testing.T) {
 	onlyOurs(t)

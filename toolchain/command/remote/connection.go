@@ -66,7 +66,7 @@ func (e *endpoint) annotate(a infer.Annotator) {
 	a.SetDefault(&e.Port, defaultPort)
 	a.Describe(&e.PrivateKey, "A private key (its text, PEM), tried before the password. Default: none.")
 	a.Describe(&e.PrivateKeyPassword, "The passphrase of an encrypted private key.")
-	a.Describe(&e.AgentSocketPath, "The socket of an SSH agent. Default: that of SSH_AUTH_SOCK, if set.")
+	a.Describe(&e.AgentSocketPath, "The socket of an SSH agent. Default: that of SSH_AUTH_SOCK, if set and there is no private key.")
 	a.Describe(&e.DialErrorLimit, "How many failed dials are retried; -1 for no limit.")
 	a.SetDefault(&e.DialErrorLimit, defaultDialErrorLimit)
 	a.Describe(&e.PerDialTimeout, "Seconds that one dial may take to connect; 0 for no limit.")
@@ -128,6 +128,10 @@ func (e *endpoint) signer() (ssh.Signer, error) {
 }
 
 func (e *endpoint) agentSocket() string {
+	// With a private key, the agent is never asked, so a stale SSH_AUTH_SOCK must not fail the login.
+	if e.PrivateKey != nil {
+		return orDefault(e.AgentSocketPath, "")
+	}
 	return orDefault(e.AgentSocketPath, os.Getenv("SSH_AUTH_SOCK"))
 }
 

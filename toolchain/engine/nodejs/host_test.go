@@ -84,6 +84,7 @@ func TestConfigurationIsInNoProcessList(t *testing.T) {
 	same(t, seen.Env["PULUMI_CONFIG"], `{"p:key":"hidden"}`)
 	same(t, seen.Env["PULUMI_CONFIG_SECRET_KEYS"], `["p:key"]`)
 	same(t, seen.Env["PULUMI_NODEJS_TYPESCRIPT"], "false")
+	same(t, seen.Env["HA_CLUSTER_OWN_COMMAND_PLUGIN"], "1")
 }
 
 func TestNothingIsInheritedWhereNothingIsSet(t *testing.T) {

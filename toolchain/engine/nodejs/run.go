@@ -68,6 +68,8 @@ func environment(request *pulumirpc.RunRequest) []string {
 		"PULUMI_CONFIG=" + asJSON(request.GetConfig(), "{}"),
 		"PULUMI_CONFIG_SECRET_KEYS=" + asJSON(request.GetConfigSecretKeys(), "[]"),
 		"PULUMI_NODEJS_TYPESCRIPT=" + strconv.FormatBool(!given || typescript.GetBoolValue()),
+		// This host is only installed together with our command plugin; see program/options.ts.
+		"HA_CLUSTER_OWN_COMMAND_PLUGIN=1",
 	}
 }
 

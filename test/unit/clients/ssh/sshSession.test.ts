@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { type AddressInfo, connect } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type ParsedKey, Server, utils } from "ssh2";
@@ -113,4 +113,21 @@ test("SSH sessions and multiplexed connections work in a temporary directory as 
   const fleet = Fleet.fromOutputs(createSshAccess() as ClusterOutputs);
   const { code, stderr } = await fleet.run("direct", "ls").finally(() => fleet.close());
   assert.equal(code, 7, stderr);
+});
+
+test("a stale SSH_AUTH_SOCK, or an agent that never answers, does not affect logins", async (t) => {
+  const agents = temporaryFolder();
+  const silentAgent = createServer((socket) => socket.resume()).listen(join(agents.path, "silent"));
+  t.after(() => {
+    silentAgent.close();
+    agents.remove();
+    delete process.env.SSH_AUTH_SOCK;
+  });
+  for (const name of ["deleted", "silent"]) {
+    process.env.SSH_AUTH_SOCK = join(agents.path, name);
+    assert.equal(await ssh("internal"), 7, name);
+    const fleet = Fleet.fromOutputs(createSshAccess() as ClusterOutputs);
+    const { code, stderr } = await fleet.run("direct", "ls", { seconds: 20 }).finally(() => fleet.close());
+    assert.equal(code, 7, `${name}: ${stderr}`);
+  }
 });
