@@ -11,6 +11,8 @@ export interface ServerUpdateStatus {
   daemonsNeedingRestart: string[];
   /** The reasons why the server needs a reboot. Empty if it needs none. */
   rebootReasons: string[];
+  /** The apt sources that failed, as "URI SUITE". Their updates are missing. */
+  unavailableSources?: string[];
 }
 
 export interface PackageUpdate {
@@ -58,6 +60,7 @@ export function parseServerUpdateStatus(text: string): ServerUpdateStatus {
       ...new Set(fieldsOf("stale").flatMap(([owner, program]) => (owner === "own" ? [program!] : []))),
     ],
     rebootReasons: valuesOf("reboot"),
+    unavailableSources: valuesOf("unavailable"),
   };
 }
 

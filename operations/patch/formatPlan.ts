@@ -74,6 +74,9 @@ function formatServerPlan(
     ...held.map(({ name: what, installed, candidate, why }) =>
       indent(`held back: ${what} ${installed}, although ${candidate} is available (${why})`),
     ),
+    ...(facts.unavailableSources ?? []).map((source) =>
+      indent(`warning: no updates from ${source}, because apt-get update fails for it; fix or remove that source`),
+    ),
     ...reboot.map((why) => indent(`reboot ${rebootPolicy === "never" ? "required, but skipped" : "required"}: ${why}`)),
   ];
   return [

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
+import { parseServerUpdateStatus } from "../../operations/patch/facts";
 import {
   assertDone,
   generateCertificate,
@@ -10,6 +11,7 @@ import {
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { repackAndPurgeScript } from "./harness/repository";
+import type { ShellResult } from "./harness/shell";
 import { Site } from "./harness/site";
 
 let site: Site;
@@ -90,4 +92,51 @@ test("an unavailable package fails the push with apt's error, and an existing po
     await machine.output("cat /usr/sbin/policy-rc.d; grep -c lb9 /etc/haproxy/haproxy.cfg || :"),
     "#!/bin/sh\nexit 101\n0",
   );
+});
+
+/** Gives apt these sources, as "URI SUITE", and lists the updates. Only /srv/debian and /srv/vendor exist. */
+async function lookForUpdates(...sources: string[]): Promise<ShellResult> {
+  await machine.run("cat >/etc/apt/sources.list", sources.map((each) => `deb [trusted=yes] ${each} main\n`).join(""));
+  return machine.patch("load-balancer", "look");
+}
+
+test("patch goes on without a failed apt source, unless it is the main or security archive", async () => {
+  const release = await machine.output(". /etc/os-release && echo $VERSION_CODENAME");
+  await machine.output(`set -e; architecture=$(dpkg --print-architecture)
+    publish() {
+      mkdir -p /srv/$1/dists/$2/main/binary-$architecture && cd /srv/$1/dists/$2
+      list=main/binary-$architecture/Packages
+      printf 'Package: %s\\nVersion: 999\\nArchitecture: %s\\nFilename: none.deb\\nSize: 1\\n' $4 $architecture >$list
+      [ $4 != nothing ] || : >$list
+      printf 'Origin: %s\\nCodename: %s\\nDate: %s\\nSHA256:\\n %s %s %s\\n' $3 $2 "$(date -Ru)" $(sha256sum <$list | cut -c 1-64) $(wc -c <$list) $list >Release
+    }
+    publish debian ${release} Debian strace; publish debian ${release}-security Debian lsof
+    publish debian ${release}-updates Debian nothing; publish debian ${release}-backports Debian tcpdump
+    publish vendor ${release} Vendor socat
+    echo file:/srv/debian >/etc/apt/mirrors.list`);
+  // Debian's cloud images name their mirror in this way.
+  const [main, security, updates, backports] = ["", "-security", "-updates", "-backports"].map(
+    (suffix) => `mirror+file:/etc/apt/mirrors.list ${release}${suffix}`,
+  ) as [string, string, string, string];
+  const [vendor, gone] = [`file:/srv/vendor ${release}`, `file:/srv/gone ${release}`];
+  assertDone(await lookForUpdates(main, security, updates, backports, vendor));
+
+  await machine.output(`rm -r /srv/debian/dists/${release}-backports`);
+  const result = await lookForUpdates(main, security, updates, backports, gone);
+  assertDone(result);
+  const status = parseServerUpdateStatus(result.stdout);
+  assert.deepEqual(status.updates.map(({ name }) => name).sort(), ["lsof", "strace"]);
+  assert.deepEqual(status.unavailableSources, [
+    `file:/srv/gone/ ${release}`,
+    `mirror+file:/etc/apt/mirrors.list/ ${release}-backports`,
+  ]);
+
+  for (const sources of [
+    [gone, security, vendor],
+    [main, `${gone}-security`],
+  ]) {
+    const { code, stderr } = await lookForUpdates(...sources);
+    assert.notEqual(code, 0, sources.join());
+    assert.match(stderr, /cannot upgrade: fix apt on this server/);
+  }
 });

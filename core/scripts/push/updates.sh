@@ -6,8 +6,53 @@ set -eu
 RETRY_COMMAND='ha-cluster patch'
 APT_PINS_FILE=$INCOMING/preferences # apt_preferences(5) file that holds back the packages pinned in the stack file
 
-# updates_refresh_apt_lists: runs apt-get update. An unreachable repository is an error, because it could hide updates.
-updates_refresh_apt_lists() { packages_run_apt -o APT::Update::Error-Mode=any update; }
+# updates_refresh_apt_lists: runs apt-get update, and sets FAILED_APT_SOURCES to a line "URI SUITE" for each source that
+# failed. Fails if that includes the main or security archive, because important updates would then go unnoticed.
+updates_refresh_apt_lists() {
+    local fresh lists status=0
+    FAILED_APT_SOURCES=
+    packages_run_apt -o APT::Update::Error-Mode=any update || status=$?
+    [ $status -eq 2 ] || return $status
+    # apt keeps the old lists of a failed source, so only an empty folder shows which sources work.
+    fresh=$(mktemp -d)
+    chmod 0755 "$fresh"
+    packages_run_apt -o "Dir::State::lists=$fresh" update || :
+    if find_failed_apt_sources "$fresh"; then
+        eval "$(apt-config shell lists Dir::State::lists/d)"
+        { rm -f "${lists:?}"/*_* && cp -P --preserve=timestamps "$fresh"/*_* "$lists"; } && status=0
+    fi
+    rm -rf "$fresh"
+    return $status
+}
+
+# find_failed_apt_sources LISTS: sets FAILED_APT_SOURCES, and returns 1 if the updates cannot go on without them. Vendors
+# name their suites after the release too, so such a suite may fail if the distribution's own one works.
+find_failed_apt_sources() {
+    local sources codename suite
+    sources=$(list_apt_sources "$1")
+    echo "$sources" | grep -q '^works ' || return 1
+    FAILED_APT_SOURCES=$(echo "$sources" | sed -n 's/^failed //p')
+    codename=$(setting /etc/os-release VERSION_CODENAME)
+    for suite in $(echo "$FAILED_APT_SOURCES" | cut -d ' ' -f 2 | grep -xE "($codename|(old)*stable)(-security)?"); do
+        echo "$sources" | grep -qxE "works $suite (Debian|Ubuntu)" || return 1
+    done
+}
+
+# list_apt_sources LISTS: prints "works SUITE ORIGIN" or "failed URI SUITE" for each source of binary packages.
+list_apt_sources() {
+    local uri suite list key prefix
+    # shellcheck disable=SC2016 # expanded by apt-get
+    apt-get -o "Dir::State::lists=$1" indextargets --no-release-info --format '$(REPO_URI) $(RELEASE) $(FILENAME) $(METAKEY)' 'Created-By: Packages' |
+        while read -r uri suite list key; do
+            prefix=${list%"$(echo "$key" | tr / _)"*}
+            # An empty suite has no list of packages, and a flat repository may have no release file.
+            if [ -n "$(ls "${prefix}InRelease" "${prefix}Release" "$list"* 2>/dev/null)" ]; then
+                echo "works $suite $(sed -n 's/^Origin: //p' "${prefix}InRelease" "${prefix}Release" 2>/dev/null)"
+            else
+                echo "failed $uri $suite"
+            fi
+        done | sort -u
+}
 
 updates_write_apt_pins() {
     local package
@@ -41,6 +86,7 @@ updates_print_pending() {
     : >"$APT_LOG"
     [ "${1-}" = cached ] || updates_refresh_apt_lists || fail_with_package_log upgrade
     updates_write_apt_pins
+    [ -z "${FAILED_APT_SOURCES-}" ] || echo "$FAILED_APT_SOURCES" | sed 's/^/unavailable /'
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |
         awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "half", $2, $1 }'

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServerUpdateStatus } from "../../../../operations/patch/facts";
-import { formatPatchPlan } from "../../../../operations/patch/formatPlan";
+import { formatPatchPlan, type PlannedPatch } from "../../../../operations/patch/formatPlan";
 
 const STATUS_WITH_UPDATES = `waiting up to 240 s for a lock: Could not get lock
 boot 5d3f
@@ -71,5 +71,14 @@ test("a plan with nothing to do omits the impact on clients", () => {
   assert.equal(
     formatPatchPlan(turns, undefined, "needed", false),
     "  1  acme-db-dc1: nothing to do, skipped\n\nnothing to do",
+  );
+});
+
+test("warns about a failed apt source, even if the server needs nothing", () => {
+  const facts = parseServerUpdateStatus(`unavailable http://deb.example/ bookworm-backports\n${STATUS_UP_TO_DATE}`);
+  const server = { name: "dev-lb-dc1", role: "load-balancer", facts } as PlannedPatch;
+  assert.match(
+    formatPatchPlan([server], undefined, "needed", false),
+    /warning: no updates from \S+ bookworm-backports/,
   );
 });
