@@ -44,7 +44,8 @@ export class RotationReader {
     name: string,
     { newServers = [], waits = true }: LastHealthyOptions = {},
   ): Promise<string | undefined> {
-    for (const started = Date.now(); ; await sleep(1000)) {
+    const started = Date.now();
+    for (;;) {
       const all = await this.readStatuses();
       if (all.length === 0) this.warnOfMissingStatuses();
       const peers = all
@@ -53,7 +54,10 @@ export class RotationReader {
         .map((others) => others.filter((each) => isUp(each) || !newServers.includes(each.server)))
         .find((others) => others.length > 0 && !others.some(isUp));
       if (!peers) return undefined;
-      if (waits && Date.now() - started < Math.max(...peers.map(estimateReturnMs))) continue;
+      if (waits && Date.now() - started < Math.max(...peers.map(estimateReturnMs))) {
+        await sleep(1000);
+        continue;
+      }
       const causes = peers.map((each) => `${each.server} is ${each.status === "DRAIN" ? "drained" : "down"}`);
       return `${name} is the last healthy server of service ${peers[0]!.backend} (${causes.join(", ")}), so restarting it interrupts that service`;
     }
