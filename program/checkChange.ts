@@ -8,9 +8,12 @@ import {
 import { checkPasswordRotation } from "../core/diff/checks/secrets";
 import { checkZoneCapacity } from "../core/diff/checks/zones";
 import { checkDiff } from "../core/diff/checkDiff";
+import { isReplacementRequested } from "../core/diff/irreplaceable";
 import { activeSecretVersions } from "../core/diff/secretVersions";
 import { checkRunHistory, type DeploymentHistoryCheck } from "./checks/runHistory";
 import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources";
+import { warnRetiredFlavors } from "./checks/flavors";
+import { queryRetiredFlavors } from "./cloud/retiredFlavors";
 import { withNovaFaults } from "./cloud/serverFailures";
 import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
 import { warnIrreversibleUpgrade } from "./checks/images";
@@ -73,16 +76,23 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   // In `pulumi up`, prepareCloud() checks the availability zones' capacity instead, after creating test servers.
   if (options.isReadOnly) failOnProblems(firstProblemPerPath(checkZoneCapacity(change, cloud)));
 
-  logWarnings(await warnIrreversibleUpgrade(plan, change));
+  logWarnings([...(await warnIrreversibleUpgrade(plan, change)), ...(await warnRetiredFlavors(change))]);
   if (newAddresses.length > 0) logWarnings(await warnAllocationPoolOverlap(plan));
   return { change, intent, cloud, newAddresses, history };
 }
 
-function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): OperatorOverrides {
+function readOperatorIntent({ spec, deployed }: LoadedStack, options: RunOptions): OperatorOverrides {
+  const { replaceTargets } = options;
+  const targeted = deployed.servers.filter(({ id }) =>
+    deployed.serverResources.some(
+      (each) => each.kind === "server" && each.server === id && isReplacementRequested(each, replaceTargets),
+    ),
+  );
   return {
     mayDelete: spec.mayDelete,
     mayReplace: spec.mayReplace,
-    mayRepair: options.serversToReplace,
+    mayRepair: [...options.serversToReplace, ...targeted.map(({ hostname }) => hostname)],
+    replaceTargets,
     lostServers: options.lostServers,
     rebuilt: options.rebuiltServers,
     unhealthy: options.unhealthyServers,
@@ -91,16 +101,17 @@ function readOperatorIntent({ spec }: LoadedStack, options: RunOptions): Operato
 }
 
 async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorOverrides, options: RunOptions) {
-  const [{ cloud, problems }, { enablesPortSecurity, problems: networkProblems }] = await Promise.all([
+  const [{ cloud, problems }, { enablesPortSecurity, problems: networkProblems }, retiredFlavors] = await Promise.all([
     queryImagesAndZones(plan, matchServers(plan, deployed), intent),
     queryPortSecurity(plan, deployed, options.openCloudSession),
+    queryRetiredFlavors(deployed, options.openCloudSession),
   ]);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
   const off =
     isRotatingPassword && !options.isPreview ? await findStoppedServers(deployed, options.openCloudSession) : [];
   return {
-    cloud: { ...cloud, stoppedServers: off, enablesPortSecurity },
+    cloud: { ...cloud, stoppedServers: off, enablesPortSecurity, retiredFlavors },
     // During `ha-cluster recover`, ports that are missing from the state may exist.
     problems: [...problems, ...(options.isRecoveryRun ? [] : networkProblems)],
   };

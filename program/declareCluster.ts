@@ -15,14 +15,19 @@ import { describeRootSecretRotation } from "../core/diff/rootSecret";
 import { describeScriptUpgrade } from "../core/diff/scriptVersions";
 import { summarizeDiff } from "../core/diff/summarizeDiff";
 import { listUntouchedServers } from "../core/diff/untouchedServers";
-import { Cluster } from "../components/cluster";
+import { Cluster, type ClusterArgs } from "../components/cluster";
 import type { FrontNetwork } from "../components/openstack/frontNetwork";
 import { describePlan, type ClusterSummary } from "../core/plan/describe";
+import { listServers } from "../core/plan/plan";
 import { DerivedSecrets } from "../core/secrets/derive";
 import { describeReleaseChanges } from "../core/tiers/app/release";
+import { checkFlavorsExist } from "./checks/flavors";
+import { guardReplacements } from "./cloud/guardReplacements";
+import { keepRetiredFlavors } from "./cloud/retiredFlavors";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import type { ChangeReadyToDeploy } from "./prepareCloud";
+import { failOnProblems } from "./report";
 
 /** The stack outputs. */
 export interface ClusterOutputs {
@@ -63,7 +68,14 @@ export function declareCluster(
     ...(runNote !== undefined && { note: runNote }),
   };
   if (!options.isTargetedRun) begun.untouched = listUntouchedServers(plan, change, deployed, begun, nodeFiles);
-  const cluster = new Cluster("cluster", {
+  const transformations = [
+    guardReplacements(change.irreplaceable, options.openCloudSession, async ({ kind, server }) => {
+      const lost = listServers(plan).filter(({ id }) => kind === "server" && id === server);
+      failOnProblems(await checkFlavorsExist(lost));
+    }),
+    keepRetiredFlavors(change, begun.number, options.openCloudSession),
+  ];
+  const args: ClusterArgs = {
     plan,
     front,
     secrets,
@@ -76,7 +88,8 @@ export function declareCluster(
     restartGuard: stack.restartGuard,
     inPart: options.isTargetedRun,
     mayDestroy: spec.mayDestroy,
-  });
+  };
+  const cluster = new Cluster("cluster", args, { transformations });
   const { vips, urls, servers, listeners, ssh, quorumRisk } = describePlan(plan);
   return {
     vips,

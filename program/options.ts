@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { RUN_ENV_VARIABLE_ALIASES, RUN_ENV_VARIABLES } from "../core/base/switches";
+import { readReplaceTargets } from "../clients/pulumi/readReplaceTargets";
 import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 
 /** The options of one Pulumi run, mostly from the environment variables that core/base/switches.ts describes. */
@@ -13,6 +14,8 @@ export interface RunOptions {
   mayRestartLastHealthy: boolean;
   lostServers: string[];
   serversToReplace: string[];
+  /** The URNs that were passed to `pulumi up --replace`. */
+  replaceTargets: string[];
   rebuiltServers: string[];
   unhealthyServers: string[];
   overwriteRun: string | undefined;
@@ -48,6 +51,7 @@ export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
     mayRestartLastHealthy: isOn("restartLastHealthy"),
     lostServers: list("lostServers"),
     serversToReplace: list("serversToReplace"),
+    replaceTargets: readReplaceTargets(),
     rebuiltServers: list("rebuiltServers"),
     unhealthyServers: list("unhealthyServers"),
     overwriteRun: text("overwriteRun"),

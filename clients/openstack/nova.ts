@@ -1,3 +1,4 @@
+import { until } from "../poll";
 import { type CloudSession, httpStatusOf } from "./session";
 
 export interface NovaServer {
@@ -6,6 +7,8 @@ export interface NovaServer {
   status: string;
   fault?: { message: string };
   name?: string;
+  /** The flavor's ID, or from microversion 2.47 its name, which outlives the flavor. */
+  flavor?: { id?: string; original_name?: string };
   metadata?: Record<string, string>;
   /** When the server was last built, rebuilt, evacuated or resized. The time is UTC but has no zone suffix. */
   "OS-SRV-USG:launched_at"?: string | null;
@@ -32,6 +35,15 @@ export function capacityTestServerSelector(clusterName: string) {
 /** The timeout for attaching a Neutron port. Nova responds only after the port is attached. */
 const PORT_ATTACH_TIMEOUT_SECONDS = 120;
 
+/** The same limit as the OpenStack provider's, for each half of a resize. */
+const RESIZE_TIMEOUT_SECONDS = 1800;
+
+/** For `catch`: a resource that does not exist is undefined, and other errors remain. */
+function ignoreNotFound(error: unknown): undefined {
+  if (httpStatusOf(error) !== 404) throw error;
+  return undefined;
+}
+
 /** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
 export class Nova {
   constructor(private readonly session: CloudSession) {}
@@ -51,6 +63,55 @@ export class Nova {
       if (httpStatusOf(error) !== 404) throw error;
       return (await this.servers()).find((each) => each.name === name)?.status;
     });
+  }
+
+  /** Returns those of the servers that no longer exist, or whose flavor was deleted or withdrawn from the project. */
+  async findServersWithoutFlavor(ids: readonly string[]): Promise<string[]> {
+    const listed = await this.servers();
+    const servers = await Promise.all(ids.map(async (id) => listed.find((each) => each.id === id) ?? this.find(id)));
+    const flavors = [...new Set(servers.flatMap((server) => server?.flavor?.id ?? []))];
+    const found = await Promise.all(
+      flavors.map((id) => this.session.read("compute", `flavors/${encodeURIComponent(id)}`).catch(ignoreNotFound)),
+    );
+    const retired: unknown[] = flavors.filter((_, index) => found[index] === undefined);
+    return ids.filter((_, index) => servers[index] === undefined || retired.includes(servers[index].flavor?.id));
+  }
+
+  /** Returns the name of the server's flavor, even of a deleted flavor. Undefined if the server does not exist. */
+  async findFlavorName(server: string): Promise<string | undefined> {
+    return (await this.find(server, "2.47"))?.flavor?.original_name;
+  }
+
+  private async find(server: string, microversion?: string): Promise<NovaServer | undefined> {
+    const response = await this.session
+      .call("compute", `servers/${server}`, "GET", { microversion })
+      .catch(ignoreNotFound);
+    return response && ((await response.json()) as { server: NovaServer }).server;
+  }
+
+  /** Resizes the server and confirms the resize. */
+  async resize(server: string, flavorName: string): Promise<void> {
+    const { flavors } = await this.session.read<{ flavors: { id: string; name: string }[] }>("compute", "flavors");
+    const flavorRef = flavors.find(({ name }) => name === flavorName)?.id;
+    if (flavorRef === undefined) throw new Error(`Flavor ${flavorName} was not found in this cloud`);
+    const waitWhile = (...statuses: string[]): Promise<string> =>
+      until(
+        `the resize of server ${server}`,
+        () => this.status(server),
+        (status) => !statuses.includes(status),
+        { seconds: RESIZE_TIMEOUT_SECONDS },
+      );
+    await this.runAction(server, { resize: { flavorRef } });
+    let status = await waitWhile("RESIZE");
+    // Some clouds confirm a resize by themselves.
+    if (status === "VERIFY_RESIZE") {
+      await this.runAction(server, { confirmResize: null });
+      status = await waitWhile("RESIZE", "VERIFY_RESIZE");
+    }
+    if (status === "ERROR" || (await this.findFlavorName(server)) !== flavorName)
+      throw new Error(
+        `Nova did not resize the server to ${flavorName}, and its status is ${status}. For the cause, such as a smaller disk, run: openstack server event list --long ${server}`,
+      );
   }
 
   /** Starts a server action of the Nova API, such as `{ pause: null }`. */

@@ -217,7 +217,11 @@ function declareServerGroups(
   return new Map(
     planServerGroups(plan).flatMap(({ name, policy, members }) => {
       const args = { name: `${plan.clusterName}-${name}`, policies: [policy] };
-      const group = new openstack.compute.ServerGroup(`group-${name}`, args, options);
+      const group = new openstack.compute.ServerGroup(`group-${name}`, args, {
+        ...options,
+        // Deleting the group first could delete its servers.
+        deleteBeforeReplace: false,
+      });
       return members.map(({ id }) => [id, group.id] as const);
     }),
   );

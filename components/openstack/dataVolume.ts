@@ -4,6 +4,9 @@ import type { CloudPlan } from "../../core/plan/plan";
 import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
 import type { Server } from "../../core/plan/servers";
 
+/** Where a volume's content came from. Cinder reports a new source after it restores a backup, for example. */
+const SOURCE_INPUTS = ["backupId", "snapshotId", "sourceVolId"];
+
 /**
  * Declares a server's Cinder volume, if it has one. The volume outlives the server, and is attached to its replacement.
  *
@@ -27,7 +30,11 @@ export function declareDataVolume(
       enableOnlineResize: true,
     },
     // A replaced volume is deleted at the end of the run, once DRBD has begun to fill the new one.
-    { ...opts, deleteBeforeReplace: false, ignoreChanges: mayRecreate ? [] : ["availabilityZone", "volumeType"] },
+    {
+      ...opts,
+      deleteBeforeReplace: false,
+      ignoreChanges: [...SOURCE_INPUTS, ...(mayRecreate ? [] : ["availabilityZone", "volumeType"])],
+    },
   );
 }
 

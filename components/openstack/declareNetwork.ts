@@ -23,6 +23,7 @@ export function declareNetwork(
       adminStateUp: true,
       ...(enablesPortSecurity && { portSecurityEnabled: true }),
     },
-    { ...options, customTimeouts: NEUTRON_TIMEOUTS },
+    // Deleting a network first would delete its ports, and with them their servers.
+    { ...options, deleteBeforeReplace: false, customTimeouts: NEUTRON_TIMEOUTS },
   );
 }

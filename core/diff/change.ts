@@ -3,6 +3,7 @@ import { type Plan, type PlannedServer, listServers } from "../plan/plan";
 import {
   type Deployed,
   type DeployedServer,
+  type ServerResource,
   STEPS_BEFORE_CONFIG_PUSH,
   type StepBeforeConfigPush,
   type ActiveSecretVersions,
@@ -27,6 +28,7 @@ import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
 import { isDecommissioned, mayBeBlockedByPeerFirewall, REMOVAL_REASON } from "./departures";
 import { findOutdatedPrefixLengths } from "./sshRoutes";
+import { listIrreplaceableResources } from "./irreplaceable";
 import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 
 /** A server that will be resized or recreated. */
@@ -46,8 +48,10 @@ export interface OperatorOverrides {
   mayDelete: readonly string[];
   /** IDs of the servers that may be recreated with a new image or in a new zone, from the stack file. */
   mayReplace: readonly string[];
-  /** Host names of the servers that were passed to `ha-cluster replace`. */
+  /** Host names of the servers that were passed to `ha-cluster replace` or `pulumi up --replace`. */
   mayRepair: readonly string[];
+  /** The URNs that were passed to `pulumi up --replace`. They may contain wildcards. */
+  replaceTargets?: readonly string[];
   /**
    * IDs of permanently unreachable servers that may be deleted without being drained first. Ignored for servers that
    * stay in the plan.
@@ -70,6 +74,11 @@ export interface CloudFacts {
    * server must move into an occupied zone.
    */
   zoneCapacity?: ZoneCapacity;
+  /**
+   * The flavor names that Nova reports for the servers whose flavor the provider cannot read, by server ID. The name is
+   * undefined if the server was deleted too.
+   */
+  retiredFlavors?: Record<string, string | undefined>;
   /** IDs of the stopped or deleted servers. Queried only by `up`, and only before a password rotation. */
   stoppedServers?: readonly string[];
   /** Whether to enable port security on the cluster's networks: only in a first deployment, if Neutron supports it. */
@@ -110,6 +119,10 @@ export interface Change
   resized: ServerResizeOrReplacement[];
   /** The deployed servers that are deleted and recreated, in replacement order. */
   replaced: ServerResizeOrReplacement[];
+  /** The resources that this run must not replace, whatever the provider finds. */
+  irreplaceable: ServerResource[];
+  /** The servers that stay, and whose flavor the provider cannot read. */
+  onRetiredFlavor: PlannedAndDeployedServer[];
   /** The replaced load balancers and databases that move to a new zone. */
   zoneMoves: ZoneMovePlan;
   /** The servers whose resize or replacement waits until every missing or partly configured server is in service. */
@@ -166,13 +179,16 @@ export interface Change
   isolatesAppGroups: boolean;
 }
 
-export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
+export function matchServers(plan: Plan, deployed: Deployed, { retiredFlavors = {} } = NO_CLOUD_FACTS): MatchedServers {
   const planned = managedServers(plan);
   const deployedById = new Map(deployed.servers.map((each) => [each.id, each]));
   const ids = new Set(planned.map(({ id }) => id));
   const pairs = planned.flatMap((node): PlannedAndDeployedServer[] => {
     const found = deployedById.get(node.id);
-    return found ? [{ planned: node, current: found }] : [];
+    if (!found) return [];
+    // An unknown flavor is no reason for a resize.
+    const flavor = (node.id in retiredFlavors ? retiredFlavors[node.id] : found.flavor) || node.flavor!;
+    return [{ planned: node, current: { ...found, flavor } }];
   });
   const kept = pairs.filter((pair) => pair.current.pushed);
   return {
@@ -187,10 +203,11 @@ export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
 export function computeClusterChange(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, lostServers = [], rebuilt = [], unhealthy = [] }: OperatorOverrides = NO_OPERATOR_OVERRIDES,
+  overrides: OperatorOverrides = NO_OPERATOR_OVERRIDES,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Change {
-  const servers = matchServers(plan, deployed);
+  const { mayReplace, mayRepair, replaceTargets = [], lostServers = [], rebuilt = [], unhealthy = [] } = overrides;
+  const servers = matchServers(plan, deployed, cloud);
   const { created, kept, unfinished, leaving } = servers;
   const lost = [
     ...created.filter(({ id }) => deployed.serversWithoutInstance.includes(id)),
@@ -234,6 +251,15 @@ export function computeClusterChange(
   const backendTransition = planBackendTransition(plan, deployed);
   const existing = [...kept, ...unfinished];
   const reachable = existing.filter((pair) => !isBeingRepaired(pair));
+  const recreatedUnfinished = unfinished.flatMap((pair): ServerResizeOrReplacement[] => {
+    const reasons = pair.current.adopted ? [] : describeReasonsToRecreate(pair, cloud, { byName: true });
+    return reasons.length > 0 ? [{ ...pair, reasons }] : [];
+  });
+  const recreated = [...replaced, ...recreatedUnfinished, ...existing.filter(isBeingRepaired)].map(
+    ({ planned }) => planned.id,
+  );
+  const hasRetiredFlavor = (id: string): boolean =>
+    id in (cloud.retiredFlavors ?? {}) || deployed.servers.some((each) => each.id === id && each.flavor === "");
   const keys = existing.flatMap(({ current: { user } }) =>
     user === undefined ? [] : [parseSshUserAndKeyVersions(user)],
   );
@@ -272,10 +298,14 @@ export function computeClusterChange(
     replaced: applyZoneMoveOrder(replaced, zoneMoves.steps, ({ planned }) => planned.id),
     zoneMoves,
     postponed,
-    recreatedUnfinished: unfinished.flatMap((pair): ServerResizeOrReplacement[] => {
-      const reasons = pair.current.adopted ? [] : describeReasonsToRecreate(pair, cloud, { byName: true });
-      return reasons.length > 0 ? [{ ...pair, reasons }] : [];
-    }),
+    recreatedUnfinished,
+    irreplaceable: listIrreplaceableResources(
+      deployed,
+      recreated,
+      replaced.map(({ planned }) => planned),
+      replaceTargets,
+    ),
+    onRetiredFlavor: existing.filter(({ planned: { id } }) => hasRetiredFlavor(id) && !recreated.includes(id)),
     images: cloud.images,
     enablesPortSecurity: cloud.enablesPortSecurity,
     outdatedPrefixLength: findOutdatedPrefixLengths(plan, kept, deployed),

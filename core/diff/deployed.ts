@@ -16,6 +16,8 @@ export interface StateResource {
   delete?: boolean;
   /** The resource has been deleted and is waiting to be recreated. */
   pendingReplacement?: boolean;
+  /** `pulumi state taint` has marked the resource for replacement. */
+  taint?: boolean;
   /** Errors from the last create or update. The state records the new inputs even though the operation failed. */
   initErrors?: string[];
 }
@@ -35,6 +37,7 @@ export interface Deployed {
    * created.
    */
   serversWithoutInstance: string[];
+  serverResources: ServerResource[];
   /** The customer name in the names of networks and servers. Absent until the internal network exists. */
   customer?: string;
   /** The cluster name in the names of the server groups. */
@@ -115,6 +118,23 @@ export function vipPortName(address: string): string {
 
 export type PortName = "external" | "internal";
 
+/** A server's Nova instance, or one of its Neutron ports, or its data volume. */
+export interface ServerResource {
+  kind: "server" | "port" | "volume";
+  /** The Pulumi type and name. */
+  type: string;
+  name: string;
+  urn: string;
+  /** The ID in the cloud. */
+  id: string;
+  /** The server's ID in the plan. */
+  server: string;
+  isTainted: boolean;
+  /** The Cinder zone and type of a volume. */
+  zone?: string;
+  volumeType?: string;
+}
+
 /** A Nova server, as recorded in the state. */
 export interface DeployedServer {
   id: string;
@@ -123,6 +143,7 @@ export interface DeployedServer {
   machine: string;
   hostname: string;
   zone: string;
+  /** Empty if the provider has read the server after its flavor was deleted. */
   flavor: string;
   /** The image name. `imageId` is its Glance ID. */
   image: string;

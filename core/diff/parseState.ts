@@ -18,6 +18,7 @@ import { extractSharedFileContents, expandBundle } from "../render/bundle";
 import type { RecordedReleases } from "../tiers/app/release";
 import { type RolloutRecord, mapConfigTextsInRolloutRecord, readLastRollout } from "./rollout";
 import { omitUndefined, parseDeployedServer, readStringProperty } from "./parseServer";
+import { parseServerResources } from "./irreplaceable";
 import { parseFloatingIps } from "./parseFloatingIps";
 import { chooseSshAddress } from "./sshRoutes";
 import {
@@ -87,6 +88,7 @@ export function parseDeployedState(
     serversWithoutInstance: [
       ...new Set([...ports.keys()].map((name) => name.replace(/-(external|internal)$/, ""))),
     ].filter((id) => !id.startsWith(vipPortName("")) && !servers.some((each) => each.id === id)),
+    serverResources: parseServerResources(resources),
     maxAllowedAddressPairs: Math.max(
       0,
       ...externalPorts.map(({ outputs }) => (outputs?.["allowedAddressPairs"] as unknown[] | undefined)?.length ?? 0),

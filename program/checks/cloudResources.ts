@@ -1,19 +1,7 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import {
-  type Change,
-  type CloudFacts,
-  managedServers,
-  type OperatorOverrides,
-  serversToCreate,
-  serversToRepair,
-} from "../../core/diff/change";
-import {
-  configKeyForBootVolume,
-  configKeyForFlavor,
-  configKeyForImage,
-  configKeyForServer,
-} from "../../core/diff/checks/machines";
+import { type Change, type CloudFacts, managedServers, type OperatorOverrides } from "../../core/diff/change";
+import { configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines";
 import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
 import type { Deployed } from "../../core/diff/deployed";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
@@ -24,6 +12,7 @@ import { Nova } from "../../clients/openstack/nova";
 import { checkSubnetExists } from "../cloud/portAddresses";
 import { checkDebianLimits } from "./checkDebianLimits";
 import { checkNewServerImages } from "./checkNewServerImages";
+import { checkFlavors } from "./flavors";
 import { findImageId, checkImageOsReleases } from "./images";
 import { checkAppProcessesFitMemory } from "./memory";
 import { checkQuotas } from "./quota";
@@ -146,11 +135,8 @@ export async function checkCloudResources(
     checkExternalNetwork(plan, deployed),
     checkNewServerImages(change),
     checkDebianLimits(plan, change, openSession),
-    checkDisklessFlavors(change),
+    checkFlavors(change),
     ...failed.map(checkFailedResize),
-    ...change.resized.map((pair) => checkFlavor(pair, { onDisk: !pair.current.bootVolume })),
-    ...change.replaced.map((pair) => checkFlavor(pair, { onDisk: false })),
-    ...serversToRepair(change).map((pair) => checkFlavor(pair, { onDisk: false, lost: true })),
   ]);
   return [
     ...firstProblemPerPath([...network, ...problems.flatMap((each) => each ?? []), ...(await releases)]),
@@ -222,62 +208,6 @@ async function checkFailedResize({ planned, current }: PlannedAndDeployedServer)
     cause: `resizing ${current.hostname} to ${current.flavor} failed (${current.failed!}); ${detail}`,
     hint: "fix that error, run `pulumi refresh`, then run `pulumi up` with either the new or the old flavor",
   };
-}
-
-/**
- * Detects a flavor that Nova would refuse only after the server has been drained.
- *
- * @param options.onDisk the server keeps its disk, which Nova cannot shrink
- * @param options.lost the server may be broken, so `pulumi up` cannot resize any server of its role until it is
- * repaired
- */
-async function checkFlavor(
-  { planned, current }: PlannedAndDeployedServer,
-  { onDisk, lost = false }: { onDisk: boolean; lost?: boolean },
-): Promise<Problem | undefined> {
-  const wanted = planned.flavor ?? "";
-  const path = configKeyForFlavor(planned);
-  const [currentDisk, newDisk] = await Promise.all([queryFlavorDiskGib(current.flavor), queryFlavorDiskGib(wanted)]);
-  if (typeof newDisk === "string") {
-    const hint = `use a name from \`openstack flavor list\`${
-      lost
-        ? `. Set it for ${planned.datacenter} only, delete the server (\`openstack server delete ${current.hostname}\`), then run \`pulumi up --refresh\``
-        : ""
-    }`;
-    return { path, cause: `flavor ${wanted} was not found in this cloud: ${newDisk}`, hint };
-  }
-  // If the old flavor no longer exists, its disk size is unknown, so leave the size check to Nova.
-  if (!onDisk || typeof currentDisk === "string" || newDisk >= currentDisk) return undefined;
-  return {
-    path,
-    cause: `${wanted} has a disk of ${newDisk} GiB, but ${current.hostname} has ${currentDisk} GiB (${current.flavor}), and Nova cannot shrink a disk`,
-    hint: `use a flavor with a disk of ${currentDisk} GiB or more${planned.bootVolume ? `, or add ${planned.id} to \`mayReplace\` to recreate it with its boot volume` : ""}`,
-  };
-}
-
-/** Refuses to create a server that would have no root disk. */
-async function checkDisklessFlavors(change: Change): Promise<Problem[]> {
-  // Some clouds allow a diskless flavor without a boot volume, so accept flavors that are already deployed that way.
-  const allowed = change.kept.flatMap(({ current }) => (current.bootVolume ? [] : current.flavor));
-  const servers = serversToCreate(change).filter(({ bootVolume, flavor }) => !bootVolume && !allowed.includes(flavor!));
-  const flavors = [...new Set(servers.flatMap(({ flavor }) => flavor ?? []))];
-  const disks = await Promise.all(flavors.map(queryFlavorDiskGib));
-  return servers
-    .filter(({ flavor }) => disks[flavors.indexOf(flavor!)] === 0)
-    .map((server) => ({
-      path: configKeyForFlavor(server),
-      cause: `flavor ${server.flavor!} has no disk, and no boot volume is configured`,
-      hint: `set \`${configKeyForBootVolume(server)}\`, for example to \`{ size: 20 }\`, or use a flavor with a disk`,
-    }));
-}
-
-/** Returns the flavor's disk size in GiB, or the error message. */
-async function queryFlavorDiskGib(name: string): Promise<number | string> {
-  try {
-    return (await openstack.compute.getFlavor({ name })).disk ?? 0;
-  } catch (error) {
-    return providerErrorMessage(error);
-  }
 }
 
 async function queryNovaServer(id: string): Promise<openstack.compute.GetInstanceV2Result | string> {

@@ -6,7 +6,7 @@ import type { StackFile } from "../../harness/stackFile";
 import { Lab } from "../../clients/lab/lab";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { readStateResources, snapshotServers } from "./harness/deployedResources";
+import { readStateResources, snapshotServers, withForcedReplacement } from "./harness/deployedResources";
 import { createExternalPort, deletePort } from "./harness/ports";
 import { lab, openTestStack, stackFile } from "./harness/support";
 
@@ -90,6 +90,13 @@ describe("unsafe changes to a running cluster", () => {
     for (const each of expected) assert.match(`${stdout}${stderr}`, each);
     assert.deepEqual([...(await readStateResources(stack)).keys()], [...before.keys()]);
   }
+
+  test("a replacement that only the provider plans fails the preview", async () => {
+    const stack = await stackOf(stackFile());
+    const { code, stdout } = await withForcedReplacement(stack, "db-dc2", () => stack.preview());
+    assert.notEqual(code, 0);
+    assert.match(stdout, /Pulumi would replace the server db-dc2/);
+  });
 
   test("`destroy` deletes nothing without `mayDestroy`", async () => {
     const stack = await stackOf(stackFile());

@@ -33,13 +33,17 @@ export function checkCloudDrift(steps: readonly PreviewStep[], reportedUrns: Rea
       } as const;
       const what = `${getUrnType(step.urn).split(":").at(-1)!} ${getUrnName(step.urn)}`;
       if (step.op === "delete") return [{ ...base, what, expected: "present", found: "missing" }];
-      const keys = step.diffReasons ?? [];
-      return (keys.length === 0 ? ["properties"] : keys).map((key) => ({
-        ...base,
-        what: `${what} ${key}`,
-        expected: formatPropertyValue(step.oldState?.outputs?.[key]),
-        found: formatPropertyValue(step.newState?.outputs?.[key]),
-      }));
+      const keys = step.diffReasons?.length ? step.diffReasons : ["properties"];
+      // A retired flavor is read as empty. The server has not changed, and the preview warns about it.
+      const isRetiredFlavor = (key: string): boolean => key.startsWith("flavor") && !step.newState?.outputs?.[key];
+      return keys
+        .filter((key) => !isRetiredFlavor(key))
+        .map((key) => ({
+          ...base,
+          what: `${what} ${key}`,
+          expected: formatPropertyValue(step.oldState?.outputs?.[key]),
+          found: formatPropertyValue(step.newState?.outputs?.[key]),
+        }));
     });
 }
 

@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ROOT } from "../../../../clients/lab/paths";
+
+test("the targets come from the Pulumi process above the language host", () => {
+  const program = `console.log(JSON.stringify(require("./clients/pulumi/readReplaceTargets").readReplaceTargets()))`;
+  // The trailing commands keep each shell alive as a parent.
+  const languageHost = `sh -c '"$NODE" --require ./program/startup/typescript.js -e "$PROGRAM"; true'; true`;
+  const options = [
+    "up",
+    "--replace",
+    "**::a b",
+    "--target",
+    "c",
+    "--replace=d=e",
+    "--target-replace",
+    "f",
+    "--replace",
+  ];
+  const { stdout, stderr } = spawnSync("/bin/sh", ["-c", languageHost, ...options], {
+    argv0: join("/usr/bin", "pulumi"),
+    cwd: ROOT,
+    encoding: "utf8",
+    env: { ...process.env, NODE: process.execPath, PROGRAM: program },
+  });
+  assert.deepEqual(JSON.parse(stdout), ["**::a b", "d=e", "f"], stderr);
+});
