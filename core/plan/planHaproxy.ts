@@ -31,8 +31,8 @@ export function planHaproxy(
   database: DatabaseCluster | undefined,
 ): HaproxyPlan {
   const release = DAEMON_FEATURES_BY_OS_RELEASE[node.release].haproxy;
-  const serverTimeouts = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
   const backends = spec.services.map((service) => planServiceBackend(spec, service, servers, release));
+  const serverTimeouts = backends.map(({ serverTimeout = 0 }) => serverTimeout);
   const peers = database && planHaproxyPeers(database, node, servers.balancers);
   const { maxHeaderSize, normalizePaths, extraLines } = spec.haproxy;
   const buffer = planBufferSize(spec.services, maxHeaderSize);
@@ -45,7 +45,7 @@ export function planHaproxy(
     ...(peers && { peers }),
     abortOnClose: spec.clients.abortOnClose,
     frontends: [
-      ...withConnectionLimits(spec, [...planHttpFrontends(spec), ...planTcpFrontends(spec)], release),
+      ...withConnectionLimits(spec, [...planHttpFrontends(spec, backends), ...planTcpFrontends(spec)], release),
       ...(database ? planDatabaseFrontends(database) : []),
       ...spec.stores.map(({ name }) => planStoreFrontend(spec, name)),
     ],
@@ -112,7 +112,7 @@ function listNetworksExemptFromLimits({ clients, services }: Spec): string[] {
   return sortUnique([...clients.unlimited, ...proxies]);
 }
 
-function planHttpFrontends(spec: Spec): Frontend[] {
+function planHttpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
   const toServers = ({ name }: HttpService): RoutingRule["action"] => ({ backend: name });
   const services = spec.services.filter((service): service is HttpService => service.kind === "http");
   const plain = services.filter((service) => service.http !== undefined);
@@ -126,7 +126,7 @@ function planHttpFrontends(spec: Spec): Frontend[] {
       scheme: "http",
       ...(spec.acmeCertificates && { answersAcmeChallenges: true }),
       binds: mergeBinds(plain.flatMap((service) => planServiceBinds(spec, service, service.http!))),
-      ...planClientTimeout(plain),
+      ...planClientTimeout(plain, backends),
       ...(extraLines?.http && { extraLines: extraLines.http }),
       rules: planRoutingRules(
         spec,
@@ -156,7 +156,7 @@ function planHttpFrontends(spec: Spec): Frontend[] {
           })),
         ),
       ),
-      ...planClientTimeout(secure),
+      ...planClientTimeout(secure, backends),
       ...(extraLines?.https && { extraLines: extraLines.https }),
       rules: planRoutingRules(spec, secure, (service) => service.https!.port, toServers),
     });
@@ -194,8 +194,9 @@ function mergeBinds(binds: Bind[]): Bind[] {
 const MAX_INLINE_CERTIFICATES = 20;
 
 /** Raises a frontend's client timeout to the longest server timeout of its services. */
-function planClientTimeout(services: HttpService[]): Pick<Frontend, "clientTimeout"> {
-  const longest = Math.max(...services.map(({ timeouts }) => timeouts.server ?? 0));
+function planClientTimeout(services: HttpService[], backends: Backend[]): Pick<Frontend, "clientTimeout"> {
+  const used = backends.filter((backend) => services.some(({ name }) => name === backend.name));
+  const longest = Math.max(...used.map(({ serverTimeout = 0 }) => serverTimeout));
   return longest > HAPROXY_TIMERS.client ? { clientTimeout: longest } : {};
 }
 
