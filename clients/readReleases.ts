@@ -9,6 +9,7 @@ import type { Problem } from "../core/config/problems";
 import type { AppServers, Spec } from "../core/config/spec";
 import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
+import { findProjectFiles } from "./findProjectFiles";
 import { findIgnoredEnvFiles, listReleasePaths } from "./listReleasePaths";
 import { hasBuildStep, normalizeReleasePath } from "../core/tiers/app/options";
 import {
@@ -119,6 +120,11 @@ export async function readReleases(
         files: formatReleaseListing(found.entries),
         archive: found.archive,
       };
+      // A release that the servers already have must not block other changes.
+      const isDeployed = result.releases[name].path === deployed.releases[name]?.path;
+      (isDeployed ? result.warnings : result.problems).push(
+        ...checkProjectFiles(path, found.entries, stats.isDirectory() ? file : undefined),
+      );
     }
   }
   return result;
@@ -136,6 +142,22 @@ async function checkEnvFiles(key: string, folder: string, entries: readonly Rele
     cause: `contains ${quote(file)}, which git ignores, so this machine's own settings may be deployed`,
     hint: `add \`exclude: [${file}]\` to the group, and move the values to \`environment\` and \`secrets\``,
   }));
+}
+
+function checkProjectFiles(key: string, entries: readonly ReleaseEntry[], folder: string | undefined): Problem[] {
+  const paths = entries.map(({ path }) => path);
+  const files = findProjectFiles(paths, folder);
+  if (files.length === 0) return [];
+  return [
+    {
+      path: key,
+      cause: `contains files of a Pulumi project, which the servers may publish: ${files.join(", ")}`,
+      hint:
+        folder === undefined
+          ? "leave them out when you create the archive"
+          : "give the application's own folder, or add those files to the group's `exclude`",
+    },
+  ];
 }
 
 function checkDependencyFile({ name, dependencies }: AppServers, entries: readonly ReleaseEntry[]): Problem[] {

@@ -1,5 +1,6 @@
 import { cpSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { findProjectFiles } from "../../clients/findProjectFiles";
 import { describeCheckout } from "../../clients/git";
 import { findIgnoredEnvFiles, listReleasePaths } from "../../clients/listReleasePaths";
 import { createPrivateFolder } from "../../clients/privateFolder";
@@ -31,6 +32,11 @@ export async function readLocalRelease(
       .map((file) => relative(folder, realpathSync(file)));
     const paths = listReleasePaths(folder, settings).filter((each) => !privatePaths.includes(each));
     if (paths.length === 0) throw new Error("it is empty. Give the path of the application");
+    const projectFiles = findProjectFiles(paths, folder);
+    if (projectFiles.length > 0)
+      throw new Error(
+        `it would publish files of a Pulumi project: ${projectFiles.join(", ")}. Give the path of the application instead. If this is the application, add those files to the group's \`exclude\``,
+      );
     const { dependencies } = settings;
     if (dependencies !== undefined && !paths.includes(normalizeReleasePath(dependencies)))
       throw new Error(`it lacks ${dependencies}, the group's \`dependencies\`. Give the application's top folder`);

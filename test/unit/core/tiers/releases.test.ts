@@ -229,3 +229,31 @@ test("an unchanged archive is uploaded again if `build` or its file name gives t
   assert.notDeepEqual(await triggers("v1.zip", "make all"), first);
   assert.notDeepEqual(await triggers("v2.zip", "make"), first);
 });
+
+test("a release with files of a Pulumi project is refused, unless they are excluded or already deployed", async () => {
+  const project = [
+    "Pulumi.yaml",
+    "Pulumi.acme.yaml",
+    "clouds.yaml",
+    "acme-openrc.sh",
+    "state/.pulumi/stacks/acme.json",
+  ];
+  const paths = [
+    "index.php",
+    "config/clouds.yaml",
+    "node_modules/a/Pulumi.yaml",
+    ...project.map((each) => `ops/${each}`),
+  ];
+  writeFiles("mixed", Object.fromEntries(paths.map((path) => [path, ""])));
+  execFileSync("tar", ["-cf", join(folder, "mixed.tar"), "-C", join(folder, "mixed"), "."]);
+  const listRefused = async (release: string, keys = {}): Promise<string | undefined> =>
+    (await read(release, NOTHING_DEPLOYED, keys)).problems[0]?.cause.split(": ")[1];
+  const others = "ops/acme-openrc.sh, ops/clouds.yaml, ops/state/.pulumi/";
+  for (const release of ["mixed", "mixed.tar"])
+    assert.equal(await listRefused(release), `ops/Pulumi.acme.yaml, ops/Pulumi.yaml, ${others}`);
+  assert.equal(await listRefused("mixed", { exclude: ["Pulumi*"] }), others);
+  assert.equal(await listRefused("mixed", { exclude: ["/ops"] }), undefined);
+
+  const { problems, warnings } = await read("mixed", { ...NOTHING_DEPLOYED, releases: (await read("mixed")).releases });
+  assert.deepEqual([problems.length, warnings.length], [0, 1]);
+});
