@@ -1,10 +1,12 @@
+import { stripControlCharacters } from "../base/stripControlCharacters";
 import type { RunAuthor, Deployed } from "./deployed";
 
 export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): string {
-  return [
+  const parts = [
     `${who}${name === undefined ? "" : ` (${name})`} at ${at.replace("T", " ").replace("Z", " UTC")}`,
     ...(commit === undefined ? [] : [`commit ${commit.slice(0, 10)}${changed === true ? " with changes" : ""}`]),
-  ].join(", ");
+  ];
+  return stripControlCharacters(parts.join(", "));
 }
 
 /**

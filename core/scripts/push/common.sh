@@ -103,10 +103,17 @@ register_secrets() {
     ' {} + >>"$INCOMING/secret-words"
 }
 
-# redact: copies stdin to stdout with every registered secret masked. Daemons quote invalid lines in their errors.
+# strip_control_characters: copies stdin to stdout without anything that could control the operator's terminal. Removes
+# whole color sequences, and turns the carriage returns of progress bars into line feeds.
+strip_control_characters() {
+    LC_ALL=C sed -E 's/\x1b\[[0-9;?]*[A-Za-z]//g; s/\r+$//; s/\r/\n/g; s/[\x00-\x08\x0b-\x1f\x7f]//g; s/\xc2[\x80-\x9f]/?/g'
+}
+
+# redact: copies stdin to stdout with every registered secret masked, and without control characters. Daemons quote
+# invalid lines in their errors.
 redact() {
-    [ -e "$INCOMING/secret-words" ] || { cat && return; }
-    awk -v words="$INCOMING/secret-words" '
+    [ -e "$INCOMING/secret-words" ] || { strip_control_characters && return; }
+    strip_control_characters | awk -v words="$INCOMING/secret-words" '
         BEGIN { while ((getline word < words) > 0) secret[word] }
         {
             for (word in secret) {
