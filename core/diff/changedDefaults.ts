@@ -1,4 +1,5 @@
 import { DATABASE_FRONTEND } from "../plan/haproxy";
+import { PROXY_CONFIG_PATHS } from "../tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import type { ChangedDefault } from "../tiers/changedDefault";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
@@ -34,6 +35,13 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
     after: /size-workers|app-workers/,
     message:
       "application servers: each installs HAProxy and nginx in front of the application, and a server with more than 2 GiB of memory may start more than 24 workers; `appServers.<name>.processes` or `threads` sets a fixed number",
+  },
+  {
+    path: PROXY_CONFIG_PATHS.haproxy,
+    before: /REQUEST_LIMIT/,
+    after: /^(?!.*REQUEST_LIMIT).*backend workers/s,
+    message:
+      "application servers: concurrent requests to an `asgi` or `command` application are no longer limited; `appServers.<name>.threads` sets a limit",
   },
   ...[...Object.values(DATABASE_ENGINES), ...Object.values(STORES), ...Object.values(RUNTIMES)].flatMap(
     (tier) => tier.changedDefaults ?? [],

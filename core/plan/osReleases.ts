@@ -94,6 +94,8 @@ export interface HaproxyFeatures {
   canDeleteHeadersByRegex: boolean;
   /** Whether haproxy supports `http-request wait-for-body` (from 2.4). */
   supportsWaitForBody: boolean;
+  /** Whether haproxy keeps idle server connections for each `sni` value (from 2.4). Older versions do not share them. */
+  poolsConnectionsBySni: boolean;
   /** Whether haproxy supports `http-request normalize-uri` (from 2.4). */
   supportsNormalizeUri: boolean;
   /** Whether haproxy has all keywords of core/render/backendOptions.ts, such as `http-after-response` (from 2.2). */
@@ -135,6 +137,7 @@ const HAPROXY_2_6_FEATURES: Omit<HaproxyFeatures, "version"> = {
   supportsHttpCheckSend: true,
   canDeleteHeadersByRegex: true,
   supportsWaitForBody: true,
+  poolsConnectionsBySni: true,
   supportsNormalizeUri: true,
   supportsBackendOptions: true,
   supportsIpv6Mask: true,
@@ -173,6 +176,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsBackendOptions: false,
       canDeleteHeadersByRegex: false,
       supportsWaitForBody: false,
+      poolsConnectionsBySni: false,
       supportsNormalizeUri: false,
       supportsIpv6Mask: false,
       supportsDefaultBindCurves: false,
@@ -205,6 +209,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsBackendOptions: false,
       canDeleteHeadersByRegex: false,
       supportsWaitForBody: false,
+      poolsConnectionsBySni: false,
       supportsNormalizeUri: false,
       supportsIpv6Mask: false,
       supportsDefaultBindCurves: false,
@@ -232,6 +237,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsBackendOptions: false,
       canDeleteHeadersByRegex: false,
       supportsWaitForBody: false,
+      poolsConnectionsBySni: false,
       supportsNormalizeUri: false,
       supportsDefaultBindCurves: false,
       canTestOpensslVersion: false,
@@ -262,6 +268,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsIdleCloseOnResponse: false,
       canDeleteHeadersByRegex: false,
       supportsWaitForBody: false,
+      poolsConnectionsBySni: false,
       supportsNormalizeUri: false,
     },
   },

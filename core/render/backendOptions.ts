@@ -170,11 +170,17 @@ export function renderHttpOptions(back: Backend, { normalizesPaths }: HaproxyPla
   );
 }
 
-/** Renders the rules for servers that have their own proxy, whose errors get the service's error pages. */
-export function renderServerQueueRules({ serverQueue, options }: Backend): string {
+/**
+ * Renders the rules for servers that have their own proxy, whose errors get the service's error pages.
+ *
+ * When a reused connection breaks, haproxy lets the client repeat the request. A POST must get a 502 instead, so it needs
+ * a new connection. From 2.4, `sni` separates the idle connections, also without TLS, and the proxy leaves none for POST.
+ */
+export function renderServerQueueRules({ serverQueue, reuse, options }: Backend, { release }: HaproxyPlan): string {
   if (serverQueue === undefined) return "";
   return renderLines(
     `http-request ${serverQueue === "used" ? `del-header ${SKIP_QUEUE_HEADER}` : `set-header ${SKIP_QUEUE_HEADER} 1`}`,
+    reuse && release.poolsConnectionsBySni && "default-server sni method",
     ...sortedEntries(options?.errorPages).map(
       ([status]) =>
         status in PROXY_ERROR_REASONS &&

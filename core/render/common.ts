@@ -37,7 +37,7 @@ export function collectSharedFileContents(samples: SampleAppFiles): ScriptsWithR
   for (const [name, { capacity, renderConfigFiles: files }] of Object.entries(RUNTIMES))
     filesByOwner[`app-server/${name}`] = [
       ...files({ capacity }),
-      ...renderProxyFiles({ runtime: name, proxy: HAPROXY_TIMERS }),
+      ...renderProxyFiles({ runtime: name, capacity, proxy: HAPROXY_TIMERS }),
       ...renderSampleAppFiles(name, samples),
     ];
   const owners: ServerRolesByScript = {};

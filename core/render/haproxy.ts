@@ -31,6 +31,7 @@ import {
 import { HOST_HEADER_EXPRESSION, quoteWord, renderExtraLines, renderLines, withExtraLines } from "./haproxySyntax";
 import { formatAliasVariable, renderAliasAccessRules, renderAliasAcl } from "./pathAliases";
 import { renderPathCondition, renderPathNormalization } from "./pathNormalization";
+import { MAX_HEADER_COUNT } from "../tiers/app/proxy/proxySettings";
 import { formatNodeMetricsPath, MONITORING_PORTS, NODE_METRICS_BACKEND } from "../tiers/monitoring/monitoring";
 
 /** Renders haproxy.cfg for the haproxy version of the server. */
@@ -114,6 +115,7 @@ function renderGlobalTuning({ release, frontends, backends, buffer, normalizesPa
   return renderLines(
     servesHttp2 && `tune.h2.initial-window-size ${HTTP2_WINDOW_BYTES}`,
     backends.some(needsPrivateIdlePools) && "tune.idle-pool.shared off",
+    frontends.some(({ mode }) => mode === "http") && `tune.http.maxhdr ${MAX_HEADER_COUNT}`,
     buffer && `tune.bufsize ${buffer.size}`,
     buffer && `tune.maxrewrite ${buffer.reserve}`,
     normalizesPaths && release.supportsNormalizeUri && "expose-experimental-directives # for normalize-uri",
@@ -379,7 +381,7 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
     back.headers ? renderClientHeaderRules(back.headers) : "",
     renderAccessRules(back, acls),
     renderHttpOptions(back, haproxy),
-    renderServerQueueRules(back),
+    renderServerQueueRules(back, haproxy),
     back.uploads ? renderUploadLimits(back.uploads, acls) : "",
   ].join("");
   const check = back.check.kind === "none" ? "" : ` check${renderServerCheckOptions(back)}`;

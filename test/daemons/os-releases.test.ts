@@ -32,7 +32,7 @@ const KEEPALIVED_PROBES: Probes<
     ),
 };
 
-const HAPROXY_PROBES: Probes<HaproxyFeatures> = {
+const HAPROXY_PROBES: Probes<Omit<HaproxyFeatures, "poolsConnectionsBySni">> = {
   // Every version warns about a frontend without timeouts.
   supportsStrictConfigCheck: (tree) =>
     checkHaproxyConfig(tree, renderFrontend(), "").status === 0 &&

@@ -210,7 +210,7 @@ export const haproxySchema = z
   .strictObject({
     maxHeaderSize: wholeNumber("a number of bytes", 8192, 65_536, 32_768).optional().register(docs, {
       description:
-        "The total size of request headers, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
+        "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
       default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
     }),
     normalizePaths: booleanSchema().default(true).register(docs, {

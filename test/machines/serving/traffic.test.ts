@@ -169,7 +169,7 @@ for (const [runtime, { folder }] of Object.entries(APPLICATIONS))
     before(async () => {
       const stack = buildServingStack(runtime, { services: SERVICES });
       const rendered = renderCluster({ stack, serverCount: 1, shared: [`${folder}/media`] });
-      cluster = await ServingCluster.deploy(rendered, mountPausableStorage);
+      cluster = await ServingCluster.deploy(rendered, { prepare: mountPausableStorage });
       app = cluster.apps[0]!;
     });
     beforeEach(() => cluster.waitUntilServing());

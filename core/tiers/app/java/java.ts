@@ -1,4 +1,5 @@
 import { file } from "../../../base/file";
+import { MAX_HEADER_COUNT } from "../proxy/proxySettings";
 import {
   CURRENT_RELEASE_SYMLINK,
   type AppService,
@@ -48,7 +49,10 @@ KillMode=mixed
 /** Runs an executable jar. The SERVER_* variables configure Spring Boot's embedded server. */
 function planJarService({ jar, internal, port, maxHeaderSize }: AppServiceSettings): AppService | undefined {
   if (jar === undefined) return undefined;
-  const headerLimit = maxHeaderSize === undefined ? "" : ` SERVER_MAXHTTPREQUESTHEADERSIZE=${maxHeaderSize}`;
+  const headerLimit =
+    maxHeaderSize === undefined
+      ? ""
+      : ` SERVER_MAXHTTPREQUESTHEADERSIZE=${maxHeaderSize} SERVER_TOMCAT_MAXHTTPRESPONSEHEADERSIZE=${maxHeaderSize}`;
   return {
     type: "simple",
     start: () => `Environment=PORT=${port} SERVER_PORT=${port} SERVER_ADDRESS=${internal}${headerLimit}
@@ -70,7 +74,7 @@ function renderTomcatConfig({ capacity, shared, maxHeaderSize }: RuntimeSettings
   return `<?xml version="1.0" encoding="UTF-8"?>
 <Server port="-1">
   <Service name="app">
-    <Connector address="\${listen.address}" port="\${listen.port}" maxThreads="${threads}" acceptCount="4096" socket.txBufSize="131072" maxPostSize="-1"${headerLimit} />
+    <Connector address="\${listen.address}" port="\${listen.port}" maxThreads="${threads}" acceptCount="4096" socket.txBufSize="131072" maxPostSize="-1" maxHeaderCount="${MAX_HEADER_COUNT}"${headerLimit} />
     <Engine name="app" defaultHost="app">
       <Host name="app" appBase="${CATALINA_BASE}/none" autoDeploy="false" deployOnStartup="false">
         <Valve className="org.apache.catalina.valves.RemoteIpValve" internalProxies=".*" remoteIpHeader="X-Real-IP" protocolHeader="X-Forwarded-Proto" />

@@ -2,6 +2,7 @@ import { type ConfigFile, file } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { type RequestCapacity, withWorkerSizing, WORKER_TOTAL_FILE } from "../capacity";
 import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
+import { JOIN_HEADERS_LUA, SPLIT_HEADERS_PHP_FILE } from "./longHeaders";
 import {
   checkPhpSetting,
   PHP_INI_ENVIRONMENT,
@@ -10,7 +11,8 @@ import {
   renderPhpIni,
   renderPoolSettings,
 } from "./phpSettings";
-import { FPM_SOCKET_PATH, renderApacheConfig } from "./renderApacheConfig";
+import { APACHE_HOOKS_PATH, renderApacheConfig } from "./renderApacheConfig";
+import { FPM_SOCKET_PATH, SCRIPT_GUARD_LUA } from "./scriptGuard";
 
 const APACHE_CONFIG = "/etc/app/apache.conf";
 const FPM_CONFIG = "/etc/app/php-fpm.conf";
@@ -52,11 +54,21 @@ KillMode=mixed
 `,
   },
   renderConfigFiles: (settings) => {
-    const { capacity, phpSettings, shared } = settings;
-    const pool = renderPoolSettings(phpSettings ?? {}) + (shared?.length ? FPM_SHARED_FOLDER_SETTINGS : "");
+    const { capacity, phpSettings, shared, maxHeaderSize } = settings;
+    // `open_basedir` would keep PHP from reading the file.
+    const splitsHeaders =
+      maxHeaderSize !== undefined &&
+      (phpSettings?.["auto_prepend_file"] ?? phpSettings?.["open_basedir"]) === undefined;
+    const pool = [
+      renderPoolSettings(phpSettings ?? {}),
+      shared?.length ? FPM_SHARED_FOLDER_SETTINGS : "",
+      splitsHeaders ? `php_value[auto_prepend_file] = ${SPLIT_HEADERS_PHP_FILE.path}\n` : "",
+    ];
     return [
       file(APACHE_CONFIG, renderApacheConfig(settings)),
-      file(FPM_CONFIG, renderPhpFpmConfig(capacity) + pool),
+      file(APACHE_HOOKS_PATH, `${SCRIPT_GUARD_LUA}\n${JOIN_HEADERS_LUA}`),
+      ...(splitsHeaders ? [SPLIT_HEADERS_PHP_FILE] : []),
+      file(FPM_CONFIG, renderPhpFpmConfig(capacity) + pool.join("")),
       renderFpmUnit(capacity),
       ...(phpSettings ? [file(PHP_INI_PATH, renderPhpIni(phpSettings))] : []),
     ];
@@ -70,8 +82,15 @@ KillMode=mixed
       after: /upload_max_filesize/,
       message: `PHP: the default upload limit is now ${DEFAULT_UPLOAD_LIMIT}; \`phpSettings: { upload_max_filesize: 2M, post_max_size: 8M }\` restores Debian's limits`,
     },
+    {
+      path: APACHE_CONFIG,
+      before: /^(?!.*guard_scripts).*ServerRoot/s,
+      after: /guard_scripts/,
+      message:
+        "PHP: Apache now refuses to send PHP source such as `.inc` and `.php.bak` files, and runs no script in a subfolder whose `.htaccess` turns PHP off; remove that line to run them",
+    },
   ],
-  heldPackages: ["^php", "^apache2"],
+  heldPackages: ["^php", "^apache2", "^libapache2-"],
   sampleAppFiles: ["index.php"],
 };
 
@@ -90,6 +109,7 @@ pm = static
 pm.max_children = ${processes}
 ; Whatever leaks goes with its process, before it fills the machine's memory.
 pm.max_requests = 1000
+security.limit_extensions = .php .html .htm
 clear_env = no
 catch_workers_output = yes
 decorate_workers_output = no

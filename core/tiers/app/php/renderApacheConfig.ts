@@ -1,9 +1,10 @@
 import { normalizeReleasePath } from "../options";
-import { FILES_ONLY, PROXIED_HTTPS_ADDRESS } from "../proxy/proxySettings";
+import { MAX_HEADER_COUNT, NO_RESPONSE_HEADER, PROXIED_HTTPS_ADDRESS } from "../proxy/proxySettings";
 import { KEEP_ALIVE_SECONDS, type RuntimeSettings } from "../runtime";
 import { computePostLimit } from "./phpSettings";
+import { FPM_WORKER_URL } from "./scriptGuard";
 
-export const FPM_SOCKET_PATH = "/run/app-php/php.sock";
+export const APACHE_HOOKS_PATH = "/etc/app/apache.lua";
 
 /** Apache's default `LimitRequestBody`. */
 const MIN_BODY_LIMIT_BYTES = 1024 ** 3;
@@ -13,8 +14,11 @@ const HIDDEN_NAME_PATTERN = "/[.](?!well-known(/|$))";
 const APACHE_MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
   ...["alias", "deflate", "dir", "env", "expires", "filter", "headers", "mime", "proxy", "proxy_fcgi", "remoteip"],
-  ...["autoindex", "rewrite", "setenvif"],
+  ...["autoindex", "rewrite", "setenvif", "lua", "xsendfile"],
 ];
+
+/** Apache answers 503 if PHP's process dies, and 404 if it cannot send the file that `X-Sendfile` names. */
+const MAY_BE_APACHE_ERROR = `"expr=%{REQUEST_STATUS} in {'404', '503'} && %{REQUEST_FILENAME} =~ /^proxy:/"`;
 
 /** Renders apache.conf. The number of threads is set on the command line, because it depends on the server. */
 export function renderApacheConfig({ phpSettings = {}, maxHeaderSize, documentRoot }: RuntimeSettings): string {
@@ -32,11 +36,13 @@ ServerTokens Prod
 TraceEnable Off
 TypesConfig /etc/mime.types
 LimitRequestBody ${postLimit === Infinity ? 0 : Math.max(postLimit, MIN_BODY_LIMIT_BYTES)}
-${maxHeaderSize === undefined ? "" : `LimitRequestFieldSize ${maxHeaderSize}\n`}
+LimitRequestFields ${MAX_HEADER_COUNT}
+${maxHeaderSize === undefined ? "" : renderLargeHeaderSettings(maxHeaderSize)}
 # HAProxy enforces the timeouts, and closes idle connections first.
 Timeout 3600
 KeepAliveTimeout ${KEEP_ALIVE_SECONDS}
-MaxKeepAliveRequests 0
+# A connection's Lua state grows with each request.
+MaxKeepAliveRequests 1000
 # A process whose threads are all busy stalls or closes its connections, so a single process has all the threads.
 StartServers 1
 ServerLimit 1
@@ -48,6 +54,8 @@ AsyncRequestWorkerFactor 64
 
 # These headers can be trusted, because only the load balancers reach this port (/etc/nftables.conf).
 RemoteIPHeader X-Real-IP
+# Apache accepts a private client address only from an internal proxy.
+RemoteIPInternalProxy 0.0.0.0/1 128.0.0.0/1
 # runtime-php.sh makes .htaccess files read CLIENT_HTTPS instead of %{HTTPS}.
 SetEnvIf X-Forwarded-Proto ^ CLIENT_HTTPS=off
 SetEnvIf X-Forwarded-Proto ^https$ CLIENT_HTTPS=on HTTPS=on
@@ -80,17 +88,23 @@ ${documentRoot === undefined ? "" : renderDocumentRoot(documentRoot)}# Hide file
     </If>
 </LocationMatch>
 IndexIgnore .*
-# These contain PHP source, and are not run.
-<FilesMatch "(?i)\\.(phar|phtml|pht|phps|php[0-9])$">
-    Require all denied
-</FilesMatch>
 
 # php-fpm ignores a request body without Content-Length, so Apache must buffer a chunked body.
 SetEnvIfNoCase Transfer-Encoding chunked proxy-sendcl=1
 # Forward streamed output when PHP pauses. Without retry=0, one failed connection would disable PHP for a minute.
-<Proxy "unix:${FPM_SOCKET_PATH}|fcgi://php">
+<Proxy "${FPM_WORKER_URL}">
     ProxySet flushpackets=auto retry=0
 </Proxy>
+# Apache's own error pages get only the first value, and the application's get both.
+Header always set ${NO_RESPONSE_HEADER} 1 ${MAY_BE_APACHE_ERROR}
+Header onsuccess set ${NO_RESPONSE_HEADER} 0 ${MAY_BE_APACHE_ERROR}
+
+XSendFile On
+XSendFilePath /srv/app
+XSendFilePath /srv/app_shared
+<IfDirective XSendFileUnescape>
+    XSendFileUnescape Off
+</IfDirective>
 
 <Directory />
     Require all denied
@@ -104,12 +118,21 @@ SetEnvIfNoCase Transfer-Encoding chunked proxy-sendcl=1
     FallbackResource /index.php
 </Directory>
 <FilesMatch "\\.php$">
-    SetHandler "proxy:unix:${FPM_SOCKET_PATH}|fcgi://php"
-    # A request that looked like one for a file has skipped HAProxy's queue. Send it back, unless this is its error page.
-    <If "-n req_novary('${FILES_ONLY.header}') && reqenv('REDIRECT_STATUS') -lt 400">
-        Redirect ${FILES_ONLY.status}
-    </If>
+    SetHandler "proxy:${FPM_WORKER_URL}"
+    # This applies after a \`SetHandler None\`, in place of any handler that would turn PHP on again.
+    AddHandler default-handler .php
 </FilesMatch>
+# Whatever handler a .htaccess file selects, PHP source is either run or refused.
+LuaScope conn
+LuaCodeCache forever
+LuaHookFixups ${APACHE_HOOKS_PATH} guard_scripts
+`;
+}
+
+function renderLargeHeaderSettings(maxHeaderSize: number): string {
+  return `LimitRequestFieldSize ${maxHeaderSize}
+LuaOutputFilter JOIN_HEADERS ${APACHE_HOOKS_PATH} join_headers
+AddOutputFilter JOIN_HEADERS .php .html .htm
 `;
 }
 

@@ -3,9 +3,12 @@
 set -eu
 
 # Uses apache2-bin, because the apache2 package would add a second web server service.
-php_packages() { printf '%s\n' apache2-bin media-types php-fpm "$(app_database_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
+php_packages() { printf '%s\n' apache2-bin libapache2-mod-xsendfile media-types php-fpm "$(app_database_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
 
-php_config_files() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/app/php.ini /etc/systemd/system/app-php.service; }
+php_config_files() {
+    printf '%s\n' /etc/app/apache.conf /etc/app/apache.lua /etc/app/php-fpm.conf /etc/app/php.ini /etc/app/split-headers.php \
+        /etc/systemd/system/app-php.service
+}
 
 php_validate_config() {
     mkdir -p /run/app # the service's runtime directory, which is missing before its first start

@@ -39,6 +39,10 @@ CacheDirectory=${posix.basename(UPLOAD_SPOOL_FOLDER)}
 CacheDirectoryMode=0700
 WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 ExecStart=${SERVER_SCRIPTS_DIR}/start-proxy.sh ${PROXIED_APP_ENDPOINT.port}
+# If the application crashes, HAProxy closes the port at once, but still answers the open requests with 502.
+KillMode=mixed
+KillSignal=SIGUSR1
+SuccessExitStatus=SIGUSR1
 TimeoutStopSec=5
 Restart=always
 RestartSec=1

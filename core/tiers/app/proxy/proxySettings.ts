@@ -1,3 +1,4 @@
+import type { RequestCapacity } from "../capacity";
 import type { AppOptions } from "../options";
 
 /** What a group's services require of the proxy on its servers. */
@@ -10,6 +11,7 @@ export interface ProxyTimeouts {
 
 export interface ProxySettings extends AppOptions {
   runtime: string;
+  capacity: RequestCapacity;
   /** Absent if the application listens on the group's port itself. */
   proxy?: ProxyTimeouts;
   shared?: string[];
@@ -31,6 +33,12 @@ export const SKIP_QUEUE_HEADER = "X-Skip-Queue";
 /** The response header that marks the proxy's own errors, so that load balancers can apply `errorPages`. A protocol token. */
 export const PROXY_ERROR_HEADER = "X-Proxy-Error";
 export const PROXY_ERROR_REASONS = { 502: "Bad Gateway", 503: "Service Unavailable", 504: "Gateway Timeout" };
+
+/** The most headers that a request or response may have, on the load balancers and the application servers. */
+export const MAX_HEADER_COUNT = 1000;
+
+/** A runtime's own web server sets this header to 1, and not also to 0, if it has no response from the application. */
+export const NO_RESPONSE_HEADER = "X-No-Response";
 
 /**
  * A runtime's own web server answers a request that has this header with this status if it would have to run a script.

@@ -1,11 +1,13 @@
 import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS } from "../runtime";
 import { listStaticFolders } from "../staticFiles";
-import { PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
+import { PROXY_ERROR_HEADER, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
 
 const MIN_HEADER_BUFFER_BYTES = 32_768;
 
 /** Returns a request to HAProxy, which passes it to the application. */
 const FORWARD = "proxy_pass http://haproxy;";
+
+const ACCEL_PREFIX = "/.accel-redirect";
 
 /** Renders the nginx that serves the `static` folders on the local disk, and spools uploads. */
 export function renderMainNginx(node: ProxySettings): string {
@@ -20,6 +22,10 @@ ${renderLocations(node)}    }
         # Keep the files visible, so that limit-spool.pl can measure them.
         client_body_in_file_only clean;
         client_body_buffer_size 64k;
+        # HAProxy answers these with a 502.
+        proxy_ignore_headers X-Accel-Redirect;
+        proxy_pass_header X-Accel-Redirect;
+        proxy_pass_header Server;
         location / { ${FORWARD} }
     }
 }
@@ -46,7 +52,35 @@ function renderLocations(node: ProxySettings): string {
     locations.set(prefix, `alias ${folder}; if (!-f $request_filename) { ${FORWARD} }`);
   return `        # Never serve hidden files such as .env.
         location ~ /\\.(?!well-known/) { ${FORWARD} }
-${[...locations].map(([prefix, body]) => `        location ${prefix} { ${body} }\n`).join("")}`;
+${[...locations].map(([prefix, body]) => `        location ${prefix} { ${body} }\n`).join("")}${renderAccelRedirect(node)}`;
+}
+
+/**
+ * Renders the locations for X-Accel-Redirect, which may name a `static` URL, or the absolute path of a file in a release
+ * or a shared folder. Anything else gets a 502, instead of reaching the application as a second request.
+ */
+function renderAccelRedirect(node: ProxySettings): string {
+  const folders = new Map([
+    ...listStaticFolders(node).map(({ prefix, folder }) => [prefix, folder] as const),
+    ...["/srv/app/", "/srv/app_shared/"].map((folder) => [folder, folder] as const),
+  ]);
+  const locations = [...folders].map(
+    ([prefix, folder]) =>
+      `            location ${ACCEL_PREFIX}${prefix} { internal; alias ${folder}; if (!-f $request_filename) { return 404; } }\n`,
+  );
+  return `        if ($upstream_http_x_accel_redirect) { rewrite ^ ${ACCEL_PREFIX}$uri last; }
+        location ^~ ${ACCEL_PREFIX} {
+            internal;
+            error_page 403 404 = @unsent;
+            location ~ ^${ACCEL_PREFIX}.*(/\\.|/$) { return 404; }
+${locations.join("")}            return 404;
+        }
+        location @unsent {
+            access_log syslog:server=unix:/dev/log,nohostname unsent;
+            add_header ${PROXY_ERROR_HEADER} 1 always;
+            return 502;
+        }
+`;
 }
 
 function renderCommonSettings(name: string, workers: string, { maxHeaderSize = 0 }: ProxySettings): string {
@@ -65,6 +99,7 @@ http {
     types { text/javascript mjs; }
     default_type application/octet-stream;
     access_log off;
+    log_format unsent "Cannot send the file in X-Accel-Redirect; it must be a static URL or the absolute path of a file in the release or a shared folder: $upstream_http_x_accel_redirect";
     server_tokens off;
     sendfile on;
 ${temporaryFolders.join("")}
@@ -80,12 +115,16 @@ ${temporaryFolders.join("")}
     proxy_buffer_size ${buffer};
     proxy_buffers 4 ${buffer};
 
-    upstream haproxy { server unix:${PROXY_RUNTIME_FOLDER}/return.sock; keepalive 64; keepalive_timeout 5; }
-    map $http_upgrade $proxied_connection { "" ""; default upgrade; }
+    # No keep-alive: nginx takes 103 Early Hints for the response, and then relays the rest until the connection closes.
+    upstream haproxy { server unix:${PROXY_RUNTIME_FOLDER}/return.sock; }
+    map $http_upgrade $proxied_connection { "" close; default upgrade; }
     proxy_http_version 1.1;
     proxy_set_header Host $http_host;
     proxy_set_header Upgrade $http_upgrade;
     proxy_set_header Connection $proxied_connection;
+    # Rack obeys these headers, with which a client could otherwise choose the file.
+    proxy_set_header X-Sendfile-Type "";
+    proxy_set_header X-Accel-Mapping /srv/app=/srv/app;
     proxy_pass_header Server;
     proxy_redirect off;
     proxy_buffering off;

@@ -9,6 +9,7 @@ import {
   type Runtime,
 } from "../runtime";
 import { hasBuildStep } from "../options";
+import { MAX_HEADER_COUNT } from "../proxy/proxySettings";
 
 const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 
@@ -104,6 +105,7 @@ worker_class = "gthread"
 workers = ${processes}
 threads = worker_connections = ${threads}
 keepalive = ${KEEP_ALIVE_SECONDS}
+limit_request_fields = ${MAX_HEADER_COUNT}
 ${maxHeaderSize === undefined ? "" : `limit_request_field_size = ${maxHeaderSize}\n`}${isAutoSized ? fittedSettings : ""}
 
 def accept(worker, server, listener):

@@ -30,7 +30,7 @@ export function buildServingStack(runtime: string, keys: RawStack = {}): RawStac
   });
 }
 
-async function writeFiles(machine: Machine, folder: string, files: Record<string, string>): Promise<void> {
+export async function writeFiles(machine: Machine, folder: string, files: Record<string, string>): Promise<void> {
   const commands = Object.entries(files).map(
     ([path, text]) =>
       `echo ${Buffer.from(text).toString("base64")} | base64 -d | install -D /dev/stdin ${folder}/${path}`,
@@ -40,6 +40,14 @@ async function writeFiles(machine: Machine, folder: string, files: Record<string
 
 export function installAppScripts(machine: Machine, { appScripts }: RenderedCluster): Promise<void> {
   return writeFiles(machine, "/opt/ha-cluster", appScripts);
+}
+
+export interface DeployOptions {
+  /** Runs on each application server before its first push. */
+  prepare?: (app: Machine) => Promise<void>;
+  /** A release to run instead of the runtime's test application. It must answer / with "page". */
+  files?: Record<string, string>;
+  images?: { balancer: string; apps: string };
 }
 
 /** A load balancer, application servers that run a test application, and a network of clients. */
@@ -52,17 +60,18 @@ export class ServingCluster {
     readonly balancer: Machine,
   ) {}
 
-  /** @param prepare runs on each application server before its first push */
-  static async deploy(rendered: RenderedCluster, prepare?: (app: Machine) => Promise<void>): Promise<ServingCluster> {
+  static async deploy(rendered: RenderedCluster, options: DeployOptions = {}): Promise<ServingCluster> {
     const site = Site.open();
     try {
+      site.image = options.images?.balancer ?? site.image;
       const balancer = await site.boot("lb1", ["external", "internal"]);
+      site.image = options.images?.apps ?? site.image;
       const cluster = new ServingCluster(site, ExternalClient.create(site), balancer);
       const { appServers, loadBalancers } = rendered.plan;
       const secrets = balancerSecretsBundle(await generateCertificate(balancer, "www"));
       assertDone(await balancer.push("load-balancer", "secrets", secrets));
       const nodes = appServers.filter(({ group }) => group === "app");
-      cluster.apps.push(...(await Promise.all(nodes.map((node) => cluster.deployApp(rendered, node, prepare)))));
+      cluster.apps.push(...(await Promise.all(nodes.map((node) => cluster.deployApp(rendered, node, options)))));
       assertDone(await balancer.push("load-balancer", "files", rendered.bundles[loadBalancers[0]!.id]!));
       await cluster.waitUntilServing();
       return cluster;
@@ -75,10 +84,10 @@ export class ServingCluster {
   async deployApp(
     rendered: RenderedCluster,
     node: PlannedAppServer,
-    prepare?: (app: Machine) => Promise<void>,
+    { prepare, files = APPLICATIONS[node.runtime]!.files }: DeployOptions = {},
   ): Promise<Machine> {
     const machine = await bootApp(this.site, node.id, node);
-    const { files, folder } = APPLICATIONS[node.runtime]!;
+    const { folder } = APPLICATIONS[node.runtime]!;
     await installAppScripts(machine, rendered);
     await writeFiles(machine, "/root/release", { ...files, [`${folder}/site.css`]: "x".repeat(10_000) });
     await machine.output(`set -e; cd /root; seq 3000000 >release/${folder}/large.bin; tar -cf release.tar -C release .

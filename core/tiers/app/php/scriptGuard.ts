@@ -1,0 +1,126 @@
+import { FILES_ONLY } from "../proxy/proxySettings";
+
+export const FPM_SOCKET_PATH = "/run/app-php/php.sock";
+export const FPM_WORKER_URL = `unix:${FPM_SOCKET_PATH}|fcgi://php`;
+
+/**
+ * The mod_lua hook `guard_scripts`, which runs, serves or refuses each file. No directive can do that, because only a
+ * fixups hook sees the handler that the .htaccess files have selected.
+ */
+export const SCRIPT_GUARD_LUA = String.raw`local PHP_HANDLER = "proxy:${FPM_WORKER_URL}"
+local REGULAR_FILE = 1
+
+local function set_of(words)
+  local set = {}
+  for word in words:gmatch("%S+") do set[word] = true end
+  return set
+end
+
+local SOURCE_EXTENSIONS = set_of("php phps pht phtml phar inc")
+local PAGE_EXTENSIONS = set_of("htm html")
+-- With these, a name such as mode.php.js or acme.inc.pdf is not that of a backup.
+local ASSET_EXTENSIONS = set_of("avif css docx gif htm html ico jpeg jpg js map mjs mp3 mp4 pdf png svg ttf webp woff woff2 xlsx")
+
+-- Hosts use handlers and types such as application/x-httpd-ea-php83, php8-script and fcgid-script.
+local function selects_php(name)
+  name = (name or ""):lower()
+  if name:find("source") then return false end
+  for _, pattern in ipairs({ "x%-.*php", "php%d", "lsphp", "php%-script", "php%-cgi", "php%-fpm", "fcgi", "fastcgi" }) do
+    if name:find(pattern) then return true end
+  end
+  return false
+end
+
+-- Also matches the names of backups, such as config.php.bak and config.php~.
+local function has_source_extension(name)
+  for extension in name:lower():gmatch("%.(%a+)") do
+    if SOURCE_EXTENSIONS[extension] then return true end
+  end
+  return false
+end
+
+local function is_file(r, path)
+  local status = r:stat(path)
+  return status and status.filetype == REGULAR_FILE
+end
+
+local function read_file(path, amount)
+  local file = io.open(path)
+  if not file then return "" end
+  local text = file:read(amount)
+  file:close()
+  return (text or ""):lower()
+end
+
+-- Returns true if a .htaccess file selects PHP, false if it only turns PHP off, and otherwise nil. The final handler
+-- doesn't show that, because a <FilesMatch> section in apache.conf or a parent folder overrides most such lines.
+local function read_php_switch(path)
+  local is_on, is_for_other_files
+  for line in read_file(path, "a"):gmatch("[^\n]+") do
+    local directive, value = line:match("^%s*([%a_</]+)%s*\"?([^%s\">]*)")
+    local names_php = (line .. " "):find("[%s.]php[%s\"]")
+    if directive and directive:find("^</?files") then
+      is_for_other_files = not (directive:find("/") or value == "*" or line:find("php"))
+    elseif not is_for_other_files and (
+      directive == "sethandler"
+      or names_php and (directive == "addhandler" or directive == "removehandler")
+      or names_php and directive == "addtype" and (selects_php(value) or value == "text/plain")
+      or line:find("^%s*php_%a+%s+engine%s+\"?[o0]f*%f[%W]")
+    ) then
+      is_on = is_on or directive ~= "removehandler" and selects_php(value)
+    end
+  end
+  return is_on
+end
+
+-- The nearest .htaccess file with such a line decides. The one in the document root cannot turn the whole site off.
+local function is_php_turned_off(r)
+  local folder = r.filename:match("^(.*)/")
+  while #folder > #r.document_root do
+    local is_on = read_php_switch(folder .. "/.htaccess")
+    if is_on ~= nil then return not is_on end
+    folder = folder:match("^(.*)/")
+  end
+  return false
+end
+
+local function refuse(r, reason)
+  r:warn("Refused " .. r.filename .. ": " .. reason)
+  return 403
+end
+
+local function run_script(r)
+  -- A request that looked like one for a file has skipped HAProxy's queue. Send it back, unless this is its error page.
+  if r.headers_in["${FILES_ONLY.header}"] and (tonumber(r.subprocess_env["REDIRECT_STATUS"]) or 0) < 400 then
+    return ${FILES_ONLY.status}
+  end
+  r.handler = PHP_HANDLER
+  return apache2.DECLINED
+end
+
+function guard_scripts(r)
+  local path = r.filename or ""
+  -- After a rewrite, the name starts with "redirect:", and the new request comes here again.
+  local name = path:match("^/.*/([^/]*)$")
+  if not name then return apache2.DECLINED end
+  -- mod_rewrite would apply its H flag after this hook.
+  local handler = r.notes["rewrite-forced-handler"]
+  if handler then
+    r.handler = handler
+    r.notes["rewrite-forced-handler"] = nil
+  end
+  handler = r.handler
+
+  local stem, extension = name:match("^(.*)%.(%w+)$")
+  local is_selected = handler == PHP_HANDLER or selects_php(handler or r.content_type)
+  if not is_selected and ASSET_EXTENSIONS[extension] then return apache2.DECLINED end
+  if is_selected and (extension == "php" or PAGE_EXTENSIONS[extension] and not has_source_extension(stem)) then
+    if not is_php_turned_off(r) then return run_script(r) end
+    return refuse(r, "a .htaccess file turns PHP off for its folder")
+  end
+  if is_file(r, path) and (is_selected or has_source_extension(name) or read_file(path, 5) == "<?php") then
+    return refuse(r, "it may contain PHP source, and PHP is not enabled for it")
+  end
+  return apache2.DECLINED
+end
+`;
