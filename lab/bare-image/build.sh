@@ -16,6 +16,8 @@ rm -f "$target"/etc/ssh/ssh_host_* "$target/etc/hostname"
 : >"$target/etc/machine-id"
 ln -sfn ../run/systemd/resolve/resolv.conf "$target/etc/resolv.conf"
 printf '%s\n' 'datasource_list: [ConfigDrive, None]' 'manage_etc_hosts: true' >"$target/etc/cloud/cloud.cfg.d/90_lab.cfg"
+echo 'LANG=C.UTF-8' >"$target/etc/default/locale"
+echo 'ClientAliveInterval 120' >>"$target/etc/ssh/sshd_config"
 install -m 644 "$here/../image/files/etc/ssh/sshd_config.d/00-lab.conf" "$target/etc/ssh/sshd_config.d/"
 chroot "$target" systemctl enable --quiet systemd-networkd.service
 

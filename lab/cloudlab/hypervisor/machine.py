@@ -131,6 +131,7 @@ class Machine:
             joins = self.cgroup.create(memory_mib, 10 if between_networks else 1, lab_weight=8 if has_qemu else 20)
             env = service_environment(
                 LAB_CGROUPS=" ".join(map(str, joins)),
+                LAB_MEMORY_MIB=str(config.memory_mib),
                 LAB_WIRE=f"{sys.executable} -m cloudlab.hypervisor wire",
                 LAB_QEMU=f"{sys.executable} -m cloudlab.hypervisor qemu" if self.vm.is_defined else "",
             )

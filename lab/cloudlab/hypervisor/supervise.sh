@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # supervise.sh UUID FOLDER ROOT NETNS HOSTNAME: runs one server until it powers off, independently of Nova's process.
 # Environment: LAB_CGROUPS (the cgroup.procs files to join), LAB_WIRE (the command that creates the network interfaces),
-# LAB_QEMU (the command that boots a QEMU server; empty for a container).
+# LAB_QEMU (the command that boots a QEMU server; empty for a container), LAB_MEMORY_MIB (for nspawn.sh).
 set -u
 
 uuid=$1 folder=$2 root=$3 netns=$4 hostname=$5
