@@ -79,7 +79,7 @@ function readCpuTime(pid: number): number {
 /** Starts HAProxy in a new network namespace, with the given configuration or else the generated one. */
 function startHaproxy(config?: string) {
   const node = PLAN.loadBalancers[0]!;
-  const tree = installFiles(renderLoadBalancerFiles(PLAN, node), findImage());
+  const tree = installFiles(renderLoadBalancerFiles(PLAN, node), findImage("debian-12"));
   for (const path of ["/run/haproxy", "/var/lib/haproxy/dev"]) mkdirSync(tree.hostPath(path), { recursive: true });
   if (config !== undefined) tree.write("/etc/haproxy/haproxy.cfg", config);
   tree.write("/application.cfg", APPLICATION_CONFIG);

@@ -43,7 +43,7 @@ describe("an application behind haproxy", () => {
     const web = { http: 80, https: 443, certificate: "www", maxUploadsPerClient: 16 };
     const planned = createPlan(specOf(dualStack({ services: { web } })));
     const release = { "wsgi.py": WSGI, "gunicorn.conf.py": "import errno as gthread\nlimit_request_line = 100\n" };
-    sandbox = await HaproxySandbox.open(planned, findImage(), gunicornBackends(planned, release));
+    sandbox = await HaproxySandbox.open(planned, findImage("debian-12"), gunicornBackends(planned, release));
   });
   after(() => sandbox.close());
 

@@ -3,7 +3,7 @@ import { after, before, describe, test } from "node:test";
 import { until } from "../../clients/poll";
 import { createPlan } from "../../core/plan/plan";
 import { KEEP_ALIVE_SECONDS } from "../../core/tiers/app/runtime";
-import { findImage, OS_RELEASE } from "../machines/harness/image";
+import { findImage } from "../machines/harness/image";
 import { dualStack, specOf } from "../support/specs";
 import { gunicornBackends } from "./harness/gunicorn";
 import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
@@ -26,7 +26,7 @@ describe("keep-alive between HAProxy and gunicorn", () => {
       "wsgi.py": WSGI,
       "gunicorn.conf.py": `import os\nmax_requests = 60\npidfile = "/%s.pid" % os.environ["DATACENTER"]\n`,
     };
-    sandbox = await HaproxySandbox.open(planned, findImage(OS_RELEASE), gunicornBackends(planned, release));
+    sandbox = await HaproxySandbox.open(planned, findImage(), gunicornBackends(planned, release));
   });
   after(() => sandbox.close());
 

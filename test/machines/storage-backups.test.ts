@@ -100,7 +100,7 @@ async function forceUnmount(): Promise<void> {
 }
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: "debian-12" });
   server = await site.boot("storage", ["internal"]);
   const app = { runtime: "python", port: 8080, shared: ["uploads", "var/new"] };
   const plan = createPlan(specOf(dualStack({ storage: { size: 1 }, appServers: { app } })));

@@ -10,6 +10,7 @@ import { renderHaproxy } from "../../core/render/haproxy";
 import { renderKeepalived } from "../../core/render/keepalived";
 import { ExistingHosts, planExistingHosts } from "./harness/hosts";
 import type { Machine } from "./harness/machine";
+import { HOST_RELEASE } from "./harness/image";
 import { Site } from "./harness/site";
 
 const PLAN = planExistingHosts(false);
@@ -38,7 +39,7 @@ async function write(path: string, text: string): Promise<void> {
 }
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: HOST_RELEASE });
   machine = (await ExistingHosts.boot(site, [1])).get(NODE);
 });
 after(() => site.close());

@@ -31,7 +31,7 @@ export class RecordingReceivers {
       start(
         "mail",
         "chroot",
-        findImage(),
+        findImage("debian-12"),
         "/usr/bin/python3",
         "-uBWignore",
         "-msmtpd",

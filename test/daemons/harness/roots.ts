@@ -14,7 +14,7 @@ export function isTestableRelease(release: OsRelease): release is TestableReleas
 /** Returns each release's root file system, building it if needed. They are shared, so use them through an overlay. */
 export async function prepareReleaseRoots(): Promise<Record<TestableRelease, string>> {
   const [bullseye, trixie] = await Promise.all([buildReleaseRoot("bullseye"), buildReleaseRoot("trixie")]);
-  return { "debian-11": bullseye, "debian-12": findImage(), "debian-13": trixie };
+  return { "debian-11": bullseye, "debian-12": findImage("debian-12"), "debian-13": trixie };
 }
 
 async function buildReleaseRoot(suite: string): Promise<string> {

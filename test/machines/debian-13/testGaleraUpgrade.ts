@@ -46,7 +46,7 @@ export function testGaleraUpgrade(tls: "used" | "none"): void {
     }
 
     before(async () => {
-      site = Site.open();
+      site = Site.open({ image: OLD });
       world = new BackupSite(site, "galera");
       world.cluster.keys = { tls };
       world.configureUsers(["blog"], { author: { writes: ["blog"] } });

@@ -5,7 +5,7 @@ import { PostgresCluster } from "../harness/postgresql";
 import { Site } from "../harness/site";
 
 test("when the PostgreSQL primary loses power, writes continue, none is lost, and the server rejoins", async (t) => {
-  const site = Site.open();
+  const site = Site.open({ image: "debian-12" }); // the long tests run Debian 13
   t.after(() => site.close());
   const cluster = await PostgresCluster.build(site);
   const { common, lostBy } = databaseFaults(() => cluster, "patroni etcd");

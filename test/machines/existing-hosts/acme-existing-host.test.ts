@@ -4,6 +4,7 @@ import { until } from "../../../clients/poll";
 import { snapshotHosts } from "../harness/footprint";
 import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts";
 import { Pebble, PEBBLE_DIRECTORY } from "../harness/pebble";
+import { HOST_RELEASE } from "../harness/image";
 import { Site } from "../harness/site";
 
 /** A CDN on the CA's machine, which redirects every HTTP request to HTTPS. */
@@ -18,7 +19,7 @@ listen https
 `;
 
 test("an existing host behind a CDN gets an ACME certificate, and releasing the host restores its original state", async (t) => {
-  const site = Site.open();
+  const site = Site.open({ image: HOST_RELEASE });
   t.after(() => site.close());
   const acme = { domains: ["www.example.com"], email: "ops@example.com", directory: PEBBLE_DIRECTORY };
   const plan = planExistingHosts(false, {

@@ -13,6 +13,7 @@ import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes 
 import { ExistingHosts, planExistingHosts, INTERNAL_VIP, HOST_NUMBERS, PASSWORD, VIP } from "../harness/hosts";
 import { ExternalClient } from "../harness/load-balancers";
 import { runSyncOrThrow } from "../harness/shell";
+import { HOST_RELEASE } from "../harness/image";
 import { Site } from "../harness/site";
 
 const ORIGINAL_SETTINGS = {
@@ -57,7 +58,7 @@ async function pushToAllHosts(planned: Plan): Promise<string> {
 }
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: HOST_RELEASE });
   client = ExternalClient.create(site);
   // The VIPs are in a different /64 than the client.
   runSyncOrThrow("ip", "-n", `${site.name}-client`, "-6", "route", "add", "2001:db8:40::/48", "dev", "eth0");

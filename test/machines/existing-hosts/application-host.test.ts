@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { snapshotHosts } from "../harness/footprint";
 import { until } from "../../../clients/poll";
-import { bareImage, OS_RELEASE } from "../harness/image";
+import { bareImage, HOST_RELEASE } from "../harness/image";
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppHostAdoptionSettings } from "../../../core/render/existing";
@@ -23,17 +23,17 @@ const OTHER_RUNTIMES = { blog: "php", api: "java" };
 
 const planned = createPlan(
   specOf(
-    stackOnExistingHosts(OS_RELEASE, {
+    stackOnExistingHosts(HOST_RELEASE, {
       appServers: {
         app: {
-          hosts: { web1: { ...appHost(221), release: OS_RELEASE }, web2: { ...appHost(222), release: OS_RELEASE } },
+          hosts: { web1: { ...appHost(221), release: HOST_RELEASE }, web2: { ...appHost(222), release: HOST_RELEASE } },
           environment: { DATABASE_HOST: "db.example.com" },
           secrets: { DATABASE_PASSWORD: SECRET },
         },
         ...Object.fromEntries(
           Object.entries({ shop: "php", ...OTHER_RUNTIMES }).map(([group, runtime], at) => [
             group,
-            { hosts: { [`${group}1`]: { ...appHost(223 + at), release: OS_RELEASE } }, runtime },
+            { hosts: { [`${group}1`]: { ...appHost(223 + at), release: HOST_RELEASE } }, runtime },
           ]),
         ),
       },
@@ -107,7 +107,7 @@ test("an unsuitable host is refused, and the error explains the fix", async () =
     assert.match(stderr, why);
   };
   const facts = renderAppHostAdoptionSettings(FIRST, files(FIRST));
-  await refused(new RegExp(`Set \`release: ${OS_RELEASE}\``), facts.replace(OS_RELEASE, "debian-11"));
+  await refused(new RegExp(`Set \`release: ${HOST_RELEASE}\``), facts.replace(HOST_RELEASE, "debian-11"));
   await refused(/does not have the address 198\.51\.100\.99/, facts.replace(/^ADDRESS=.*/m, "ADDRESS=198.51.100.99"));
   await machine.output("mkdir /srv/app");
   await refused(/this host already has \/srv\/app/);

@@ -5,6 +5,7 @@ import { until } from "../../../clients/poll";
 import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application";
 import { bootDatabases, databaseFiles, databaseSecrets, DATABASE_OCTETS, allowBootstrap } from "../harness/databases";
 import type { Machine } from "../harness/machine";
+import { HOST_RELEASE } from "../harness/image";
 import { Site } from "../harness/site";
 
 /* Takes database and application servers out of service, for decommissioning or updates, and back into service. */
@@ -15,7 +16,7 @@ let app: Machine;
 let application: DatabaseClientApp;
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: HOST_RELEASE });
   databases = await bootDatabases(site);
   application = await DatabaseClientApp.boot(site);
   app = application.machine;

@@ -19,6 +19,7 @@ import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes 
 import { ExternalClient } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { runSyncOrThrow } from "../harness/shell";
+import { HOST_RELEASE } from "../harness/image";
 import { Site } from "../harness/site";
 
 /*
@@ -74,7 +75,7 @@ async function setUpExistingBalancer(machine: Machine, index: number): Promise<v
 }
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: HOST_RELEASE });
   client = ExternalClient.create(site);
   await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", keyFile]);
   balancers = await Promise.all(NUMBERS.map((number) => site.boot(`lb${number}`, ["external", "internal"])));

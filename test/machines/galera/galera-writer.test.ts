@@ -91,7 +91,7 @@ async function takeLock(): Promise<void> {
 }
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: "debian-12" });
   app = await SlowAppServer.start(site, RENDERED_APP_ADDRESS);
   cluster = new TestDatabaseCluster(site, "galera");
   await createBalancer(0, "lb1", false);

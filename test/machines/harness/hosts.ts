@@ -1,7 +1,7 @@
 import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
 import { renderAcmeSecretFiles } from "../../../core/render/acme";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { OS_RELEASE } from "./image";
+import { HOST_RELEASE } from "./image";
 import { until } from "../../../clients/poll";
 import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
@@ -23,7 +23,7 @@ export function planExistingHosts(ipv6: boolean, changes: RawStack = {}): Plan {
     hostname: `lb${number}`,
     external: { ipv4: `203.0.113.${32 + number}`, ...(ipv6 && { ipv6: `2001:db8:40:${number}::1` }) },
     internal: `198.51.100.${192 + number}`,
-    release: OS_RELEASE,
+    release: HOST_RELEASE,
     user: "root",
     hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f",
   });

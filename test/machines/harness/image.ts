@@ -7,14 +7,21 @@ import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 
 const DEFAULT_RELEASE = "debian-12";
 
+const CHOSEN_RELEASE = (["debian-12", "debian-13"] as const).find((each) => each === process.env["HA_CLUSTER_IMAGE"]);
+
 /** The operating system release of the test machines. */
-export const OS_RELEASE = process.env["HA_CLUSTER_IMAGE"] === "debian-13" ? "debian-13" : DEFAULT_RELEASE;
+export const OS_RELEASE = CHOSEN_RELEASE ?? DEFAULT_RELEASE;
+
+/** The release of the machines that stand in for existing hosts. */
+export const HOST_RELEASE = CHOSEN_RELEASE ?? "debian-12";
+
+export const POSTGRESQL_VERSION = OS_RELEASE === "debian-12" ? 15 : 17;
 
 /** Returns the root directory of the lab's newest image of that release. Machines mount it through an overlay. */
-export function findImage(release = DEFAULT_RELEASE): string {
+export function findImage(release: string = OS_RELEASE): string {
   const cache = process.env["HA_CLUSTER_CACHE"] ?? "/var/cache/ha-cluster";
   const images = (existsSync(cache) ? readdirSync(cache) : [])
-    .filter((name) => new RegExp(`^${release === DEFAULT_RELEASE ? "image" : release}-\\w+$`).test(name))
+    .filter((name) => new RegExp(`^${release === "debian-12" ? "image" : release}-\\w+$`).test(name))
     .map((name) => join(cache, name))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
   if (images[0] === undefined) {
@@ -31,7 +38,7 @@ export async function buildImage(release: string): Promise<void> {
 }
 
 /**
- * Returns the root directory of a minimal {@link OS_RELEASE} host, with a local apt repository of the packages that
+ * Returns the root directory of a minimal {@link HOST_RELEASE} host, with a local apt repository of the packages that
  * load balancers and applications need. The first build takes minutes.
  */
 export async function bareImage(): Promise<string> {
@@ -39,7 +46,7 @@ export async function bareImage(): Promise<string> {
   const packageScripts = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
   const packages = await execOrThrow("sh", ["-c", `app_database_driver() { echo "$1"; }\n${packageScripts.join("")}`]);
   const args = [
-    OS_RELEASE === DEFAULT_RELEASE ? "bookworm" : "trixie",
+    HOST_RELEASE === "debian-12" ? "bookworm" : "trixie",
     "apache2",
     "haproxy",
     "nginx",

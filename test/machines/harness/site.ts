@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync,
 import { join } from "node:path";
 import { enablePortSecurity } from "./cloud-ports";
 import { attachLogsOnFailure } from "./failureLogs";
+import { OS_RELEASE } from "./image";
 import { Machine, killMachine } from "./machine";
 import { runIgnoringFailure, runSyncOrThrow } from "./shell";
 
@@ -29,20 +30,20 @@ if (process.env["NODE_TEST_CONTEXT"]) attachLogsOnFailure(() => [...open].flatMa
 /** A few machines on an external and an internal network. */
 export class Site {
   readonly machines: Machine[] = [];
-  /** For machines booted from now on: an OS release, or the root directory of a bare image. Defaults to Debian 12. */
-  image = process.env["HA_CLUSTER_IMAGE"];
   private constructor(
     /** The prefix of the site's namespace names. */
     readonly name: string,
     readonly directory: string,
     private readonly cloud: boolean,
+    /** For machines booted from now on: an OS release, or the root directory of a bare image. */
+    public image: string,
   ) {}
 
   /** @param cloud whether to simulate a cloud's port security; see cloud-ports.ts */
-  static open({ cloud = false } = {}): Site {
+  static open({ cloud = false, image = OS_RELEASE }: { cloud?: boolean; image?: string } = {}): Site {
     clearLeftovers();
     const directory = mkdtempSync(join(SITES_DIRECTORY, `${PREFIX}${process.pid}-`));
-    const site = new Site(`hant${process.pid}`, directory, cloud);
+    const site = new Site(`hant${process.pid}`, directory, cloud, image);
     open.add(site);
     process.once("exit", () => site.close());
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => process.exit(1));

@@ -6,6 +6,7 @@ import { ExistingHosts, planExistingHosts, INTERNAL_VIP, PASSWORD, VIP } from ".
 import { ExternalClient } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { runSyncOrThrow } from "../harness/shell";
+import { HOST_RELEASE } from "../harness/image";
 import { Site } from "../harness/site";
 
 const ORIGINAL_SETTINGS = {
@@ -41,7 +42,7 @@ async function startOriginalDaemons(machine: Machine): Promise<void> {
 }
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: HOST_RELEASE });
   client = ExternalClient.create(site);
   hosts = await ExistingHosts.boot(site);
   const [lb1, lb2, lb3] = hosts.all as [Machine, Machine, Machine];

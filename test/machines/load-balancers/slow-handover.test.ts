@@ -5,6 +5,7 @@ import type { Plan } from "../../../core/plan/plan";
 import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts";
 import { ExternalClient, listHeldVips } from "../harness/load-balancers";
 import { runSyncOrThrow } from "../harness/shell";
+import { HOST_RELEASE } from "../harness/image";
 import { Site } from "../harness/site";
 
 const EXTERNAL = [VIP.ipv4, VIP.ipv6];
@@ -27,7 +28,7 @@ const requestBothVips = (): Promise<string[]> =>
   Promise.all([VIP.ipv4, `[${VIP.ipv6}]`].map(async (host) => (await client.get(`http://${host}/`, 5)).slice(0, 3)));
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: HOST_RELEASE });
   client = ExternalClient.create(site);
   hosts = await ExistingHosts.boot(site, [1, 2]);
   runSyncOrThrow(...client.wrapCommand("ip", "address", "add", "2001:db8:40::1/48", "dev", "eth0", "nodad").flat());

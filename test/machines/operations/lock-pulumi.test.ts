@@ -17,7 +17,7 @@ import { ExternalClient } from "../harness/load-balancers";
 import { runSyncOrThrow } from "../harness/shell";
 import { Site } from "../harness/site";
 
-const site = Site.open();
+const site = Site.open({ image: "debian-12" });
 const client = ExternalClient.create(site);
 const folder = temporaryFolder();
 const [keyFile, configFile] = [join(folder.path, "key"), join(folder.path, "Pulumi.acme.yaml")];

@@ -7,6 +7,7 @@ import { countLostWrites } from "../../support/monitors/writes";
 import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { PostgresCluster } from "../harness/postgresql";
+import { POSTGRESQL_VERSION } from "../harness/image";
 import { Site } from "../harness/site";
 
 let site: Site;
@@ -67,7 +68,7 @@ test("a standby that stops replaying WAL is reported as lagging", async () => {
 testRollingUpdates(() => cluster, {
   kind: "postgresql",
   role: "database",
-  packages: ["postgresql-15", "patroni", "etcd-server"],
+  packages: [`postgresql-${POSTGRESQL_VERSION}`, "patroni", "etcd-server"],
   starts: { etcd: 1, patroni: 1, postgresql: 0 },
 });
 

@@ -5,6 +5,7 @@ import { countLostWrites } from "../../support/monitors/writes";
 import { ALL_NODES } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { PostgresCluster } from "../harness/postgresql";
+import { POSTGRESQL_VERSION } from "../harness/image";
 import { Site } from "../harness/site";
 
 let site: Site;
@@ -87,7 +88,7 @@ test("max_connections is raised and lowered on all nodes without losing a write"
 });
 
 test("a library is preloaded only when the last node has it", async () => {
-  const library = "/usr/lib/postgresql/15/lib/auth_delay.so";
+  const library = `/usr/lib/postgresql/${POSTGRESQL_VERSION}/lib/auth_delay.so`;
   await cluster.servers[2]!.output(`mv ${library} /root/library`);
   cluster.keys = { ...KEYS, settings: { session_preload_libraries: "auth_delay" } };
   assertDone(await cluster.push(0));

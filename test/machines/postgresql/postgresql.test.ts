@@ -8,6 +8,7 @@ import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
 import { PostgresCluster } from "../harness/postgresql";
 import { PASSWORD } from "../harness/rendered-databases";
 import { repackAndPurgeScript } from "../harness/repository";
+import { POSTGRESQL_VERSION } from "../harness/image";
 import { Site } from "../harness/site";
 
 let site: Site;
@@ -197,7 +198,9 @@ test("an empty replacement for the writer copies the existing data, even if it i
     assertDone(await decommission(writer));
     cluster.servers[writer]!.powerOff();
     const fresh = await cluster.createServer(writer);
-    await fresh.output(repackAndPurgeScript("postgresql", ...["postgresql-15", "patroni", "etcd-server"]));
+    await fresh.output(
+      repackAndPurgeScript("postgresql", ...[`postgresql-${POSTGRESQL_VERSION}`, "patroni", "etcd-server"]),
+    );
     await fresh.output("/opt/ha-cluster/postgresql-founding.sh");
     assert.match(
       assertDone(await cluster.push(writer)).stdout,
