@@ -76,6 +76,7 @@ threads = worker_connections = int(os.environ.get("HA_THREADS", threads))
 ${isAutoSized ? "import os\n" : ""}import select
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 from gunicorn.config import make_settings
 from gunicorn.http import wsgi
@@ -143,13 +144,28 @@ def should_close(response):
     )
 
 
+def write(response, data):
+    """Sends the headers together with the start of the body. Each HAProxy would forward them as a packet of their own."""
+    if response.headers_sent:
+        return response.original_write(data)
+    connection, parts = response.sock, []
+    response.sock = SimpleNamespace(sendall=parts.append)
+    try:
+        response.original_write(data)
+    finally:
+        response.sock = connection
+        connection.sendall(b"".join(parts))
+
+
 # A reload runs this file again in the same process.
 if not hasattr(gthread.ThreadWorker, "original_handle"):
     gthread.ThreadWorker.original_handle = gthread.ThreadWorker.handle
     wsgi.Response.original_should_close = wsgi.Response.should_close
+    wsgi.Response.original_write = wsgi.Response.write
 gthread.ThreadWorker.accept = accept
 gthread.ThreadWorker.handle = handle
 gthread.ThreadWorker.check_config = lambda *_: None  # would warn that keep-alive is impossible
 wsgi.Response.should_close = should_close
+wsgi.Response.write = write
 `;
 }
