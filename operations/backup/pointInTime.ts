@@ -58,15 +58,19 @@ export function describeRecoveryWindows(chains: readonly TransactionLogChain[]):
   );
 }
 
-/** Lists the periods between the recovery windows of each data set, and after the last if a node reports it as broken. */
+/**
+ * Lists the periods between the recovery windows of each data set, unless a node is about to upload their log, and
+ * after the last if a node reports it as broken.
+ */
 export function listRecoveryGaps(
   chains: readonly TransactionLogChain[],
   nodes?: BackupNodes,
 ): (RecoveryGap & { cluster: string; dataId: string })[] {
   return listRecoveryWindows(chains).flatMap(({ cluster, data, until }, index, windows) => {
     const next = windows.slice(index + 1).find((window) => window.data === data);
-    const isBroken = nodes?.reachable.some(({ flags }) => flags.includes(`gap-since ${until}`));
-    return next || isBroken ? [{ cluster, dataId: data, ...createRecoveryGap(until, next?.from) }] : [];
+    const hasFlag = (name: string) => nodes?.reachable.some(({ flags }) => flags.includes(`${name} ${until}`));
+    const isGap = next ? !hasFlag("chain-end") : hasFlag("gap-since");
+    return isGap ? [{ cluster, dataId: data, ...createRecoveryGap(until, next?.from) }] : [];
   });
 }
 

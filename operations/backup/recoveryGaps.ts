@@ -10,14 +10,17 @@ export function createRecoveryGap(fromSeconds: number, untilSeconds?: number): R
   return { from: format(fromSeconds), until: untilSeconds === undefined ? null : format(untilSeconds) };
 }
 
-/** Reads the gaps from each server's output of `backup.sh look`. Only the server that lost its log reports an open gap. */
+/**
+ * Reads the gaps from each server's output of `backup.sh look`. Only the server that lost its log reports an open gap.
+ * After a change of backup node, the log that the previous one is about to upload is not a gap.
+ */
 export function parseRecoveryGaps(reports: readonly ReadonlyMap<string, string>[]): RecoveryGap[] {
   const closed = reports.find((report) => report.has("gaps"))?.get("gaps") ?? "";
   const openSince = reports.map((report) => Number(report.get("gap-since"))).filter((seconds) => seconds > 0);
   return [
-    ...[...closed.matchAll(/\b(\d{1,11})-(\d{1,11})\b/g)].map(([, from, until]) =>
-      createRecoveryGap(Number(from), Number(until)),
-    ),
+    ...[...closed.matchAll(/\b(\d{1,11})-(\d{1,11})\b/g)]
+      .filter(([, from]) => !reports.some((report) => report.get("chain-end") === from))
+      .map(([, from, until]) => createRecoveryGap(Number(from), Number(until))),
     ...(openSince.length > 0 ? [createRecoveryGap(Math.max(...openSince))] : []),
   ];
 }

@@ -34,4 +34,7 @@ gaps_print_closed() {
         END { if (gaps) print "gaps" gaps }'
 }
 
+# gaps_print_chain_end: prints how far this node's chain reaches. A gap that starts there closes with its next upload.
+gaps_print_chain_end() { stat -c 'chain-end %Y' "$LOG_CHAIN_FILE" 2>/dev/null || :; }
+
 gaps_print_open() { sed 's/^/gap-since /' "$BROKEN_CHAIN_END_FILE" 2>/dev/null || :; }

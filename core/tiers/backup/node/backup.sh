@@ -5,7 +5,8 @@
 # Usage: backup.sh [--engine NAME] [--database DB] COMMAND
 #
 #   part     prints the flags that apply to this node: "writer", "taker" (it is the backup node, which takes the
-#            backups), "shut [DB]" (a restore has locked applications out) and "gap-since TIME" (its log chain broke)
+#            backups), "shut [DB]" (a restore has locked applications out), "gap-since TIME" (its log chain broke)
+#            and "chain-end TIME" (its log chain continues from there)
 #   look     prints the backup status as "KEY VALUE" lines for operations/verify/checks/backups.ts
 #   data     prints the dataset ID, which distinguishes this cluster's data from that of other clusters
 #   list     prints restic's JSON for all backups in the repository, including those of other clusters
@@ -158,6 +159,7 @@ print_node_backup_roles() {
     [ "$(find_backup_node)" != "$NODE" ] || echo taker
     list_locked_databases | sed "s/^/shut /; s/ $DEFAULT_DATABASE\$//"
     gaps_print_open
+    gaps_print_chain_end
 }
 
 list_locked_databases() (for database in $(list_databases); do select_database "$database" && { ! is_locked_out || echo "$database"; }; done)
@@ -215,6 +217,7 @@ fi
 case "${1-} $#" in
 'part 1') print_node_backup_roles ;;
 'look 1')
+    gaps_print_chain_end
     print_backup_status
     gaps_print_open
     ;;

@@ -94,6 +94,8 @@ test("lists the gaps between the windows of a data set, and an open gap that a n
     describeRecoveryGaps(all, nodes).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
     ["GAP: no log from 20 to 30 (data ours)", "GAP: no log since 40 (data ours)"],
   );
+  nodes.reachable[0]!.flags = ["chain-end 20"];
+  assert.deepEqual(describeRecoveryGaps(all, nodes), [], "the previous backup node is about to close the gap");
 });
 
 test("servers upload their latest logs first, and another cluster's logs are used only on request", async () => {

@@ -79,6 +79,11 @@ test("a closed recovery gap is one warning, and an open one is drift even if the
   );
 });
 
+test("a gap is not reported while the previous backup node is about to close it", () => {
+  assert.deepEqual(found({ gaps: "60-120", "chain-end": 60 }, true), []);
+  assert.equal(found({ gaps: "60-120", "chain-end": 180 }, true).length, 1);
+});
+
 test("store backups are checked separately from database backups, and reported once", () => {
   const cluster = createDeployedCluster();
   const machine = cluster.machines.find(({ role }) => role === "database")!;
