@@ -3,7 +3,7 @@ import { formatUtcMinute } from "../core/base/formatUtcMinute";
 import type { AlertSilence, AlertStatus } from "../operations/alerts/readAlerts";
 
 /** Formats the output of `ha-cluster alerts`, which is also a section of `ha-cluster status`. */
-export function formatAlerts({ firing, silences, error }: AlertStatus): string {
+export function formatAlerts({ firing, silences, notChecked, error }: AlertStatus): string {
   if (error !== undefined) return `Alerts: UNKNOWN. ${error}`;
   const lines = [
     firing.length === 0 ? "Alerts: none firing" : "Alerts",
@@ -12,6 +12,12 @@ export function formatAlerts({ firing, silences, error }: AlertStatus): string {
       ...[summary, command && `Run: ${command}`].filter(Boolean).map((text) => `${" ".repeat(12)}${text}`),
     ]),
   ];
+  if (notChecked)
+    lines.push(
+      "",
+      "Not checked, because the load balancers have never had a good answer there. Monitor these from outside:",
+      ...notChecked.map(({ endpoint, url }) => `  ${url ? `${url} at ` : ""}${endpoint}`),
+    );
   if (silences.length > 0)
     lines.push("", "Silences", ...formatColumns(silences.map(formatSilenceRow)).map((line) => `  ${line}`));
   return lines.join("\n");

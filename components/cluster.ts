@@ -86,6 +86,7 @@ export class Cluster extends pulumi.ComponentResource {
       scripts,
       machines,
       change,
+      floatingIps: args.front?.floatingIps,
       signatures,
       isBootstrapped,
       releases,

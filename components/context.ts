@@ -16,6 +16,8 @@ export interface ClusterContext {
   scripts: (node: PlannedServer) => NodeScripts;
   machines: MachineSource;
   change: Change;
+  /** With `external.routed`: the floating IPs declared so far, by private address. */
+  floatingIps?: Record<string, pulumi.Output<string>>;
   /** The author of the last change to each server's files, by server id. */
   signatures: Readonly<Record<string, string>>;
   /** Whether a database server was configured before. If so, the database cluster exists and must not be bootstrapped again. */

@@ -4,6 +4,7 @@ import type { PlannedLoadBalancer } from "../core/plan/plan";
 import { bundleFiles } from "../core/render/bundle";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import { prepareServerForStop } from "./decommission";
+import { declareFloatingIpProbes } from "./floatingIpProbes";
 import { afterHostKeyInstalled } from "./login";
 import { prepareConfigPush, buildPushCommand } from "./push";
 import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand } from "./remote";
@@ -79,6 +80,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
     } else {
       this.done = pushConfig([]);
     }
+    declareFloatingIpProbes(context, node, machine, { parent: this, dependsOn: [this.done] });
     this.registerOutputs({ serverId: machine.id, external: node.external });
   }
 }

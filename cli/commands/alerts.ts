@@ -31,7 +31,7 @@ export const subcommand: Subcommand<AlertsOptions> = {
 
 \`silence\` stops the notifications for the named alerts, servers or datacenters. If you name an alert and a server, it covers only that alert on that server. \`unsilence\` ends a silence early.
 
-\`test\` sends a test alert from each load balancer, and reports whether the mail server and the webhook accepted it.`,
+\`test\` sends a test alert from each load balancer, and reports whether each receiver accepted it.`,
       )
       .addArgument(
         new Argument("[action]", "what to do").choices(["list", "silence", "unsilence", "test"]).default("list"),

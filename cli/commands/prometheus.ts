@@ -2,7 +2,7 @@ import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import type { ClusterSummary } from "../../core/plan/describe";
 import { renderPrometheusYaml } from "../../core/render/monitoring";
 import { MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring";
-import { buildRuleGroup } from "../../core/tiers/monitoring/rules";
+import { buildRuleGroups } from "../../core/tiers/monitoring/rules";
 import { buildExternalScrapeConfigs } from "../../core/tiers/monitoring/scrapeConfigs";
 import { describeScrapeTargets } from "../../operations/monitoring/describeScrapeTargets";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
@@ -34,9 +34,7 @@ export const subcommand: Subcommand<PrometheusOptions> = {
   },
   errorExitCode: 1,
   run: async (options) => {
-    const config = options.rules
-      ? { groups: [buildRuleGroup()] }
-      : { scrape_configs: await readScrapeConfigs(options) };
+    const config = options.rules ? { groups: buildRuleGroups() } : { scrape_configs: await readScrapeConfigs(options) };
     process.stdout.write(renderPrometheusYaml(config));
     return 0;
   },

@@ -1,4 +1,5 @@
 import type { Backup } from "../tiers/backup/backup";
+import { listReceivers } from "../tiers/monitoring/receivers";
 import { DEFAULT_KEEP_DAYS } from "../tiers/backup/schema";
 import { getDatabaseEngine } from "../tiers/database/engines";
 import { pickEngineSettings } from "../tiers/database/schema";
@@ -148,7 +149,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     monitoring: {
       from: normalizeAndSortCidrs(file.monitoring.from),
       ...(file.monitoring.exposeServers && { exposeServers: true }),
-      ...(file.monitoring.alerts && { hasAlerts: true }),
+      ...(file.monitoring.alerts && { receivers: listReceivers(file.monitoring.alerts) }),
     },
     interfaces: file.interfaces,
     mayReplace: [...file.mayReplace].sort(),
@@ -213,10 +214,22 @@ export function buildSecrets(file: StackFile): Secrets {
 
 function buildAlertReceivers({ monitoring: { alerts } }: StackFile): Pick<Secrets, "alerts"> {
   if (!alerts) return {};
-  const read = (secret?: string | EncryptedSecret): string | undefined =>
-    secret && plaintextOrPlaceholder(secret).trim();
-  const email = alerts.email && { ...alerts.email, password: read(alerts.email.password) };
-  return { alerts: { email, webhook: read(alerts.webhook), heartbeat: read(alerts.heartbeat) } };
+  const read = (secret: string | EncryptedSecret): string => plaintextOrPlaceholder(secret).trim();
+  const { email, webhook, heartbeat, slack, discord, teams, telegram, pagerduty, pushover, criticalOnly } = alerts;
+  return {
+    alerts: {
+      email: email && { ...email, password: email.password && read(email.password) },
+      webhook: webhook && read(webhook),
+      heartbeat: heartbeat && read(heartbeat),
+      slack: slack && read(slack),
+      discord: discord && read(discord),
+      teams: teams && read(teams),
+      telegram: telegram && { ...telegram, token: read(telegram.token) },
+      pagerduty: pagerduty && read(pagerduty),
+      pushover: pushover && { token: read(pushover.token), userKey: read(pushover.userKey) },
+      criticalOnly,
+    },
+  };
 }
 
 function buildHttpUsers({ services }: StackFile): Pick<Secrets, "httpUsers"> {

@@ -7,7 +7,8 @@ import type { DatabaseAccess } from "../tiers/database/users/users";
 import type { StorageSpec } from "../tiers/storage/storage";
 import type { BackendOptions, HaproxySettings } from "./schema/haproxy";
 import type { AppOptions } from "../tiers/app/options";
-import type { AlertReceivers, MonitoringSpec } from "../tiers/monitoring/monitoring";
+import type { MonitoringSpec } from "../tiers/monitoring/monitoring";
+import type { AlertReceivers } from "../tiers/monitoring/receivers";
 
 /** A validated stack configuration, with all defaults filled in and all addresses in canonical form. */
 export interface Spec {

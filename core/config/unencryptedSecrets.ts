@@ -17,6 +17,13 @@ const SECRET_KEYS: [pattern: string, noun: string, advice: string][] = [
   ["backup.s3.secretAccessKey", "secret access key", "using a new access key"],
   ["monitoring.alerts.email.password", "password", "using a new password"],
   ["monitoring.alerts.webhook", "URL", "using a new URL"],
+  ["monitoring.alerts.slack", "URL", "using a new URL"],
+  ["monitoring.alerts.discord", "URL", "using a new URL"],
+  ["monitoring.alerts.teams", "URL", "using a new URL"],
+  ["monitoring.alerts.telegram.token", "token", "using a new token"],
+  ["monitoring.alerts.pagerduty", "integration key", "using a new key"],
+  ["monitoring.alerts.pushover.token", "token", "using a new token"],
+  ["monitoring.alerts.pushover.userKey", "user key", "keeping the same key"],
   ["monitoring.alerts.heartbeat", "URL", "using a new URL"],
   ["vrrp.password", "password", "keeping the same password, which VRRP sends unencrypted anyway"],
 ];

@@ -140,7 +140,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   if (needsNodeExporters(spec.monitoring))
     for (const [zone, rules] of Object.entries(flows))
       if (zone !== "lb-external") rules.push(tcp(MONITORING_PORTS.node, balancers, "node exporter"));
-  if (spec.monitoring.hasAlerts) {
+  if (spec.monitoring.receivers) {
     const gossip = tcp(MONITORING_PORTS.gossip, balancers, "Alertmanager gossip");
     flows["lb-internal"].push(
       tcp(MONITORING_PORTS.alertmanager, balancers, "Alertmanager"),

@@ -1,17 +1,19 @@
 import { Document, isCollection, isScalar, visit } from "yaml";
 import { type ConfigFile, file } from "../base/file";
 import { formatEndpoint } from "../config/ip";
+import type { FloatingIps } from "../config/spec";
+import { planServiceProbes } from "../plan/serviceProbes";
 import { listServers, type Plan, type PlannedLoadBalancer, type PlannedServer } from "../plan/plan";
 import { PROXY_RUNTIME_FOLDER } from "../tiers/app/proxy/proxySettings";
-import { EMAIL_TEMPLATE_FILE } from "../tiers/monitoring/alertmanager";
+import { MESSAGE_TEMPLATE_FILE } from "../tiers/monitoring/alertmanager";
+import { MONITORING_DIR, MONITORING_PORTS, PROMETHEUS_CONFIG_FILE } from "../tiers/monitoring/monitoring";
+import { buildRuleGroups } from "../tiers/monitoring/rules";
 import {
-  HEARTBEAT_ALERT,
-  MONITORING_DIR,
-  MONITORING_PORTS,
-  PROMETHEUS_CONFIG_FILE,
-} from "../tiers/monitoring/monitoring";
-import { buildRuleGroup } from "../tiers/monitoring/rules";
-import { buildInternalScrapeConfigs, PROBE_MODULE } from "../tiers/monitoring/scrapeConfigs";
+  buildInternalScrapeConfigs,
+  buildProbeTargetGroups,
+  type MonitoredCluster,
+  PROBE_MODULES,
+} from "../tiers/monitoring/scrapeConfigs";
 import { BLACKBOX_CONFIG_FILE, renderAlertingUnits, renderExporterUnits } from "../tiers/monitoring/units";
 
 const RULES_FILE = `${MONITORING_DIR}/rules.yml`;
@@ -25,20 +27,31 @@ export function renderMonitoringFiles(plan: Plan, node: PlannedServer): ConfigFi
     // Pending security updates are read from apt's lists.
     file("/etc/apt/apt.conf.d/52ha-cluster-monitoring", 'APT::Periodic::Update-Package-Lists "1";\n'),
     ...renderExporterUnits(node.internal),
-    ...(node.role === "load-balancer" && plan.monitoring.hasAlerts ? renderAlertingFiles(plan, node) : []),
+    ...(node.role === "load-balancer" && plan.monitoring.receivers ? renderAlertingFiles(plan, node) : []),
   ];
 }
 
+/** Renders the targets with which a load balancer probes the floating IPs of the VIPs. */
+export function renderFloatingIpTargets(plan: Plan, node: PlannedLoadBalancer, floatingIps: FloatingIps): string {
+  const vips = planServiceProbes(plan, node.haproxy).flatMap(({ address: fixedIp, port, requests }) => {
+    const address = floatingIps[fixedIp];
+    return address ? [{ address, endpoint: formatEndpoint({ address, port }), isFloating: true, requests }] : [];
+  });
+  return `${JSON.stringify(buildProbeTargetGroups({ ...describeMonitoredCluster(plan, node), vips }, node))}\n`;
+}
+
+function describeMonitoredCluster(plan: Plan, node: PlannedLoadBalancer): MonitoredCluster {
+  return {
+    customer: plan.customer,
+    servers: listServers(plan),
+    balancers: plan.loadBalancers.map((each) => ({ ...each, endpoint: formatEndpoint(each.haproxy.metrics) })),
+    vips: planServiceProbes(plan, node.haproxy).map((probe) => ({ ...probe, endpoint: formatEndpoint(probe) })),
+  };
+}
+
 function renderAlertingFiles(plan: Plan, node: PlannedLoadBalancer): ConfigFile[] {
-  const { customer } = plan;
-  const servers = listServers(plan);
-  const balancers = plan.loadBalancers.map((each) => ({ ...each, endpoint: formatEndpoint(each.haproxy.metrics) }));
-  const addresses = balancers.map(({ internal }) => internal).sort();
-  const binds = node.haproxy.frontends.flatMap((frontend) => frontend.binds);
-  const vips = plan.vips
-    .flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6])
-    .flatMap((vip) => binds.find(({ address }) => address === vip) ?? [])
-    .map((bind) => ({ address: bind.address, endpoint: formatEndpoint(bind) }));
+  const cluster = describeMonitoredCluster(plan, node);
+  const addresses = cluster.balancers.map(({ internal }) => internal).sort();
   const config = {
     rule_files: [RULES_FILE],
     alerting: {
@@ -49,20 +62,17 @@ function renderAlertingFiles(plan: Plan, node: PlannedLoadBalancer): ConfigFile[
         },
       ],
     },
-    scrape_configs: buildInternalScrapeConfigs({ customer, servers, balancers, vips }),
+    scrape_configs: buildInternalScrapeConfigs(cluster, node, plan.external.routed !== undefined),
   };
-  const group = buildRuleGroup();
-  // It depends on a stored sample, so it also stops when Prometheus can't scrape or write.
-  const heartbeat = { alert: HEARTBEAT_ALERT, expr: "max by (customer) (up) == 1" };
   return [
     file(PROMETHEUS_CONFIG_FILE, renderPrometheusYaml(config)),
-    file(RULES_FILE, renderPrometheusYaml({ groups: [{ ...group, rules: [...group.rules, heartbeat] }] })),
-    file(BLACKBOX_CONFIG_FILE, renderPrometheusYaml({ modules: { [PROBE_MODULE]: { prober: "tcp", timeout: "3s" } } })),
-    EMAIL_TEMPLATE_FILE,
+    file(RULES_FILE, renderPrometheusYaml({ groups: buildRuleGroups(plan.monitoring?.receivers) })),
+    file(BLACKBOX_CONFIG_FILE, renderPrometheusYaml({ modules: PROBE_MODULES })),
+    MESSAGE_TEMPLATE_FILE,
     ...renderAlertingUnits(
       node.internal,
       addresses.filter((each) => each !== node.internal),
-      servers.length,
+      cluster.servers.length,
     ),
   ];
 }

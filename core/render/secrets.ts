@@ -6,7 +6,7 @@ import type { DerivedSecrets } from "../secrets/derive";
 import { renderDatabaseTlsFiles } from "./databaseTls";
 import { renderRoleSecretFiles } from "./files";
 import { renderCredentialFiles } from "./backendOptions";
-import { renderAlertmanagerConfig } from "../tiers/monitoring/alertmanager";
+import { renderReceiverFiles } from "../tiers/monitoring/alertmanager";
 
 /**
  * Renders all secret files of a server, in plain text.
@@ -28,7 +28,7 @@ export function renderServerSecrets(
       storePassword: derived.storePassword.bind(derived),
     }),
     ...(node.role === "load-balancer" ? renderCredentialFiles(configured) : []),
-    ...(node.role === "load-balancer" && configured.alerts ? [renderAlertmanagerConfig(configured.alerts)] : []),
+    ...(node.role === "load-balancer" && configured.alerts ? renderReceiverFiles(configured.alerts) : []),
     ...renderDatabaseTlsFiles(plan, node.role, derived),
     ...renderAcmeSecretFiles(plan, node, derived),
   ];

@@ -2,11 +2,12 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "yaml";
 import { MONITORING_PORTS, TEST_ALERT } from "../../core/tiers/monitoring/monitoring";
+import { INTEGRATIONS, RECEIVER_NAMES } from "../../core/tiers/monitoring/receivers";
 import { buildAmtoolCommand, buildGetCommand, type MonitoringAccess, readJsonResponses } from "./monitoringAccess";
 
 export interface TestDelivery {
   balancer: string;
-  /** `email` or `webhook`; `heartbeat` if that is seen to fail; `monitoring` if the test could not run. */
+  /** A key of `monitoring.alerts`: a receiver, or `heartbeat` if that is seen to fail; `monitoring` if the test could not run. */
   channel: string;
   error?: string;
 }
@@ -23,7 +24,10 @@ export async function sendTestAlerts(access: MonitoringAccess, author: string): 
       { balancer, channel: "monitoring", error: (error as Error).message.replace(`${balancer}: `, "") },
     ]),
   );
-  return (await Promise.all(deliveries)).flat();
+  return (await Promise.all(deliveries)).flat().map((delivery) => ({
+    ...delivery,
+    channel: RECEIVER_NAMES.find((name) => INTEGRATIONS[name] === delivery.channel) ?? delivery.channel,
+  }));
 }
 
 /** Alertmanager has no API for the result of a notification, so this watches its counters. */
@@ -82,7 +86,7 @@ async function postTestAlert(
     ({ name }) => name === receiver,
   );
   const channels = Object.keys(settings ?? {}).flatMap((key) => /^(\w+)_configs$/.exec(key)?.[1] ?? []);
-  if (channels.length === 0) throw new Error("monitoring.alerts has neither email nor webhook");
+  if (channels.length === 0) throw new Error("monitoring.alerts has no receiver");
   return { receiver, channels };
 }
 

@@ -20,6 +20,7 @@ resume_service_on_failure() {
     call_role_hook resume_service
     rm -f "$STOPPED"
     cancel_leaving_service
+    monitoring_set_planned_stop 0
 }
 
 mkdir -p "$RUN" "$STATE"
@@ -35,5 +36,7 @@ rm -f "$STOPPED"
 trap resume_service_on_failure EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
+monitoring_set_planned_stop 1
 call_role_hook leave_service
+[ -n "${LOCK_IS_HELD-}" ] || monitoring_wait_for_scrape # patch.sh waits only if it reboots
 log "$ROLE: out of service and safe to stop"

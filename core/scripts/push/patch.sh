@@ -96,6 +96,7 @@ patch_server() {
     fi
     reboot_reasons=$(updates_reboot_reasons | paste -s -d ';')
     if [ -z "$PATCH_FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$reboot_reasons" ]; }; }; then
+        monitoring_wait_for_scrape
         log "$REBOOT_TOKEN: ${reboot_reasons:-requested by the operator}"
         OUT_OF_SERVICE=
         systemctl reboot

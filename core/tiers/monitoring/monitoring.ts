@@ -1,7 +1,12 @@
+import type { ReceiverName } from "./receivers";
+
 /** The folder of the monitoring configuration. The daemons could not read it in /etc/ha-cluster, which is private. */
 export const MONITORING_DIR = "/etc/prometheus/ha-cluster";
 
 export const PROMETHEUS_CONFIG_FILE = `${MONITORING_DIR}/prometheus.yml`;
+
+/** The probe targets of a routed cluster's floating IPs, which no bundle contains. */
+export const FLOATING_IP_TARGETS_FILE = `${MONITORING_DIR}/floating-ips.json`;
 
 /** Prometheus listens on 127.0.0.1, the others on the internal address, and Alertmanager's API on both. */
 export const MONITORING_PORTS = { prometheus: 9090, alertmanager: 9093, gossip: 9094, node: 9100, blackbox: 9115 };
@@ -11,10 +16,15 @@ export const SCRAPE_JOBS = {
   node: "ha-cluster-node",
   haproxy: "ha-cluster-haproxy",
   vip: "ha-cluster-vip",
+  url: "ha-cluster-url",
   alertmanager: "ha-cluster-alertmanager",
 };
 
-/** The alert that always fires, and goes only to `monitoring.alerts.heartbeat`. */
+/** How often metrics are scraped and rules are evaluated. monitoring-push.sh waits for the first of these. */
+export const CHECK_INTERVAL = "30s";
+export const OUTAGE_CHECK_INTERVAL = "15s";
+
+/** The alert that fires while alerts can be delivered, and goes only to `monitoring.alerts.heartbeat`. */
 export const HEARTBEAT_ALERT = "Heartbeat";
 
 /** The alert that an operator sends to test the receivers. */
@@ -35,18 +45,12 @@ export interface MonitoringSpec {
   from: string[];
   /** Whether those networks may also read the servers' metrics. */
   exposeServers?: true;
-  /** The receivers are in {@link AlertReceivers}, because they contain secrets. */
-  hasAlerts?: true;
+  /** Set if there are alerts. The receivers' settings are among the secrets. */
+  receivers?: ReceiverName[];
 }
 
-export interface AlertReceivers {
-  email?: { to: string[]; from: string; host: string; port: number; tls: boolean; user?: string; password?: string };
-  webhook?: string;
-  heartbeat?: string;
-}
-
-export function needsNodeExporters(monitoring: MonitoringSpec): boolean {
-  return monitoring.hasAlerts ?? monitoring.exposeServers ?? false;
+export function needsNodeExporters({ receivers, exposeServers }: MonitoringSpec): boolean {
+  return receivers !== undefined || exposeServers === true;
 }
 
 /** The units that run continuously. monitoring-push.sh has the same list. */

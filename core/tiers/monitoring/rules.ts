@@ -1,9 +1,12 @@
-import { SCRAPE_JOBS as JOBS } from "./monitoring";
+import { CHECK_INTERVAL, HEARTBEAT_ALERT, OUTAGE_CHECK_INTERVAL, SCRAPE_JOBS as JOBS } from "./monitoring";
+import { INTEGRATIONS, type ReceiverName } from "./receivers";
 
 /*
  * Every expression keeps the `customer` label, so that one Prometheus can watch many clusters, and drops the labels of
  * the load balancer that saw the fault. Consequences of a fault are left out with `unless`. Unlike Alertmanager's
  * inhibition, that needs no set-up elsewhere, and restarts their delay when the cause ends.
+ *
+ * Each alert is a message, so a condition that usually affects all servers at once is one alert that lists them.
  */
 
 export interface AlertRule {
@@ -25,6 +28,35 @@ const DATACENTER_DOWN = "ha_cluster:datacenter_down";
 const HEALTHY = "ha_cluster:healthy";
 const FAILOVER_AGE = "ha_cluster:failover_age_seconds";
 const DISK_FREE = "ha_cluster:disk_free_ratio";
+const QUEUED = "ha_cluster:queued_requests";
+const UPDATES_OVERDUE = "ha_cluster:security_updates_overdue";
+const RECEIVER_FAILING = "ha_cluster:receiver_failing";
+const BACKEND_UP = "ha_cluster:backend_up";
+const BACKEND_DOWN = "ha_cluster:backend_down";
+const PROBE_UP = "ha_cluster:probe_up";
+const PROBE_CHECKED = "ha_cluster:probe_checked";
+
+const HAPROXY = `job="${JOBS.haproxy}",proxy!~"metrics([.]servers)?"`;
+/** HAProxy before 2.4 has no `state`. */
+const BACKEND_STATUS = `haproxy_backend_status{${HAPROXY},state=~"UP|"}`;
+const URL_STATUS = `probe_http_status_code{job="${JOBS.url}"}`;
+
+const selectFailedDeliveries = (range: string, matcher = ""): string =>
+  `sum by (customer, server, integration) (increase(alertmanager_notifications_failed_total{job="${JOBS.alertmanager}"${matcher}}[${range}]))`;
+
+const OUTAGE_RECORDING_RULES: Record<string, string> = {
+  [BACKEND_UP]: `max by (customer, proxy) (${BACKEND_STATUS})`,
+  // A backend that has never worked is still being built, for up to an hour. One sample doesn't show that it worked,
+  // because HAProxy starts with all servers up.
+  [BACKEND_DOWN]: `${BACKEND_UP} == 0 and on (customer, proxy) (sum_over_time(${BACKEND_STATUS}[1h]) > 1 or count_over_time(${BACKEND_STATUS}[1h] offset 1h))`,
+  [PROBE_UP]: `probe_success{job="${JOBS.vip}"} or (${URL_STATUS} > bool 0) * (${URL_STATUS} < bool 500)`,
+  // A probe counts from its first success on, because its target may be new, or out of this load balancer's reach.
+  // A VIP on the load balancers' own network counts after 15 minutes in any case.
+  [PROBE_CHECKED]: `${PROBE_UP} and (${PROBE_UP} == 1 or count_over_time(${PROBE_CHECKED}[1h]) or count_over_time(probe_success{job="${JOBS.vip}",floating=""}[15m] offset 15m))`,
+};
+
+/** Selects the addresses and URLs that can't raise an alert, because no probe has ever reached them. */
+export const UNCHECKED_PROBES = `max by (endpoint, url) (${PROBE_UP}) unless on (endpoint, url) ${PROBE_CHECKED}`;
 
 const RECORDING_RULES: Record<string, string> = {
   [SERVER_UP]: byServer(`up{job="${JOBS.node}"}`, "role"),
@@ -38,17 +70,20 @@ const RECORDING_RULES: Record<string, string> = {
     `node_filesystem_avail_bytes{job="${JOBS.node}"} / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes)`,
     "mountpoint",
   ),
+  [QUEUED]: byServer(
+    `ha_cluster_queued_requests or label_replace(haproxy_backend_current_queue{${HAPROXY}}, "server", "$1", "instance", "(.*)")`,
+  ),
+  [UPDATES_OVERDUE]: `time() - (${byServer("ha_cluster_security_updates_since_timestamp_seconds")} != 0) > 7 * 86400`,
+  // When one Alertmanager fails, the next one tries, so a message is lost only if all fail. The heartbeat counts as a
+  // webhook, but is too rare to fail three times in this range.
+  [RECEIVER_FAILING]: `max by (customer, integration) (${selectFailedDeliveries("3m")}) > 2.9 and count by (customer, integration) (${selectFailedDeliveries("3m")} > 0) >= on (customer) group_left count by (customer) (up{job="${JOBS.alertmanager}"} == 1)`,
 };
 
 const UNLESS_SERVER_ALERTS = `unless on (customer, server) (${SERVER_UP} == 0 or ${HEALTHY} == 0)`;
-const HAPROXY = `job="${JOBS.haproxy}",proxy!~"metrics([.]servers)?"`;
+const UNLESS_BACKEND_DOWN = `unless on (customer, server) (haproxy_server_status{${HAPROXY}} and on (customer, proxy) ${BACKEND_DOWN})`;
 const WRITER_BACKENDS = '"database|.+[.]writer"';
 const VIP_HOLDERS = `sum by (customer, vip) (${byServer("ha_cluster_vip_held", "vip")})`;
 const CLOCK_OFFSET = byServer(`node_time_seconds{job="${JOBS.node}"} - timestamp(node_time_seconds)`);
-
-/** Selects backends without a healthy server, unless they are still being built. HAProxy before 2.4 has no `state`. */
-const selectDownBackends = (matcher: string): string =>
-  `max by (customer, proxy) (haproxy_backend_status{${HAPROXY},${matcher},state=~"UP|"}) == 0 and on (customer, proxy) (haproxy_server_status{${HAPROXY}} unless on (customer, server) ${SERVER_NEW})`;
 
 const selectResponseRate = (matcher: string): string =>
   `sum by (customer, proxy) (rate(haproxy_backend_http_responses_total{${HAPROXY}${matcher}}[2m]))`;
@@ -56,13 +91,56 @@ const selectResponseRate = (matcher: string): string =>
 const byName = (expr: string): string => `max by (customer, name) (${expr})`;
 
 /** A template that prints a check's message. As a label of the alert, a changing message would restart its delay. */
-function quoteProblem(check: string, key: "server" | "name"): string {
+function quoteProblem(check: string, key: "server" | "name", label: string = key): string {
   const server = key === "name" ? ' on {{ . | first | label "server" }}' : "";
-  return `{{ with printf "ha_cluster_problem{check='${check}',customer='%s',${key}='%s'}" $labels.customer $labels.${key} | query }}${server}: {{ . | first | label "text" }}{{ end }}`;
+  return `{{ with printf "ha_cluster_problem{check='${check}',customer='%s',${key}='%s'}" $labels.customer $labels.${label} | query }}${server}: {{ . | first | label "text" }}{{ end }}`;
 }
+
+/** A template that lists the servers for which a recording rule is positive. */
+function listAffectedServers(record: string): string {
+  return `{{ range $index, $each := printf "${record}{customer='%s'} > 0" $labels.customer | query | sortByLabel "server" }}{{ if $index }}, {{ end }}{{ $each.Labels.server }}{{ end }}`;
+}
+
+const DESCRIBE_FAILED_REQUEST = `{{ with printf "probe_http_status_code{customer='%s',proxy='%s'} and ${PROBE_CHECKED} == 0" $labels.customer $labels.proxy | query | sortByLabel "endpoint" }}{{ with first . }}: {{ .Labels.url }} at {{ .Labels.endpoint }} {{ if .Value }}answers with status {{ .Value }}{{ else }}doesn't answer{{ end }}{{ end }}{{ end }}`;
 
 const VERIFY = "ha-cluster verify";
 const SHOW_DISK_USAGE = "ha-cluster ssh <server> sudo du -xh -d 3 -t 100M <mountpoint>";
+
+/** Longer than a failover, and short enough for a message within two minutes. */
+const OUTAGE_DELAY = "45s";
+
+const OUTAGE_RULES: Record<string, AlertRule> = {
+  BackendDown: {
+    expr: `${BACKEND_DOWN}{proxy!~${WRITER_BACKENDS}}`,
+    for: OUTAGE_DELAY,
+    severity: "critical",
+    summary: "No server of <proxy> passes its health check",
+    command: VERIFY,
+  },
+  NoWriter: {
+    expr: `${BACKEND_DOWN}{proxy=~${WRITER_BACKENDS}}`,
+    for: OUTAGE_DELAY,
+    severity: "critical",
+    summary: "No server of <proxy> accepts writes. Find the cause before you restart anything",
+    command: VERIFY,
+  },
+  VipUnreachable: {
+    // The holder of a VIP can always reach it.
+    expr: `min by (customer, vip, family) (max by (customer, vip, family, endpoint) (${PROBE_CHECKED}{job="${JOBS.vip}"} unless (${PROBE_CHECKED} == 1 and on (customer, server, vip) ha_cluster_vip_held == 1))) == 0`,
+    for: OUTAGE_DELAY,
+    severity: "critical",
+    summary: "The <family> VIP <vip> accepts no connections on at least one of its ports",
+    command: VERIFY,
+  },
+  ServiceDown: {
+    // If this load balancer can't even connect, the fault may be its own.
+    expr: `min by (customer, proxy) (${PROBE_CHECKED}{job="${JOBS.url}"} and on (customer, server, endpoint) ${PROBE_UP}{job="${JOBS.vip}"} == 1) == 0 unless ${BACKEND_UP} == 0`,
+    for: OUTAGE_DELAY,
+    severity: "critical",
+    summary: `The service <proxy> is down${DESCRIBE_FAILED_REQUEST}`,
+    command: "ha-cluster logs --since 15m",
+  },
+};
 
 const AVAILABILITY_RULES: Record<string, AlertRule> = {
   DatacenterDown: {
@@ -73,14 +151,15 @@ const AVAILABILITY_RULES: Record<string, AlertRule> = {
     command: "ha-cluster status",
   },
   ServerDown: {
-    expr: `${SERVER_UP} == 0 unless ${SERVER_NEW} unless on (customer, datacenter) ${DATACENTER_DOWN}`,
-    for: "10m",
+    // A server that is rebooted, resized or replaced on purpose says so first; see monitoring-push.sh.
+    expr: `${SERVER_UP} == 0 unless ${SERVER_NEW} unless on (customer, datacenter) ${DATACENTER_DOWN} unless on (customer, server) last_over_time(ha_cluster_planned_stop[12m]) == 1`,
+    for: "3m",
     severity: "critical",
     summary: "<server> is down, or its node exporter doesn't answer",
     command: VERIFY,
   },
   ServerUnhealthy: {
-    expr: `${HEALTHY}{role=~"load-balancer|app-server"} == 0`,
+    expr: `${HEALTHY}{role=~"load-balancer|app-server"} == 0 ${UNLESS_BACKEND_DOWN}`,
     for: "5m",
     severity: "warning",
     summary: `<server> is unhealthy${quoteProblem("health", "server")}`,
@@ -109,37 +188,22 @@ const AVAILABILITY_RULES: Record<string, AlertRule> = {
   },
   BackendServerDown: {
     // A writer backend shows healthy replicas as DOWN.
-    expr: `max by (customer, server, proxy) (haproxy_server_status{${HAPROXY},proxy!~".+[.]writer",state="DOWN"} == 1 or haproxy_server_status{${HAPROXY},state=""} == 0) ${UNLESS_SERVER_ALERTS}`,
+    expr: `max by (customer, server, proxy) (haproxy_server_status{${HAPROXY},proxy!~".+[.]writer",state="DOWN"} == 1 or haproxy_server_status{${HAPROXY},state=""} == 0) ${UNLESS_SERVER_ALERTS} unless on (customer, proxy) ${BACKEND_DOWN}`,
     for: "5m",
     severity: "warning",
     summary: "<server> fails the health check of <proxy>",
     command: VERIFY,
   },
-  BackendDown: {
-    expr: selectDownBackends(`proxy!~${WRITER_BACKENDS}`),
+  GatewayUnreachable: {
+    expr: `${byServer("ha_cluster_gateway_reachable", "family")} == 0`,
     for: "2m",
     severity: "critical",
-    summary: "No server of <proxy> passes its health check",
-    command: VERIFY,
-  },
-  NoWriter: {
-    expr: selectDownBackends(`proxy=~${WRITER_BACKENDS}`),
-    for: "2m",
-    severity: "critical",
-    summary: "No server of <proxy> accepts writes. Find the cause before you restart anything",
+    summary: "<server> can't reach its <family> gateway",
     command: VERIFY,
   },
 };
 
 const VIP_RULES: Record<string, AlertRule> = {
-  VipUnreachable: {
-    // The holder of a VIP can always reach it.
-    expr: `max by (customer, vip, family) (probe_success{job="${JOBS.vip}"} unless on (customer, server, vip) (ha_cluster_vip_held == 1 and on (customer, server, vip) probe_success == 1)) == 0`,
-    for: "3m",
-    severity: "critical",
-    summary: "The <family> VIP <vip> accepts no connections",
-    command: VERIFY,
-  },
   VipNotHeld: {
     // A load balancer that sends no metrics may be the holder.
     expr: `${VIP_HOLDERS} == 0 unless on (customer) ${SERVER_UP}{role="load-balancer"} == 0`,
@@ -168,17 +232,17 @@ const VIP_RULES: Record<string, AlertRule> = {
 
 const CAPACITY_RULES: Record<string, AlertRule> = {
   HighErrorRate: {
-    expr: `(${selectResponseRate(',code="5xx"')} > 0.05) / ${selectResponseRate("")} > 0.05`,
+    expr: `(${selectResponseRate(',code="5xx"')} > 0.05) / ${selectResponseRate("")} > 0.05 unless ${BACKEND_UP} == 0 unless on (customer, proxy) ALERTS{alertname="ServiceDown",alertstate="firing"}`,
     for: "5m",
     severity: "critical",
     summary: "{{ $value | humanizePercentage }} of the requests to <proxy> fail with a 5xx status",
     command: "ha-cluster logs --since 15m",
   },
   RequestsQueued: {
-    expr: `${byServer(`ha_cluster_queued_requests or label_replace(haproxy_backend_current_queue{${HAPROXY}}, "server", "$1", "instance", "(.*)")`)} > 0`,
-    for: "5m",
+    expr: `sum by (customer) (${QUEUED} and min_over_time(${QUEUED}[3m]) > 0)`,
+    for: "2m",
     severity: "warning",
-    summary: "{{ $value }} requests wait on <server>, because the application can't keep up",
+    summary: `{{ $value }} requests wait on ${listAffectedServers(QUEUED)}, because the application can't keep up`,
     command: "ha-cluster logs --since 15m",
   },
   DiskAlmostFull: {
@@ -229,8 +293,10 @@ const MAINTENANCE_RULES: Record<string, AlertRule> = {
     command: "ha-cluster backup now",
   },
   RecoveryGap: {
+    // After a change of backup node, there is a gap until the previous one has uploaded its log. A check that runs
+    // meanwhile stands for ten minutes.
     expr: `${byName("ha_cluster_recovery_gap")} == 1`,
-    for: "1m",
+    for: "20m",
     severity: "warning",
     summary: `Point-in-time recovery of <name> has a gap${quoteProblem("gap", "name")}`,
     command: "ha-cluster backup now",
@@ -275,10 +341,10 @@ const MAINTENANCE_RULES: Record<string, AlertRule> = {
     command: "ha-cluster status",
   },
   SecurityUpdatesPending: {
-    expr: `time() - (${byServer("ha_cluster_security_updates_since_timestamp_seconds")} != 0) > 7 * 86400`,
+    expr: `count by (customer) (${UPDATES_OVERDUE})`,
     for: "15m",
     severity: "warning",
-    summary: "<server> has had security updates pending for more than a week",
+    summary: `Security updates have been pending for more than a week on ${listAffectedServers(UPDATES_OVERDUE)}`,
     command: "ha-cluster patch",
   },
   MetricsStale: {
@@ -289,26 +355,70 @@ const MAINTENANCE_RULES: Record<string, AlertRule> = {
     command: VERIFY,
   },
   NotificationsFailing: {
-    // The delay is longer than the range, so a single failure is not reported.
-    expr: `sum by (customer, integration) (increase(alertmanager_notifications_failed_total{job="${JOBS.alertmanager}"}[10m])) > 0`,
+    // This alert goes to the failing receiver too, which keeps it firing until a delivery succeeds. It is critical,
+    // because the receivers that still work may get nothing else.
+    expr: `max_over_time(${RECEIVER_FAILING}[3m]) or label_replace(min by (customer) (ha_cluster_mail_server_failing) == 1, "integration", "email", "", "")`,
+    for: "30s",
+    severity: "critical",
+    summary: `The load balancers can't deliver <integration> notifications${quoteProblem("receiver", "name", "integration")}`,
+    command: "ha-cluster alerts test",
+  },
+  HeartbeatFailing: {
+    expr: `min by (customer) (${selectFailedDeliveries("5m", ',integration="webhook"')}) > 0 unless on (customer) max_over_time(${RECEIVER_FAILING}{integration="webhook"}[10m])`,
     for: "15m",
     severity: "warning",
-    summary: "The load balancers can't deliver <integration> notifications",
+    summary: "The load balancers' calls to the heartbeat URL fail",
     command: "ha-cluster alerts test",
   },
 };
 
-export const ALERT_RULES = { ...AVAILABILITY_RULES, ...VIP_RULES, ...CAPACITY_RULES, ...MAINTENANCE_RULES };
+const OTHER_RULES = { ...AVAILABILITY_RULES, ...VIP_RULES, ...CAPACITY_RULES, ...MAINTENANCE_RULES };
 
-/** Builds the group of a Prometheus rule file. It is the same for every cluster. */
-export function buildRuleGroup(): { name: string; interval: string; rules: { expr: string }[] } {
+export const ALERT_RULES = { ...OUTAGE_RULES, ...OTHER_RULES };
+
+interface RuleGroup {
+  name: string;
+  interval: string;
+  rules: { expr: string }[];
+}
+
+/**
+ * Builds the groups of a Prometheus rule file. Without `receivers`, there is no heartbeat, and they are the same for
+ * every cluster.
+ */
+export function buildRuleGroups(receivers?: readonly ReceiverName[]): RuleGroup[] {
+  return [
+    {
+      name: "ha-cluster-outages",
+      interval: OUTAGE_CHECK_INTERVAL,
+      rules: buildRules(OUTAGE_RECORDING_RULES, OUTAGE_RULES),
+    },
+    {
+      name: "ha-cluster",
+      interval: CHECK_INTERVAL,
+      rules: [...buildRules(RECORDING_RULES, OTHER_RULES), ...(receivers ? [buildHeartbeatRule(receivers)] : [])],
+    },
+  ];
+}
+
+function buildRules(recordingRules: Record<string, string>, alertRules: Record<string, AlertRule>): RuleGroup["rules"] {
   const expandLabels = (text: string): string => text.replaceAll(/<(\w+)>/g, "{{ $$labels.$1 }}");
-  const records = Object.entries(RECORDING_RULES).map(([record, expr]) => ({ record, expr }));
-  const alerts = Object.entries(ALERT_RULES).map(([alert, { severity, summary, command, ...condition }]) => ({
+  const records = Object.entries(recordingRules).map(([record, expr]) => ({ record, expr }));
+  const alerts = Object.entries(alertRules).map(([alert, { severity, summary, command, ...condition }]) => ({
     alert,
     ...condition,
     labels: { severity },
     annotations: { summary: expandLabels(summary), command: expandLabels(command) },
   }));
-  return { name: "ha-cluster", interval: "30s", rules: [...records, ...alerts] };
+  return [...records, ...alerts];
+}
+
+/** The heartbeat stops when every receiver fails. It needs a stored sample, so also when Prometheus can't scrape or write. */
+function buildHeartbeatRule(receivers: readonly ReceiverName[]): { alert: string; expr: string } {
+  const integrations = receivers.map((name) => INTEGRATIONS[name]).join("|");
+  const failing = `ALERTS{alertname="NotificationsFailing",alertstate="firing",integration=~"${integrations}"}`;
+  return {
+    alert: HEARTBEAT_ALERT,
+    expr: `max by (customer) (up) == 1 unless count by (customer) (${failing}) == ${receivers.length}`,
+  };
 }

@@ -9,6 +9,7 @@ import {
   secret,
   text,
 } from "../../base/fields";
+import { RECEIVER_NAMES } from "./receivers";
 
 // Alertmanager treats addresses as templates, so they must not contain braces.
 const addressSchema = (example: string) =>
@@ -45,15 +46,65 @@ const emailSchema = z
     hidden: true,
   });
 
+const secretSchema = (what: string) => secret(`${what}, as a secret,`, "{ secure: … }");
+
+const telegramSchema = z
+  .strictObject({
+    token: secretSchema("the bot's token").register(docs, { description: "The token of a Telegram bot; **secret**" }),
+    chatId: z
+      .number()
+      .register(fieldDescriptions, { what: "the numeric ID of a Telegram chat", example: "-1001234567890" })
+      .register(docs, { description: "The numeric ID of the chat that the bot writes to" }),
+  })
+  .register(fieldDescriptions, {
+    what: "a map of Telegram settings",
+    example: "{ token: { secure: … }, chatId: -1001234567890 }",
+    hidden: true,
+  });
+
+const pushoverSchema = z
+  .strictObject({
+    token: secretSchema("the application's token").register(docs, {
+      description: "The API token of a Pushover application; **secret**",
+    }),
+    userKey: secretSchema("the user or group key").register(docs, {
+      description: "The key of the Pushover user or group; **secret**",
+    }),
+  })
+  .register(fieldDescriptions, {
+    what: "a map of Pushover settings",
+    example: "{ token: { secure: … }, userKey: { secure: … } }",
+    hidden: true,
+  });
+
 const alertsSchema = z
   .strictObject({
     email: emailSchema.optional(),
-    webhook: secret("the webhook's URL, as a secret,", "{ secure: … }").optional().register(docs, {
-      description: "A URL that receives alerts in Alertmanager's JSON format; **secret**",
-      default: "**required** without `email`",
+    webhook: secretSchema("the webhook's URL")
+      .optional()
+      .register(docs, { description: "A URL that receives alerts in Alertmanager's JSON format; **secret**" }),
+    slack: secretSchema("the webhook's URL")
+      .optional()
+      .register(docs, { description: "The URL of a Slack incoming webhook; **secret**" }),
+    discord: secretSchema("the webhook's URL")
+      .optional()
+      .register(docs, { description: "The URL of a Discord webhook; **secret**" }),
+    teams: secretSchema("the workflow's URL").optional().register(docs, {
+      description: "The URL of a Microsoft Teams workflow; **secret**",
+      limits: "needs Debian 13 on the load balancers",
     }),
-    heartbeat: secret("the heartbeat's URL, as a secret,", "{ secure: … }").optional().register(docs, {
-      description: "A URL that is called every minute or two while alerting works; **secret**",
+    telegram: telegramSchema.optional(),
+    pagerduty: secretSchema("the integration key")
+      .optional()
+      .register(docs, { description: "The integration key for PagerDuty's Events API v2; **secret**" }),
+    pushover: pushoverSchema.optional(),
+    criticalOnly: z
+      .array(z.enum(RECEIVER_NAMES).register(fieldDescriptions, { what: "a receiver", example: "pagerduty" }))
+      .register(fieldDescriptions, { what: "a list of receivers", example: "[pagerduty]" })
+      .optional()
+      .register(docs, { description: "A list of the receivers that get no warnings, such as `[pagerduty]`" }),
+    heartbeat: secretSchema("the heartbeat's URL").optional().register(docs, {
+      description: "A URL that is called every two minutes while alerts can be delivered; **secret**",
     }),
   })
   .register(fieldDescriptions, {
@@ -82,9 +133,11 @@ export const MONITORING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     "HAProxy starts or stops forwarding requests to the node exporters, which are installed if necessary",
   ),
   ...Object.fromEntries(
-    [...Object.keys(emailSchema.shape).map((key) => `email.${key}`), "webhook", "heartbeat"].map((key) => [
-      `monitoring.alerts.${key}`,
-      RECEIVER_CHANGE_EFFECT,
-    ]),
+    Object.entries(alertsSchema.shape)
+      .flatMap(([key, schema]) => {
+        const value = schema.unwrap();
+        return "shape" in value ? Object.keys(value.shape).map((child) => `${key}.${child}`) : key;
+      })
+      .map((key) => [`monitoring.alerts.${key}`, RECEIVER_CHANGE_EFFECT]),
   ),
 };

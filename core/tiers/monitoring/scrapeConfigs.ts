@@ -1,4 +1,11 @@
-import { formatNodeMetricsPath, MONITORING_PORTS as PORTS, SCRAPE_JOBS } from "./monitoring";
+import {
+  CHECK_INTERVAL,
+  OUTAGE_CHECK_INTERVAL,
+  FLOATING_IP_TARGETS_FILE,
+  formatNodeMetricsPath,
+  MONITORING_PORTS as PORTS,
+  SCRAPE_JOBS,
+} from "./monitoring";
 
 export interface MonitoredServer {
   hostname: string;
@@ -12,8 +19,16 @@ export interface MonitoredCluster {
   servers: readonly MonitoredServer[];
   /** The load balancers, each with the `address:port` at which Prometheus reaches HAProxy's metrics. */
   balancers: readonly (MonitoredServer & { endpoint: string })[];
-  /** Each VIP, with an `address:port` on which it serves clients. */
-  vips: readonly { address: string; endpoint: string }[];
+  vips: readonly ProbedEndpoint[];
+}
+
+/** An `address:port` on which a VIP serves clients. */
+export interface ProbedEndpoint {
+  address: string;
+  endpoint: string;
+  /** Whether the address is a floating IP, which some clouds don't let the cluster itself reach. */
+  isFloating?: boolean;
+  requests?: readonly { service: string; scheme: string; host?: string; path: string }[];
 }
 
 interface ScrapeTarget {
@@ -21,31 +36,80 @@ interface ScrapeTarget {
   labels: Record<string, string>;
 }
 
-/** The module of that name in Debian's configuration of the blackbox exporter does the same as ours. */
-export const PROBE_MODULE = "tcp_connect";
+/** Debian's configuration of the blackbox exporter has the same `tcp_connect`. */
+export const PROBE_MODULES = {
+  tcp_connect: { prober: "tcp", timeout: "3s" },
+  // A redirect would leave the probed address. Certificates have their own alerts, and may come from a private CA.
+  url: {
+    prober: "http",
+    http: {
+      follow_redirects: false,
+      tls_config: { insecure_skip_verify: true },
+      headers: { "User-Agent": "ha-cluster-probe" },
+    },
+  },
+};
 
 /** The HAProxy metrics that the rules and `status --html` need. */
 const KEPT_HAPROXY_METRICS =
   "haproxy_(server_status|frontend_(http_re.*|denied_connections_total)|backend_(status|current_queue|http_re.*|.*_time_average_seconds))";
 
-/** Builds the `scrape_configs` of the load balancers. All scrape the same targets, so they raise identical alerts. */
-export function buildInternalScrapeConfigs(cluster: MonitoredCluster): object[] {
+const toTarget = (port: number) => (server: MonitoredServer) => ({
+  endpoint: `${server.internal}:${port}`,
+  labels: buildServerLabels(server),
+});
+
+/** Builds the `scrape_configs` of a load balancer. All watch the same things, so they raise identical alerts. */
+export function buildInternalScrapeConfigs(
+  cluster: MonitoredCluster,
+  self: MonitoredServer,
+  isRouted: boolean,
+): object[] {
   const { customer, servers, balancers } = cluster;
-  const toTarget = (port: number) => (server: MonitoredServer) => ({
-    endpoint: `${server.internal}:${port}`,
-    labels: buildServerLabels(server),
-  });
   const keep = (regex: string) => ({
     metric_relabel_configs: [{ source_labels: ["__name__"], regex, action: "keep" }],
   });
   return [
     buildJob(customer, SCRAPE_JOBS.node, servers.map(toTarget(PORTS.node))),
     { ...buildHaproxyJob(cluster), ...keep(KEPT_HAPROXY_METRICS) },
-    buildProbeJob(cluster, balancers.map(toTarget(PORTS.blackbox))),
+    {
+      ...buildProbeJob(customer, listInternalProbes(cluster, self)),
+      ...keep("probe_(success|http_status_code)"),
+      ...(isRouted && { file_sd_configs: [{ files: [FLOATING_IP_TARGETS_FILE] }] }),
+    },
     {
       ...buildJob(customer, SCRAPE_JOBS.alertmanager, balancers.map(toTarget(PORTS.alertmanager))),
       ...keep("alertmanager_notifications_.*"),
     },
+  ];
+}
+
+/** Builds the content of a `file_sd_configs` file that probes these VIPs. */
+export function buildProbeTargetGroups(cluster: MonitoredCluster, self: MonitoredServer): object[] {
+  return buildTargetGroups(cluster.customer, SCRAPE_JOBS.vip, listInternalProbes(cluster, self));
+}
+
+/**
+ * Connects from every load balancer, because the result depends on the path. Requests URLs only from this one, because
+ * the answer doesn't, and each request is work for the application.
+ */
+function listInternalProbes({ balancers, vips }: MonitoredCluster, self: MonitoredServer): ScrapeTarget[] {
+  const own = toTarget(PORTS.blackbox)(self);
+  const requests = vips.flatMap((vip) =>
+    (vip.requests ?? []).map(({ service, scheme, host, path }) =>
+      buildProbe(own, vip, {
+        job: SCRAPE_JOBS.url,
+        proxy: service,
+        url: `${scheme}://${host ?? vip.endpoint}${path}`,
+        __param_module: "url",
+        __param_target: `${scheme}://${vip.endpoint}${path}`,
+        ...(host !== undefined && { __param_hostname: host }),
+      }),
+    ),
+  );
+  return [
+    ...balancers.map(toTarget(PORTS.blackbox)).flatMap((from) => vips.map((vip) => buildProbe(from, vip))),
+    ...requests,
   ];
 }
 
@@ -60,10 +124,14 @@ export function buildExternalScrapeConfigs(cluster: MonitoredCluster, blackboxEn
       labels: { ...buildServerLabels(server), via, __metrics_path__: formatNodeMetricsPath(server.hostname) },
     })),
   );
+  const exporter = { endpoint: blackboxEndpoint, labels: { server: blackboxEndpoint } };
   return [
     ...(targets.length > 0 ? [buildJob(cluster.customer, SCRAPE_JOBS.node, targets)] : []),
     buildHaproxyJob(cluster),
-    buildProbeJob(cluster, [{ endpoint: blackboxEndpoint, labels: { server: blackboxEndpoint } }]),
+    buildProbeJob(
+      cluster.customer,
+      cluster.vips.map((vip) => buildProbe(exporter, vip)),
+    ),
   ];
 }
 
@@ -77,31 +145,42 @@ function buildHaproxyJob({ customer, balancers }: MonitoredCluster): object {
     endpoint,
     labels: { instance: hostname, datacenter, role },
   }));
-  return buildJob(customer, SCRAPE_JOBS.haproxy, targets);
+  return buildJob(customer, SCRAPE_JOBS.haproxy, targets, OUTAGE_CHECK_INTERVAL);
 }
 
-function buildProbeJob({ customer, vips }: MonitoredCluster, exporters: ScrapeTarget[]): object {
-  const targets = exporters.flatMap(({ endpoint, labels }) =>
-    vips.map(({ address: vip, endpoint: target }) => ({
-      endpoint,
-      labels: { ...labels, vip, family: vip.includes(":") ? "IPv6" : "IPv4", __param_target: target },
-    })),
-  );
+function buildProbe(
+  exporter: ScrapeTarget,
+  { address, endpoint, isFloating }: ProbedEndpoint,
+  labels = {},
+): ScrapeTarget {
   return {
-    ...buildJob(customer, SCRAPE_JOBS.vip, targets),
-    metrics_path: "/probe",
-    params: { module: [PROBE_MODULE] },
+    endpoint: exporter.endpoint,
+    labels: {
+      ...exporter.labels,
+      vip: address,
+      family: address.includes(":") ? "IPv6" : "IPv4",
+      endpoint,
+      ...(isFloating && { floating: "true" }),
+      __param_module: "tcp_connect",
+      __param_target: endpoint,
+      ...labels,
+    },
   };
+}
+
+function buildProbeJob(customer: string, probes: ScrapeTarget[]): object {
+  return { ...buildJob(customer, SCRAPE_JOBS.vip, probes, OUTAGE_CHECK_INTERVAL), metrics_path: "/probe" };
 }
 
 /** The name is unique for each cluster, but the `job` label is not, so one set of rules covers all clusters. */
-function buildJob(customer: string, job: string, targets: ScrapeTarget[]): object {
+function buildJob(customer: string, job: string, targets: ScrapeTarget[], interval = CHECK_INTERVAL): object {
   return {
     job_name: `${job}-${customer}`,
-    scrape_interval: "30s",
-    static_configs: targets.map(({ endpoint, labels }) => ({
-      targets: [endpoint],
-      labels: { job, customer, ...labels },
-    })),
+    scrape_interval: interval,
+    static_configs: buildTargetGroups(customer, job, targets),
   };
+}
+
+function buildTargetGroups(customer: string, job: string, targets: ScrapeTarget[]): object[] {
+  return targets.map(({ endpoint, labels }) => ({ targets: [endpoint], labels: { job, customer, ...labels } }));
 }

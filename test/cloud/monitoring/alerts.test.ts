@@ -13,7 +13,7 @@ import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
 import { ALERTMANAGER_CONFIG_FILE } from "../../../core/tiers/monitoring/alertmanager";
 import { MONITORING_DIR, MONITORING_PORTS } from "../../../core/tiers/monitoring/monitoring";
-import { buildRuleGroup } from "../../../core/tiers/monitoring/rules";
+import { buildRuleGroups } from "../../../core/tiers/monitoring/rules";
 import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import { type ReceivedAlert, RecordingReceivers } from "../../support/alertReceivers";
 import { temporaryFolder } from "../../support/folder";
@@ -100,9 +100,12 @@ after(() => {
   folder.remove();
 });
 
-/** Divides every delay, range and interval by the same factor, which keeps the order in which alerts fire. */
+/**
+ * Divides the delays, ranges and intervals by the same factor, which keeps the order in which alerts fire. Those for
+ * outages stay, because they must outlast a real failover.
+ */
 async function shortenDelays(): Promise<void> {
-  const divide = `perl -pi -e 's/\\b(\\d+)([sm])\\b/int($1 * ($2 eq "m" ? 60 : 1) \\/ ${SPEEDUP}) . "s"/ge unless /timeout/; s/< \\K150\\b/150 \\/ ${SPEEDUP}/e'`;
+  const divide = `perl -pi -e 's/\\b(\\d+)([sm])\\b/int($1 * ($2 eq "m" ? 60 : 1) \\/ ${SPEEDUP}) . "s"/ge unless /timeout|\\b(15|45)s\\b/; s/< \\K150\\b/150 \\/ ${SPEEDUP}/e'`;
   const timers = "/etc/systemd/system/ha-cluster-metrics-*.timer";
   const configs = `${MONITORING_DIR}/*.yml ${ALERTMANAGER_CONFIG_FILE}`;
   await runOn(SERVERS, `tar -cPf ${ORIGINAL_FILES} ${timers} && ${divide} ${timers}`);
@@ -199,8 +202,8 @@ test("`deploy` sends nothing", async () => {
 });
 
 test("every metric that a rule uses is exported", async () => {
-  const expressions = buildRuleGroup().rules.map(({ expr }) => expr);
-  const used = [...new Set(expressions.join(" ").match(/\b(ha_cluster|haproxy|node|probe|alertmanager)_\w+/g))];
+  const expressions = buildRuleGroups().flatMap(({ rules }) => rules.map(({ expr }) => expr));
+  const used = [...new Set(expressions.join(" ").match(/(?<!:)\b(ha_cluster|haproxy|node|probe|alertmanager)_\w+/g))];
   assert.ok(used.length > 30);
   const exported = await query('group by (__name__) ({job!=""})');
   assert.deepEqual(
@@ -223,7 +226,7 @@ test("applications reach no monitoring port", async () => {
 
 test("an outside Prometheus scrapes every server with the printed configuration", async () => {
   const printed = parse(await runCliOrFail("prometheus", stack)) as object;
-  const config = JSON.stringify({ ...printed, rule_files: ["rules.yml"] }).replaceAll('"30s"', '"5s"');
+  const config = JSON.stringify({ ...printed, rule_files: ["rules.yml"] }).replaceAll(/"(15|30)s"/g, '"5s"');
   await lab.sshWithInput("backup-host", "cat >/etc/prometheus/prometheus.yml", config);
   await lab.sshWithInput(
     "backup-host",
@@ -266,7 +269,19 @@ test("patching with reboots sends nothing", async () => {
   await assertNothingWasSent();
 });
 
-// This is the first fault, because Prometheus repeats resolved alerts for 15 minutes, which can add a message.
+test("a stopped application alerts and resolves, with the real delays", async (t) => {
+  const sent = await recordAlerts(t, async () => {
+    await runOn(cluster.appServers, "systemctl stop app");
+    try {
+      await waitForAlert("BackendDown", "firing", /No server of \w+ passes/);
+    } finally {
+      await runOn(cluster.appServers, "systemctl start app");
+    }
+    await waitForAlert("BackendDown", "resolved");
+  });
+  assert.deepEqual([...new Set(sent)], ["BackendDown"]);
+});
+
 test("the loss of the active load balancer's datacenter sends one or two messages, and a resolution", async (t) => {
   await shortenDelays();
   const datacenter = (await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4"]))).slice(-3);
@@ -340,8 +355,13 @@ test("a stopped replica, a filling disk, a lost backup host, broken IPv6 and a f
     }
     for (const name of Object.keys(faults)) await waitForAlert(name, "resolved");
   });
-  // The VIPs can move while IPv6 works on only some of the load balancers.
-  assert.deepEqual([...new Set(sent)].filter((name) => name !== "Failover").sort(), Object.keys(faults));
+  // Broken IPv6 also cuts off the gateway, and the VIPs can move while it works on only some of the load balancers.
+  const sideEffects = ["Failover", "GatewayUnreachable"];
+  assert.deepEqual([...new Set(sent)].filter((name) => !sideEffects.includes(name)).sort(), Object.keys(faults));
+  const resolved = listMessages()
+    .flat()
+    .flatMap(({ status, labels }) => (status === "resolved" ? labels.alertname! : []));
+  assert.ok(!resolved.includes("DatacenterDown"), "an earlier resolution was repeated");
 });
 
 test("`alerts test` reaches both receivers", async () => {

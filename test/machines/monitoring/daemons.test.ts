@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { formatAlerts } from "../../../cli/formatAlerts";
 import { until } from "../../../clients/poll";
-import { createPlan } from "../../../core/plan/plan";
+import { createPlan, type Plan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderServerFiles } from "../../../core/render/files";
+import { renderFloatingIpTargets } from "../../../core/render/monitoring";
 import { renderServerSecrets } from "../../../core/render/secrets";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { type AlertReceivers, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring";
+import { FLOATING_IP_TARGETS_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring";
+import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers";
+import { readAlerts } from "../../../operations/alerts/readAlerts";
 import { RecordingReceivers } from "../../support/alertReceivers";
 import { SAMPLES } from "../../support/samples";
 import { SlowAppServer } from "../harness/app";
@@ -50,9 +54,15 @@ after(() => {
   site.close();
 });
 
-async function deploy(machine: Machine, alerts?: AlertReceivers): Promise<string> {
+/** The cluster counts as routed, so that Prometheus looks for floating IPs. */
+function planCluster(alerts?: AlertReceivers): Plan {
   const monitoring = alerts ? { alerts, from: [CLIENT_ADDRESS], exposeServers: true } : {};
   const plan = createPlan(testNetworkSpec({ monitoring, certificates: { www: { acme: UNREACHABLE_CA } } }));
+  return { ...plan, external: { ...plan.external, routed: { floatingIps: {} } } };
+}
+
+async function deploy(machine: Machine, alerts?: AlertReceivers): Promise<string> {
+  const plan = planCluster(alerts);
   const node = plan.loadBalancers.find(({ id }) => id.endsWith(machine.name.at(-1)!))!;
   const secrets = renderServerSecrets(
     plan,
@@ -97,13 +107,30 @@ test("a push installs the packages, and the Alertmanagers form a cluster that de
   const count = () => Promise.resolve([receivers.mails.length, receivers.listCalls("webhook").length]);
   await until("a mail and a webhook call", count, (counts) => counts.every(Boolean), { seconds: 60 });
   assert.match(receivers.mails[0]!, /^Subject: \[dev\] FIRING: TestAlert$[^]*^Hello$/m);
-  await waitForOutput(lb2, "promtool query instant http://127.0.0.1:9090 'sum(probe_success)'", /=> 4 /);
+});
+
+test("the service's URL is requested on both families, and an unreachable floating IP is not checked", async () => {
+  const plan = planCluster(receivers.settings);
+  const targets = renderFloatingIpTargets(plan, plan.loadBalancers[1]!, { [RENDERED_VIPS[0]!]: CLIENT_ADDRESS });
+  assertDone(await lb2.run(`cat >${FLOATING_IP_TARGETS_FILE}`, targets));
+  const query = (expr: string) => `promtool query instant http://127.0.0.1:9090 '${expr}'`;
+  await waitForOutput(lb2, query('sum(ha_cluster:probe_checked{job="ha-cluster-vip"})'), /=> 8 /);
+  await waitForOutput(lb2, query('count(probe_http_status_code{url="https://www.example.com/"} == 200)'), /=> 2 /);
+  const access = { balancers: ["lb2"], run: (_: string, script: string) => lb2.output(script) };
+  await until(
+    "the floating IP to be listed",
+    async () => formatAlerts(await readAlerts(access)).replace(/^[^]*Not checked.*\n/, ""),
+    (text) =>
+      text === `  https://www.example.com/ at ${CLIENT_ADDRESS}:443\n  http://www.example.com/ at ${CLIENT_ADDRESS}:80`,
+    { seconds: 60, intervalMs: 1000 },
+  );
 });
 
 test("only monitoring.from can read a server's metrics, and no other port is open to it", async () => {
   const metrics = await collectMetrics(lb2);
   assert.match(metrics, /^node_textfile_scrape_error 0$/m);
   assert.match(metrics, /^ha_cluster_healthy 1$/m);
+  assert.match(metrics, /^ha_cluster_mail_server_failing 0$/m);
   assert.match(metrics, /^ha_cluster_certificate_renewal_failing\{name="www"\} 1$/m);
   assert.match(metrics, /^node_filesystem_avail_bytes.*mountpoint="\/"/m);
   const { internal, external } = BALANCERS[0]!;
@@ -124,6 +151,14 @@ test("a pending security update keeps the time at which it was first seen", asyn
   assert.ok((await read()) > 0);
   await lb1.output("sed -i 's/^[0-9]*/1000/' /var/lib/ha-cluster/security-updates && apt-get update");
   assert.equal(await read(), 1000);
+});
+
+test("a server that leaves service waits until Prometheus knows, and takes that back when it returns", async () => {
+  const query = `promtool query instant http://127.0.0.1:9090 'ha_cluster_planned_stop{server="dev-lb-dc2"}'`;
+  await lb2.output("/opt/ha-cluster/farewell.sh load-balancer");
+  assert.match(await lb1.output(query), /=> 1 /);
+  await deploy(lb2, receivers.settings);
+  assert.match(await collectMetrics(lb2), /^ha_cluster_planned_stop 0$/m);
 });
 
 test("a daemon that can't start neither fails a push nor moves the VIPs, and no URL is logged", async () => {

@@ -23,11 +23,16 @@ const SERVERS = {
 const DAY = 86_400;
 const LONG_AGO = `${-100 * DAY}`;
 
+function formatProbe(vip: string, port: number): string {
+  const [family, host] = vip.includes(":") ? ["IPv6", `[${vip}]`] : ["IPv4", vip];
+  return `vip="${vip}",family="${family}",endpoint="${host}:${port}"`;
+}
+
 function describeServer(name: string, role: string): Series {
   const target = `instance="${name}",datacenter="dc${name.at(-1)!}",role="${role}"`;
   const ofJob = (job: string, series: Series): [string, string][] =>
     Object.entries(series).map(([key, value]) => {
-      const [metric, labels = ""] = key.split(" ");
+      const [metric, labels = ""] = key.split(/ (.*)/);
       return [
         `${metric!}{job="ha-cluster-${job}",${target},${job === "haproxy" ? "" : `server="${name}",`}${labels}}`,
         value,
@@ -37,6 +42,7 @@ function describeServer(name: string, role: string): Series {
     up: "1",
     ha_cluster_healthy: "1",
     node_time_seconds: "0+60",
+    ha_cluster_planned_stop: "0",
     node_vmstat_oom_kill: "3",
     'node_filesystem_size_bytes mountpoint="/"': "1000",
     'node_filesystem_free_bytes mountpoint="/"': "390",
@@ -70,12 +76,29 @@ function describeServer(name: string, role: string): Series {
     ...ofJob("node", {
       'ha_cluster_vip_held vip="2001:db8::1"': name === "lb2" ? "1" : "0",
       ha_cluster_failover_timestamp_seconds: LONG_AGO,
+      'ha_cluster_gateway_reachable family="ipv4"': "1",
+      ha_cluster_mail_server_failing: "0",
+      'ha_cluster_problem check="receiver",name="email",text="Login denied"': "_",
       'ha_cluster_certificate_renewal_failing name="www"': "0",
       'ha_cluster_certificate_lifetime_seconds name="www"': `${45 * DAY}`,
       'ha_cluster_certificate_expiry_timestamp_seconds name="www"': `${15 * DAY}`,
     }),
-    ...ofJob("vip", { up: "1", 'probe_success vip="2001:db8::1",family="IPv6"': "1" }),
-    ...ofJob("alertmanager", { 'alertmanager_notifications_failed_total integration="email"': "1" }),
+    ...ofJob("vip", {
+      up: "1",
+      [`probe_success ${formatProbe("2001:db8::1", 80)}`]: "1",
+      [`probe_success ${formatProbe("2001:db8::1", 443)}`]: "1",
+      [`probe_success ${formatProbe("203.0.113.1", 443)},floating="true"`]: "1",
+    }),
+    ...ofJob("url", {
+      [`probe_http_status_code ${formatProbe("2001:db8::1", 443)},proxy="web",url="https://www/"`]: "404",
+      [`probe_http_status_code ${formatProbe("203.0.113.1", 443)},proxy="web",url="https://www/",floating="true"`]:
+        "200",
+    }),
+    ...ofJob("alertmanager", {
+      up: "1",
+      'alertmanager_notifications_failed_total integration="email"': "1",
+      'alertmanager_notifications_failed_total integration="webhook"': "0",
+    }),
     ...ofJob("haproxy", {
       up: "1",
       'haproxy_server_status proxy="web",server="app1",state="DOWN"': "0",
@@ -102,7 +125,57 @@ const DB2_FAILS_CHECK = { 'server_status.*lb1.*server="db2"': "1" };
 const TAKEOVER = { "held.*lb1": "1", "failover.*lb1": "120" };
 const ROOT_DISK = { ...on("db1"), mountpoint: "/" };
 
+const WEB = { proxy: "web" };
+
 const CASES: [string, number, Series, RuleCase["labels"], string][] = [
+  [
+    "BackendDown",
+    12,
+    {
+      "backend_status.*web": "0",
+      "server_status.*web": "1",
+      status_code: "503",
+      "5xx": "200+200",
+      ...unhealthy("app1"),
+    },
+    WEB,
+    "No server of web passes its health check",
+  ],
+  [
+    "NoWriter",
+    3,
+    { "backend_status.*writer": "0" },
+    { proxy: "database.writer" },
+    "No server of database.writer accepts writes. Find the cause before you restart anything",
+  ],
+  [
+    "VipUnreachable",
+    3,
+    { "(success|status_code).*lb1.*:1]:443": "0" },
+    { ...VIP, family: "IPv6" },
+    "The IPv6 VIP 2001:db8::1 accepts no connections on at least one of its ports",
+  ],
+  [
+    "VipUnreachable",
+    70,
+    { floating: "0" },
+    { vip: "203.0.113.1", family: "IPv4" },
+    "The IPv4 VIP 203.0.113.1 accepts no connections on at least one of its ports",
+  ],
+  [
+    "ServiceDown",
+    12,
+    { status_code: "500", "5xx": "200+200" },
+    WEB,
+    "The service web is down: https://www/ at 203.0.113.1:443 answers with status 500",
+  ],
+  [
+    "ServiceDown",
+    3,
+    { "status_code.*IPv6": "0" },
+    WEB,
+    "The service web is down: https://www/ at [2001:db8::1]:443 doesn't answer",
+  ],
   [
     "DatacenterDown",
     16,
@@ -112,7 +185,7 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   ],
   [
     "ServerDown",
-    13,
+    8,
     { "^up.*db2": "0", 'instance="db2"': "_", ...DB2_FAILS_CHECK },
     withRole("db2"),
     "db2 is down, or its node exporter doesn't answer",
@@ -140,20 +213,12 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     { server: "db2", proxy: "database.readers" },
     "db2 fails the health check of database.readers",
   ],
-  ["BackendDown", 5, { "backend_status.*web": "0" }, { proxy: "web" }, "No server of web passes its health check"],
   [
-    "NoWriter",
+    "GatewayUnreachable",
     5,
-    { "backend_status.*writer": "0" },
-    { proxy: "database.writer" },
-    "No server of database.writer accepts writes. Find the cause before you restart anything",
-  ],
-  [
-    "VipUnreachable",
-    6,
-    { "probe_success.*lb1": "0" },
-    { ...VIP, family: "IPv6" },
-    "The IPv6 VIP 2001:db8::1 accepts no connections",
+    { "gateway.*lb1": "0" },
+    { ...on("lb1"), family: "ipv4" },
+    "lb1 can't reach its ipv4 gateway",
   ],
   ["VipNotHeld", 6, { vip_held: "0" }, VIP, "No load balancer holds the VIP 2001:db8::1"],
   [
@@ -174,16 +239,9 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   [
     "RequestsQueued",
     8,
-    { queued_requests: "10+5" },
-    on("app1"),
-    "40 requests wait on app1, because the application can't keep up",
-  ],
-  [
-    "RequestsQueued",
-    8,
-    { "current_queue.*lb2": "7" },
-    on("lb2"),
-    "7 requests wait on lb2, because the application can't keep up",
+    { queued_requests: "10+5", "current_queue.*lb2": "7" },
+    {},
+    "47 requests wait on app1, lb2, because the application can't keep up",
   ],
   ["DiskAlmostFull", 40, { "(avail|free)_bytes.*db1": "50" }, ROOT_DISK, "/ on db1 has 5% of its space or inodes left"],
   ["DiskAlmostFull", 8, { "files_free.*db1": "2" }, ROOT_DISK, "/ on db1 has 2% of its space or inodes left"],
@@ -204,7 +262,7 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     "Backups of database fail on db1: refused",
   ],
   ["BackupStale", 123, { backup_due: "0" }, DATABASE, "The backup of database is more than two hours overdue"],
-  ["RecoveryGap", 4, { "recovery_gap.*db1": "1" }, DATABASE, "Point-in-time recovery of database has a gap"],
+  ["RecoveryGap", 23, { "recovery_gap.*db1": "1" }, DATABASE, "Point-in-time recovery of database has a gap"],
   ["TestRestoreFailed", 4, { "restore_failed.*db1": "100" }, DATABASE, "The test restore of database failed"],
   ["JobFailed", 5, { job_failed: "120+60" }, JOB, "The last run of the job mail failed"],
   ["JobMissed", 16, { job_due: "120" }, JOB, "No server of app has started the job mail, which was due 14m 0s ago"],
@@ -225,9 +283,9 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   [
     "SecurityUpdatesPending",
     18,
-    { "updates_since.*db1": `${-8 * DAY}` },
-    on("db1"),
-    "db1 has had security updates pending for more than a week",
+    { "updates_since.*db": `${-8 * DAY}` },
+    {},
+    "Security updates have been pending for more than a week on db1, db2",
   ],
   [
     "MetricsStale",
@@ -238,10 +296,24 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   ],
   [
     "NotificationsFailing",
-    18,
-    { "notifications_failed.*lb1": "2+1" },
+    6,
+    { "notifications_failed.*email": "3+2" },
     { integration: "email" },
     "The load balancers can't deliver email notifications",
+  ],
+  [
+    "NotificationsFailing",
+    3,
+    { mail_server_failing: "1", "problem.*lb1.*receiver": "1" },
+    { integration: "email" },
+    "The load balancers can't deliver email notifications on lb1: Login denied",
+  ],
+  [
+    "HeartbeatFailing",
+    18,
+    { "notifications_failed.*webhook": "1+0.5" },
+    {},
+    "The load balancers' calls to the heartbeat URL fail",
   ],
 ];
 

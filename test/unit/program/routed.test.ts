@@ -38,7 +38,7 @@ const planAfterUp = (stack: RawStack) =>
 before(async () => {
   setMockImages(BOOKWORM, BOOKWORM);
   const { result, error } = await runProgram(program, {
-    config: routedStack(),
+    config: routedStack({}, { monitoring: { alerts: { webhook: "https://hooks.acme.example/alerts" } } }),
     portSecurity: false,
     onResource: ({ type, name, ...resource }) => {
       const inputs = resource.inputs as Record<string, string | undefined>;
@@ -62,6 +62,18 @@ test("one run deploys the pool's prefix, and returns the floating IPs", () => {
   ]);
   assert.equal(inputsOf("floating-ip-192.0.2.21")["portId"], "id-of-vip-192.0.2.21");
   assert.doesNotMatch(String(inputsOf("lb-dc1-config")["stdin"]), /2001:db8::/);
+});
+
+test("the same run has every load balancer probe the VIP's floating IP", () => {
+  for (const datacenter of ["dc1", "dc2", "dc3"]) {
+    const groups = JSON.parse(String(inputsOf(`lb-${datacenter}-probes`)["stdin"])) as {
+      labels: Record<string, string>;
+    }[];
+    assert.deepEqual(
+      groups.map(({ labels }) => labels["__param_target"]),
+      [...Array<string>(3).fill(`${VIP.ipv4}:80`), `http://${VIP.ipv4}:80/`],
+    );
+  }
 });
 
 test("both networks get port security, even if the provider's network has it disabled", () => {

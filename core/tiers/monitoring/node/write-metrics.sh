@@ -60,6 +60,7 @@ print_tier_metrics() {
 case ${1-} in health | slow) ;; *) fail "usage: write-metrics.sh health|slow" ;; esac
 ROLE=$(setting $SETTINGS ROLE) NOW=$(date +%s)
 mkdir -p $METRICS
+[ -e $METRICS/planned-stop.prom ] || echo 'ha_cluster_planned_stop 0' >$METRICS/planned-stop.prom # see monitoring-push.sh
 {
     # The node exporter drops a metric whose help differs between files, and its default help contains the file name.
     echo '# HELP ha_cluster_problem The message of a failed check.'

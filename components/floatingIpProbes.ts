@@ -1,0 +1,24 @@
+import * as pulumi from "@pulumi/pulumi";
+import type { PlannedLoadBalancer } from "../core/plan/plan";
+import { renderFloatingIpTargets } from "../core/render/monitoring";
+import { FLOATING_IP_TARGETS_FILE } from "../core/tiers/monitoring/monitoring";
+import type { ClusterContext } from "./context";
+import type { Machine } from "./machines/machine";
+import { declareRemoteCommand, sudoPrefix } from "./remote";
+
+/**
+ * Tells a load balancer's Prometheus to probe the VIPs' floating IPs. They can't be in its configuration files, which
+ * are rendered before Neutron allocates them.
+ */
+export function declareFloatingIpProbes(
+  { plan, floatingIps }: ClusterContext,
+  node: PlannedLoadBalancer,
+  machine: Machine,
+  opts: pulumi.CustomResourceOptions,
+): void {
+  if (!floatingIps || !plan.monitoring?.receivers) return;
+  const ofVips = Object.entries(floatingIps).filter(([address]) => plan.vips.some(({ ipv4 }) => ipv4 === address));
+  const stdin = pulumi.output(Object.fromEntries(ofVips)).apply((known) => renderFloatingIpTargets(plan, node, known));
+  const script = `${sudoPrefix(machine.ssh)}sh -c 'umask 022 && cat >"$0.new" && mv "$0.new" "$0"' ${FLOATING_IP_TARGETS_FILE}`;
+  declareRemoteCommand(`${node.id}-probes`, { script, stdin }, machine, opts);
+}
