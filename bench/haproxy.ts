@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { execOrThrow } from "../clients/exec";
 import { until } from "../clients/poll";
+import { ACCESS_LOG_PORT } from "../core/plan/accessLog";
 import { createPlan } from "../core/plan/plan";
 import { renderLoadBalancerFiles } from "../core/render/files";
 import { installFiles } from "../test/daemons/installFiles";
@@ -12,7 +13,8 @@ import { describeBenchmarkEnvironment } from "./facts";
 import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "./report";
 
 /*
- * Compares HAProxy's CPU time per request with the generated haproxy.cfg and with a minimal hand-written one.
+ * Compares HAProxy's CPU time per request with the generated haproxy.cfg and with a minimal hand-written one
+ * that logs the same fields.
  * Usage, as root with wrk installed: npm run bench:haproxy -- [--runs N] [--seconds N]
  */
 
@@ -26,6 +28,7 @@ const CASES = [
 /** Typical request headers. The cost of a header rule grows with their number. */
 const REQUEST_HEADERS = [
   "User-Agent: Mozilla/5.0 (X11; Linux x86_64)",
+  "Referer: https://www.example.com/products",
   "Accept: text/html,*/*;q=0.8",
   "Accept-Language: en",
   "Accept-Encoding: gzip",
@@ -43,7 +46,7 @@ const DEFAULTS_SECTION = `defaults
 `;
 
 const HAND_WRITTEN_CONFIG = `global
-    log /dev/log local0
+    log 127.0.0.1:${ACCESS_LOG_PORT} len 4096 format raw local0
     chroot /var/lib/haproxy
     ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
@@ -52,7 +55,12 @@ ${DEFAULTS_SECTION}frontend web-in
     bind ${VIP}:80
     bind ${VIP}:443 ssl crt /etc/haproxy/certs/www.pem alpn h2,http/1.1
     log global
-    option httplog
+    unique-id-format %[uuid]
+    unique-id-header X-Request-ID
+    capture request header Host len 255
+    capture request header Referer len 1024
+    capture request header User-Agent len 512
+    log-format "%Ts%ms %ST %ci %{+Q,+E}r %B %Ta %b %s %ts %ID %{+Q,+E}hrl"
     option forwardfor
     default_backend web
 backend web
@@ -66,7 +74,7 @@ const APPLICATION_CONFIG = `${DEFAULTS_SECTION}frontend application
     bind ${SERVERS.join(",")}
     http-request return status 200 content-type text/plain string ok
 log-forward syslog
-    dgram-bind unix@/var/lib/haproxy/dev/log mode 666
+    dgram-bind 127.0.0.1:${ACCESS_LOG_PORT}
 `;
 
 /** Returns the CPU time of all threads of a process, in microseconds. */
@@ -80,7 +88,7 @@ function readCpuTime(pid: number): number {
 function startHaproxy(config?: string) {
   const node = PLAN.loadBalancers[0]!;
   const tree = installFiles(renderLoadBalancerFiles(PLAN, node), findImage("debian-12"));
-  for (const path of ["/run/haproxy", "/var/lib/haproxy/dev"]) mkdirSync(tree.hostPath(path), { recursive: true });
+  mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
   if (config !== undefined) tree.write("/etc/haproxy/haproxy.cfg", config);
   tree.write("/application.cfg", APPLICATION_CONFIG);
   const haproxy = tree.start(

@@ -1,20 +1,28 @@
-import { InvalidArgumentError } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { setInterruptHandlers } from "../../clients/interruption";
-import { type AppLogOptions, DEFAULT_LOG_LINES, printAppLogs } from "../../operations/app/printAppLogs";
+import { readDeployedCluster } from "../../clients/pulumi/deployed";
+import { DEFAULT_LOG_LINES, printAppLogs } from "../../operations/app/printAppLogs";
 import { describeMissingServers } from "../../operations/deploy/connectToGroup";
 import { printLogsWithDeployKey } from "../../operations/deploy/deployRequests";
-import { addStackOptions } from "../options";
+import { type AccessLogOptions, printAccessLogs } from "../../operations/logs/printAccessLogs";
+import { addStackOptions, openSelectedStack } from "../options";
+import { notDeployedMessage } from "../runCommand";
 import { readSelectedAppServers } from "../selectAppServers";
-import type { Subcommand } from "../subcommand";
+import { selectLoggingBalancers } from "../selectLoggingBalancers";
+import { type Subcommand, UsageError } from "../subcommand";
 import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../withDeployKey";
 
-export const subcommand: Subcommand<DeployKeySelection & AppLogOptions> = {
+type LogsOptions = DeployKeySelection & AccessLogOptions & { requests?: boolean };
+
+export const subcommand: Subcommand<LogsOptions> = {
   define: (command) =>
     addDeployKeyOptions(addStackOptions(command))
       .description(
         `Show the logs of the application, its web server, its workers and its scheduled jobs, from all servers of a group. The logs come from the systemd journal, which has standard output, standard error and syslog messages, but not the application's own log files.
 
-Each log line starts with the server's name, the time in UTC and the service that wrote it. Lines are sorted by time, except with --follow. If a server is unreachable, the command reports it and still shows the other servers' logs.`,
+Each log line starts with the server's name, the time in UTC and the service that wrote it. Lines are sorted by time, except with --follow. If a server is unreachable, the command reports it and still shows the other servers' logs.
+
+With --requests, show the load balancers' access log instead. That needs the stack, so it doesn't work with a deploy key.`,
       )
       .option("--group <name>", "the application server group; required if there are several and --server is not given")
       .option("--server <name>", "show only the server with this host name or ID")
@@ -24,7 +32,16 @@ Each log line starts with the server's name, the time in UTC and the service tha
         "-n, --lines <number>",
         `how many lines to show per server (default: the last ${DEFAULT_LOG_LINES.once}; ${DEFAULT_LOG_LINES.follow} with --follow; all with --since)`,
         parseLineCount,
-      ),
+      )
+      .addOption(
+        new Option(
+          "--requests",
+          "show the requests of all load balancers; --lines then counts them together, except with --follow",
+        ).conflicts("group"),
+      )
+      .option("--status <codes>", "with --requests: only these statuses, such as `5xx` or `401,403`", parseStatuses)
+      .option("--grep <pattern>", "with --requests: only lines that match this Perl regular expression")
+      .option("--json", "with --requests: print one JSON object per line"),
   exitCodes: {
     0: "success",
     1: "the logs of a server could not be read",
@@ -32,9 +49,11 @@ Each log line starts with the server's name, the time in UTC and the service tha
   },
   errorExitCode: 2,
   run: async (options) => {
+    if (options.requests) return printRequests(options);
+    const misplaced = (["status", "grep", "json"] as const).find((name) => options[name] !== undefined);
+    if (misplaced) throw new UsageError(`--${misplaced} applies only to the access log. Add --requests`);
     const access = usesDeployKey(options) ? undefined : await readSelectedAppServers(options);
-    // A signal ends the SSH sessions at once, so suppress the default "finishing the current step" message.
-    setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+    silenceInterruptMessage();
     if (access) return (await printAppLogs(access, options)) ? 0 : 1;
     return withDeployKey(options, async (connection) => {
       const missing = describeMissingServers(connection);
@@ -43,6 +62,31 @@ Each log line starts with the server's name, the time in UTC and the service tha
     });
   },
 };
+
+async function printRequests(options: LogsOptions): Promise<number> {
+  if (usesDeployKey(options))
+    throw new UsageError(
+      "a deploy key cannot read the access log, which covers all groups. Run --requests in the Pulumi project, without --target and --key",
+    );
+  const stack = await openSelectedStack(options);
+  const { machines, sshAccess } = await readDeployedCluster(stack);
+  if (machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+  const loadBalancers = selectLoggingBalancers(machines, options.server);
+  silenceInterruptMessage();
+  return (await printAccessLogs(loadBalancers, sshAccess, options)) ? 0 : 1;
+}
+
+/** A signal ends the SSH sessions at once, so the default "finishing the current step" would be wrong. */
+function silenceInterruptMessage(): void {
+  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+}
+
+function parseStatuses(value: string, earlier: string[] = []): string[] {
+  const statuses = value.toLowerCase().split(",");
+  if (!statuses.every((status) => /^[1-9][\dx]{2}$/.test(status)))
+    throw new InvalidArgumentError("Expected statuses such as 404, 5xx or 401,403.");
+  return [...earlier, ...statuses];
+}
 
 function parseLineCount(value: string): number {
   if (!/^\d+$/.test(value)) throw new InvalidArgumentError("Expected a whole number, 0 or higher.");

@@ -18,6 +18,13 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
       "database connections: HAProxy no longer closes them after 10 idle minutes; `database.idleTimeout: 600` restores that limit",
   },
   {
+    path: "/etc/haproxy/haproxy.cfg",
+    before: /^(?!.*error-log-format).*\nfrontend /s,
+    after: /set-header X-Request-ID %\[unique-id\]\n/,
+    message:
+      "access log: requests go to `ha-cluster logs --requests` instead of the journal, and the load balancer replaces any X-Request-ID header with its own; `haproxy.accessLogDays` sets the retention, and 0 turns both off",
+  },
+  {
     path: "/etc/ha-cluster/asset-folders",
     before: /^$/,
     after: /./,

@@ -12,6 +12,8 @@ const DETAILS: Record<string, string> = {
   "services.<name>.sendProxy": PROTOCOL_CHANGE,
   "services.<name>.grpc": PROTOCOL_CHANGE,
   "services.<name>.hsts": "Browsers remember the old value until it expires. To revoke it, set `max-age=0`",
+  "haproxy.accessLogDays":
+    "Older requests are deleted at once, and `0` deletes them all. The VIPs move only for a change from or to `0`",
   "services.<name>.deny": "Open TCP connections and WebSockets of a denied client continue for up to ten minutes",
 };
 

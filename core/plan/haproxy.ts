@@ -23,6 +23,8 @@ export interface HaproxyPlan {
   normalizesPaths: boolean;
   /** Whether a path without a canonical form is refused, because it could bypass an access rule. */
   refusesAmbiguousPaths?: true;
+  /** The days that the public frontends' access log is kept, or 0 for none. If absent, they log to the host's syslog. */
+  accessLogDays?: number;
   /** `tune.bufsize` and `tune.maxrewrite`, in bytes. Absent if haproxy's defaults suffice. */
   buffer?: { size: number; reserve: number };
   extraLines?: Pick<HaproxySettings["extraLines"] & {}, "global" | "defaults" | "sections">;
@@ -53,6 +55,8 @@ export interface Frontend {
   mode: "http" | "tcp";
   /** The URL scheme that the frontend serves. Absent in TCP mode. */
   scheme?: "http" | "https";
+  /** Whether the frontend belongs to the stack's services, and not to the database or a store. */
+  isPublic?: true;
   answersAcmeChallenges?: true;
   binds: Bind[];
   /** The frontend's `timeout client`, in seconds. Overrides the default in {@link HaproxyPlan.timers}. */

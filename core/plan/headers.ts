@@ -12,6 +12,9 @@ export interface ClientHeaders {
 /** The headers that haproxy sets itself. */
 const HEADERS_SET_BY_HAPROXY = ["x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 
+/** haproxy sets this header only if it keeps an access log. */
+const REQUEST_ID_HEADER = "x-request-id";
+
 /**
  * Headers that applications trust as coming from a proxy, but that haproxy never sets. `proxy` is httpoxy
  * (CVE-2016-5385).
@@ -33,9 +36,18 @@ const MOUNT_PATH_HEADERS = ["path-info", "script-name"];
  * too. Unless the service sets `underscoresInHeaders`, so is every header whose name contains anything but letters,
  * digits and hyphens.
  */
-export function planClientHeaders(service: HttpService, { canDeleteHeadersByRegex }: HaproxyFeatures): ClientHeaders {
+export function planClientHeaders(
+  service: HttpService,
+  { canDeleteHeadersByRegex }: HaproxyFeatures,
+  setsRequestId = false,
+): ClientHeaders {
   const { trustedProxies, underscoresInHeaders } = service;
-  const known = [...HEADERS_SET_BY_HAPROXY, ...SPOOFABLE_HEADERS, ...MOUNT_PATH_HEADERS];
+  const known = [
+    ...HEADERS_SET_BY_HAPROXY,
+    ...SPOOFABLE_HEADERS,
+    ...MOUNT_PATH_HEADERS,
+    ...(setsRequestId ? [REQUEST_ID_HEADER] : []),
+  ];
   if (!canDeleteHeadersByRegex) {
     const names = [...known.flatMap(underscoreSpellings), ...SPOOFABLE_HEADERS];
     return { trustedProxies, dropped: names.sort().map((name) => ({ name, expression: false })) };

@@ -2,6 +2,7 @@ import { sortUnique } from "../base/sortUnique";
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec, TcpService } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
+import { planAccessLogDays } from "./accessLog";
 import { planDatabaseBackends, planDatabaseFrontends, planHaproxyPeers } from "./database/haproxy";
 import {
   type Backend,
@@ -31,13 +32,17 @@ export function planHaproxy(
   database: DatabaseCluster | undefined,
 ): HaproxyPlan {
   const release = DAEMON_FEATURES_BY_OS_RELEASE[node.release].haproxy;
-  const backends = spec.services.map((service) => planServiceBackend(spec, service, servers, release));
+  const accessLogDays = planAccessLogDays(spec, node);
+  const backends = spec.services.map((service) =>
+    planServiceBackend(spec, service, servers, { release, accessLogDays }),
+  );
   const serverTimeouts = backends.map(({ serverTimeout = 0 }) => serverTimeout);
   const peers = database && planHaproxyPeers(database, node, servers.balancers);
   const { maxHeaderSize, normalizePaths, extraLines } = spec.haproxy;
   const buffer = planBufferSize(spec.services, maxHeaderSize);
   return {
     release,
+    ...(accessLogDays !== undefined && { accessLogDays }),
     normalizesPaths: normalizePaths && release.supportsBackendOptions && spec.services.some(hasPathRule),
     ...(spec.services.some(isProtectedPath) && { refusesAmbiguousPaths: true }),
     ...(buffer && { buffer }),
@@ -103,7 +108,12 @@ function withConnectionLimits(
     perClient: spec.clients.connections,
     unlimited: [...listNetworksExemptFromLimits(spec), ...acceptProxyFrom],
   };
-  return frontends.map((front) => ({ ...front, limits, ...(acceptProxyFrom.length > 0 && { acceptProxyFrom }) }));
+  return frontends.map((front) => ({
+    ...front,
+    isPublic: true,
+    limits,
+    ...(acceptProxyFrom.length > 0 && { acceptProxyFrom }),
+  }));
 }
 
 /** The networks that are exempt from per-client limits, because many clients share one address there. */
@@ -322,7 +332,7 @@ function planServiceBackend(
   spec: Spec,
   service: Service,
   { apps: all }: ServersByRole,
-  release: HaproxyFeatures,
+  { release, accessLogDays = 0 }: { release: HaproxyFeatures; accessLogDays: number | undefined },
 ): Backend {
   const apps = all.filter((app) => app.group === service.servers);
   const { server, tunnel, queue } = service.timeouts;
@@ -333,7 +343,7 @@ function planServiceBackend(
     check: planServiceCheck(spec, service),
     balance: options?.balance ?? (service.kind === "http" ? "roundrobin" : "leastconn"),
     ...(service.kind === "http" && {
-      headers: planClientHeaders(service, release),
+      headers: planClientHeaders(service, release, accessLogDays > 0),
       ...planConnectionReuse(service, apps, release),
     }),
     ...(options && { options }),

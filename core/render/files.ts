@@ -1,4 +1,5 @@
 import { certificatePath, metricsBinds, listHaproxyPeerBinds } from "../plan/haproxy";
+import { renderAccessLogUnits } from "./accessLog";
 import { renderAcmeFiles } from "./acme";
 import type {
   InternalServer,
@@ -229,6 +230,7 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
     ...renderCertificateLists(node.haproxy),
     ...renderBackendFiles(node.haproxy),
+    ...renderAccessLogUnits(node.haproxy),
     ...renderAcmeFiles(plan, node),
     ...listRequiredLuaFiles(node.haproxy),
     renderSandboxDropIn("haproxy", HAPROXY_SANDBOX_OVERRIDES),

@@ -1,5 +1,6 @@
 import { type ConfigFile, file } from "../base/file";
 import { formatTransparentBind } from "../base/formatTransparentBind";
+import { renderFrontendLogging, renderLoggedClientRule } from "./accessLog";
 import { renderAcmeChallengeRule } from "./acme";
 import type {
   Backend,
@@ -172,15 +173,12 @@ function renderFrontend(front: Frontend, haproxy: HaproxyPlan): string {
       ? renderSniRules(front.rules)
       : renderRoutingRules(front.rules, haproxy);
   const normalization = front.mode === "http" && haproxy.normalizesPaths ? renderPathNormalization(haproxy) : "";
-  const http =
-    front.mode === "http"
-      ? `    option httplog
-${release.supportsIdleCloseOnResponse ? "    option idle-close-on-response\n" : ""}`
-      : `    option tcplog
-`;
+  const idleClose = renderLines(
+    front.mode === "http" && release.supportsIdleCloseOnResponse && "option idle-close-on-response",
+  );
   return `frontend ${front.name}
     mode ${front.mode}
-${front.binds.map((each) => renderBind(each, release)).join("")}${expectProxy}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${http}${renderAcmeChallengeRule(front)}${front.waitsFor ? renderWaitForServerRules(front.waitsFor) : ""}${renderLoginFilter(front)}${normalization}${routing}`;
+${front.binds.map((each) => renderBind(each, release)).join("")}${expectProxy}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${renderFrontendLogging(front, haproxy)}${idleClose}${renderAcmeChallengeRule(front)}${front.waitsFor ? renderWaitForServerRules(front.waitsFor) : ""}${renderLoginFilter(front)}${normalization}${routing}`;
 }
 
 function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
@@ -379,6 +377,7 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
   const acls = new HaproxyAclBuilder();
   const rules = [
     back.headers ? renderClientHeaderRules(back.headers) : "",
+    renderLoggedClientRule(back, haproxy),
     renderAccessRules(back, acls),
     renderHttpOptions(back, haproxy),
     renderServerQueueRules(back, haproxy),

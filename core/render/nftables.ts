@@ -1,3 +1,4 @@
+import { ACCESS_LOG_PORT } from "../plan/accessLog";
 import { type FirewallRule, type RestrictedPorts, SSH_PORT } from "../plan/firewall";
 import { DRAIN_ANNOUNCEMENT_PORT, RELAY_VXLAN_PORT } from "../plan/relay";
 
@@ -67,7 +68,7 @@ const SET_CONNTRACK_TIMEOUTS = `        ct state new meta nfproto ipv4 meta l4pr
 
 /**
  * Exempts from conntrack the traffic that must work even when the table is full: VRRP adverts, SSH to and through this
- * server, and draining. Forwarded traffic is never exempt, because masquerading needs conntrack.
+ * server, draining and the access log. Forwarded traffic is never exempt, because masquerading needs conntrack.
  */
 function renderNotrackChains({ external, masquerade: internal }: GatewaySettings): string {
   const drain = `ip daddr ${internal} udp dport { ${RELAY_VXLAN_PORT}, ${DRAIN_ANNOUNCEMENT_PORT} } notrack`;
@@ -83,6 +84,7 @@ function renderNotrackChains({ external, masquerade: internal }: GatewaySettings
         meta l4proto vrrp notrack
         oifname "${external}" tcp sport ${SSH_PORT} notrack
         ip daddr ${internal} tcp dport ${SSH_PORT} notrack
+        ip daddr 127.0.0.1 udp dport ${ACCESS_LOG_PORT} notrack
         ${drain}
     }
 `;

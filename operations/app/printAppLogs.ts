@@ -1,8 +1,7 @@
-import { setMaxListeners } from "node:events";
 import { stripVTControlCharacters } from "node:util";
-import { interruptSignal } from "../../clients/interruption";
 import { quoteForShell } from "../../core/base/shell";
 import { readSshLines } from "../../clients/ssh/sshSession";
+import { type LogEntry, printMergedLogs } from "../logs/printMergedLogs";
 import type { AppServerAccess } from "./appServerAccess";
 
 export interface AppLogOptions {
@@ -20,11 +19,6 @@ interface JournalRecord {
   _SYSTEMD_UNIT?: string;
   /** The unit that a message from systemd itself is about. */
   UNIT?: string;
-}
-
-interface AppLogEntry {
-  microseconds: number;
-  text: string;
 }
 
 /** The number of lines per server without `--lines` and `--since`. */
@@ -49,35 +43,14 @@ export function printAppLogs(
 }
 
 /** Like {@link printAppLogs}, for any source of `journalctl --output=json` lines. */
-export async function printJournals<Server extends { name: string }>(
+export function printJournals<Server extends { name: string }>(
   servers: readonly Server[],
   follow: boolean,
   readJournal: (server: Server, signal: AbortSignal) => AsyncIterable<string>,
 ): Promise<boolean> {
-  const stop = new AbortController();
-  setMaxListeners(0, stop.signal);
-  interruptSignal.addEventListener("abort", () => stop.abort());
-  let isComplete = true;
-
-  const streams = servers.map(async function* (server) {
-    try {
-      for await (const line of readJournal(server, stop.signal)) yield parseLogEntry(server.name, line);
-    } catch (error) {
-      if (stop.signal.aborted) return;
-      isComplete = false;
-      console.error(`Cannot read the logs of ${server.name}: ${(error as Error).message}`);
-    }
+  return printMergedLogs(servers, { follow }, async function* (server, signal) {
+    for await (const line of readJournal(server, signal)) yield parseLogEntry(server.name, line);
   });
-  await Promise.all(
-    (follow ? streams : [mergeByTime(streams)]).map(async (entries) => {
-      for await (const { text } of entries) {
-        // The write fails when the reader of a pipe has exited, as in `ha-cluster logs --follow | head`.
-        const error = await new Promise((resolve) => process.stdout.write(text, resolve));
-        if (error) stop.abort();
-      }
-    }),
-  );
-  return isComplete;
 }
 
 /** Builds the remote command. journalctl exits by itself when the SSH connection closes. */
@@ -107,7 +80,7 @@ export function toJournalTime(since: string): string {
   return /^(\d+ ?[a-z]+)+$/.test(since) ? `-${since}` : since.replace(/^([\d-]+)T([\d:.]+)Z?$/, "$1 $2");
 }
 
-function parseLogEntry(server: string, json: string): AppLogEntry {
+function parseLogEntry(server: string, json: string): LogEntry {
   const record = JSON.parse(json) as JournalRecord;
   const microseconds = Number(record.__REALTIME_TIMESTAMP);
   const source = (record.UNIT ?? record._SYSTEMD_UNIT ?? "app").replaceAll(/^app-|\..*/g, "");
@@ -115,17 +88,4 @@ function parseLogEntry(server: string, json: string): AppLogEntry {
   // Logs contain text from the application's clients, which must not control the operator's terminal.
   const lines = stripVTControlCharacters(Buffer.from(record.MESSAGE ?? "").toString()).split("\n");
   return { microseconds, text: lines.map((line) => `${(prefix + line).replaceAll(/(?!\t)\p{Cc}/gu, "")}\n`).join("") };
-}
-
-/** Merges streams that are each sorted by time. */
-async function* mergeByTime(streams: AsyncGenerator<AppLogEntry, void>[]): AsyncGenerator<AppLogEntry> {
-  const heads = await Promise.all(streams.map((stream) => stream.next()));
-  for (;;) {
-    const times = heads.map((head) => (head.done ? Infinity : head.value.microseconds));
-    const index = times.indexOf(Math.min(...times));
-    const oldest = heads[index]!;
-    if (oldest.done) return;
-    yield oldest.value;
-    heads[index] = await streams[index]!.next();
-  }
 }

@@ -29,6 +29,13 @@ export function* checkExistingHosts(
       hint: 'add the hosts, for example `dc1: { hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }`',
     };
   }
+  if (draft.haproxy?.accessLogDays) {
+    yield {
+      path: "haproxy.accessLogDays",
+      cause: "cannot be applied to existing hosts, where HAProxy logs to the host's syslog",
+      hint: "remove it and set the retention in the hosts' logrotate or journald configuration, or use `0` to log no requests",
+    };
+  }
   yield* checkLoadBalancerPerDatacenter(draft);
   const taken: UsedHostIdentifiers = { addresses: new Map(), hostnames: new Map() };
   for (const [name, host] of sortedEntries(machines.loadBalancers)) {

@@ -213,6 +213,11 @@ export const haproxySchema = z
         "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
       default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
     }),
+    accessLogDays: wholeNumber("a number of days", 0, 365, 30).optional().register(docs, {
+      description: "How many days the load balancers keep the [access log](access-log.md). `0` turns it off",
+      default: "`14`; existing hosts log to their syslog",
+      limits: "on existing hosts, only `0`",
+    }),
     normalizePaths: booleanSchema().default(true).register(docs, {
       description: "Whether `paths` also match [other spellings of a path](load-balancing.md#path-normalization)",
       limits: "no effect before HAProxy 2.2",

@@ -5,6 +5,7 @@ set -eu
 
 . "$HERE/haproxy.sh"
 . "$HERE/haproxy-state.sh"
+. "$HERE/access-log.sh"
 . "$HERE/probe.sh"
 . "$HERE/acme-push.sh"
 . "$HERE/vips.sh"
@@ -136,6 +137,7 @@ apply_load_balancer_config() {
     keepalived_configure_relay
     apply_package_version_changes
     acme_apply_config
+    access_log_apply_config
     haproxy_apply_config
     keepalived_apply_config
     # Check again: applying keepalived may have affected HAProxy's listeners, or a worker may have died since.
@@ -150,6 +152,7 @@ $(recent_logs haproxy)"
 
 load_balancer_unapplied_files() {
     acme_unapplied_files
+    access_log_unapplied_files
     ! is_managed_file "$HAPROXY_CONFIG" || is_haproxy_up_to_date || echo "$HAPROXY_CONFIG"
     ! is_managed_file "$KEEPALIVED_CONFIG" || is_keepalived_up_to_date || echo "$KEEPALIVED_CONFIG"
     ! is_managed_file "$RELAY_UNIT" || is_relay_working || echo "$RELAY_SETTINGS"
@@ -226,4 +229,5 @@ load_balancer_post_push() {
     ! has_saved_original_files || successor_remove_vip_grace_routes
     if [ -z "$LEFT_UNHEALTHY" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
     acme_delete_removed_certificates
+    access_log_delete_if_off
 }

@@ -13,6 +13,7 @@ import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
 import { PROXY_UNIT } from "../../../core/tiers/app/proxy/proxyFiles";
 import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage";
+import { ACCESS_LOG_SERVICE } from "../../../core/plan/accessLog";
 import { MONITORING_UNITS } from "../../../core/tiers/monitoring/monitoring";
 
 const FIREWALL_DAEMON: Daemon = {
@@ -105,7 +106,8 @@ const TIME_TOLERANCE_SECONDS = 0.1;
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const optionalDaemons = files.flatMap(({ path }): Daemon[] => {
     const [, appUnit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service|app-job-[^/]+\.timer)$/.exec(path) ?? [];
-    const unit = appUnit ?? MONITORING_UNITS.find((name) => path === `${SYSTEMD_UNIT_FOLDER}/${name}`);
+    const unit =
+      appUnit ?? [...MONITORING_UNITS, ACCESS_LOG_SERVICE].find((name) => path === `${SYSTEMD_UNIT_FOLDER}/${name}`);
     return unit === undefined
       ? []
       : [{ unit, runMode: "always", configPaths: NO_CONFIG_FILES_PATTERN, configLoadedAtStartOf: "unit" }];

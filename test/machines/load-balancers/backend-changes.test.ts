@@ -5,6 +5,7 @@ import { until } from "../../../clients/poll";
 import { groupFailures, summarizeAttempts } from "../../../operations/traffic/summary";
 import { Traffic } from "../../../operations/traffic/traffic";
 import { renderTemporaryAppBundle } from "../../../core/diff/temporaryAppBundle";
+import { ACCESS_LOG_FOLDER } from "../../../core/plan/accessLog";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../core/render/bundle";
 import { renderAppServerFiles, renderAppServerSecretFiles, renderLoadBalancerFiles } from "../../../core/render/files";
@@ -126,18 +127,18 @@ before(async () => {
 });
 after(() => site.close());
 
-test("HAProxy runs in a chroot and still logs requests to the journal, also after a reload", async () => {
-  const journal = (path: string): Promise<string> =>
+test("HAProxy runs in a chroot and still logs requests, also after a reload", async () => {
+  const waitForLine = (path: string): Promise<string> =>
     until(
       `the log line for /${path}`,
-      () => lb.output(`journalctl -q -o cat -t haproxy | grep -F 'GET /${path} ' || :`),
+      () => lb.output(`/opt/ha-cluster/read-access-log.pl ${ACCESS_LOG_FOLDER} grep=/${path}`),
       (line) => line !== "",
     );
   const root = "readlink /proc/$(pgrep -n -x haproxy)/root";
   for (const path of ["before", "after"]) {
     assert.equal(await lb.output(root), "/var/lib/haproxy");
     await client.get(`http://${RENDERED_VIPS[0]!}/${path}`);
-    assert.match(await journal(path), /http-in web\/dev-app-/);
+    assert.match(await waitForLine(path), /\tweb\tdev-app-/);
     await lb.output("systemctl reload haproxy");
   }
 });

@@ -32,7 +32,7 @@ for (const runtime of ["php", "python"])
     const assertAllSucceeded = async (outcomes: Record<string, number>): Promise<void> => {
       t.diagnostic(JSON.stringify(outcomes));
       const log = await cluster.balancer.output(
-        "journalctl -o short-precise -u haproxy | grep -F web | grep -v ' 200 ' | head -n 40",
+        "/opt/ha-cluster/read-access-log.pl /var/log/ha-cluster-access 'status=(?!200).*?' lines=40 || :",
       );
       assert.deepEqual(Object.keys(outcomes), ["200"], log);
     };

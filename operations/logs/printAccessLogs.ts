@@ -1,0 +1,44 @@
+import type { SshAccess } from "../../clients/pulumi/sshAccess";
+import { readSshLines } from "../../clients/ssh/sshSession";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import { quoteForShell } from "../../core/base/shell";
+import { ACCESS_LOG_FOLDER } from "../../core/plan/accessLog";
+import { type AppLogOptions, DEFAULT_LOG_LINES, toJournalTime } from "../app/printAppLogs";
+import { formatAccessLogLine } from "./formatAccessLogLine";
+import { printMergedLogs } from "./printMergedLogs";
+
+export interface AccessLogOptions extends AppLogOptions {
+  /** Status codes in which `x` stands for any digit. */
+  status?: string[];
+  /** A Perl regular expression. */
+  grep?: string;
+  json?: boolean;
+}
+
+/**
+ * Prints the merged access logs of the given load balancers.
+ *
+ * @returns whether the logs of all of them were read
+ */
+export function printAccessLogs(
+  loadBalancers: readonly { name: string }[],
+  sshAccess: SshAccess,
+  { follow = false, since, lines, status, grep, json = false }: AccessLogOptions,
+): Promise<boolean> {
+  const last = lines ?? (since === undefined ? DEFAULT_LOG_LINES[follow ? "follow" : "once"] : undefined);
+  const settings = Object.entries({
+    follow: follow ? 1 : undefined,
+    since: since === undefined ? undefined : toJournalTime(since),
+    lines: last,
+    status: status?.join("|").replaceAll("x", "\\d"),
+    grep,
+  }).flatMap(([name, value]) => (value === undefined ? [] : [quoteForShell(`${name}=${value}`)]));
+  const command = [`exec sudo -n -u haproxy ${SERVER_SCRIPTS_DIR}/read-access-log.pl`, ACCESS_LOG_FOLDER, ...settings];
+  return printMergedLogs(loadBalancers, { follow, last }, async function* ({ name }, signal) {
+    const target = { server: name, jumpHosts: [], command, throwsIfUnreachable: true };
+    for await (const line of readSshLines(sshAccess, target, signal)) {
+      const entry = formatAccessLogLine(name, line, json);
+      if (entry) yield entry;
+    }
+  });
+}
