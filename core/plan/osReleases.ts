@@ -23,6 +23,8 @@ export interface KeepalivedFeatures {
    * have any effect.
    */
   supportsSyncGroupTrackScript: boolean;
+  /** Whether keepalived supports `track_file` (from 2.1), through which the resident checker changes its priority. */
+  supportsTrackFile: boolean;
   /** Whether a VRRP instance needs `native_ipv6` before its unicast peers may be IPv6 addresses. */
   needsNativeIpv6Keyword: boolean;
   /**
@@ -113,6 +115,7 @@ const KEEPALIVED_2_2_FEATURES: Omit<KeepalivedFeatures, "version"> = {
   supportsScriptSecurity: true,
   supportsGarpRefresh: true,
   supportsSyncGroupTrackScript: true,
+  supportsTrackFile: true,
   needsNativeIpv6Keyword: false,
   advertisesLinkLocalAddress: false,
   preemptsImmediately: true,
@@ -159,6 +162,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       acceptsVipTrafficByDefault: false,
       hasDebianUnit: false,
       supportsUnicastTtl: false,
+      supportsTrackFile: false,
     },
     haproxy: {
       version: "1.6.3",
@@ -194,6 +198,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       supportsSyncGroupTrackScript: false,
       hasDebianUnit: false,
       supportsUnicastTtl: false,
+      supportsTrackFile: false,
     },
     haproxy: {
       ...HAPROXY_2_6_FEATURES,
@@ -224,6 +229,7 @@ export const DAEMON_FEATURES_BY_OS_RELEASE: Record<OsRelease, DaemonFeatures> = 
       advertisesLinkLocalAddress: true,
       hasDebianUnit: false,
       supportsUnicastTtl: false,
+      supportsTrackFile: false,
     },
     haproxy: {
       ...HAPROXY_2_6_FEATURES,

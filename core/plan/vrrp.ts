@@ -9,6 +9,8 @@ export interface SyncGroup {
   name: "VG_1";
   instances: VrrpInstance[];
   scripts: TrackScript[];
+  /** Written by checker.pl, notify.sh and drain.sh. Empty if the cluster's keepalived is too old to track files. */
+  files: TrackFile[];
   /** The features of this server's keepalived version. */
   release: KeepalivedFeatures;
 }
@@ -69,14 +71,31 @@ export interface TrackScript {
   rise: number;
 }
 
+export interface TrackFile {
+  name: string;
+  path: string;
+  /** The amount added to the VRRP priority while the file contains 1. With 0, that means the FAULT state instead. */
+  weight: number;
+}
+
 /**
- * The VRRP priority weights of keepalived's track scripts. `sticky` raises the master's priority, so that a returning
- * load balancer does not take the VIPs back. `haproxy` and `network` outweigh `sticky`; moving the VIPs by priority
- * causes no outage, unlike moving them through the FAULT state. `maintenance` outweighs the priority of any other
- * keepalived, including an unmanaged one (keepalived keeps the sum above 0). `draining` applies only to backups, and
- * ranks them below all healthy load balancers but above failing ones.
+ * What each check adds to the VRRP priority. Moving the VIPs by priority causes no outage, unlike moving them through
+ * the FAULT state.
  */
-const TRACK_SCRIPT_WEIGHTS = { sticky: 50, haproxy: -80, network: -80, maintenance: -200, draining: -42 };
+const WEIGHTS = {
+  /** Keeps a returning load balancer from taking the VIPs back. */
+  master: 50,
+  /** Applies only to backups, and ranks them below all healthy load balancers. */
+  draining: -42,
+  /** Ranks even a master below a draining backup. */
+  degraded: -125,
+  /** The FAULT state. It is for a partition, in which no other load balancer would see a lower priority. */
+  withdrawn: 0,
+  /** Outweighs the priority of any other keepalived, including an unmanaged one. keepalived keeps the sum above 0. */
+  maintenance: -200,
+  haproxy: -80,
+  network: -80,
+};
 
 /**
  * Returns the VRRP priority for datacenter number 1, 2 or 3: 128, 114 or 100. The differences are smaller than any
@@ -95,15 +114,35 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
       ...planExternalIpv6Instance(spec, node, balancers),
       planInternalVrrpInstance(spec, node, balancers),
     ],
-    scripts: [
-      planTrackScript("haproxy", TRACK_SCRIPT_WEIGHTS.haproxy, 2),
-      planTrackScript("network", TRACK_SCRIPT_WEIGHTS.network, 3),
-      planTrackScript("maintenance", TRACK_SCRIPT_WEIGHTS.maintenance, 1),
-      planTrackScript("master", TRACK_SCRIPT_WEIGHTS.sticky, 1),
-      // Existing hosts have no VXLAN tunnel to forward open connections, so they never drain.
-      ...(spec.machines.source === "openstack" ? [planTrackScript("draining", TRACK_SCRIPT_WEIGHTS.draining, 1)] : []),
-    ],
+    ...planTracking(spec, balancers),
     release: DAEMON_FEATURES_BY_OS_RELEASE[node.release].keepalived,
+  };
+}
+
+/** Checkers compare their results, so either all load balancers run one, or all use the older track scripts. */
+function planTracking(spec: Spec, balancers: LoadBalancer[]): Pick<SyncGroup, "scripts" | "files"> {
+  const maintenance = planTrackScript("maintenance", 1);
+  if (!balancers.every(({ release }) => DAEMON_FEATURES_BY_OS_RELEASE[release].keepalived.supportsTrackFile))
+    return {
+      scripts: [
+        planTrackScript("haproxy", 2),
+        planTrackScript("network", 3),
+        maintenance,
+        planTrackScript("master", 1),
+      ],
+      files: [],
+    };
+  const track = (name: string, weight: number): TrackFile => ({ name, path: `/run/ha-cluster/${name}`, weight });
+  return {
+    // A script, so that a handover does not depend on the checker.
+    scripts: [maintenance],
+    files: [
+      track("degraded", WEIGHTS.degraded),
+      track("withdrawn", WEIGHTS.withdrawn),
+      track("master", WEIGHTS.master),
+      // Existing hosts have no VXLAN tunnel to forward open connections, so they never drain.
+      ...(spec.machines.source === "openstack" ? [track("draining-standby", WEIGHTS.draining)] : []),
+    ],
   };
 }
 
@@ -111,11 +150,11 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
  * Plans a keepalived track script. `count` is both `fall` and `rise`: the number of consecutive results that change the
  * script's state.
  */
-function planTrackScript(name: string, weight: number, count: number): TrackScript {
+function planTrackScript(name: keyof typeof WEIGHTS, count: number): TrackScript {
   return {
     name,
     script: `${SERVER_SCRIPTS_DIR}/check-${name}.sh`,
-    weight,
+    weight: WEIGHTS[name],
     ...TRACK_SCRIPT_TIMERS,
     fall: count,
     rise: count,

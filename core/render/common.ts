@@ -4,6 +4,7 @@ import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../base/file";
 import { BOOT_ROLLBACK_UNIT } from "./recoverService";
 import { DRAIN_SYSTEMD_UNIT, RELAY_SYSTEMD_UNIT } from "./relay";
 import type { ScriptsWithRoles, ServerRolesByScript } from "./scripts";
+import { TICKLE_UNIT_FILE } from "./tickle";
 import { renderAutoUpgradeExclusions } from "./updates";
 import { renderReleaseTransferService } from "./app/files";
 import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
@@ -30,6 +31,7 @@ export function collectSharedFileContents(samples: SampleAppFiles): ScriptsWithR
     "app-server": [
       file("app-release@.service", renderReleaseTransferService(`${SERVER_SCRIPTS_DIR}/give-release.sh`)),
       HAPROXY_AGENT_UNIT_FILE,
+      TICKLE_UNIT_FILE,
     ],
   };
   for (const [name, { staticConfigFiles: common, heldPackages, services }] of Object.entries(DATABASE_ENGINES))

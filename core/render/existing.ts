@@ -6,6 +6,7 @@ import { RELEASE_TRANSFER_PORT } from "../config/spec";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
 import { DAEMON_FEATURES_BY_OS_RELEASE } from "../plan/osReleases";
 import { type ConfigFile, file } from "../base/file";
+import { renderCheckerFiles } from "./checker";
 import { renderCertificateLists } from "./haproxy";
 import { VRRP_PASSWORD_FILE } from "./keepalived";
 import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "./app/environment";
@@ -49,6 +50,7 @@ export function selectExistingHostFiles(
 ): ConfigFile[] {
   return [
     ...files.filter(({ path }) => MANAGED_PATHS.includes(path)),
+    ...renderCheckerFiles(plan, node),
     ...renderCertificateLists(node.haproxy),
     ...renderBackendFiles(node.haproxy),
     ...renderAcmeFiles(plan, node),
@@ -77,6 +79,7 @@ export function renderBalancerAdoptionSettings(plan: Plan, node: PlannedLoadBala
   const yesOrNo = (value: boolean): string => (value ? "yes" : "no");
   const paths = [
     ...MANAGED_PATHS,
+    ...renderCheckerFiles(plan, node).map(({ path }) => path),
     ...(node.configureIpv6 && node.external.ipv6 !== undefined ? [ADDRESSES_FILE, MANAGED_INTERFACES_FILE] : []),
     ...renderBackendFiles(node.haproxy).map(({ path }) => path),
     ...listCredentialPaths(node.haproxy),

@@ -13,6 +13,7 @@ import { SERVER_SCRIPTS_DIR, type ConfigFile, file, secretFile, PINNED_PACKAGES_
 import { renderSandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVERRIDES } from "../base/confinement";
 import { planConnectivityMonitors } from "../plan/writerWatches";
 import { renderConnectivityMonitorUnit } from "../tiers/elected/elected";
+import { renderCheckerFiles } from "./checker";
 import { renderDeployJumpFiles, renderDeployKeyFiles } from "./deployKeys";
 import { renderHostIpv6Files, selectExistingHostFiles } from "./existing";
 import { renderCertificateLists, renderHaproxy } from "./haproxy";
@@ -42,6 +43,7 @@ import {
 } from "./probes";
 import { BOOT_ROLLBACK_UNIT } from "./recoverService";
 import { renderConnectionRelayFiles } from "./relay";
+import { TICKLE_UNIT_FILE } from "./tickle";
 import { renderAutoUpgradeExclusions } from "./updates";
 import { listRequiredLuaFiles } from "./requestQueue";
 import {
@@ -226,6 +228,7 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
     file("/etc/systemd/system/ha-cluster-recover.service", BOOT_ROLLBACK_UNIT),
     file("/etc/keepalived/keepalived.conf", renderKeepalived(node.hostname, node.syncGroup)),
     file("/etc/systemd/system/keepalived.service.d/ha-cluster.conf", renderKeepalivedDropIn(node.syncGroup)),
+    ...renderCheckerFiles(plan, node),
     renderSandboxDropIn("keepalived", KEEPALIVED_SANDBOX_OVERRIDES),
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
     ...renderCertificateLists(node.haproxy),
@@ -286,6 +289,7 @@ export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples
     file(HEALTH_CHECKS_FILE, renderHealthCheckList(plan.loadBalancers[0]!.haproxy, node)),
     file(HEALTH_SETTINGS_FILE, renderHealthSettings(plan.loadBalancers[0]!.haproxy, node)),
     ...renderAppHelperUnits(node),
+    ...(plan.database || plan.stores.length > 0 ? [TICKLE_UNIT_FILE] : []),
     ...(plan.storage ? renderSharedFolderFiles(node, plan.storage.vip) : []),
   ];
 }

@@ -1,5 +1,5 @@
 import { SERVER_SCRIPTS_DIR } from "../base/file";
-import type { SyncGroup, TrackScript, VirtualAddress, VrrpInstance } from "../plan/vrrp";
+import type { SyncGroup, TrackFile, TrackScript, VirtualAddress, VrrpInstance } from "../plan/vrrp";
 
 /**
  * The file with keepalived's `authentication` block. It is separate, so that `pulumi preview` can show keepalived.conf
@@ -12,6 +12,7 @@ export function renderKeepalived(hostname: string, group: SyncGroup): string {
   return [
     renderGlobalDefinitions(hostname, group),
     ...group.scripts.map(renderVrrpScript),
+    ...group.files.map(renderTrackFile),
     renderSyncGroup(group),
     ...group.instances.map((vrrp) => renderVrrpInstance(vrrp, group)),
   ].join("\n");
@@ -42,14 +43,18 @@ function renderVrrpScript(script: TrackScript): string {
 `;
 }
 
-function renderTrackScriptList({ scripts }: SyncGroup): string {
-  return `    track_script {
-${indentLines(
-  8,
-  scripts.map((each) => each.name),
-)}
-    }
+function renderTrackFile({ name, path, weight }: TrackFile): string {
+  return `track_file ${name} {
+    file "${path}"
+    weight ${weight}
+}
 `;
+}
+
+function renderTrackLists({ scripts, files }: SyncGroup): string {
+  const renderList = (keyword: string, tracked: readonly { name: string }[]): string =>
+    tracked.length === 0 ? "" : `    ${keyword} {\n${tracked.map(({ name }) => `        ${name}\n`).join("")}    }\n`;
+  return renderList("track_script", scripts) + renderList("track_file", files);
 }
 
 function renderSyncGroup(group: SyncGroup): string {
@@ -60,7 +65,7 @@ ${indentLines(
   group.instances.map((each) => each.name),
 )}
     }
-${group.release.supportsSyncGroupTrackScript ? renderTrackScriptList(group) : "    global_tracking\n"}    notify "${SERVER_SCRIPTS_DIR}/notify.sh"
+${group.release.supportsSyncGroupTrackScript ? renderTrackLists(group) : "    global_tracking\n"}    notify "${SERVER_SCRIPTS_DIR}/notify.sh"
 }
 `;
 }
@@ -75,7 +80,7 @@ function renderVrrpInstance(vrrp: VrrpInstance, group: SyncGroup): string {
     version ${vrrp.version}
 ${vrrp.version === 3 && !group.release.acceptsVipTrafficByDefault ? "    accept\n" : ""}${group.release.needsNativeIpv6Keyword && vrrp.sourceIp.includes(":") ? "    native_ipv6\n" : ""}${renderAdvertTransport(vrrp, group)}${
     vrrp.authentication ? `    include ${VRRP_PASSWORD_FILE}\n` : ""
-  }${group.release.supportsSyncGroupTrackScript ? "" : renderTrackScriptList(group)}    virtual_ipaddress {
+  }${group.release.supportsSyncGroupTrackScript ? "" : renderTrackLists(group)}    virtual_ipaddress {
 ${indentLines(8, [vrrp.virtualAddress, ...vrrp.additionalAddresses].map(formatVirtualAddress))}
     }
 ${renderExcludedAddresses(vrrp.excludedAddresses)}${vrrp.extraLines?.length ? `${indentLines(4, vrrp.extraLines)}\n` : ""}}

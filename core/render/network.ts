@@ -98,7 +98,7 @@ export function renderVips(node: PlannedLoadBalancer): string {
     .join("");
 }
 
-/** Lists the addresses that check-network.sh pings. */
+/** Lists the addresses that checker.pl or check-network.sh pings. */
 export function renderPingTargets({ networks, externalInterface }: PlannedLoadBalancer): string {
   // fe80::/10 exists on every link, so ping needs the interface name.
   const withInterface = (gateway: string): string =>

@@ -202,7 +202,7 @@ Before=haproxy.service
 
 [Service]
 ExecStart=${SERVER_SCRIPTS_DIR}/drain.sh run
-ExecStopPost=/bin/rm -f /run/ha-cluster/draining
+ExecStopPost=/bin/rm -f /run/ha-cluster/draining /run/ha-cluster/draining-standby
 ${renderSystemdSandbox()}`;
 
 /**

@@ -107,3 +107,49 @@ while read -r family route; do
 done <${stateDirectory}/routes`,
   };
 }
+
+/** Drops the IPv4 and ARP frames that come from the default gateway. The other hosts on the link stay reachable. */
+export function renderGatewayLossScripts(): FaultScripts {
+  const { injectScript, revertScript } = renderEthernetFilterScripts(
+    renderIngressChain("ether saddr $mac ether type { ip, arp } drop"),
+  );
+  return {
+    injectScript: `gateway=$(ip -4 route show default | awk '{ print $3; exit }')
+mac=$(ip neighbor show "$gateway" | sed -n 's/.* lladdr \\([^ ]*\\).*/\\1/p' | head -n 1)
+[ -n "$mac" ]
+${injectScript}`,
+    revertScript,
+  };
+}
+
+export function renderIpv6RouteLossScripts(): FaultScripts {
+  const saved = "/run/ha-cluster-fault/routes";
+  return {
+    injectScript: `ip -6 route save default >${saved}\nip -6 route flush default`,
+    revertScript: `ip -6 route restore <${saved}`,
+  };
+}
+
+/** Drops a random 30% of the IP packets that arrive on the interface with this address. */
+export function renderPacketLossScripts(address: string): FaultScripts {
+  return renderPacketFilterScripts(renderInterfaceLookup(address), {
+    in: 'iifname "$interface" numgen random mod 100 < 30 drop',
+    out: "",
+  });
+}
+
+/** Drops all packets from the given IPv4 addresses, except those of SSH sessions through this server. */
+export function renderAddressBlockScripts(addresses: readonly string[]): FaultScripts {
+  return renderPacketFilterScripts("", {
+    in: `tcp sport 22 accept; ip saddr { ${addresses.join(", ")} } drop`,
+    out: "",
+  });
+}
+
+/** Drops new TCP connections on the interface with this address, except to SSH, like a mistaken firewall rule. */
+export function renderPortBlockScripts(address: string): FaultScripts {
+  return renderPacketFilterScripts(renderInterfaceLookup(address), {
+    in: 'iifname "$interface" tcp dport != 22 tcp flags & (syn | ack) == syn drop',
+    out: "",
+  });
+}

@@ -158,9 +158,9 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
 
   test("every service runs sandboxed, with a systemd exposure score of at most 5", async () => {
     const services = {
-      lb: ["haproxy", "keepalived", "ha-cluster-drain"],
+      lb: ["haproxy", "keepalived", "ha-cluster-drain", "ha-cluster-checker"],
       db: ["mariadb", "galera-boot", "galera-status@all"],
-      app: ["app", "app-agent", "app-static", "app-release@1"],
+      app: ["app", "app-agent", "app-static", "app-release@1", "ha-cluster-tickle"],
     };
     for (const [role, units] of Object.entries(services)) {
       const server = `test-${role}-dc1${role === "app" ? "-1" : ""}`;

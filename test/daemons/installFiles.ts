@@ -14,6 +14,7 @@ export function installFiles(files: readonly ConfigFile[], lower: string): Overl
   const certificates = files.flatMap(({ text }) => text.match(/\/etc\/haproxy\/certs\/\w+\.pem/g) ?? []);
   for (const path of new Set(certificates)) tree.write(path, createSelfSignedPem(basename(path, ".pem")), 0o600);
   tree.write("/var/lib/ha-cluster/haproxy-servers", "1\n");
+  tree.write("/run/ha-cluster/checks", ""); // a push creates this directory before it validates keepalived.conf
   for (const { path, text } of files) tree.write(path, text);
   return tree;
 }

@@ -20,6 +20,11 @@ const KEEPALIVED_PROBES: Probes<
     keepalivedAccepts(tree, renderGlobalDefs("script_user root", "enable_script_security")),
   supportsGarpRefresh: (tree) => keepalivedAccepts(tree, renderGlobalDefs("vrrp_garp_master_refresh 1")),
   supportsSyncGroupTrackScript: (tree) => keepalivedAccepts(tree, trackingGroup()),
+  supportsTrackFile: (tree) =>
+    keepalivedAccepts(
+      tree,
+      `track_file fault {\n    file "/tmp/fault"\n}\n${trackingGroup().replace("track_script {", "track_file {\n        fault\n    }\n    track_script {")}`,
+    ),
   needsNativeIpv6Keyword: (tree) => !keepalivedAccepts(tree, renderVrrpInstance("2001:db8::3/128 dev eth0")),
   advertisesLinkLocalAddress: (tree) => !keepalivedAccepts(tree, renderVrrpInstance("2001:db8::3/128 dev eth0")),
   hasDebianUnit: (tree) => !tree.read("/usr/lib/systemd/system/keepalived.service").includes("KillMode="),

@@ -165,8 +165,9 @@ function* checkVrrpPriorities({ loadBalancers }: Plan): Iterable<Problem> {
  * priority. In keepalived.conf(5), a positive weight applies while the script succeeds, and a negative weight while it
  * fails.
  */
-function* checkTrackScriptWeights({ scripts }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
-  const sticky = scripts.reduce((sum, { weight }) => sum + Math.max(0, weight), 0);
+function* checkTrackScriptWeights({ scripts, files }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
+  const tracked = [...scripts, ...files];
+  const sticky = tracked.reduce((sum, { weight }) => sum + Math.max(0, weight), 0);
   if (lowest + sticky <= highest) {
     yield internalPlanError(
       KEEPALIVED_PROBLEM_LABEL,
@@ -174,8 +175,7 @@ function* checkTrackScriptWeights({ scripts }: SyncGroup, lowest: number, highes
       CHECKED_SOURCE_FILE,
     );
   }
-  // The `draining` track script lowers the priority only of VRRP backups.
-  for (const { name, weight } of scripts.filter((each) => each.weight < 0 && each.name !== "draining")) {
+  for (const { name, weight } of tracked.filter((each) => each.weight < 0 && each.name !== "draining-standby")) {
     if (highest + sticky + weight < lowest) continue;
     const cause = `a master with priority ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (weight ${weight})`;
     yield internalPlanError(KEEPALIVED_PROBLEM_LABEL, `${cause}: a backup has priority ${lowest}`, CHECKED_SOURCE_FILE);

@@ -64,6 +64,7 @@ load_balancer_before_host_release() {
     acme_stop_units
     ! uses_original_config || own_config_keep_current_files
     keepalived_hand_over_vips
+    keepalived_remove_checker
     if [ -e "$ADDRESSES" ]; then cp "$ADDRESSES" "$ORIGINAL/ours"; fi
 }
 

@@ -10,6 +10,8 @@ MAINTENANCE_MTIME_FILE=$RUN/handover   # saved mtime of MAINTENANCE_MARKER, to d
 VIPS_HANDED_OVER=''                         # "yes" once another load balancer has taken over the VIPs
 RELAY_SETTINGS=/etc/ha-cluster/relay
 RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
+CHECKER=ha-cluster-checker.service
+CHECKER_SETTINGS=/etc/ha-cluster/checker
 
 # Moves the VIPs away before the active load balancer is changed. Lowering the priority through a tracked script moves
 # them without downtime, whereas the FAULT state would leave a gap. Open connections continue; see drain.sh.
@@ -80,7 +82,24 @@ $(recent_logs ha-cluster-relay)"
     log "relay: up"
 }
 
+# Starts, restarts or removes the resident checker (see checker.pl). It reads its settings only when it starts, so it
+# never looks for an address or a backend that the push has yet to set up.
+keepalived_configure_checker() {
+    if is_managed_file $CHECKER_SETTINGS && file_changed $CHECKER_SETTINGS /etc/ha-cluster/networks; then
+        systemctl try-restart $CHECKER
+    fi
+    update_running_unit $CHECKER
+}
+
+keepalived_remove_checker() {
+    systemctl stop $CHECKER 2>/dev/null || :
+    rm -f /etc/systemd/system/*.target.wants/$CHECKER
+}
+
 keepalived_apply_config() {
+    keepalived_configure_checker
+    # Older releases left this file empty, but keepalived now reads it. The lock is that of notify.sh.
+    flock "$RUN/notify.lock" sh -c "[ ! -e $RUN/master ] || [ -s $RUN/master ] || echo 1 >$RUN/master"
     if ! is_managed_file $KEEPALIVED_CONFIG; then
         systemctl -q disable --now keepalived
         rm -f "$RUN"/group-*

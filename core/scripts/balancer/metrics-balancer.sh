@@ -1,15 +1,21 @@
 #!/bin/sh
-# Exports a load balancer's VIPs and certificates as metrics. Sourced by write-metrics.sh.
+# Exports a load balancer's VIPs, gateways and certificates as metrics. Sourced by write-metrics.sh.
 set -eu
 
 . "$HERE/vips.sh"
 
 print_balancer_health_metrics() {
-    local interface address
+    local interface address family reachable
     while read -r interface address; do
         print_metric vip_held "$(! has_vip "$interface" "$address" || echo 1)" "vip=\"${address%/*}\""
     done <"$VIPS"
     print_metric failover_timestamp_seconds "$(stat -c %Y "$METRICS/failover" 2>/dev/null)" # see notify.sh
+    # checker.pl writes these files. The first is missing while it is not running, and the others are then outdated.
+    [ -e /run/ha-cluster/checks ] || return 0
+    for family in ipv4 ipv6; do
+        reachable=$(cat /run/ha-cluster/gateway-$family 2>/dev/null) || continue
+        print_metric gateway_reachable "$reachable" "family=\"$family\""
+    done
 }
 
 print_balancer_slow_metrics() {

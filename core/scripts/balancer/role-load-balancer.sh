@@ -77,6 +77,7 @@ validate_haproxy() {
 
 validate_keepalived() {
     validate_has_staged_file /etc/keepalived/keepalived.conf || return 0
+    install -d -m 0755 "$RUN" # from 2.2.8, keepalived rejects a tracked file whose directory is missing
     if original_daemon_supports KEEPALIVED_TEST; then
         validate_without_warnings keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
@@ -156,6 +157,7 @@ load_balancer_unapplied_files() {
     ! is_managed_file "$HAPROXY_CONFIG" || is_haproxy_up_to_date || echo "$HAPROXY_CONFIG"
     ! is_managed_file "$KEEPALIVED_CONFIG" || is_keepalived_up_to_date || echo "$KEEPALIVED_CONFIG"
     ! is_managed_file "$RELAY_UNIT" || is_relay_working || echo "$RELAY_SETTINGS"
+    ! is_managed_file "$CHECKER_SETTINGS" || is_unit_running_and_enabled "$CHECKER" || echo "$CHECKER_SETTINGS"
     ! has_stray_vips || echo "$VIPS"
 }
 

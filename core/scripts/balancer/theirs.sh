@@ -21,6 +21,7 @@ take_over_daemons() {
     wait_for 15 haproxy_is_listening || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
     rm -f "$RUN"/group-*
+    keepalived_configure_checker
     systemctl -q enable keepalived
     systemctl reset-failed keepalived 2>/dev/null || :
     systemctl restart keepalived || fail "keepalived failed to start:
@@ -59,6 +60,7 @@ lower_vrrp_priorities() {
 
 roll_back_takeover() {
     keepalived_hand_over_vips
+    keepalived_remove_checker
     apply_network_config
     rm -f "$HOST_MANAGED_MARKER" "$RUN/master" "$RUN"/group-*
     restore_original_balancer_units

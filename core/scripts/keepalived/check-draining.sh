@@ -1,4 +1,4 @@
 #!/bin/sh
-# A keepalived vrrp_script. Exits with 1 while this server is draining after a handover, so that another load balancer
-# is preferred. Relayed connections would break if the VIPs returned here (see drain.sh).
+# Exits with 1 while this server is draining after a handover. The keepalived.conf of release 0.2.0 runs it as a
+# vrrp_script until an upgrade has replaced that file.
 [ ! -e /run/ha-cluster/draining ] || [ -e /run/ha-cluster/master ]

@@ -1,9 +1,9 @@
 #!/bin/sh
-# A keepalived vrrp_script. Exits with 0 if the local HAProxy responds within a second.
+# Exits with 0 if the local HAProxy responds within a second. A drill runs it, and so does a keepalived that is too old
+# for checker.pl.
 #
 # Connecting is not enough, because the kernel accepts connections even if HAProxy is stopped (SIGSTOP) or hung.
-# Backends are deliberately not checked. All load balancers share them, so moving the VIPs after a backend failure would
-# only break connections (openshift/machine-config-operator PR 3339).
+# Backends are not checked, because this script cannot tell whether the other load balancers share their failure.
 set -eu
 query_haproxy() { exec "${0%/*}/ask.sh" unix /run/haproxy/admin.sock 'show info' 1 2>/dev/null; }
 code=0

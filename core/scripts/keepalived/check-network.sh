@@ -1,5 +1,6 @@
 #!/bin/sh
-# A keepalived vrrp_script. Exits with 1 while one of this server's networks is broken. VRRP alone misses two cases:
+# A vrrp_script for a keepalived that is too old for checker.pl. Exits with 1 while one of this server's networks is
+# broken. VRRP alone misses two cases:
 # - A sync group does not move while its adverts arrive on any network, for example if only IPv6 fails.
 # - A partitioned master keeps its priority, and would reclaim the VIPs when the partition heals.
 #

@@ -14,6 +14,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/haproxy.sh"
 
 DRAINING_MARKER=$RUN/draining # exists once the drain has been announced to the other load balancers
+STANDBY_MARKER=$RUN/draining-standby # lowers the VRRP priority, because relayed connections break if the VIPs return
+FAILOVER_MARKER=$RUN/failed-over # created by checker.pl when the VIPs move between the others without a handover
 SETTINGS=/etc/ha-cluster/relay
 PEERS=/etc/ha-cluster/relay-peers # the other load balancers, as lines "INTERNAL_IP MAC LINK_LOCAL_IP"
 MAX_DRAIN_SECONDS=600             # matches hard-stop-after in haproxy.cfg
@@ -22,22 +24,30 @@ NEIGHBOR_UPDATE_SECONDS=3         # how long neighbors may take to learn a VIP's
 run_drain() {
     local started vips_left_at
     mkdir -p "$RUN"
+    rm -f "$FAILOVER_MARKER"
     # shellcheck disable=SC2046 # one word per peer
     "$HERE/announce-drain.pl" "$(setting $SETTINGS INTERNAL)" "$(setting $SETTINGS DRAIN_PORT)" $(cut -d ' ' -f 1 $PEERS) &
     ANNOUNCER_PID=$!
-    trap 'rm -f $DRAINING_MARKER; kill $ANNOUNCER_PID' EXIT
+    trap 'rm -f $DRAINING_MARKER $STANDBY_MARKER; kill $ANNOUNCER_PID' EXIT
     trap 'exit 0' INT TERM
     sleep 0.5 # long enough to announce the drain to the other load balancers two or three times
     kill -0 $ANNOUNCER_PID # if announce-drain.pl has exited, it has already logged the cause
     : >$DRAINING_MARKER
     started=$(uptime_centiseconds) vips_left_at=
     while [ $(($(uptime_centiseconds) - started)) -lt $((MAX_DRAIN_SECONDS * 100)) ]; do
+        # During a drain, no load balancer resets an unknown connection, so the failed master's clients would hang.
+        if [ -e "$FAILOVER_MARKER" ]; then
+            log "ending the drain, because the active load balancer has failed"
+            return 0
+        fi
         if holds_any_vip; then
+            rm -f "$STANDBY_MARKER"
             [ -z "$vips_left_at" ] || reset_stranded_connections
             vips_left_at=
             # This server holds the VIPs, so the drain ends unless a VIP handover is still requested.
             [ -e "$RUN/maintenance" ] || return 0
         else
+            [ -s "$STANDBY_MARKER" ] || echo 1 >"$STANDBY_MARKER"
             [ -n "$vips_left_at" ] || end_keep_alive_unless_pushing
             : "${vips_left_at:=$(uptime_centiseconds)}"
             if [ $(($(uptime_centiseconds) - vips_left_at)) -ge $((NEIGHBOR_UPDATE_SECONDS * 100)) ] && has_no_client_connections; then return 0; fi

@@ -1,7 +1,8 @@
 #!/bin/sh
 # The notify script of keepalived's sync group: notify.sh GROUP|INSTANCE NAME STATE PRIORITY.
 #
-# Records the VRRP state in /run/ha-cluster/group-NAME, and maintains /run/ha-cluster/master (see check-master.sh).
+# Records the VRRP state in /run/ha-cluster/group-NAME, and maintains /run/ha-cluster/master, which raises the
+# VRRP priority so that the VIPs do not fail back.
 #
 # keepalived runs notify scripts concurrently, so they get the lock in any order. Before 2.0 they even start in any
 # order. When two backups take over within milliseconds, one yields at once, and its outdated MASTER state must not be
@@ -63,7 +64,7 @@ if [ "$kind" = GROUP ]; then
     ! is_notification_superseded || exit_as_outdated
     echo "$started $$" >"$last_notify_file"
     case $state in
-    MASTER) : >"$RUN/master" ;;
+    MASTER) echo 1 >"$RUN/master" && rm -f "$RUN/draining-standby" ;;
     *) rm -f "$RUN/master" ;;
     esac
     echo "$state" >"$group.new"

@@ -1,6 +1,8 @@
 import type { Role } from "../../../core/plan/servers";
 import { ACME_SHARE_SERVICE, ACME_TIMER } from "../../../core/render/acme";
 import { DATABASE_PASSWORD_FILE } from "../../../core/render/app/environment";
+import { CHECKER_SERVICE } from "../../../core/render/checker";
+import { TICKLE_SERVICE } from "../../../core/render/tickle";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
@@ -55,7 +57,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
       configLoadedAtStartOf: "unit",
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${RELAY_UNIT}`,
     },
-    ...[ACME_TIMER, ACME_SHARE_SERVICE].map((unit): Daemon => ({
+    ...[CHECKER_SERVICE, ACME_TIMER, ACME_SHARE_SERVICE].map((unit): Daemon => ({
       unit,
       runMode: "always",
       configPaths: NO_CONFIG_FILES_PATTERN,
@@ -85,6 +87,13 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${APP_RELEASE_SOCKET_UNIT}`,
     },
     HAPROXY_AGENT_DAEMON,
+    {
+      unit: TICKLE_SERVICE,
+      runMode: "always",
+      configPaths: NO_CONFIG_FILES_PATTERN,
+      configLoadedAtStartOf: "unit",
+      requiresFile: `${SYSTEMD_UNIT_FOLDER}/${TICKLE_SERVICE}`,
+    },
     {
       unit: PROXY_UNIT,
       runMode: "always",

@@ -3,8 +3,8 @@ import type { Machine } from "./machine";
 
 /** Prints the VRRP state changes and systemd unit failures of the last two minutes. */
 const RECENT_EVENTS_SCRIPT = `journalctl -q -o short-precise --no-hostname --since -2min |
-grep -E 'Entering|VRRP_Script.*(failed|succeeded|timed)|Failed (to start|with result)|Dependency failed' |
-grep -vE '\\((EXTERN6|INTERN)\\)|run-u' | cut -c 8-19,23-130 | tail -n 12`;
+grep -E 'Entering|checker.pl|VRRP_Script.*(failed|succeeded|timed)|Failed (to start|with result)|Dependency failed' |
+grep -vE '\\((EXTERN6|INTERN)\\)|run-u' | cut -c 8-19,23-130 | tail -n 20`;
 
 /**
  * Appends the machines' recent logs to the error of a failed test. The machines are deleted before anyone reads the

@@ -123,8 +123,13 @@ export async function ensureInitialMaster(
   console.log(`${first.name} lost the VIPs while the other load balancers started:\n${await readKeepalivedLog(first)}`);
   for (const each of others) await each.output("touch /run/ha-cluster/maintenance");
   await untilMaster(first, all);
-  const isSticky = () => first.output("journalctl -q -o cat -u keepalived | grep -F 'VRRP_Script(master)' | tail -n 1");
-  await until(`${first.name} to become the sticky master`, isSticky, (logLine) => logLine.endsWith("succeeded"));
+  const readPriority = () =>
+    first.output("journalctl -q -o cat -u keepalived | grep -F 'effective priority' | tail -n 1");
+  await until(
+    `${first.name} to become the sticky master`,
+    readPriority,
+    (line) => Number(line.split(" ").at(-1)) > 128,
+  );
   for (const each of others) await each.output("rm /run/ha-cluster/maintenance");
   for (const each of others) await untilDrained(each);
 }

@@ -3,8 +3,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../../clients/poll";
 import { SlowAppServer } from "../harness/app";
+import { untilCheckFails } from "../harness/balancerTrio";
 import { type EchoStream, startEchoStream } from "../harness/handovers";
 import {
   ExternalClient,
@@ -23,7 +25,7 @@ const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
 const BALANCER_ADDRESSES = ["203.0.113.43", "2001:db8:40:b::1"];
 const OPERATOR = ["203.0.113.58", "2001:db8:40::90"];
 const INTERNAL_SERVER = "198.51.100.240";
-/** A source without SSH access. It is also the gateway that check-network.sh pings to detect a partition. */
+/** A source without SSH access. It is also the gateway that the checker pings. */
 const UNAUTHORIZED_SOURCE = "203.0.113.62";
 
 /** Returns the start of the SSH banner, or an empty string if none arrives. */
@@ -116,7 +118,8 @@ describe("an active load balancer with a full conntrack table", () => {
   });
 
   test("keeps the VIPs", async () => {
-    for (let round = 0; round < 4; round++) assertDone(await lb1.run("/opt/ha-cluster/check-network.sh"));
+    await untilCheckFails(lb1, "backend:web");
+    await sleep(3000);
     assert.deepEqual(
       [await listHeldVips(lb1, RENDERED_VIPS), await listHeldVips(lb2, RENDERED_VIPS)],
       [RENDERED_VIPS, []],

@@ -146,7 +146,7 @@ class PostgreSQL(Database):
     def connect(self, **told):
         import psycopg2
 
-        return psycopg2.connect(**told, tcp_user_timeout=4000, keepalives_idle=4)
+        return psycopg2.connect(**told)
 
 
 class Galera(Database):
@@ -154,7 +154,7 @@ class Galera(Database):
         import pymysql
 
         trusted = os.environ.get("DATABASE_CA_FILE")
-        return pymysql.connect(**told, read_timeout=30, ssl=trusted and {"ca": trusted})
+        return pymysql.connect(**told, ssl=trusted and {"ca": trusted})
 
     def members(self):
         self.ask("SET SESSION wsrep_sync_wait = 1")

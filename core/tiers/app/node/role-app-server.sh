@@ -32,6 +32,7 @@ done
 APP_UNIT=/etc/systemd/system/app.service
 RELEASE_SOCKET=/etc/systemd/system/app-release.socket
 APP_AGENT_UNIT=/etc/systemd/system/app-agent.service
+TICKLE_UNIT=/etc/systemd/system/ha-cluster-tickle.service
 APP_ENV_DROP_IN=/etc/systemd/system/app.service.d/environment.conf # loads `environment` and `secrets`
 APP_PACKAGES_FILE=/etc/ha-cluster/app-packages # the Debian packages that the group's keys require, one per line
 RESTART_REFUSAL=$RUN/restart-refusal # why the next push must not restart the application; see program/protectAppGroups.ts
@@ -113,6 +114,7 @@ app_server_apply_config() {
     apply_network_config
     update_running_unit app-release.socket
     update_running_unit app-assets.timer
+    update_running_unit ha-cluster-tickle.service
     update_running_unit app-agent.service
     ! is_managed_file $APP_AGENT_UNIT || wait_for 60 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
 $(recent_logs app-agent)"
@@ -195,7 +197,7 @@ app_server_unapplied_files() {
     ! is_managed_file "$RELEASE_SOCKET" || is_unit_running_and_enabled app-release.socket || echo "$RELEASE_SOCKET"
     shared_unapplied_files
     jobs_list_stopped_timers
-    for path in "$APP_AGENT_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
+    for path in "$APP_AGENT_UNIT" "$TICKLE_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
         if [ -e "$path" ] && ! is_unit_running_and_enabled "${path##*/}"; then echo "$path"; fi
     done
 }

@@ -84,7 +84,7 @@ describe("the change summary", () => {
     );
     assert.deepEqual(lines.slice(0, 2), [
       "dc1  app-dc1-1: app.env changed; the application restarts",
-      "     lb-dc1: listeners, probes, relay.nft and 3 more changed; if active, it hands over the VIPs and drains first; updated in two steps (transitional configuration: the database also at 198.51.100.1:3306, INTERN as before)",
+      "     lb-dc1: checker, listeners, probes and 4 more changed; if active, it hands over the VIPs and drains first; updated in two steps (transitional configuration: the database also at 198.51.100.1:3306, INTERN as before)",
     ]);
     assert.equal(lines.length, 7);
     assert.equal(

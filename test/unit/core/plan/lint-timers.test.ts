@@ -4,13 +4,16 @@ import { checkTimers } from "../../../../core/plan/lint/timers";
 import { createPlan } from "../../../../core/plan/plan";
 import type { HaproxyTimers } from "../../../../core/plan/timers";
 import type { TrackScript } from "../../../../core/plan/vrrp";
-import { dualStack, fullFeaturedStack, ipv4Only, specOf } from "../../../support/specs";
+import { dualStack, fullFeaturedStack, ipv4Only, specOf, stackOnExistingHosts } from "../../../support/specs";
 import { findBackend, findLoadBalancer, testPlanMutation, findFrontend, findTrackScript } from "./planMutations";
 
-function testHaproxyTimers(title: string, changes: Partial<HaproxyTimers>, cause: RegExp): void {
+/** Only a keepalived without the resident checker has the track script `haproxy`. */
+const OLD_HOSTS = stackOnExistingHosts("ubuntu-20.04");
+
+function testHaproxyTimers(title: string, changes: Partial<HaproxyTimers>, cause: RegExp, raw = dualStack()): void {
   testPlanMutation(
     title,
-    dualStack(),
+    raw,
     (plan) => Object.assign(findLoadBalancer(plan, "lb-dc2").haproxy.timers, changes),
     "(timers)",
     cause,
@@ -29,7 +32,7 @@ function testTrackScriptTimers(title: string, name: string, changes: Partial<Tra
 
 describe("timers", () => {
   test("the default timers satisfy all rules", () => {
-    for (const raw of [dualStack(), ipv4Only(), fullFeaturedStack()]) {
+    for (const raw of [dualStack(), ipv4Only(), fullFeaturedStack(), OLD_HOSTS]) {
       assert.deepEqual([...checkTimers(createPlan(specOf(raw)))], []);
     }
   });
@@ -48,7 +51,7 @@ describe("timers", () => {
   );
   testPlanMutation(
     "detects timers that would count a reload as a failure",
-    dualStack(),
+    OLD_HOSTS,
     (plan) => {
       // Speed up the server checks, so that only this rule is violated.
       Object.assign(findTrackScript(plan, "lb-dc2", "haproxy"), { fall: 1 });
@@ -61,6 +64,7 @@ describe("timers", () => {
     "detects server checks that are slower than a load balancer failover",
     { inter: 1.5 },
     /“a backend server is marked down before a load balancer fails over”/,
+    OLD_HOSTS,
   );
   testHaproxyTimers(
     "detects a check timeout that exceeds the time to mark a server down",
@@ -72,7 +76,6 @@ describe("timers", () => {
     dualStack(),
     (plan) => {
       Object.assign(findLoadBalancer(plan, "lb-dc2").haproxy.timers, { fall: 4, check: 1.6 });
-      Object.assign(findTrackScript(plan, "lb-dc2", "haproxy"), { fall: 4 });
     },
     "(timers)",
     /“a hanging server is marked down within the detection limit”/,

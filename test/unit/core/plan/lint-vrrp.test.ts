@@ -1,6 +1,6 @@
 import { describe } from "node:test";
 import { dualStack, fullFeaturedStack } from "../../../support/specs";
-import { findLoadBalancer, testPlanMutation, removeFirst, findVrrpInstance, findTrackScript } from "./planMutations";
+import { findLoadBalancer, testPlanMutation, removeFirst, findVrrpInstance, findTrackFile } from "./planMutations";
 
 const V6 = "2001:db8:45:67bb::1";
 
@@ -275,16 +275,16 @@ describe("VRRP priorities", () => {
   testPlanMutation(
     "detects weights that let a backup preempt a healthy master",
     dualStack(),
-    (plan) => (findTrackScript(plan, "lb-dc1", "master").weight = 10),
+    (plan) => (findTrackFile(plan, "lb-dc1", "master").weight = 10),
     "(keepalived)",
     /a master with priority 100 \+ 10 loses the VIPs/,
   );
   testPlanMutation(
     "detects weights that let a failing master keep the VIPs",
     dualStack(),
-    (plan) => (findTrackScript(plan, "lb-dc1", "haproxy").weight = -40),
+    (plan) => (findTrackFile(plan, "lb-dc1", "degraded").weight = -40),
     "(keepalived)",
-    /keeps the VIPs although its check haproxy fails/,
+    /keeps the VIPs although its check degraded fails/,
   );
   testPlanMutation(
     "detects priorities outside keepalived's range",

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { getPlannedVrrpSettings } from "../../../../core/diff/adverts";
 import { warnSlowFailover } from "../../../../core/plan/lint/timers";
 import { createPlan } from "../../../../core/plan/plan";
+import { renderCheckerFiles } from "../../../../core/render/checker";
 import { fc } from "../../../support/randomCases";
 import { stackOnExistingHosts, specOf } from "../../../support/specs";
 import { OS_RELEASES } from "../../../../core/config/hosts";
@@ -43,4 +44,21 @@ test("releases with a gap in the handover cause a warning", () => {
   const [warning] = warnings("ubuntu-16.04");
   assert.equal(warning!.path, "machines.loadBalancers.dc3.release");
   assert.match(warning!.cause, /keepalived 1\.2\.19, .* up to 3\.0 s$/);
+});
+
+test("a cluster runs the resident checker only if every keepalived can track a file", () => {
+  const listChecks = (releases: string[]) => {
+    const raw = stackOnExistingHosts();
+    const hosts = Object.values((raw["machines"] as { loadBalancers: Record<string, object> }).loadBalancers);
+    hosts.forEach((host, index) => Object.assign(host, { release: releases[index] ?? releases[0] }));
+    const plan = createPlan(specOf(raw));
+    return plan.loadBalancers.map((node) => ({
+      scripts: node.syncGroup.scripts.map(({ name }) => name).join(),
+      hasChecker: renderCheckerFiles(plan, node).length > 0,
+    }));
+  };
+  for (const checks of listChecks(["debian-13", "debian-11"]))
+    assert.deepEqual(checks, { scripts: "maintenance", hasChecker: true });
+  for (const checks of listChecks(["debian-13", "ubuntu-20.04"]))
+    assert.deepEqual(checks, { scripts: "haproxy,network,maintenance,master", hasChecker: false });
 });

@@ -6,7 +6,7 @@ import type { Spec } from "../../../../core/config/spec";
 import { checkPlan } from "../../../../core/plan/lint/check";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../core/plan/plan";
 import type { Backend, Frontend } from "../../../../core/plan/haproxy";
-import type { TrackScript, VrrpInstance } from "../../../../core/plan/vrrp";
+import type { TrackFile, TrackScript, VrrpInstance } from "../../../../core/plan/vrrp";
 import { specOf, type RawStack } from "../../../support/specs";
 
 /** A time at which all test certificates are valid. */
@@ -57,6 +57,10 @@ export function findVrrpInstance(planned: Plan, id: string, name: VrrpInstance["
 
 export function findTrackScript(planned: Plan, id: string, name: string): TrackScript {
   return findByKey(findLoadBalancer(planned, id).syncGroup.scripts, "name", name);
+}
+
+export function findTrackFile(planned: Plan, id: string, name: string): TrackFile {
+  return findLoadBalancer(planned, id).syncGroup.files.find((each) => each.name === name)!;
 }
 
 export function findFrontend(planned: Plan, id: string, name: string): Frontend {
