@@ -9,7 +9,7 @@ import { openLabDrillSetup } from "../harness/labSetting";
 import { StackFile } from "../harness/stackFile";
 import { faultByName, faults } from "../operations/faults";
 import { conductDrill } from "../operations/drill/runTrial";
-import { computeDrillMetrics } from "../operations/drill/figures";
+import { computeDrillMetrics, measureRecoveryMs } from "../operations/drill/figures";
 import { checkFailoverGuarantees, computeVrrpFailoverLimitMs } from "../operations/drill/guarantees";
 import { Stack } from "../clients/pulumi/stack";
 import { formatFailoverTable, type FaultRunResult } from "./failoverTable";
@@ -23,7 +23,7 @@ Exits with 1 if a run misses a time limit or another guarantee in docs/drills.md
   --advert LIST      values of vrrp.advertInterval to test (default: the stack's). The stack is restored afterwards
   --fault LIST       run only these faults. The fault "nothing" shows whether VIPs move on their own
   --of TIER          the target of the writer faults: database (default), storage or a store
-  --hold SECONDS     duration of each fault (default: 10)
+  --hold SECONDS     least duration of each fault (default: 10)
   --rate N           new connections per second to each address (default: 10)
   --records DIR      also save the raw observations of each run to DIR, as JSON`;
 
@@ -99,7 +99,13 @@ async function benchmarkFaults(
         const result = await conductDrill({ ...setup, tier, hold, perSecond: rate }, fault);
         const { record, finalHealth } = result;
         const metrics = computeDrillMetrics(record);
-        measured.push({ fault: name, figures: metrics, lag: record.maxSendDelayMs, problems: finalHealth.problems });
+        measured.push({
+          fault: name,
+          figures: metrics,
+          lag: record.maxSendDelayMs,
+          problems: finalHealth.problems,
+          ...(fault.recovery && { servedAfter: measureRecoveryMs(record) }),
+        });
         for (const { text, isMet } of checkFailoverGuarantees(result, metrics, setup.advertInterval, 1000 / rate))
           if (!isMet) missed.push(`FAILED  ${name}, run ${run}: ${text}`);
         console.error(

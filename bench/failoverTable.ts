@@ -4,6 +4,8 @@ import type { DrillMetrics } from "../operations/drill/figures";
 export interface FaultRunResult {
   fault: string;
   figures: DrillMetrics;
+  /** For a fault with a recovery target: the milliseconds until another load balancer served every request. */
+  servedAfter?: number;
   /** The longest delay of the traffic generator behind its schedule, in milliseconds. */
   lag: number;
   /** The health problems that remained after the run. */
@@ -23,6 +25,7 @@ const FAILOVER_TABLE_COLUMNS: [name: string, of: (run: FaultRunResult) => number
   ["two masters", ({ figures }) => figures.splitBrainMs],
   ["IPv4/IPv6 split", ({ figures }) => figures.familiesSplitMs],
   ["moves", ({ figures }) => figures.vipMoves],
+  ["served again", ({ servedAfter }) => servedAfter],
   ["recovery", ({ figures }) => figures.heal],
   ["client lag", ({ lag }) => lag],
 ];

@@ -61,7 +61,7 @@ export const subcommand: Subcommand<DrillOptions> = {
       .option("--out <folder>", "where to write the timeline and the report", ".")
       .option(
         "--hold <seconds>",
-        "how long the fault lasts; extended to outlast a writer failover",
+        "how long the fault lasts; extended to outlast the failover",
         createMinimumNumberParser(1),
         10,
       )
@@ -127,7 +127,7 @@ async function runDrill(context: DrillContext, options: DrillOptions): Promise<n
   const clusterState = await awaitUnlessInterrupted(prepareFaultContext({ fleet, vips, tier }));
   const affectedServers = fault.listAffectedServers(clusterState);
   console.log(`Stack ${stackName} is healthy; ${clusterState.activeBalancer} is active.
-For ${faultDurationSeconds({ hold, tier })} s, ${fault.description}.
+For ${faultDurationSeconds({ hold, tier }, fault)} s, ${fault.description}.
 This affects ${affectedServers.join(", ")}. The fault is undone afterwards, even after Ctrl-C.`);
   const impact = tier?.client === undefined ? "lose their connections to" : "wait for the";
   if (tier)
@@ -147,6 +147,7 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
       ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruptSignal },
       targets: listDrillTargets(plan, folder),
       pings: [plan.external.ipv4.gateway, plan.internal.vip],
+      hasCheckers: plan.loadBalancers[0]!.syncGroup.files.length > 0,
       log: (text) => console.log(text),
       ...(cloud === undefined ? {} : { cloud }),
       ...chooseTestClientLauncher(options.from, lab),

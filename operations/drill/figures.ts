@@ -114,6 +114,23 @@ function computeIpFamilyMetrics(record: DrillRecord, ipFamily: "ipv4" | "ipv6"):
   };
 }
 
+/**
+ * Returns the time from the start of the fault until no more requests failed, and the VIPs had one holder other than
+ * the faulty load balancer. Only the duration of the fault is considered.
+ */
+export function measureRecoveryMs(record: DrillRecord): number {
+  const { startedAt, healed, attempts, active, balancerSamples } = record;
+  // Reverting a partition takes a moment, in which the sides meet again.
+  const end = healed - 1000;
+  const failures = attempts.filter(({ ok, at }) => !ok && at < end).map(({ at }) => at);
+  const unmoved = mergeBalancerStatePeriods(record, startedAt, end).filter(({ samples }) => {
+    const holders = balancerSamples.filter((_, lane) => samples[lane]?.heldVips.length);
+    return holders.length !== 1 || holders[0]!.machine === active;
+  });
+  const last = [...failures, ...unmoved.map(({ to }) => to)].reduce((latest, at) => Math.max(latest, at), startedAt);
+  return Math.round(last - startedAt);
+}
+
 /** Returns the last time that a request failed or VRRP was unhealthy, or -Infinity if neither happened. */
 function findLastFailureTime(record: DrillRecord): number {
   const failures = [...record.attempts, ...record.pings, ...(record.writes?.attempts ?? [])]

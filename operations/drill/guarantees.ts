@@ -1,5 +1,5 @@
 import { basePriority } from "../../core/plan/vrrp";
-import type { DrillMetrics } from "./figures";
+import { type DrillMetrics, measureRecoveryMs } from "./figures";
 import type { DrillResult } from "./runTrial";
 import { getWriteIntervalMs } from "./writes";
 
@@ -16,6 +16,8 @@ export const NO_FAILED_REQUESTS_TEXT = "No request fails";
 const IP_FAMILY_SPLIT_TOLERANCE_MS = 500;
 /** How long recovery may take after a fault is reverted. Allows for a powered-off server to boot. */
 const RECOVERY_LIMIT_MS = 60_000;
+/** The VRRP interval in seconds that the faults' recovery targets assume. */
+const TARGET_ADVERT_INTERVAL = 0.3;
 
 /**
  * Returns the takeover time of the lowest-priority VRRP backup in milliseconds: 3 × advertisement interval + skew (RFC
@@ -64,6 +66,18 @@ export function checkFailoverGuarantees(
       isMet: longest <= limit * 1.1 + 2 * interval + record.maxSendDelayMs,
       speed: true,
     });
+  }
+  const { recovery } = record.fault;
+  if (recovery) {
+    // A standby waits for its VRRP timer after the checker has lowered the master's priority.
+    const slowerVrrp = computeVrrpFailoverLimitMs(advertInterval) - computeVrrpFailoverLimitMs(TARGET_ADVERT_INTERVAL);
+    const limit = recovery.seconds * 1000 + Math.max(0, slowerVrrp);
+    guarantees.unshift({
+      text: `One load balancer serves every request again within ${(limit / 1000).toFixed(1)} s`,
+      isMet: measureRecoveryMs(record) <= limit + record.maxSendDelayMs,
+      speed: true,
+    });
+    if (recovery.movesOnce) guarantees.unshift({ text: "The VIPs move exactly once", isMet: figures.vipMoves === 1 });
   }
   if (record.writes && figures.writes) {
     const { seconds, keepsAcknowledgedWrites } = record.writes.guarantee;

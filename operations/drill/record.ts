@@ -4,7 +4,7 @@ import type { Fault, FaultTimes } from "../faults/fault";
 
 /** All observations of one drill as plain data, sufficient to evaluate it. Times are milliseconds since the epoch. */
 export interface DrillRecord extends FaultTimes {
-  fault: Pick<Fault, "name" | "description" | "kind">;
+  fault: Pick<Fault, "name" | "description" | "kind" | "recovery">;
   /** The load balancer that was active before the fault. */
   active: string;
   /** The servers affected by the fault. */

@@ -31,6 +31,8 @@ export interface DrillSetup {
   tier?: DataServiceUnderTest;
   /** The duration of the fault in seconds. See {@link faultDurationSeconds}. */
   hold?: number;
+  /** False if keepalived is too old for the resident checker. The faults' recovery targets then do not apply. */
+  hasCheckers?: boolean;
   /** Receives progress messages. */
   log?: (text: string) => void;
   /** Ends the drill early. The fault is still reverted. */
@@ -59,10 +61,15 @@ const OBSERVE_AFTER_RECOVERY_SECONDS = 5;
 
 /**
  * Returns the duration of the fault (default 10 s). A fault on a database or data store primary outlasts the guaranteed
- * failover time, because a primary that returned sooner would not test the failover.
+ * failover time, because a primary that returned sooner would not test the failover. So does a fault with a recovery
+ * target.
  */
-export function faultDurationSeconds({ hold = 10, tier }: Pick<DrillSetup, "hold" | "tier">): number {
-  return tier ? Math.max(hold, Math.ceil(tier.guarantee.seconds) + 4) : hold;
+export function faultDurationSeconds(
+  { hold = 10, tier }: Pick<DrillSetup, "hold" | "tier">,
+  { recovery }: Pick<Fault, "recovery"> = {},
+): number {
+  const guaranteed = tier?.guarantee ?? recovery;
+  return guaranteed ? Math.max(hold, Math.ceil(guaranteed.seconds) + 4) : hold;
 }
 
 /** Finds the active load balancer and the writer. @throws {@link UnhealthyClusterError} if the cluster is unhealthy */
@@ -80,7 +87,7 @@ export async function prepareFaultContext({
 /** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
 export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<DrillResult> {
   const { fleet, vips, targets, tier, log = () => undefined } = setup;
-  const hold = faultDurationSeconds(setup);
+  const hold = faultDurationSeconds(setup, fault);
   const context = await prepareFaultContext(setup);
   const { activeBalancer: active } = context;
   const affected = fault.listAffectedServers(context);
@@ -107,10 +114,10 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
     const finalHealth = await waitForRecovery(setup, watch, active, seconds);
     const attempts = await traffic.stop();
     const probeResults = await watch.stop();
-    const { name, description, kind } = fault;
+    const { name, description, kind, recovery } = fault;
     const ended = Date.now();
     const record = {
-      fault: { name, description, kind },
+      fault: { name, description, kind, ...(recovery && setup.hasCheckers !== false && { recovery }) },
       active,
       affectedServers: affected,
       vips,

@@ -22,6 +22,13 @@ export interface WriterServer {
   units: string[];
 }
 
+export interface RecoveryTarget {
+  /** Seconds from the start of the fault, with the default VRRP interval. */
+  seconds: number;
+  /** Set if the VIPs must have moved exactly once by then. */
+  movesOnce?: true;
+}
+
 export interface Fault {
   /** The fault's name as passed to `--fault`, in lowercase letters and hyphens. */
   name: string;
@@ -33,6 +40,8 @@ export interface Fault {
    * outage is not guaranteed.
    */
   kind: "planned" | "crash" | "writer" | "other";
+  /** For a fault that the load balancers' checkers detect: how soon every request must succeed again. */
+  recovery?: RecoveryTarget;
   /** Set if the fault needs the cloud API in addition to SSH. */
   needs?: "cloud";
   /** Returns the servers that the fault affects. */

@@ -1,5 +1,5 @@
 import type { Fleet } from "../../clients/ssh/fleet";
-import { datacenterOf, type Fault, listDatacenterServers, listOtherDatacenters } from "./fault";
+import { datacenterOf, type Fault, type FaultContext, listDatacenterServers, listOtherDatacenters } from "./fault";
 import { defineScriptedFault, assignScriptsToServers } from "./onMachines";
 import {
   renderNetworkPartitionScripts,
@@ -7,8 +7,31 @@ import {
   renderPacketFilterScripts,
   renderLinkDownScripts,
   renderInterfaceLookup,
+  renderAddressBlockScripts,
+  renderGatewayLossScripts,
+  renderIpv6RouteLossScripts,
+  renderPacketLossScripts,
+  renderPortBlockScripts,
   type MacAddresses,
 } from "./filters";
+import type { FaultScripts } from "./unit";
+
+/** Defines a fault that leaves the active load balancer running, and must move the VIPs within `seconds`. */
+function definePartialFault(
+  name: string,
+  description: string,
+  seconds: number,
+  renderScripts: (context: FaultContext) => FaultScripts,
+): Fault {
+  return defineScriptedFault({
+    name,
+    description,
+    kind: "other",
+    recovery: { seconds, movesOnce: true },
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    scripts: (context) => assignScriptsToServers([context.activeBalancer], renderScripts(context)),
+  });
+}
 
 /** Faults of network links, firewalls and whole datacenters. */
 export const networkFaults: Fault[] = [
@@ -24,6 +47,7 @@ export const networkFaults: Fault[] = [
     name: "ipv6-broken",
     description: "the active load balancer's external interface drops all IPv6 traffic, while IPv4 keeps working",
     kind: "other",
+    recovery: { seconds: 2.5, movesOnce: true },
     listAffectedServers: ({ activeBalancer: active }) => [active],
     scripts: ({ fleet, activeBalancer: active }) =>
       assignScriptsToServers(
@@ -34,6 +58,39 @@ export const networkFaults: Fault[] = [
         }),
       ),
   }),
+  definePartialFault(
+    "gateway-lost",
+    "the active load balancer can't reach the IPv4 gateway, but reaches its peers",
+    2.5,
+    renderGatewayLossScripts,
+  ),
+  definePartialFault(
+    "ipv6-route-lost",
+    "the active load balancer loses its IPv6 default route",
+    2.5,
+    renderIpv6RouteLossScripts,
+  ),
+  definePartialFault("backends-lost", "the active load balancer reaches no application server", 15, ({ fleet }) =>
+    renderAddressBlockScripts(fleet.listServers("app-server").map((name) => fleet.outputs.servers[name]!.internal)),
+  ),
+  definePartialFault(
+    "ports-blocked",
+    "a firewall on the active load balancer drops new connections to the services",
+    15,
+    ({ fleet, activeBalancer: active }) => renderPortBlockScripts(externalAddress(fleet, active)),
+  ),
+  definePartialFault(
+    "external-lossy",
+    "the active load balancer's external interface loses 30% of its incoming packets",
+    30,
+    ({ fleet, activeBalancer: active }) => renderPacketLossScripts(externalAddress(fleet, active)),
+  ),
+  definePartialFault(
+    "internal-lossy",
+    "the active load balancer's internal interface loses 30% of its incoming packets",
+    30,
+    ({ fleet, activeBalancer: active }) => renderPacketLossScripts(fleet.outputs.servers[active]!.internal),
+  ),
   defineScriptedFault({
     name: "vrrp-filtered",
     description: "a firewall drops only the VRRP traffic to and from the active load balancer",
@@ -67,14 +124,24 @@ export const networkFaults: Fault[] = [
       ...listDatacenterServers(fleet, datacenterOf(fleet, active)),
       ...listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!),
     ],
-    scripts: async ({ fleet, activeBalancer: active }) => {
+    scripts: ({ fleet, activeBalancer: active }) =>
+      separateServers(
+        fleet,
+        listDatacenterServers(fleet, datacenterOf(fleet, active)),
+        listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!),
+      ),
+  }),
+  defineScriptedFault({
+    name: "datacenter-split",
+    description: "the active load balancer's datacenter is partitioned from the others, but not from clients",
+    kind: "other",
+    recovery: { seconds: 30 },
+    listAffectedServers: ({ fleet, activeBalancer: active }) =>
+      listDatacenterServers(fleet, datacenterOf(fleet, active)),
+    scripts: ({ fleet, activeBalancer: active }) => {
       const activeSide = listDatacenterServers(fleet, datacenterOf(fleet, active));
-      const otherSide = listDatacenterServers(fleet, listOtherDatacenters(fleet, active)[0]!);
-      const [macs, otherMacs] = [await queryMacAddresses(fleet, activeSide), await queryMacAddresses(fleet, otherSide)];
-      return new Map([
-        ...assignScriptsToServers(activeSide, renderMacBlockScripts(otherMacs)),
-        ...assignScriptsToServers(otherSide, renderMacBlockScripts(macs)),
-      ]);
+      const otherSide = fleet.listServers().filter((name) => !activeSide.includes(name));
+      return separateServers(fleet, activeSide, otherSide);
     },
   }),
   defineScriptedFault({
@@ -90,6 +157,19 @@ export const networkFaults: Fault[] = [
       ),
   }),
 ];
+
+/** Makes each side drop the frames of the other. */
+async function separateServers(
+  fleet: Fleet,
+  side: readonly string[],
+  otherSide: readonly string[],
+): Promise<Map<string, FaultScripts>> {
+  const [macs, otherMacs] = [await queryMacAddresses(fleet, side), await queryMacAddresses(fleet, otherSide)];
+  return new Map([
+    ...assignScriptsToServers(side, renderMacBlockScripts(otherMacs)),
+    ...assignScriptsToServers(otherSide, renderMacBlockScripts(macs)),
+  ]);
+}
 
 function externalAddress(fleet: Fleet, machine: string): string {
   return fleet.outputs.servers[machine]!.external!.ipv4;

@@ -16,6 +16,7 @@ interface ScriptedFaultDefinition {
   name: string;
   description: string;
   kind: Fault["kind"];
+  recovery?: Fault["recovery"];
   listAffectedServers: (context: FaultContext) => string[];
   /** Returns the shell scripts that inject and revert the fault, for each affected server. */
   scripts: (context: FaultContext) => Promise<Map<string, FaultScripts>> | Map<string, FaultScripts>;

@@ -48,6 +48,7 @@ export const processFaults: Fault[] = [
     name: "haproxy-stopped",
     description: "HAProxy on the active load balancer hangs (SIGSTOP), keeping its sockets open without responding",
     kind: "other",
+    recovery: { seconds: 2.5, movesOnce: true },
     listAffectedServers: ({ activeBalancer: active }) => [active],
     scripts: ({ activeBalancer: active }) =>
       assignScriptsToServers([active], {

@@ -127,3 +127,36 @@ describe("the drill's text output", () => {
     assert.match(formatFailoverTable(runs), /^\| power-off \| 3100 \|.*\| 1000 \/ 2000 \/ 3000 \| 1 \| 3 of 3 \|$/m);
   });
 });
+
+describe("a fault with a recovery target", () => {
+  const listBroken = (seconds: number, changes: Partial<typeof RECORD> = {}, advertInterval = 0.3): string[] => {
+    const fault = { ...RECORD.fault, kind: "other" as const, recovery: { seconds, movesOnce: true as const } };
+    const record = { ...RECORD, fault, ...changes };
+    return checkFailoverGuarantees(
+      { record, finalHealth: { problems: [] } },
+      computeDrillMetrics(record),
+      advertInterval,
+      100,
+    )
+      .filter(({ isMet }) => !isMet)
+      .map(({ text }) => text);
+  };
+
+  test("passes only if the service returns in time, which a longer VRRP interval extends", () => {
+    assert.deepEqual(listBroken(3), []);
+    assert.deepEqual(listBroken(2.5), ["One load balancer serves every request again within 2.5 s"]);
+    assert.deepEqual(listBroken(2.5, {}, 1), []);
+  });
+
+  test("fails if a request fails later during the fault", () => {
+    assert.equal(listBroken(3, { attempts: createAttempts("http://203.0.113.100/", 17_000, 17_100) }).length, 1);
+  });
+
+  test("fails if the VIPs stay, even if the test client noticed nothing", () => {
+    const balancerSamples = [{ machine: RECORD.active, samples: repeatSample(8000, 30_000, "MASTER", VIP_ADDRESSES) }];
+    assert.deepEqual(listBroken(3, { attempts: [], balancerSamples }), [
+      "The VIPs move exactly once",
+      "One load balancer serves every request again within 3.0 s",
+    ]);
+  });
+});
