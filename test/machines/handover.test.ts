@@ -28,7 +28,7 @@ let app: SlowAppServer;
 let caFile: string;
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ image: "debian-13" }); // its sysctl defaults filter relayed packets
   client = ExternalClient.create(site);
   app = await SlowAppServer.start(site);
   let pem: string;
@@ -114,6 +114,9 @@ test("a planned handover by a push loses no connection", async () => {
     "log global\n    mode http",
     "log global\n    option redispatch\n    mode http",
   );
+  // As an earlier release left it.
+  await lb1.output("rm /run/sysctl.d/*relay.conf && systemctl restart systemd-sysctl");
+  assert.equal(await lb1.output("sysctl -n net.ipv4.conf.ha-relay.rp_filter"), "2");
   await assertLosslessHandover(
     async () => {
       const result = await lb1.push("load-balancer", "files", changed);
@@ -125,7 +128,10 @@ test("a planned handover by a push loses no connection", async () => {
   );
 });
 
-test("a handover by the maintenance marker loses no connection", async () => {
+test("a handover by the maintenance marker loses no connection, also after systemd-sysctl has run", async () => {
+  // Hardened images have such a line. udev runs systemd-sysctl too, for each new device.
+  await lb2.output("echo 'net.ipv4.conf.all.rp_filter = 1' >/etc/sysctl.d/99-hardening.conf");
+  await lb2.output("systemctl restart systemd-sysctl");
   await assertLosslessHandover(
     async () => {
       await lb2.output("touch /run/ha-cluster/maintenance");

@@ -161,9 +161,10 @@ load_balancer_unapplied_files() {
     ! has_stray_vips || echo "$VIPS"
 }
 
-# The packet relay's systemd unit stays active even if its VXLAN device or nftables table was deleted, so check both.
+# The packet relay's systemd unit stays active even if its VXLAN device, nftables table or kernel settings are gone.
 is_relay_working() {
-    is_unit_running_and_enabled ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
+    is_unit_running_and_enabled ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1 &&
+        are_running_sysctls_from /run/sysctl.d/zz-ha-cluster-relay.conf
 }
 
 is_haproxy_up_to_date() {

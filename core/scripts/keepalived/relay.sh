@@ -3,8 +3,9 @@
 # a draining one (see drain.sh). A tunnel is needed because the hypervisor drops packets sent with a client's source
 # address, and the internal network has no IPv6.
 #
-#   relay.sh up    applies /etc/ha-cluster/relay; idempotent
-#   relay.sh down  removes the device, routes and rules
+#   relay.sh up       applies /etc/ha-cluster/relay; idempotent
+#   relay.sh sysctls  applies only the kernel settings that the device needs
+#   relay.sh down     removes the device, routes and rules
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -13,6 +14,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 SETTINGS=/etc/ha-cluster/relay
 PEERS=/etc/ha-cluster/relay-peers # the other load balancers, as lines "INTERNAL_IP MAC LINK_LOCAL_IP"
 RULES=/etc/ha-cluster/relay.nft
+SYSCTLS=/run/sysctl.d/zz-ha-cluster-relay.conf # sorts last, so that it overrides the image's files
 
 DEVICE=ha-relay # the VXLAN device's name; must match relay.nft
 VNI=6801
@@ -50,6 +52,7 @@ set_up_relay() {
 # fragmented instead, so that a handover does not lower the clients' path MTU.
 ensure_vxlan_device() {
     local link_details
+    disable_reverse_path_filter # udev applies the sysctl files as soon as the device exists
     link_details=$(ip -d -o link show $DEVICE 2>/dev/null) || link_details=
     case $link_details in
     *"link/ether $2 "*"vxlan id $VNI local $1 "*"dstport $3 "*) ;;
@@ -64,17 +67,20 @@ ensure_vxlan_device() {
 
 # Relayed packets have client source addresses that are not routed through this device, so rp_filter must be off on it.
 # The kernel uses the higher of the device's value and "all", so "all" is first copied to the other devices.
+# Debian 13 turns the filter on for every device whenever systemd-sysctl runs, unless a file names that device.
 disable_reverse_path_filter() {
     local conf all filter
     conf=/proc/sys/net/ipv4/conf
     all=$(cat $conf/all/rp_filter)
+    install -d -m 0755 "${SYSCTLS%/*}"
+    [ -s $SYSCTLS ] || (umask 022 && printf 'net.ipv4.conf.%s.rp_filter = 0\n' all $DEVICE >$SYSCTLS)
     if [ "$all" != 0 ]; then
         for filter in "$conf"/*/rp_filter; do
             [ "$(cat "$filter")" -ge "$all" ] || echo "$all" >"$filter"
         done
         echo 0 >$conf/all/rp_filter
     fi
-    echo 0 >$conf/$DEVICE/rp_filter
+    [ ! -e $conf/$DEVICE ] || echo 0 >$conf/$DEVICE/rp_filter
 }
 
 # add_relay_routes FAMILY: delivers marked packets locally, whatever their destination, and resolves the relay's next
@@ -132,13 +138,15 @@ tear_down_relay() {
         done
     done
     ip link del $DEVICE 2>/dev/null || :
+    rm -f $SYSCTLS
 }
 
 case "$1" in
 up) set_up_relay ;;
+sysctls) disable_reverse_path_filter ;;
 down) tear_down_relay ;;
 *)
-    echo "usage: relay.sh up|down" >&2
+    echo "usage: relay.sh up|sysctls|down" >&2
     exit 2
     ;;
 esac

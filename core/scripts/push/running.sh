@@ -32,16 +32,21 @@ are_addresses_set() {
 }
 
 are_sysctls_set() {
-    local name equals value proc_file
     [ -z "$(call_role_hook forbidden_sysctls)" ] || return 1
-    [ -e "$SYSCTL" ] || return 0
+    [ ! -e "$SYSCTL" ] || are_running_sysctls_from "$SYSCTL"
+}
+
+# are_running_sysctls_from FILE: whether this sysctl.d(5) file exists, and the kernel has all of its values.
+are_running_sysctls_from() {
+    local name equals value proc_file
+    [ -e "$1" ] || return 1
     while read -r name equals value; do
         [ "$equals" = = ] || continue
         # Names may be glob patterns, as in sysctl(8).
         for proc_file in /proc/sys/$(echo "$name" | tr . /); do
             [ ! -e "$proc_file" ] || [ "$(cat "$proc_file")" = "$value" ] || return 1
         done
-    done <"$SYSCTL"
+    done <"$1"
 }
 
 # Whether the live nftables tables match the result of loading nftables.conf into an empty network namespace.

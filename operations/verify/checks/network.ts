@@ -7,7 +7,11 @@ import { OWN_CONFIG_MARKER_PATH } from "../../../core/base/ownConfig";
 const ADDRESSES_FILE = "/etc/ha-cluster/addresses";
 const LISTENERS_FILE = "/etc/ha-cluster/listeners";
 const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
+const RELAY_FILE = "/etc/ha-cluster/relay";
 export const FIREWALL_FILE = "/etc/nftables.conf";
+
+/** The settings of relay.sh. With any other value, open IPv4 connections hang after a planned handover. */
+const RELAY_SYSCTLS = ["all", "ha-relay"].map((device) => [`net.ipv4.conf.${device}.rp_filter`, "0"] as const);
 
 /**
  * Whether ha-cluster deploys this file to the server. On existing hosts, the operator manages the firewall and
@@ -34,7 +38,10 @@ export function parseDeployedFile(machine: DeployedMachine, path: string): strin
 /** Returns the deployed sysctl values by name. A name may contain wildcards. */
 export function getDeployedSysctls(machine: DeployedMachine): Map<string, string> {
   const settings = parseDeployedFile(machine, SYSCTL_FILE).filter(([, equals]) => equals === "=");
-  return new Map(settings.map(([name, , value]) => [name!, value!]));
+  return new Map([
+    ...settings.map(([name, , value]) => [name!, value!] as const),
+    ...(isManagedFile(machine, RELAY_FILE) ? RELAY_SYSCTLS : []),
+  ]);
 }
 
 /** Checks the addresses, default routes and sysctls that are in effect in the kernel. */
