@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { createPointInTimeBackup } from "../../operations/backup/pointInTime";
+import { createPointInTimeBackup, listLogChains } from "../../operations/backup/pointInTime";
 import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
 import { waitForNextSecond } from "../support/nextSecond";
 import { registerBasicBackupTests } from "./backups/basicSuite";
@@ -36,4 +36,9 @@ test("point-in-time recovery restores an additional database to the second befor
   const nodes = scopeNodesToDatabase("blog", await backupSite.nodes());
   const id = await createPointInTimeBackup(nodes, second, undefined, () => undefined);
   assert.match(await runBackupCommand(requireNodeWithRole("taker", nodes), `try ${id}`), /^ +2 rows +\w+ +posts$/m);
+  // This tells a gap from a log that the node has yet to upload.
+  const chainEnd = `chain-end ${(await listLogChains(nodes)).at(-1)!.until}`;
+  const taker = requireNodeWithRole("taker", await backupSite.nodes());
+  assert.ok(taker.flags.includes(chainEnd), taker.flags.join());
+  assert.ok((await runBackupCommand(taker, "look")).split("\n").includes(chainEnd));
 });
